@@ -38,11 +38,11 @@ func (s readingBuffer) Decide(ctx context.Context, stream *reading.Stream) error
 	return s.pending(stream, len(g.payloads)).decide(ctx)
 }
 
-func (s readingBuffer) Rows(ctx context.Context, own reading.OwnRows, spec relation.ScanSpec) ([][]query.Value, error) {
-	g, appends := &s.tx.group, s.Appends().To(own.Stream.Planned().ID)
+func (s readingBuffer) Rows(ctx context.Context, own reading.OwnRows, spec relation.ScanSpec) (rows [][]query.Value, _ error) {
+	g, desc := &s.tx.group, own.Stream.Planned()
+	appends := s.Appends().To(desc.ID)
 	if appends.Sent {
-		all := s.out.reply.results
-		return numberedRows(own.Stream, spec, all.payloads[:min(own.Count, len(all.payloads))], all.firstEntry(), all.outcome.Versions)
+		return s.out.reply.results.sent.ownRows(own, spec)
 	}
 	n := min(own.Count, appends.Rows)
 	if n == 0 {
@@ -52,24 +52,12 @@ func (s readingBuffer) Rows(ctx context.Context, own reading.OwnRows, spec relat
 		return s.pending(own.Stream, n).decoded(ctx, spec, own.Commit)
 	}
 	s.out.reply.fixTerm() // the term in these rows cannot be revised together with that in RETURNING
-	return numberedRows(own.Stream, spec, g.payloads[:n], g.told(), nil)
-}
-
-// numberedRows returns the rows in a scan's range, of a group that begins with entry. versions is sequencer.Result's.
-func numberedRows(r *reading.Stream, spec relation.ScanSpec, payloads [][]byte, entry entryRow, versions []int64) (rows [][]query.Value, _ error) {
-	schema := r.Planned().Schema
-	decoder := rowcodec.NewDecoder(schema, nil)
-	for i, data := range payloads {
-		if versions != nil && versions[i] == 0 { // the row was skipped
-			continue
-		}
+	entry, decoder := g.told(), rowcodec.NewDecoder(desc.Schema, nil)
+	for _, data := range g.payloads[:n] {
 		if id := int64(entry.id); id >= spec.Entries.From && id <= spec.Entries.To {
-			row, err := entry.with(data, decoder, len(r.Desc().Columns))
+			row, err := entry.with(data, decoder, len(own.Stream.Desc().Columns))
 			if err != nil {
 				return nil, err
-			}
-			if column, ok := schema.VersionIndex(); ok && versions != nil {
-				row[reading.DataColumn+column] = number(versions[i])
 			}
 			rows = append(rows, row)
 		}

@@ -27,9 +27,11 @@ type results struct {
 	known   bool            // the results have their rows
 	exposed bool            // some of them may have left the session
 
+	movesCounter bool // some RETURNING does
+
 	// The next evaluate and write go by these.
 	outcome  sequencer.Result
-	payloads [][]byte // of the group, only during rewrite: subqueries of RETURNING read them
+	sent     *sentGroup // only during rewrite
 	encoder  rowEncoder
 	encoding *clientEncoding
 	warns    bool // the client wants warnings
@@ -72,7 +74,7 @@ func (r *reply) addResult(result *insertResult) {
 	if r.results == nil {
 		r.results = &results{known: !result.plan.desc.Shared}
 	}
-	result.all, result.moment = r.results, momentOf(result.plan)
+	result.all, result.moment = r.results, r.results.momentOf(result.plan)
 	r.results.list = append(r.results.list, result)
 }
 
@@ -136,8 +138,9 @@ func (o *output) configure(all *results) {
 // rewrite writes the spans of the reply for an outcome of the group with these payloads.
 func (o *output) rewrite(ctx context.Context, outcome sequencer.Result, payloads [][]byte) error {
 	all := o.reply.results
-	all.outcome, all.payloads = outcome, payloads
-	defer func() { all.payloads = nil }()
+	all.outcome = outcome
+	all.sent = &sentGroup{payloads: payloads, first: all.firstEntry(), versions: outcome.Versions}
+	defer func() { all.sent = nil }()
 	o.configure(all)
 	if err := all.evaluate(ctx); err != nil {
 		return err
@@ -155,7 +158,7 @@ func (all *results) firstEntry() entryRow {
 	return entryRow{id: all.outcome.First, term: all.outcome.Term, at: datum.Time(all.outcome.AppendedAt)}
 }
 
-// evaluate computes all results for the outcome. It needs no payloads if RETURNING has only ids.
+// evaluate computes all results for the outcome. It does not need sent if RETURNING has only ids.
 func (all *results) evaluate(ctx context.Context) error {
 	o := &all.outcome
 	row, next := 0, all.firstEntry()
@@ -179,7 +182,7 @@ func (all *results) evaluate(ctx context.Context) error {
 			case p.ids != nil:
 				r.rows = append(r.rows, entry.only(p.ids, version))
 			case p.returning != nil:
-				values, err := r.returningOf(ctx, entry, version, all.payloads[row])
+				values, err := r.returningOf(ctx, entry, version, all.sent.payloads[row])
 				if err != nil {
 					return err
 				}

@@ -165,6 +165,24 @@ func TestReturningInBatch(t *testing.T) {
 	}
 }
 
+// An INSERT in a batch differs from the one before it.
+func TestReturningAfterOtherInsert(t *testing.T) {
+	for batch, want := range map[string]string{
+		"INSERT INTO t (v) VALUES (1) RETURNING setval('t_id_seq', 50), entry_id;" +
+			"INSERT INTO t VALUES (7, 2) RETURNING currval('t_id_seq'), entry_id": "50 50",
+		"INSERT INTO t (v) VALUES (1);" +
+			"INSERT INTO t (v) SELECT k FROM tail('s', 1) LIMIT 1 RETURNING (SELECT count(*) - count(DISTINCT id) FROM t), entry_id": "0",
+	} {
+		runCase(t, batch, func(t *testing.T) {
+			conn, _ := tailScene(t)
+			exec(t, conn, "CREATE TABLE t (id serial, v int)")
+			if got := firstValues(t, conn, batch); got != want {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		})
+	}
+}
+
 // firstValues runs statements in one batch, and lists the first value of each row.
 func firstValues(t *testing.T, conn *pgx.Conn, statements string) string {
 	results, err := conn.PgConn().Exec(t.Context(), statements).ReadAll()

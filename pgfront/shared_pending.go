@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -101,19 +102,25 @@ func (p pendingRows) matching(ctx context.Context, spec relation.ScanSpec, commi
 
 // withKeys returns the rows that are not skipped. If the reader wants only some keys, it leaves out the others.
 func (p pendingRows) withKeys(wanted []relation.IndexKey) (rows [][]byte) {
-	r, g, keys := p.stream, p.group, make(map[string]bool)
-	if len(wanted) > 0 {
-		for _, key := range reading.StoredKeys(r.Planned().Schema, wanted[0].Values) {
-			keys[string(key)] = true
-		}
-	}
+	g, hasKey := p.group, keyFilter(p.stream.Planned().Schema, wanted)
 	for i, data := range g.payloads[:p.count] {
-		skipped := i < len(g.rules) && g.rules[i].skipped
-		if !skipped && (len(wanted) == 0 || keys[string(keyOf(r.Planned().Schema, data))]) {
+		if skipped := i < len(g.rules) && g.rules[i].skipped; !skipped && hasKey(data) {
 			rows = append(rows, data)
 		}
 	}
 	return rows
+}
+
+// keyFilter returns a test of whether a row has one of the keys that a scan wants, if it names any.
+func keyFilter(schema *state.Schema, wanted []relation.IndexKey) func(data []byte) bool {
+	if len(wanted) == 0 {
+		return func([]byte) bool { return true }
+	}
+	keys := make(map[string]bool)
+	for _, key := range reading.StoredKeys(schema, wanted[0].Values) {
+		keys[string(key)] = true
+	}
+	return func(data []byte) bool { return keys[string(keyOf(schema, data))] }
 }
 
 // decoded is matching, with the values of the rows.

@@ -56,21 +56,21 @@ type sentGroup struct {
 	versions []int64 // see sequencer.Result
 
 	// Each row of RETURNING may scan the group, so it is decoded only once.
-	schema *state.Schema
-	rows   [][]query.Value // by payload; nil if that was skipped
+	schema  *state.Schema
+	decoder *rowcodec.Decoder
+	rows    [][]query.Value // of the first payloads; nil for one that was skipped
+	next    entryRow        // the entry after these
 }
 
 // ownRows is reading.Buffer's Rows.
 func (g *sentGroup) ownRows(own reading.OwnRows, spec relation.ScanSpec) (rows [][]query.Value, _ error) {
-	if own.Count == 0 {
-		return nil, nil
-	}
-	if err := g.decode(own.Stream); err != nil {
+	n := min(own.Count, len(g.payloads))
+	if err := g.decode(own.Stream, n); err != nil {
 		return nil, err
 	}
 	from := max(spec.Entries.From, int64(own.Commit)+1) // a view beside a tail has found the group in the log
 	hasKey := keyFilter(g.schema, spec.Keys)
-	for i, row := range g.rows[:min(own.Count, len(g.rows))] {
+	for i, row := range g.rows[:n] {
 		if row == nil {
 			continue
 		}
@@ -81,24 +81,23 @@ func (g *sentGroup) ownRows(own reading.OwnRows, spec relation.ScanSpec) (rows [
 	return rows, nil
 }
 
-func (g *sentGroup) decode(r *reading.Stream) (err error) {
-	schema := r.Planned().Schema
-	if g.rows != nil && g.schema == schema {
-		return nil
+// decode makes rows have at least the first n. Later ones may be of a wider type than r knows.
+func (g *sentGroup) decode(r *reading.Stream, n int) (err error) {
+	if schema := r.Planned().Schema; g.rows == nil || g.schema != schema {
+		g.schema, g.decoder, g.rows, g.next = schema, rowcodec.NewDecoder(schema, nil), nil, g.first
 	}
-	rows, entry, decoder := make([][]query.Value, len(g.payloads)), g.first, rowcodec.NewDecoder(schema, nil)
-	for i, data := range g.payloads {
-		if g.versions != nil && g.versions[i] == 0 {
-			continue
+	for i := len(g.rows); i < n; i++ {
+		var row []query.Value
+		if g.versions == nil || g.versions[i] != 0 {
+			if row, err = g.next.with(g.payloads[i], g.decoder, len(r.Desc().Columns)); err != nil {
+				return err
+			}
+			if column, ok := g.schema.VersionIndex(); ok && g.versions != nil {
+				row[reading.DataColumn+column] = number(g.versions[i])
+			}
+			g.next.id++
 		}
-		if rows[i], err = entry.with(data, decoder, len(r.Desc().Columns)); err != nil {
-			return err
-		}
-		if column, ok := schema.VersionIndex(); ok && g.versions != nil {
-			rows[i][reading.DataColumn+column] = number(g.versions[i])
-		}
-		entry.id++
+		g.rows = append(g.rows, row)
 	}
-	g.schema, g.rows = schema, rows
 	return nil
 }

@@ -183,6 +183,22 @@ func TestReturningAfterOtherInsert(t *testing.T) {
 	}
 }
 
+// A later row of the batch may not fit the columns that a subquery of RETURNING was planned for.
+func TestReturningBeforeWiderRow(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 1)
+		admin, conn := s.connect(0), s.connect(0)
+		exec(t, admin, "CREATE TABLE t (v int)")
+		defer execLater(t, admin, "ALTER TABLE t ALTER COLUMN v TYPE bigint")()
+		const sum = " RETURNING (SELECT sum(v) FROM t), entry_id;"
+		got := firstValues(t, conn, "INSERT INTO t VALUES (1); INSERT INTO t VALUES (2)"+sum+"SELECT FROM pg_sleep(2) WHERE random() < 0;"+
+			"INSERT INTO t VALUES (30000000000); INSERT INTO t VALUES (4)"+sum)
+		if want := "1 30000000003"; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
+
 // firstValues runs statements in one batch, and lists the first value of each row.
 func firstValues(t *testing.T, conn *pgx.Conn, statements string) string {
 	results, err := conn.PgConn().Exec(t.Context(), statements).ReadAll()

@@ -1,0 +1,158 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/cluster"
+	"github.com/walle-log/walle/pgfront/hazard"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/sql"
+)
+
+// AlterStream runs ALTER STREAM.
+func AlterStream(ctx context.Context, s Session, stmt *sql.AlterStream) error {
+	name, err := s.StreamName(stmt, stmt.Stream)
+	if err != nil {
+		return err
+	}
+	s = limitedFor(s, stmt)
+	switch action := stmt.Action.(type) {
+	case sql.CancelMove:
+		_, err = s.Cluster().Catalog.Statements.CancelMove(ctx, state.Ref{Name: name}, s.MustOwn)
+	case sql.RecoverStream:
+		err = recoverStream(ctx, s, state.Ref{Name: name}, action.Nodes)
+	case sql.AbandonEntries:
+		err = abandonEntries(ctx, s, stmt, action)
+	case sql.SetOwner:
+		err = setOwner(ctx, s, stmt, action.To)
+	case sql.AddColumns:
+		err = addColumns(ctx, s, name, action.Columns)
+	case sql.AlterColumns:
+		err = alterColumnsAndChecks(ctx, s, stmt, action.Actions)
+	case sql.RenameColumn:
+		err = renameColumn(ctx, s, name, action)
+	default:
+		err = changeStream(ctx, s, name, stmt)
+	}
+	if stmt.IfExists && isNoStream(err) {
+		s.Notice("NOTICE", &pgerror.Error{
+			Code:    pgerrcode.SuccessfulCompletion,
+			Message: fmt.Sprintf("relation \"%s\" does not exist, skipping", name),
+		})
+		err = nil
+	}
+	return err
+}
+
+// isNoStream reports whether an error says that a stream does not exist.
+func isNoStream(err error) bool {
+	told, ok := errors.AsType[*pgerror.Error](err)
+	return engine.KindOf(err) == engine.KindNoStream || ok && told.Code == pgerrcode.UndefinedTable
+}
+
+// changeStream carries out ALTER STREAM with SET, RESET or RENAME.
+func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterStream) error {
+	a, err := readAlteration(state.Ref{Name: name}, stmt, stmt.Action)
+	if err != nil {
+		return err
+	}
+	set, sets := stmt.Action.(sql.SetOptions)
+	if !sets && a.Lease != 0 {
+		if d, _, _ := s.Cluster().Catalog.Stream(ctx, name); d.Shared { // AlterStream reports a name that is not found
+			a.Lease = state.LeaseShared
+		}
+	}
+	var leader *pgerror.Error
+	switch {
+	case a.Rename != "":
+		if err := checkNotIndexName(ctx, s, a.Rename); err != nil {
+			return err
+		}
+		if leader, err = leaderWarning(ctx, s, state.Ref{Name: name}); err != nil {
+			return err
+		}
+		a.Guard = func(d state.Desc) error { return mayRename(s, d) }
+	case sets:
+		a.Guard = func(d state.Desc) error { return cmp.Or(s.MustOwn(d), checkSetOptions(d, a)) }
+	default:
+		a.Guard = s.MustOwn
+	}
+	if err := checkRetention(ctx, s, name, a.Options); err != nil {
+		return err
+	}
+	expired := findExpiry(ctx, s, name, a.Retention)
+	d, err := s.Cluster().Catalog.Statements.AlterStream(ctx, a)
+	if err == nil {
+		reportOptions(ctx, s, d, set, a, expired)
+	}
+	if err = warnUnheard(s, err); err == nil && leader != nil {
+		s.Hazards().Warn(hazard.ClaimedName, leader)
+	}
+	return err
+}
+
+// checkSetOptions returns an error if new options do not fit the others of a stream or a consumer.
+func checkSetOptions(d state.Desc, a alteration) error {
+	return cmp.Or(CheckLease(a.Lease, cmp.Or(a.MaxLease, d.MaxLease)), checkRetries(a.RowRetries, d.Schema),
+		checkExpiringKeys(a.ExpiringKeys, d.Schema))
+}
+
+// reportOptions tells the client what follows from the options that it has changed.
+func reportOptions(ctx context.Context, s Session, d state.Desc, set sql.SetOptions, a alteration, expired expiry) {
+	noticeUnits(s, set.Options, a.Options)
+	noticeLocalLimits(s, d, a.Options)
+	expired.notice(s, d.Name)
+	warnRetainedKeys(ctx, s, d, a.Options)
+	for c := range s.Cluster().Catalog.Snapshot().ConsumersOf(d.ID) {
+		warnUnheld(s, c, a.Retention)
+	}
+	if a.Place != nil {
+		noticeMove(ctx, s, d, *a.Place)
+	}
+	if a.Place != nil && d.Consumer == nil {
+		noticeDependent(s, d, a.Independent)
+	}
+}
+
+// mayRename returns an error unless the session may give another name to a stream.
+func mayRename(s Session, d state.Desc) error {
+	err := s.MustOwn(d)
+	if err == nil {
+		_, err = s.MayCreate()
+	}
+	return err
+}
+
+// noticeMove says what a statement about the members of a stream has begun.
+func noticeMove(ctx context.Context, s Session, d state.Desc, to state.Placement) {
+	if to.Replicas > 0 || to.Members != nil {
+		noticeEven(s, cluster.Noun(d), len(d.Config.Members))
+	}
+	if d.Config.Old != nil {
+		s.Notice("NOTICE", &pgerror.Error{Code: pgerrcode.SuccessfulCompletion,
+			Message: fmt.Sprintf("the members of %s \"%s\" change in the background", cluster.Noun(d), d.Name), Hint: hintChanges})
+		warnMoveWaits(ctx, s, d)
+	}
+	if to.Regions != nil {
+		warnStayingConsumers(s, d)
+	}
+}
+
+// noticeEven says what an even number of replicas, of a stream or of the catalog, does not gain.
+func noticeEven(s Session, of string, replicas int) {
+	if replicas%2 == 0 {
+		s.Notice("NOTICE", &pgerror.Error{
+			Code:    pgerrcode.SuccessfulCompletion,
+			Message: fmt.Sprintf("%d replicas tolerate no more failures than %d", replicas, replicas-1),
+			Detail:  fmt.Sprintf("Appends need %d of %d replicas, or %d of %d.", replicas/2+1, replicas, replicas/2, replicas-1),
+			Hint:    fmt.Sprintf("Give the %s %d or %d replicas.", of, replicas-1, replicas+1),
+		})
+	}
+}

@@ -7,7 +7,6 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/rights"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/pgcatalog"
@@ -23,7 +22,7 @@ var grantKinds = map[sql.GrantTarget]rights.Kind{
 
 // Grant runs GRANT and REVOKE on objects.
 func Grant(ctx context.Context, s Session, stmt *sql.Grant) error {
-	err := statedGrant(s, stmt).change(ctx, s, func(e *rights.Edit) error {
+	return statedGrant(s, stmt).change(ctx, s, func(e *rights.Edit) error {
 		g, err := readGrant(e, stmt)
 		if err != nil {
 			return err
@@ -58,10 +57,6 @@ func Grant(ctx context.Context, s Session, stmt *sql.Grant) error {
 		}
 		return e.Grant(g)
 	})
-	if err == nil && stmt.On == sql.GrantDatabases {
-		warnOfAlias(s, stmt.Names...)
-	}
-	return err
 }
 
 // hasVerifiers reports whether a name means one of the catalogs on which a pooler's role usually gets a grant.
@@ -98,24 +93,21 @@ func checkSchemas(names []string) error {
 	return nil
 }
 
+// checkDatabases returns an error unless the names mean this cluster's database. The name postgres alone does not:
+// scripts open or close that database, and expect the others to stay as they are.
 func checkDatabases(s Session, names []string) error {
+	own := s.Cluster().Database
 	for _, name := range names {
-		if !slices.Contains([]string{s.Cluster().Database, s.Database(), login.MaintenanceDatabase}, name) {
+		if !slices.Contains([]string{own, s.Database(), login.MaintenanceDatabase}, name) {
 			return pgerror.Newf(pgerrcode.InvalidCatalogName, "database \"%s\" does not exist", name)
 		}
 	}
-	return nil
-}
-
-// warnOfAlias warns if a statement has changed the rights on the database under the name postgres alone. Scripts that
-// harden PostgreSQL close that database, and expect the others to stay open.
-func warnOfAlias(s Session, names ...string) {
-	own := s.Cluster().Database
 	if slices.Contains(names, login.MaintenanceDatabase) && !slices.Contains(names, own) {
-		s.Hazards().Warn(hazard.OneDatabase, pgerror.Newf(pgerrcode.Warning, "the change also applies to database \"%s\"", own).
-			WithDetail("\"%s\" is only another name of that database.", login.MaintenanceDatabase).
-			WithHint("Check that your roles still have CONNECT, with \\l in psql."))
+		return pgerror.Unsupported("a change of the rights on database \"%s\"", login.MaintenanceDatabase).
+			WithDetail("It is only another name of database \"%s\", and has no rights of its own.", own).
+			WithHint("Name database \"%s\" to change the rights under both names, or leave the statement out.", own)
 	}
+	return nil
 }
 
 // AlterDefaults runs ALTER DEFAULT PRIVILEGES.
@@ -149,7 +141,7 @@ func setOwner(ctx context.Context, s Session, stmt *sql.AlterStream, to sql.Role
 
 // AlterOwner runs ALTER SCHEMA and ALTER DATABASE … OWNER TO.
 func AlterOwner(ctx context.Context, s Session, stmt *sql.AlterOwner) error {
-	err := statedOwner(stmt.To).change(ctx, s, func(e *rights.Edit) error {
+	return statedOwner(stmt.To).change(ctx, s, func(e *rights.Edit) error {
 		err := checkSchemas([]string{stmt.Name})
 		if stmt.On == sql.GrantDatabases {
 			err = checkDatabases(s, []string{stmt.Name})
@@ -159,10 +151,6 @@ func AlterOwner(ctx context.Context, s Session, stmt *sql.AlterOwner) error {
 		}
 		return e.SetOwnerOf(grantKinds[stmt.On], stmt.Name, roleName(e, stmt.To))
 	})
-	if err == nil && stmt.On == sql.GrantDatabases {
-		warnOfAlias(s, stmt.Name)
-	}
-	return err
 }
 
 // ReassignOwned runs REASSIGN OWNED.

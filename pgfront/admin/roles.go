@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/rights"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/password"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -106,7 +106,9 @@ func roleNames(e *rights.Edit, roles []sql.Role) []string {
 
 // CreateRole runs CREATE ROLE.
 func CreateRole(ctx context.Context, s Session, stmt *sql.CreateRole) error {
-	return changeRights(ctx, s, false, func(e *rights.Edit) error {
+	// Without certificates, the first password locks out the clients that name no role.
+	locksOut := slices.ContainsFunc(stmt.Options, func(o sql.RoleOption) bool { return o.Name == "password" })
+	return changeRights(ctx, s, locksOut, func(e *rights.Edit) error {
 		o, err := roleOptions(s, e, stmt, stmt.Options)
 		if err != nil {
 			return err
@@ -220,7 +222,7 @@ func verifierOf(e *rights.Edit, opt sql.RoleOption) (string, error) {
 
 // SetRoleDefault runs ALTER ROLE … SET and RESET.
 func SetRoleDefault(ctx context.Context, s Session, stmt *sql.SetRoleDefault) error {
-	err := changeRights(ctx, s, false, func(e *rights.Edit) error {
+	return changeRights(ctx, s, false, func(e *rights.Edit) error {
 		if stmt.Role == (sql.Role{}) {
 			return pgerror.Unsupported("ALTER ROLE ALL SET")
 		}
@@ -229,12 +231,6 @@ func SetRoleDefault(ctx context.Context, s Session, stmt *sql.SetRoleDefault) er
 		}
 		return setRoleDefault(s, e, roleName(e, stmt.Role), stmt.Set)
 	})
-	if err == nil && stmt.Database != "" {
-		s.Hazards().Warn(hazard.OneDatabase, pgerror.Newf(pgerrcode.Warning, "IN DATABASE changes the role's general settings").
-			WithDetail("A role has one value for each parameter, which every SET replaces and every RESET removes.").
-			WithHint("Leave IN DATABASE out. rolconfig in pg_roles shows the role's settings."))
-	}
-	return err
 }
 
 func setRoleDefault(s Session, e *rights.Edit, role string, stmt sql.Statement) error {

@@ -67,6 +67,8 @@ type loginCatalog struct{ *catalog.Catalog }
 
 func (c loginCatalog) Roles() *rights.State { return c.Snapshot().Rights() }
 
+func (c loginCatalog) IsBlank() bool { return c.Snapshot().Version() == 0 }
+
 func (c loginCatalog) Cluster(name string) (self, exists bool) {
 	cluster, exists := c.Snapshot().Cluster(name)
 	return exists && cluster.IsSelf(), exists

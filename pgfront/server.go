@@ -59,7 +59,7 @@ type Config struct {
 	Node      string // this node's name
 	Version   string // of this program
 
-	// Certificates are for TLS. Nil: clients connect without TLS, and the node believes what they say of themselves.
+	// Certificates are for TLS. Nil: clients connect without TLS, and need a password only if their role has one.
 	Certificates *certs.Directory
 	// AcceptInsecure lets clients in that come without TLS or a valid certificate, while a cluster changes to TLS.
 	AcceptInsecure bool

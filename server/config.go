@@ -36,6 +36,7 @@ type Config struct {
 	Certs          string        // directory of the certificates; "" for no TLS
 	AcceptInsecure bool          // with Certs, also accepts clients and nodes without TLS
 	Password       string        // file with the first password of the role walle; "" for none
+	ResetPassword  bool          // Password replaces the one that the role has
 	Audit          bool          // writes the audit trail to the log
 	SlowStatement  time.Duration // the default of log_min_duration_statement; 0 logs nothing
 	Bare           bool          // none of --node, --data and --cluster was given
@@ -86,7 +87,10 @@ func (c *Config) Validate() error {
 		return errors.New("--data is empty")
 	}
 	if c.AcceptInsecure && c.Certs == "" {
-		return errors.New("--accept-insecure needs --certs: without them a node accepts everybody")
+		return errors.New("--accept-insecure needs --certs: without them a node has no TLS")
+	}
+	if c.ResetPassword && c.Password == "" {
+		return errors.New("--reset-password needs --password-file, with the new password of the role walle")
 	}
 	for _, l := range []struct{ flag, addr string }{{"--sql", c.SQL}, {"--peer", c.Peer}, {"--http", c.HTTP}} {
 		if l.addr == "" && l.flag == "--http" {

@@ -89,7 +89,7 @@ func (d *Demo) serve(ctx context.Context, nodes *DemoNodes, start time.Time) err
 
 %sConnect with
 
-    psql "postgres://app@%s/walle"
+    psql "postgres://walle@%s/walle"
 
 and try
 

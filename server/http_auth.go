@@ -15,31 +15,24 @@ import (
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
-// forMonitors admits nodes, and roles that may log in and have the rights of pg_monitor. Without --certs, or with
-// --accept-insecure, it admits everybody.
+// forMonitors admits nodes, and roles that may log in and have the rights of pg_monitor. With --accept-insecure it admits
+// everybody.
 func (s *server) forMonitors(h http.Handler) http.Handler {
-	if s.certs == nil || s.cfg.AcceptInsecure {
+	if s.cfg.AcceptInsecure {
 		return h
 	}
 	return monitorsOnly{next: h, certs: s.certificates(), logins: s.sql.front.Logins()}
 }
 
-// monitorsOnly guards a page of the HTTPS port.
+// monitorsOnly guards a page of the HTTP port.
 type monitorsOnly struct {
 	next   http.Handler
-	certs  *certs.Directory
+	certs  *certs.Directory // nil without --certs
 	logins *login.Authenticator
 }
 
 func (m monitorsOnly) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	addr, _ := netip.ParseAddrPort(r.RemoteAddr) // the listener's is TCP
-	from := net.TCPAddrFromAddrPort(addr)
-	var err error
-	if role, secret, ok := r.BasicAuth(); !ok {
-		err = m.checkCertificate(r, from)
-	} else if m.checkCertificate(r, from) != nil {
-		err = mayMonitor(m.logins.CheckPassword(r.Context(), from, role, secret))
-	}
+	err := m.check(r)
 	if err == nil {
 		m.next.ServeHTTP(w, r)
 		return
@@ -56,6 +49,20 @@ func (m monitorsOnly) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		status = http.StatusTooManyRequests
 	}
 	http.Error(w, text, status)
+}
+
+// check returns an error unless the client of a request may monitor the cluster.
+func (m monitorsOnly) check(r *http.Request) error {
+	addr, _ := netip.ParseAddrPort(r.RemoteAddr) // the listener's is TCP
+	from := net.TCPAddrFromAddrPort(addr)
+	role, secret, named := r.BasicAuth()
+	if m.certs == nil {
+		return mayMonitor(m.logins.CheckPlain(r.Context(), from, role, secret))
+	}
+	if err := m.checkCertificate(r, from); err == nil || !named {
+		return err
+	}
+	return mayMonitor(m.logins.CheckPassword(r.Context(), from, role, secret))
 }
 
 func (m monitorsOnly) checkCertificate(r *http.Request, from net.Addr) error {

@@ -16,6 +16,37 @@ import (
 	"github.com/walle-log/walle/pgfront/login/logintest"
 )
 
+// TestMonitorsWithoutCertificates: /metrics follows the rules of a login, so it is open until a role has a password.
+func TestMonitorsWithoutCertificates(t *testing.T) {
+	roles := logintest.NewCatalog(1)
+	page := monitorsOnly{
+		next:   http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}),
+		logins: login.NewAuthenticator(logintest.Config(roles)),
+	}
+	want := func(user, password string, status int) {
+		t.Helper()
+		r, w := httptest.NewRequest("GET", "http://localhost/metrics", nil), httptest.NewRecorder()
+		if user != "" {
+			r.SetBasicAuth(user, password)
+		}
+		if page.ServeHTTP(w, r); w.Code != status {
+			t.Errorf("%q with %q: %d %s, want %d", user, password, w.Code, w.Body, status)
+		}
+	}
+	monitor := rights.RoleOptions{Set: rights.Login, In: []string{"pg_monitor"}}
+	roles.AddRole(t, "open", "", monitor)
+	roles.AddRole(t, "app", "", rights.RoleOptions{Set: rights.Login})
+	want("", "", 200)
+	want("nobody", "", 200)
+	want("app", "", 403)
+	roles.AddRole(t, "monitor", "secret", monitor)
+	want("", "", 401)
+	want("nobody", "", 401)
+	want("monitor", "wrong", 401)
+	want("monitor", "secret", 200)
+	want("open", "", 200)
+}
+
 // TestMonitorsOnly: /metrics opens for the certificate or the password of a monitor, and for no role that is locked out.
 func TestMonitorsOnly(t *testing.T) {
 	ca, roles := certstest.New(t), logintest.NewCatalog(1)
@@ -32,9 +63,11 @@ func TestMonitorsOnly(t *testing.T) {
 			e.Grant(rights.Grant{Revoke: true, Kind: rights.Databases, To: []string{"public"}}),
 			e.Grant(rights.Grant{Kind: rights.Databases, To: []string{"monitor", "app", "locked", "expired"}}))
 	})
+	config := logintest.Config(roles)
+	config.Certificates = ca.Open("n1")
 	page := monitorsOnly{
 		next:  http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}),
-		certs: ca.Open("n1"), logins: login.NewAuthenticator(logintest.Config(roles)),
+		certs: config.Certificates, logins: login.NewAuthenticator(config),
 	}
 	for _, test := range []struct {
 		certificate, user, password string

@@ -72,11 +72,12 @@ func fits(verifier, secret string) bool {
 	return verifier == secret || ok && password.Matches(stored, secret)
 }
 
-// firstPassword gives the role walle the password of --password-file, unless it has one. All nodes may do that at
-// the same time.
+// firstPassword gives the role walle the password of --password-file, unless it has one that is to be kept. All
+// nodes may do that at the same time.
 type firstPassword struct {
 	secret   string // what the file has
 	verifier string
+	reset    bool // replace the role's password, and let it log in again
 	catalog  *catalog.Catalog
 	log      *slog.Logger
 	stop     context.CancelFunc
@@ -105,10 +106,7 @@ func (s *server) openPassword(context.Context) error {
 	if doubt := doubtAbout(secret); doubt != "" {
 		s.log.Warn("the password in --password-file "+doubt, "file", s.cfg.Password)
 	}
-	if s.cfg.Certs == "" {
-		s.log.Warn("--password-file protects nothing without --certs: this node asks no client for a password")
-	}
-	s.password = &firstPassword{secret: secret, verifier: verifier, log: s.log}
+	s.password = &firstPassword{secret: secret, verifier: verifier, reset: s.cfg.ResetPassword, log: s.log}
 	return nil
 }
 
@@ -126,7 +124,7 @@ func (s *server) setPassword(ctx context.Context) error {
 		defer close(done)
 		p.retry(background)
 	})
-	if walle, _ := s.catalog.Snapshot().Rights().ByOID(rights.Bootstrap); walle.Verifier != "" {
+	if walle, _ := s.catalog.Snapshot().Rights().ByOID(rights.Bootstrap); walle.Verifier != "" && !p.reset {
 		return nil
 	}
 	select {
@@ -157,17 +155,22 @@ func (p *firstPassword) retry(ctx context.Context) {
 func (p *firstPassword) set(ctx context.Context) error {
 	var before string
 	_, err := p.catalog.Statements.ChangeRights(ctx, rights.Bootstrap, func(e *rights.Edit) error {
-		if before = e.By.Role.Verifier; before != "" {
+		options := rights.RoleOptions{Verifier: &p.verifier}
+		if p.reset {
+			options.Set, options.ValidUntil = rights.Login, &rights.Expiry{}
+		} else if before = e.By.Role.Verifier; before != "" {
 			return nil
 		}
-		return e.AlterRole(rights.BootstrapName, rights.RoleOptions{Verifier: &p.verifier})
+		return e.AlterRole(rights.BootstrapName, options)
 	})
 	switch {
 	case err != nil:
+	case p.reset:
+		p.log.Warn("the password of the role walle is reset: remove --reset-password, or the next start resets it again")
 	case before == "":
 		p.log.Info("the role walle has got the password of --password-file")
 	case !fits(before, p.secret):
-		p.log.Warn("--password-file is ignored: the role walle has another password; use ALTER ROLE to change it")
+		p.log.Warn("--password-file is ignored: the role walle has another password; change it with ALTER ROLE, or add --reset-password")
 	}
 	return err
 }

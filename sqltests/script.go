@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // A Script is a parsed file. Lines keeps the text it came from, for messages and for rewriting.
@@ -160,6 +161,12 @@ func (s *Script) ActsOnNodes() bool {
 		_, ok := r.Step.(NodeAction)
 		return ok
 	})
+}
+
+// SetsPassword reports whether the script may give a role a password. That locks the sessions of other scripts out,
+// because they name no role.
+func (s *Script) SetsPassword() bool {
+	return slices.ContainsFunc(s.Lines, func(line string) bool { return strings.Contains(line, " PASSWORD '") })
 }
 
 // Skips says why the script has nothing to say about target; "" when it has.

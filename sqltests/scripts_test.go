@@ -112,7 +112,7 @@ func runScripts(t *testing.T, target sqltests.Target, names []string, rewritten 
 			switch empty := script.NeedsEmptyDatabase() && dsns == nil; {
 			case empty && target.System == "postgresql":
 				target = oracle(t).Target(target.Protocol)
-			case empty, script.ActsOnNodes():
+			case empty, script.ActsOnNodes(), script.SetsPassword() && target.System == "walle" && dsns == nil:
 				if !*rewrite {
 					t.Parallel() // it mostly waits for leases and timeouts
 				}

@@ -519,7 +519,7 @@ func TestDemo_Slow(t *testing.T) {
 	for range 2 {
 		p := launch(t, append(demo, "2")...)
 		p.until("was ready", func() bool { return strings.Contains(p.out.String(), "CREATE STREAM") })
-		p.wantSaid("n1 serves SQL on "+ports.Addr(0), "psql \"postgres://app@"+ports.Addr(0)+"/walle\"")
+		p.wantSaid("n1 serves SQL on "+ports.Addr(0), "psql \"postgres://walle@"+ports.Addr(0)+"/walle\"")
 		p.terminate()
 	}
 	launch(t, append(demo, "1")...).wantExit(exitRefused, "--nodes 2")

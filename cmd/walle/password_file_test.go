@@ -13,6 +13,36 @@ import (
 	"github.com/walle-log/walle/tools/longtest"
 )
 
+// Without certificates the password of --password-file must be asked for, and an operator who has lost it, or has
+// locked walle out, must get back in.
+func TestResetPassword_Slow(t *testing.T) {
+	longtest.Slow(t)
+	t.Parallel()
+	n, file := nodes(t, 1)[0], filepath.Join(t.TempDir(), "password")
+	start := func(password string, flags ...string) *process {
+		t.Helper()
+		if err := os.WriteFile(file, []byte(password), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		p := n.launch(t, append(n.alone(), append(flags, "--password-file", file)...)...)
+		n.wantServing(p)
+		return p
+	}
+	sql := func(login, statement string) *process {
+		return launch(t, "sql", "--dsn", login+"@"+n.sql, "-c", statement)
+	}
+	n.launch(t, append(n.alone(), "--reset-password")...).wantExit(exitRefused, "needs --password-file")
+	p := start("lost")
+	sql("walle:wrong", "SELECT 1").wantExit(exitNoConnection, "28P01")
+	sql("app:lost", "SELECT 1").wantExit(exitNoConnection, `role "app" does not exist`, "PGUSER=walle")
+	sql("walle:lost", "ALTER ROLE walle NOLOGIN VALID UNTIL '2000-01-01'").wantExit(exitOK)
+	p.terminate()
+	p = start("new", "--reset-password")
+	sql("walle:lost", "SELECT 1").wantExit(exitNoConnection, "28P01")
+	sql("walle:new", "SELECT current_user").wantExit(exitOK, "walle")
+	p.terminate()
+}
+
 // The first password must be there as soon as a node serves, and later starts must not bring it back.
 func TestPasswordFile_Slow(t *testing.T) {
 	longtest.Slow(t)

@@ -22,7 +22,7 @@ func TestSQL_Slow(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "psql"), []byte(script), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	launch(t, "sql").wantExit(exitOK, "app at 127.0.0.1:7442/walle, options: \n")
+	launch(t, "sql").wantExit(exitOK, "walle at 127.0.0.1:7442/walle, options: \n")
 	for _, flag := range []string{"--dsn", "--url", "--"} {
 		launch(t, "sql", flag, "postgres://:secret@h/d").wantExit(exitOK, "options: --dbname dbname='d' host='h'\n")
 	}

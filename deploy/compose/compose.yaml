@@ -1,5 +1,6 @@
 # Three nodes on one machine, with Prometheus and Grafana: see docs/operations/compose.md.
 # Nothing here asks for a password, so all ports are published on loopback only.
+# Once you give a role a password, Prometheus needs basic_auth: see "HTTP" in docs/operations/security.md.
 name: walle
 
 x-node: &node

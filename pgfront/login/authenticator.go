@@ -20,7 +20,7 @@ type Config struct {
 	Catalog  Catalog
 	Database string // this cluster's name to clients
 
-	// Certificates are for TLS. Nil: clients connect without TLS, and need not prove who they are.
+	// Certificates are for TLS. Nil: clients connect without TLS, and plain.go says how they log in.
 	Certificates *certs.Directory
 	// AcceptInsecure admits clients without TLS or a valid certificate, while a cluster changes to TLS.
 	AcceptInsecure bool
@@ -40,6 +40,8 @@ type Catalog interface {
 	// CaughtUp is closed once Roles includes everything from before the node's start.
 	CaughtUp() <-chan struct{}
 	Roles() *rights.State
+	// IsBlank reports whether this node has never read the catalog.
+	IsBlank() bool
 	// Number identifies the cluster.
 	Number() uint64
 	// Cluster looks up a name from CREATE CLUSTER or ALTER CLUSTER. self is true if it names this cluster.
@@ -50,6 +52,7 @@ type Catalog interface {
 // Authenticator logs in the clients of one node. Any goroutine may call its methods.
 type Authenticator struct {
 	cfg       Config
+	started   time.Time
 	slots     *slots
 	backlog   pendingLimit
 	perRole   roleCounts
@@ -65,7 +68,7 @@ type Authenticator struct {
 // NewAuthenticator returns an Authenticator without clients.
 func NewAuthenticator(cfg Config) *Authenticator {
 	a := &Authenticator{
-		cfg: cfg, slots: newSlots(cfg.MaxConnections, cfg.Reserved), throttle: newThrottle(),
+		cfg: cfg, started: time.Now(), slots: newSlots(cfg.MaxConnections, cfg.Reserved), throttle: newThrottle(),
 		pending: make(map[*Pending]struct{}),
 	}
 	if cfg.Certificates != nil {

@@ -35,17 +35,19 @@ func (a *Authenticator) authorize(startup Startup, proof Proof) (*rights.Actor, 
 	return actor, nil
 }
 
-// actorOf returns the role with a name, if it may log in. The first superuser's certificate always works.
+// actorOf returns the role with a name, if it may log in. On a node with certificates, NOLOGIN disables only the
+// password of the first superuser: its certificate always works.
 func (a *Authenticator) actorOf(name string, proof Proof) (*rights.Actor, error) {
 	if proof == ProofNone {
 		name = rights.BootstrapName
 	}
 	roles := a.cfg.Catalog.Roles()
 	role, exists := roles.ByName(name)
+	exempt := name == rights.BootstrapName && proof != ProofPassword && a.cfg.Certificates != nil
 	switch {
 	case !exists:
 		return nil, errNoRole(name)
-	case !role.Has(rights.Login) && (role.OID != rights.Bootstrap || proof == ProofPassword):
+	case !role.Has(rights.Login) && !exempt:
 		return nil, pgerror.Newf(pgerrcode.InvalidAuthorizationSpecification,
 			"role \"%s\" is not permitted to log in", name)
 	}
@@ -53,7 +55,7 @@ func (a *Authenticator) actorOf(name string, proof Proof) (*rights.Actor, error)
 	return actor, nil
 }
 
-func errNoRole(name string) error {
+func errNoRole(name string) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.InvalidAuthorizationSpecification, "role \"%s\" does not exist", name)
 }
 

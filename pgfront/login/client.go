@@ -35,7 +35,8 @@ type Client struct {
 type Proof string
 
 const (
-	ProofNone        Proof = "none"
+	ProofNone        Proof = "none" // the client acts as the first superuser, whatever its name
+	ProofName        Proof = "name" // the client has only named a role that has no password
 	ProofCertificate Proof = "certificate"
 	ProofPassword    Proof = "password"
 )

@@ -9,10 +9,11 @@
 //	                         reads the StartupMessage, or a Request to cancel     startup.go, request.go
 //	                         verifies the client's certificate,                   proof.go
 //	                         or its password, more slowly after wrong ones        scram.go, throttle.go
+//	                         (on a node without certificates, if it has one)      plain.go
 //	                         checks that the role may connect to the database     authorize.go, role_limit.go
 //	Client                 goes to a session, or to package relay                 client.go
 //	Client.Close           gives the slot back
 //
-// Login tells a refused client why, and writes the refusal to the audit trail. Without certificates a node believes
-// every client, which then acts as the first superuser. http.go applies the same rules to clients of the HTTP port.
+// Login tells a refused client why, and writes the refusal to the audit trail. http.go applies the same rules to
+// clients of the HTTP port.
 package login

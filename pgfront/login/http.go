@@ -5,8 +5,11 @@ import (
 	"net"
 	"time"
 
+	"github.com/jackc/pgerrcode"
+
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/pgfront/password"
+	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
 // A client of the HTTP port gets no session and no slot. Otherwise the rules are the same: a role that is locked out
@@ -32,6 +35,24 @@ func (a *Authenticator) CheckPassword(ctx context.Context, from net.Addr, role, 
 	a.auditRefusal(from, startup, err)
 	return actor, err
 }
+
+// CheckPlain is CheckPassword for a node without certificates. role is empty if the client has named none.
+func (a *Authenticator) CheckPlain(ctx context.Context, from net.Addr, role, secret string) (*rights.Actor, error) {
+	startup := Startup{User: clipName(role), Database: a.cfg.Database}
+	proof, err := plainProof(a.cfg.Catalog.Roles(), startup.User)
+	switch {
+	case err != nil && role == "":
+		return nil, errAnonymous
+	case err != nil, proof == ProofPassword:
+		return a.CheckPassword(ctx, from, role, secret)
+	}
+	actor, err := a.authorize(startup, proof)
+	a.auditRefusal(from, startup, err)
+	return actor, err
+}
+
+var errAnonymous = &pgerror.Error{Code: pgerrcode.InvalidPassword,
+	Message: "some role of this cluster has a password, so this page needs a role's name: use basic authentication"}
 
 func (a *Authenticator) comparePassword(ctx context.Context, from net.Addr, role, secret string) error {
 	of := originsOf(from, role)

@@ -23,18 +23,18 @@ var (
 	errNoProof = errors.New("it has no certificate, and its role no password")
 )
 
-// authenticate decides whether a client is the role that it names, and sets p.proof. A node without certificates
-// believes every client. A remote one is left to the nodes of the other cluster.
+// authenticate decides whether a client is the role that it names, and sets p.proof. A remote client is left to
+// the nodes of the other cluster.
 func (p *Pending) authenticate(startup Startup, remote bool) error {
 	p.proof = ProofNone
 	cfg := &p.auth.cfg
 	switch {
-	case cfg.Certificates == nil:
-		return nil
-	case p.tls == nil:
+	case cfg.Certificates != nil && p.tls == nil:
 		return p.refuseUnlessInsecure(startup.User, errPlainText)
 	case remote:
 		return nil
+	case cfg.Certificates == nil:
+		return p.authenticatePlain(startup.User)
 	case startup.relayed():
 		return p.authenticateRelayed(startup.User)
 	}

@@ -87,18 +87,14 @@ func (p *Pending) ensureSlot(user string) error {
 	return nil
 }
 
-// mayUseReserved reports whether a user may have a reserved slot. On a node without certificates every user has the
-// rights of a superuser, and only the name counts.
+// mayUseReserved reports whether a user may have a reserved slot.
 func (a *Authenticator) mayUseReserved(user string) bool {
-	if user == operator || a.cfg.Certificates == nil {
-		return user == operator
-	}
 	role, ok := a.cfg.Catalog.Roles().ByName(user)
-	return ok && role.Has(rights.Superuser)
+	return user == operator || ok && role.Has(rights.Superuser)
 }
 
 // pendingLimit keeps pending logins to half of the slots. Anybody who reaches the port can open many connections and
-// send nothing, or half of a handshake. It is nil on a node without certificates, which admits everybody anyway.
+// send nothing, or half of a handshake. It is nil on a node without certificates, which trusts its network.
 type pendingLimit chan struct{}
 
 func newPendingLimit(slots int) pendingLimit { return make(pendingLimit, max(1, slots/2)) }

@@ -186,7 +186,7 @@ func (p *Pending) awaitTurn(of [2]origin) error {
 	}
 	// A client that waits is a pending login. Those of one role must not take the places of all others.
 	defer p.auth.throttled.Add(-1)
-	if p.auth.throttled.Add(1) > int64(max(1, cap(p.auth.backlog)/2)) {
+	if p.auth.throttled.Add(1) > int64(max(1, (p.auth.cfg.MaxConnections-p.auth.cfg.Reserved)/4)) {
 		return ErrThrottled
 	}
 	if err := p.readUntil(at); err != nil {

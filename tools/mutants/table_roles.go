@@ -8,7 +8,7 @@ func roleMutants() []mutant {
 		{name: "each wrong password counts against the address", dir: login, file: "throttle.go", rests: apart,
 			test: test{login, "^TestThrottleSparesOtherRoles$"}, old: "r.name == role.name || ", new: ""},
 		{name: "throttled logins take all places", dir: login, file: "throttle.go", rests: apart,
-			test: test{login, "^TestThrottledClientsLeaveRoom$"}, old: "cap(p.auth.backlog)/2", new: "cap(p.auth.backlog)"},
+			test: test{login, "^TestThrottledClientsLeaveRoom$"}, old: "Reserved)/4", new: "Reserved)/2"},
 		{name: "a TLS handshake is no progress of a login", dir: login, file: "tls.go", rests: "slow is not dead",
 			test: test{login, "^TestSlowLink$"}, old: "nil, p.nextStep()", new: "nil, nil"},
 		{name: "a role resets its own quota", dir: "pgfront/admin", file: "roles.go", rests: apart,

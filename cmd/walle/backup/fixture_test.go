@@ -46,7 +46,7 @@ func startNodeWith(t testing.TB, cfg server.Config) *node {
 	t.Cleanup(n.stop)
 	select {
 	case addr := <-serves:
-		n.dsn = "postgres://walle@" + addr + "/walle"
+		n.dsn = "postgres://walle:first@" + addr + "/walle" // for the tests that give walle a password
 	case <-ended:
 		t.FailNow()
 	}

@@ -72,7 +72,7 @@ func TestRoles(t *testing.T) {
 func TestRevokedStaysRevoked(t *testing.T) {
 	n, dir := startNode(t), t.TempDir()
 	n.exec("CREATE USER kept", "CREATE USER dropped", "GRANT CREATE ON SCHEMA public TO kept, dropped",
-		"ALTER DEFAULT PRIVILEGES GRANT SELECT ON STREAMS TO PUBLIC", "ALTER ROLE walle PASSWORD 'leaked'",
+		"ALTER DEFAULT PRIVILEGES GRANT SELECT ON STREAMS TO PUBLIC", "ALTER ROLE walle PASSWORD 'first'",
 		"ALTER DEFAULT PRIVILEGES FOR ROLE dropped GRANT SELECT ON STREAMS TO kept")
 	n.backup(dir)
 	n.exec("DROP OWNED BY dropped", "DROP ROLE dropped", "REVOKE CREATE ON SCHEMA public FROM kept",

@@ -149,7 +149,7 @@ func TestPsql(t *testing.T) {
 	}
 	delete(env, "PGSERVICEFILE")
 	want := map[string]string{"PGPASSWORD": "secret", "PGSERVICE": "walle", "PGCONNECT_TIMEOUT": "5",
-		"PGHOST": "127.0.0.1", "PGUSER": "app", "PGDATABASE": "walle"}
+		"PGHOST": "127.0.0.1", "PGUSER": "walle", "PGDATABASE": "walle"}
 	if !maps.Equal(env, want) {
 		t.Errorf("variables %v, want %v", env, want)
 	}

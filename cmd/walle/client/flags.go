@@ -51,7 +51,7 @@ func (f Flags) Config(notice func(string)) (*pgx.ConnConfig, error) {
 // config is Config with defaults for the parameters that neither the flags, the environment nor a service set.
 func (f Flags) config(defaults parameters, notice func(string)) (*pgx.ConnConfig, error) {
 	if f.DSN == "" && os.Getenv("PGHOST")+os.Getenv("PGPORT")+os.Getenv("PGSERVICE") == "" {
-		f.DSN = demoDSN
+		f.DSN, defaults["user"] = demoDSN, superuser
 	}
 	p, secure, err := f.parse()
 	if err != nil {

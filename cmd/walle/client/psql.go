@@ -14,7 +14,7 @@ import (
 
 // psqlDefaults are the values of psql's environment variables that are not set.
 var psqlDefaults = map[string]string{
-	"PGHOST": "127.0.0.1", "PGPORT": defaultPort, "PGUSER": "app", "PGDATABASE": database,
+	"PGHOST": "127.0.0.1", "PGPORT": defaultPort, "PGUSER": superuser, "PGDATABASE": database,
 	"PGCONNECT_TIMEOUT": strconv.Itoa(int(Timeout.Seconds())), // libpq would wait for a frozen host for ever
 }
 

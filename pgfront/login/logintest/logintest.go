@@ -26,8 +26,11 @@ import (
 // Catalog is a login.Catalog in memory.
 type Catalog struct {
 	Clusters map[string]bool // whether each name means this cluster; set it before the first client
-	number   uint64
-	roles    atomic.Pointer[rights.State]
+	// Behind: the node never catches up. Blank: it has never read the catalog. Set them before the first client.
+	Behind, Blank bool
+
+	number uint64
+	roles  atomic.Pointer[rights.State]
 }
 
 // NewCatalog returns the catalog of a new cluster.
@@ -38,6 +41,7 @@ func NewCatalog(number uint64) *Catalog {
 }
 
 func (c *Catalog) Roles() *rights.State   { return c.roles.Load() }
+func (c *Catalog) IsBlank() bool          { return c.Blank }
 func (c *Catalog) Number() uint64         { return c.number }
 func (c *Catalog) ClusterNames() []string { return slices.Sorted(maps.Keys(c.Clusters)) }
 
@@ -48,7 +52,9 @@ func (c *Catalog) Cluster(name string) (self, exists bool) {
 
 func (c *Catalog) CaughtUp() <-chan struct{} {
 	done := make(chan struct{})
-	close(done)
+	if !c.Behind {
+		close(done)
+	}
 	return done
 }
 

@@ -26,7 +26,7 @@ import (
 const storedDir = "testdata/stored"
 
 // storedReleases lists the releases, oldest first. The first has no backups.
-var storedReleases = []string{"0.1", "0.2", "0.3", "0.4", "0.5", "0.6", "0.7", "0.8", "0.9"}
+var storedReleases = []string{"0.1", "0.2", "0.3", "0.4", "0.5", "0.6", "0.7", "0.8", "0.9", "0.10"}
 
 var storeRelease = flag.String("store-release", "", "write the zip file of this `release`, with its program as -bin")
 

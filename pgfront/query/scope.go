@@ -278,7 +278,9 @@ func (s *scope) column(parts []string, at int32, outermost *pg_query.SelectStmt)
 		return nil, err
 	}
 	if e == nil {
-		e = entry.systemColumn(name)
+		if e, err = entry.systemColumn(name, at); err != nil {
+			return nil, err
+		}
 	}
 	if e == nil {
 		return nil, pgerror.Newf(pgerrcode.UndefinedColumn, "column %s.%s does not exist", entry.alias, name).At(at)
@@ -440,7 +442,11 @@ func (s *scope) noColumn(name string, at int32) error {
 func (n *namespace) systemColumn(name string, at int32) (expr, error) {
 	var found []nameColumn
 	for _, entry := range n.entries {
-		if e := entry.systemColumn(name); e != nil {
+		e, err := entry.systemColumn(name, at)
+		if err != nil {
+			return nil, err
+		}
+		if e != nil {
 			found = append(found, nameColumn{name: name, e: e})
 		}
 	}
@@ -450,9 +456,14 @@ func (n *namespace) systemColumn(name string, at int32) (expr, error) {
 // systemColumn is a column that tables have beside those that * lists; nil if there is none of
 // that name. Since no row ever changes, each is the same for all rows of a table, but null
 // where an outer join has filled in the row. There is no ctid: rows have no place.
-func (e *rangeEntry) systemColumn(name string) expr {
+func (e *rangeEntry) systemColumn(name string, at int32) (expr, error) {
 	if e.desc == nil || e.desc.Kind != relation.KindTable {
-		return nil
+		return nil, nil
+	}
+	if isStream := e.desc.EntryID >= 0; isStream && (name == "xmin" || name == "cmin" || name == "cmax") {
+		return nil, pgerror.Unsupported("the system column %s", name).At(at).
+			WithDetail("The rows of \"%s\" do not record their transaction.", e.desc.Name).
+			WithHint("Use the column entry_id, which rises in the order of the commits.")
 	}
 	value := newConstant(datum.Int(0), datum.XidOID)
 	switch name {
@@ -464,16 +475,16 @@ func (e *rangeEntry) systemColumn(name string) expr {
 	case "cmin", "cmax":
 		value.t = datum.CidOID
 	default:
-		return nil
+		return nil, nil
 	}
 	for i, c := range e.desc.Columns {
 		if c.NotNull {
 			e.columns[i].mark()
 			there := &nullTest{arg: e.columns[i].e, not: true}
-			return &caseExpr{conds: []expr{there}, results: []expr{value}, fallback: newConstant(Value{}, value.typ()), t: value.typ()}
+			return &caseExpr{conds: []expr{there}, results: []expr{value}, fallback: newConstant(Value{}, value.typ()), t: value.typ()}, nil
 		}
 	}
-	return value
+	return value, nil
 }
 
 // levelState collects what the expressions of one query level need computed before them.

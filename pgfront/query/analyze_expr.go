@@ -286,7 +286,7 @@ func (a *analyzer) caseCondition(operand expr, when *pg_query.CaseWhen, s *scope
 	}
 	if operand != nil {
 		a.work.reuse(operand)
-		cond, err = a.binary("=", operand, cond, when.Location)
+		cond, err = a.binaryOfValues("=", operand, cond, when.Location)
 		markImplied(cond)
 		return cond, err
 	}

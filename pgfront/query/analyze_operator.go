@@ -97,7 +97,8 @@ func (a *analyzer) distinctFrom(x *pg_query.A_Expr, s *scope) (expr, error) {
 
 // distinct makes left IS [NOT] DISTINCT FROM right, of rows pair by pair.
 func (a *analyzer) distinct(left, right expr, not bool, at int32) (expr, error) {
-	if l, r, ok := comparedByField(left, right); ok {
+	if areConstructors(left, right) || areUnlikeRows(left, right) {
+		l, r := left.(*rowExpr), right.(*rowExpr)
 		if len(l.args) != len(r.args) {
 			return nil, pgerror.Newf(pgerrcode.SyntaxError, "unequal number of entries in row expressions").At(at)
 		}

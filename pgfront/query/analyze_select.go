@@ -214,7 +214,7 @@ func (a *analyzer) recordStar(ind *pg_query.A_Indirection, s *scope) ([]target, 
 	if err != nil {
 		return nil, err
 	}
-	shape := recordShape(e)
+	shape := selectableFields(e)
 	if _, isRow := e.(*rowExpr); shape == nil && !isRow {
 		return nil, pgerror.Newf(pgerrcode.WrongObjectType, "record type has not been registered").At(syntax.Location(ind.Arg))
 	}

@@ -48,7 +48,7 @@ func (s *fieldSelect) with(in []expr) expr {
 
 // field analyzes (base).name.
 func (a *analyzer) field(base expr, name string, at int32) (expr, error) {
-	shape := recordShape(base)
+	shape := selectableFields(base)
 	if _, isRow := base.(*rowExpr); shape == nil && !isRow {
 		return nil, pgerror.Newf(pgerrcode.WrongObjectType,
 			"column notation .%s applied to type %s, which is not a composite type",
@@ -111,6 +111,17 @@ func agreedValue(fields []expr, name string, at int32) (expr, error) {
 		return values[0], nil
 	}
 	return newCall("agreed", builtins.FnN(first), false, false, fields, t)
+}
+
+// selectableFields is recordShape with the names by which the query selects the fields.
+func selectableFields(record expr) []outColumn {
+	shape := recordShape(record)
+	if row, ok := record.(*rowExpr); ok {
+		for i, alias := range row.aliases {
+			shape[i].name = alias
+		}
+	}
+	return shape
 }
 
 // recordShape returns the fields of a record that a function or a subquery returns, nil if unknown.

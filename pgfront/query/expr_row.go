@@ -14,6 +14,8 @@ import (
 type rowExpr struct {
 	args  []expr
 	names []string // nil for ROW(…): f1, f2 …
+	// aliases are what the query calls the columns of a relation. (row).name and (row).* go by them, and the value by names.
+	aliases []string
 	// padded is set for the row of a relation that an outer join may have filled up: the row
 	// itself is null where there is none.
 	padded  bool
@@ -55,7 +57,7 @@ func (r *rowExpr) inputs() []expr {
 }
 
 func (r *rowExpr) with(in []expr) expr {
-	out := &rowExpr{args: in[:len(r.args)], names: r.names, padded: r.padded}
+	out := &rowExpr{args: in[:len(r.args)], names: r.names, aliases: r.aliases, padded: r.padded}
 	if r.witness != nil {
 		out.witness = in[len(r.args)]
 	}
@@ -93,15 +95,20 @@ func (r *rowComparison) with(in []expr) expr {
 	return &rowComparison{name: r.name, equals: in[:n], last: in[n:], allow: r.allow}
 }
 
-// comparedByField returns two operands as rows, if SQL's rules for row constructors apply to them. The row of a relation
-// is one value, in which nulls are equal and sort last. Such values compare only if their fields have the same types.
-func comparedByField(left, right expr) (l, r *rowExpr, ok bool) {
-	l, _ = left.(*rowExpr)
-	r, _ = right.(*rowExpr)
-	if l == nil || r == nil {
-		return nil, nil, false
-	}
-	return l, r, (l.names == nil && r.names == nil) || !slices.Equal(typesOf(l.args), typesOf(r.args))
+// areConstructors reports whether both operands are ROW(…), which SQL compares field by field. The row of a relation is
+// one value.
+func areConstructors(left, right expr) bool {
+	l, _ := left.(*rowExpr)
+	r, _ := right.(*rowExpr)
+	return l != nil && r != nil && l.names == nil && r.names == nil
+}
+
+// areUnlikeRows reports whether both operands are rows whose fields have different types. They cannot be compared as
+// two values, so they too are compared field by field.
+func areUnlikeRows(left, right expr) bool {
+	l, _ := left.(*rowExpr)
+	r, _ := right.(*rowExpr)
+	return l != nil && r != nil && !slices.Equal(typesOf(l.args), typesOf(r.args))
 }
 
 // pairwise compares the fields of two rows that have the same length.
@@ -115,12 +122,8 @@ func pairwise(l, r *rowExpr, compare func(left, right expr) (expr, error)) (pair
 	return pairs, nil
 }
 
-// rowOperator compares two row constructors; nil if the operands are not both such.
-func (a *analyzer) rowOperator(name string, left, right expr, at int32) (expr, error) {
-	l, r, ok := comparedByField(left, right)
-	if !ok {
-		return nil, nil
-	}
+// rowOperator compares two rows field by field.
+func (a *analyzer) rowOperator(name string, l, r *rowExpr, at int32) (expr, error) {
 	if len(l.args) != len(r.args) {
 		return nil, pgerror.Newf(pgerrcode.SyntaxError, "unequal number of entries in row expressions").At(at)
 	}
@@ -128,7 +131,7 @@ func (a *analyzer) rowOperator(name string, left, right expr, at int32) (expr, e
 		return nil, pgerror.Newf(pgerrcode.FeatureNotSupported, "cannot compare rows of zero length").At(at)
 	}
 	pairs := func(name string) ([]expr, error) {
-		return pairwise(l, r, func(left, right expr) (expr, error) { return a.binary(name, left, right, at) })
+		return pairwise(l, r, func(left, right expr) (expr, error) { return a.binaryOfValues(name, left, right, at) })
 	}
 	switch name {
 	case "=", "<>":

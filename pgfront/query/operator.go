@@ -10,8 +10,17 @@ import (
 
 // binary makes the call of a binary operator over analyzed operands.
 func (a *analyzer) binary(name string, left, right expr, at int32) (expr, error) {
-	if done, err := a.rowOperator(name, left, right, at); done != nil || err != nil {
-		return done, err
+	if areConstructors(left, right) {
+		return a.rowOperator(name, left.(*rowExpr), right.(*rowExpr), at)
+	}
+	return a.binaryOfValues(name, left, right, at)
+}
+
+// binaryOfValues is like binary, but takes ROW(…) for one value, in which nulls are equal and sort last. That is what a
+// row is as a field of another, and as the operand of CASE.
+func (a *analyzer) binaryOfValues(name string, left, right expr, at int32) (expr, error) {
+	if areUnlikeRows(left, right) {
+		return a.rowOperator(name, left.(*rowExpr), right.(*rowExpr), at)
 	}
 	op, err := overload.FindOperator(name, left.typ(), right.typ(), at)
 	if err != nil {

@@ -405,7 +405,7 @@ func (s *scope) unqualified(name string, at int32, outermost *pg_query.SelectStm
 	if err != nil {
 		return nil, err
 	}
-	if entry != nil && (entry.scalar || len(entry.columns) == 0 || entry.columns[0].synonym != name) {
+	if entry != nil {
 		return s.variable(entry.wholeRow(outermost, at), level, at)
 	}
 	level, _ = s.search(func(n *namespace) (_ bool, err error) {
@@ -500,6 +500,8 @@ type levelState struct {
 	after     bool
 	outerUses []expr
 	grouping  bool // there is a call of GROUPING
+	// subqueries has the first subquery with each text, if the level has a GROUP BY: see noteTwin.
+	subqueries map[string]*query
 }
 
 func (l *levelState) noteOuterUse(e expr) {
@@ -525,7 +527,7 @@ func (s *scope) keepOuterUses() func() {
 	}
 	return func() {
 		for level, n := range uses {
-			level.outerUses = level.outerUses[:n]
+			clear(level.outerUses[n:]) // subqueries keep their places in the list
 		}
 	}
 }

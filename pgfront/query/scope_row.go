@@ -26,7 +26,7 @@ func (e *rangeEntry) wholeRow(outermost *pg_query.SelectStmt, at int32) expr {
 		if e.desc != nil { // the row is of the relation's type, whatever its columns are called here
 			name = e.desc.Columns[i].Name
 		}
-		row.args, row.names = append(row.args, c.e), append(row.names, name)
+		row.args, row.names, row.aliases = append(row.args, c.e), append(row.names, name), append(row.aliases, c.name)
 	}
 	return row
 }

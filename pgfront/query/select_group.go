@@ -16,7 +16,8 @@ func (b *selectBuilder) group() error {
 	if len(b.stmt.GroupClause) == 0 {
 		return nil
 	}
-	b.s.clause = clauseGroup
+	b.s.clause, b.s.level.after = clauseGroup, false
+	defer func() { b.s.level.after = true }()
 	b.sets = [][]int{nil}
 	for _, n := range b.stmt.GroupClause {
 		sets, err := b.groupItem(n)
@@ -165,11 +166,6 @@ func (b *selectBuilder) aggregate() error {
 			return true
 		})
 	}
-	for _, use := range level.outerUses {
-		if err := b.checkOuterUse(use); err != nil {
-			return err
-		}
-	}
 	b.plan = n
 	if r := rangeOf(n); r != nil { // a count over a bare range needs no scan
 		b.plan = r
@@ -179,6 +175,11 @@ func (b *selectBuilder) aggregate() error {
 	b.groupingSlot = b.keySlot + len(b.groupBy)
 	if err := b.regroup(); err != nil {
 		return err
+	}
+	for _, use := range level.outerUses {
+		if err := b.checkOuterUse(use); err != nil {
+			return err
+		}
 	}
 	n.groupings = b.groupings
 	if b.having != nil {

@@ -22,7 +22,7 @@ func (b *selectBuilder) regroup() (err error) {
 	}
 	listed := func(e *expr) {
 		if i := b.keyIndex(*e); i >= 0 && err == nil {
-			*e = b.key(i)
+			*e = b.asKey(*e, i)
 			return
 		}
 		over(e)
@@ -70,7 +70,7 @@ func (b *selectBuilder) overGroups(e expr) (expr, error) {
 // partOverGroups returns what takes the place of a part of an expression, or nil if the part stays.
 func (b *selectBuilder) partOverGroups(e expr) (expr, error) {
 	if i := b.keyIndex(e); i >= 0 && b.meansKey(e) {
-		return b.key(i), nil
+		return b.asKey(e, i), nil
 	}
 	switch e := e.(type) {
 	case *groupingExpr:
@@ -208,6 +208,14 @@ func isComputed(e expr) bool { _, is := e.(*computed); return is }
 // keyIndex finds e among the group keys, -1 if it is none.
 func (b *selectBuilder) keyIndex(e expr) int { return b.groupIndex.find(e) }
 
-func (b *selectBuilder) key(i int) expr {
+// asKey returns what replaces e, which is key i. The subqueries of e are then not evaluated after the grouping, so they
+// may refer to any column.
+func (b *selectBuilder) asKey(e expr, i int) expr {
+	walk(e, func(part expr) bool {
+		if q := queryOf(part); q != nil {
+			clear(b.s.level.outerUses[q.firstUse:q.lastUse])
+		}
+		return true
+	})
 	return &computed{slot: new(b.keySlot + i), t: b.groupBy[i].typ(), text: b.groupBy[i].String()}
 }

@@ -141,8 +141,8 @@ func (c *creation) plan(ctx context.Context, d state.Desc) (*redefinition, error
 		return nil, err
 	}
 	s, differences := c.session, c.compare(ctx, d, true)
-	if impossible := differences.With(definition.Impossible); len(impossible) > 0 {
-		return nil, errImpossible(d, impossible[0])
+	if len(differences.With(definition.Impossible)) > 0 {
+		return nil, errImpossible(d, differences)
 	}
 	r := &redefinition{session: s, present: d, columns: columnsEdit{session: s, stream: d.Name},
 		applied: differences.With(definition.Applied),
@@ -159,11 +159,19 @@ func (c *creation) plan(ctx context.Context, d state.Desc) (*redefinition, error
 	return r, r.readActions(ctx, c.stmt)
 }
 
-func errImpossible(d state.Desc, diff definition.Difference) error {
+// errImpossible is the error for the first difference that is impossible.
+func errImpossible(d state.Desc, differences definition.Differences) error {
+	impossible := differences.With(definition.Impossible)
+	diff := impossible[0]
 	hint := "Nothing was changed. walle schema prints the present definition. Add another column, " +
 		"or create another stream and fill it with INSERT … SELECT."
-	if d.Consumer != nil {
+	switch {
+	case d.Consumer != nil:
 		hint = hintReplaceConsumer
+	case diff.Instead != "":
+		hint = "Nothing was changed. " + diff.Instead
+	case diff.Alter != "": // a check, which may read a column that the statement adds
+		hint = "Nothing was changed. " + hintOnPurpose + append(differences.With(definition.Applied), impossible...).Script()
 	}
 	return pgerror.Newf(pgerrcode.FeatureNotSupported, "%s \"%s\" cannot be altered as stated: %s", cluster.Noun(d), d.Name, diff.Fact).
 		WithDetail("%s", diff.Reason).WithHint("%s", hint)

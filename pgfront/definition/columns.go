@@ -80,16 +80,24 @@ func (c *comparison) compareKey() {
 	}
 }
 
+const reasonFormerVersion = "A former version of the program must not bring it back."
+
+// isFormerColumn reports whether a column with a name was dropped or renamed, and no other has that name now.
+func (c *comparison) isFormerColumn(name string) bool {
+	isNamed := func(has state.Column) bool { return has.Name == name }
+	return c.desc.Schema.Index(name) < 0 &&
+		(slices.ContainsFunc(c.desc.Schema.Columns, isNamed) || c.snapshot.ColumnKnownAs(c.desc, name) >= 0)
+}
+
 // compareMissing handles a stated column that the stream lacks, and reports whether it is to be added.
 func (c *comparison) compareMissing(def sql.ColumnDef, wants state.Column) bool {
 	diff := c.columnChange(def, sql.AddColumn, "is missing", "ADD COLUMN "+columnText(wants))
-	dropped := slices.ContainsFunc(c.desc.Schema.Columns, func(has state.Column) bool { return has.Name == def.Name })
 	isConstant := sql.IsConstant(def.Default) // ADD COLUMN has a value for it, even if that depends on the time zone
 	needsValues := wants.NotNull && wants.Default == nil && !(isConstant && wants.Current().IsComputed())
 	switch {
-	case dropped || c.snapshot.ColumnKnownAs(c.desc, def.Name) >= 0:
+	case c.isFormerColumn(def.Name):
 		diff.Verdict, diff.Fact = Kept, columnFact(def.Name, "was dropped or renamed")
-		diff.Reason = "A former version of the program must not bring it back."
+		diff.Reason = reasonFormerVersion
 		if c.desc.Shared || needsValues { // ALTER would refuse it
 			diff.Alter = ""
 		}
@@ -115,7 +123,7 @@ func (c *comparison) compareColumn(def sql.ColumnDef, wants state.Column, index 
 	}
 	switch {
 	case wants.NotNull && !has.NotNull:
-		c.note(Kept, columnFact(def.Name, "allows nulls"), "A column never becomes NOT NULL, because entries may have nulls in it.")
+		c.found = append(c.found, c.missingNotNull(has))
 	case !wants.NotNull && has.NotNull && index+1 != c.desc.Schema.Key && !slices.Contains(c.desc.Schema.PrimaryColumns(), index+1):
 		diff := c.columnChange(def, sql.DropNotNull, "is NOT NULL", "DROP NOT NULL")
 		if !def.Nullable {
@@ -126,6 +134,21 @@ func (c *comparison) compareColumn(def sql.ColumnDef, wants state.Column, index 
 	if def.Default != nil {
 		c.compareDefault(def, has)
 	}
+}
+
+// missingNotNull judges a NOT NULL that a column lacks. A new one is an error, since the program would run unguarded.
+func (c *comparison) missingNotNull(has state.Column) Difference {
+	diff := Difference{Verdict: Impossible, Fact: columnFact(has.Name, "allows nulls"), Reason: "Entries may have nulls in it."}
+	if slices.ContainsFunc(has.Former, func(was state.Definition) bool { return was.NotNull }) {
+		diff.Verdict, diff.Reason = Kept, "Its NOT NULL was dropped. "+reasonFormerVersion
+		return diff
+	}
+	name := quote.Name(has.Name)
+	diff.Instead = "Leave out NOT NULL. To refuse nulls, run " + c.alter(c.addCheck("CHECK ("+name+" IS NOT NULL)")) + "."
+	if c.desc.Schema.IsTable() {
+		diff.Instead += " If the table has never had a row, you can run " + c.alter("ALTER COLUMN "+name+" SET NOT NULL") + " instead."
+	}
+	return diff
 }
 
 // compareType judges two different types. If the stated one is applied, it gives that type to has.

@@ -40,6 +40,7 @@ type Difference struct {
 	Fact    string // what differs, as a clause: option "retention" is '90d', not '30d'
 	Reason  string // a sentence about why it is not Applied
 	Alter   string // the statement that removes the difference; "" if there is none
+	Instead string // sentences about what to do if it is Impossible; "" if Alter says that, or only another column helps
 
 	// Alter, as the parser would return it:
 	column  *sql.ColumnAction

@@ -9,8 +9,9 @@
 // The rules of Compare let two versions of a program state their definitions in any order:
 //
 //  1. What is not stated stays.
-//  2. A difference that could lose entries, or refuse the rows of the other version, is Kept.
-//  3. A difference that no ALTER can remove is Impossible.
+//  2. A difference that could lose entries, or undo a change of the other version, is Kept.
+//  3. A difference that no ALTER can remove is Impossible. So is a new key, check or NOT NULL: the program relies on it,
+//     and only ALTER tests the existing rows.
 //
 // Start at compare.go. The statements themselves are in package admin.
 package definition

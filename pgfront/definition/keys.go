@@ -55,7 +55,7 @@ func (c *comparison) compareFurtherKeys() {
 		switch has, dropped := c.findUnique(k.ColumnNames()...); {
 		case has:
 		case dropped:
-			c.note(Kept, "its unique key on "+keyColumnsText(k)+" was dropped", "A former version of the program must not bring it back.")
+			c.note(Kept, "its unique key on "+keyColumnsText(k)+" was dropped", reasonFormerVersion)
 		default:
 			c.note(Impossible, "it lacks a unique key on "+keyColumnsText(k), "If it has never had a row, run "+c.alter("ADD "+constraintText(k))+".")
 		}

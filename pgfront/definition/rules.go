@@ -43,19 +43,38 @@ func (c *comparison) compareCounter() {
 	}
 }
 
-// compareChecks matches the stated checks with the present ones by their conditions.
+// compareChecks matches the stated checks with the present ones by their conditions. A new one is an error, as for keys.
 func (c *comparison) compareChecks() {
 	stated, present := c.stated.Request.Schema, c.desc.Schema
 	for _, check := range stated.Checks {
 		condition := rowrule.Condition(check, stated)
-		if slices.ContainsFunc(present.Checks, func(has state.Check) bool { return !has.Dropped && rowrule.Condition(has, present) == condition }) {
-			continue
+		hasCheck := func(dropped bool) bool {
+			return slices.ContainsFunc(present.Checks, func(has state.Check) bool {
+				return has.Dropped == dropped && rowrule.Condition(has, present) == condition
+			})
 		}
-		action := "ADD " + checkText(check, stated) + either(c.desc.Shared, "", " NOT VALID")
+		readsFormerColumn := slices.ContainsFunc(check.Condition, func(f state.Fragment) bool {
+			return f.Column != 0 && c.isFormerColumn(stated.NameOf(f.Column))
+		})
+		action := c.addCheck(checkText(check, stated))
 		if present.CheckIndex(check.Name) >= 0 {
 			action = "DROP CONSTRAINT " + quote.Name(check.Name) + ", " + action
 		}
-		c.found = append(c.found, Difference{Verdict: Kept, Fact: "it lacks the check " + condition, Alter: c.alter(action),
-			Reason: "Existing rows, or other versions of the program, may violate a new check."})
+		diff := Difference{Verdict: Impossible, Fact: "it lacks the check " + condition, Alter: c.alter(action),
+			Reason: "Existing rows, or other versions of the program, may violate a new check."}
+		switch {
+		case hasCheck(false):
+			continue
+		case readsFormerColumn:
+			diff.Verdict, diff.Alter, diff.Reason = Kept, "", "It reads a column that was dropped or renamed."
+		case hasCheck(true):
+			diff.Verdict, diff.Reason = Kept, "It was dropped. "+reasonFormerVersion
+		}
+		c.found = append(c.found, diff)
 	}
+}
+
+// addCheck returns the action of ALTER that adds a check. Only the rows of a shared stream can be validated.
+func (c *comparison) addCheck(check string) string {
+	return "ADD " + check + either(c.desc.Shared, "", " NOT VALID")
 }

@@ -24,7 +24,6 @@ func (s adminSession) User() string                             { return s.user 
 func (s adminSession) Database() string                         { return s.database }
 func (s adminSession) Role() rights.OID                         { return s.access.Role() }
 func (s adminSession) SessionUser() rights.OID                  { return s.access.SessionUser }
-func (s adminSession) IsOffPath(name sql.Name) bool             { return s.view.isOffPath(name) }
 func (s adminSession) Sees(d *state.Desc) bool                  { return s.access.Sees(d) }
 func (s adminSession) MustOwn(d state.Desc) error               { return s.access.MustOwn(d) }
 func (s adminSession) MayCreate() (rights.OID, error)           { return s.access.MayCreate() }
@@ -38,6 +37,10 @@ func (s adminSession) Planner() *query.Planner {
 
 func (s adminSession) StreamName(stmt sql.Statement, name sql.Name) (string, error) {
 	return s.streamName(stmt, name)
+}
+
+func (s adminSession) NewStreamName(stmt sql.Statement, name sql.Name) (string, error) {
+	return s.newStreamName(stmt, name)
 }
 
 func (s adminSession) FindStream(

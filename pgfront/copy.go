@@ -139,9 +139,6 @@ func (p *copyPlan) checkForced(option string, named map[string]bool, copied []st
 // does, rather than as the SELECT that it is made into.
 func (p *copyPlan) checkStreamColumns(r *resolver) error {
 	stmt := p.stmt
-	if r.session.view.isOffPath(stmt.Stream) {
-		return nil // the SELECT will tell
-	}
 	if _, err := r.session.streamName(stmt, stmt.Stream); err != nil {
 		return nil // another relation: the SELECT will tell
 	}

@@ -70,11 +70,11 @@ func listen(ctx context.Context, s *session, stmt *sql.Listen) (err error) {
 	target, _ := known.Stream(name)
 	c.writer = ofWriter && !shadowed && target.Independent == state.On && s.access.Sees(&target)
 	if !c.writer {
-		c.desc, err = s.stream(ctx, stmt, sql.Name{Name: stmt.Channel, Location: -1}, rights.Select)
+		c.desc, err = s.stream(ctx, stmt, sql.Name{Schema: schemaPublic, Name: stmt.Channel, Location: -1}, rights.Select)
 		c.writer = ofWriter && err != nil && s.server.explain(err).Code == pgerrcode.UndefinedTable
 	}
 	if c.writer {
-		c.desc, err = s.stream(ctx, stmt, sql.Name{Name: name, Location: -1}, rights.Select)
+		c.desc, err = s.stream(ctx, stmt, sql.Name{Schema: schemaPublic, Name: name, Location: -1}, rights.Select)
 	}
 	if err != nil {
 		return hinted(err, `A channel is a stream's name, for its commits, or "writer:" and that name, for its writer.`)

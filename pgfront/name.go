@@ -1,6 +1,7 @@
 package pgfront
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -27,13 +28,21 @@ func (s *session) streamName(stmt sql.Statement, n sql.Name) (string, error) {
 	}
 	switch n.Schema {
 	case "", schemaPublic:
-		s.view.warnIfOffPath(stmt, n)
-		return n.Name, nil
+		return n.Name, s.view.checkOnPath(stmt, n)
 	case schemaWalle, "pg_catalog", "information_schema":
 		return "", &pgerror.Error{Code: pgerrcode.WrongObjectType, Position: stmt.Position(n.Location),
 			Message: fmt.Sprintf("\"%s.%s\" is not a stream", n.Schema, n.Name), Hint: "Streams are in schema public."}
 	}
 	return "", &pgerror.Error{Code: pgerrcode.InvalidSchemaName, Position: stmt.Position(n.Location), Message: fmt.Sprintf("schema \"%s\" does not exist", n.Schema)}
+}
+
+// newStreamName is streamName for a stream that the statement creates.
+func (s *session) newStreamName(stmt sql.Statement, n sql.Name) (string, error) {
+	if err := s.view.checkCreatesOnPath(stmt, n); err != nil {
+		return "", err
+	}
+	n.Schema = cmp.Or(n.Schema, schemaPublic)
+	return s.streamName(stmt, n)
 }
 
 // errNoRelation is PostgreSQL's error about a name that nothing has.

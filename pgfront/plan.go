@@ -63,7 +63,7 @@ func (s *session) makePlan(p *prepared) error {
 		return sql.Located(p.stmt, err)
 	}
 	r.running, p.readClock, p.rereads = true, s.view.readClock, r.rereads
-	p.plan, p.names, p.deps, p.from = made, r, r.used, r.snapshot.Version()
+	p.plan, p.names, p.deps, p.from, p.path = made, r, r.used, r.snapshot.Version(), s.view.path
 	return nil
 }
 
@@ -87,8 +87,8 @@ func (s *session) beginStep(ctx context.Context) (end func()) {
 	}
 }
 
-// refresh makes p ready to run once more. It plans p again if its streams have changed. With
-// checkAtStart, the caller finds out whether they have changed on another node.
+// refresh makes p ready to run once more. It plans p again if its streams or search_path have changed. With
+// checkAtStart, the caller finds out whether the streams have changed on another node.
 func (s *session) refresh(p *prepared, checkAtStart bool) error {
 	if p.names.needsFreshColumns() && !checkAtStart {
 		if _, err := p.names.confirm(lookupTimeout, p.deps); err != nil {
@@ -101,7 +101,7 @@ func (s *session) refresh(p *prepared, checkAtStart bool) error {
 	}
 	snapshot := s.server.cfg.Catalog.Snapshot()
 	p.names.reset(snapshot)
-	if snapshot.Version() != p.from && p.names.outdates(p.deps) {
+	if p.path != s.view.path || snapshot.Version() != p.from && p.names.outdates(p.deps) {
 		return s.replan(p, p.params(), hashFields(p.columns()))
 	}
 	p.from = snapshot.Version()
@@ -117,7 +117,7 @@ func (s *session) replan(p *prepared, params []query.OID, result uint64) error {
 	if hashFields(next.columns()) != result {
 		return errResultChanged
 	}
-	p.kind, p.plan, p.names, p.deps, p.from = next.kind, next.plan, next.names, next.deps, next.from
+	p.kind, p.plan, p.names, p.deps, p.from, p.path = next.kind, next.plan, next.names, next.deps, next.from, next.path
 	return nil
 }
 

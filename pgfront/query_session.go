@@ -22,12 +22,12 @@ type querySession struct {
 	counters
 	session *session
 	style   query.Style // of the settings
+	path    string      // the setting search_path
 	roles   seenRoles
 
 	readClock bool // TransactionTime was called since makePlan has reset this
 
-	warnedOfUnseen bool                // see noteUnseen
-	offPath        map[offPathUse]bool // what warnIfOffPath has warned of
+	warnedOfUnseen bool // see noteUnseen
 }
 
 // seenRoles is the roles as the session sees them, made from those of the catalog.

@@ -1,61 +1,48 @@
 package pgfront
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/internal/quote"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/pgcatalog"
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
-// Queries look names up along search_path. All other statements take a name without a schema for one in public, which
-// released programs rely on. But a program that sets search_path to keep away from public, such as a test suite, must
-// not change its tables unawares. So these statements warn, and package admin refuses to drop such a table.
+// All streams are in schema public. A session that keeps public out of its search_path, such as a tenant's or a test's,
+// means another schema by a bare name. So no statement of that session finds or creates a stream by such a name.
 
-// isOffPath reports whether a name lacks a schema, and a query would not take it for the stream of that name.
-func (q *querySession) isOffPath(n sql.Name) bool {
+// checkOnPath returns 42P01 if a name has no schema, and search_path does not lead to the stream of that name.
+func (q *querySession) checkOnPath(stmt sql.Statement, n sql.Name) error {
 	if n.Schema != "" || !q.IsGiven("search_path") && !strings.HasPrefix(n.Name, "pg_") {
-		return false
+		return nil
 	}
 	catalog := pgcatalog.Catalog{Session: q, Resolver: &resolver{session: q.session}}
 	for _, schema := range catalog.SearchPath() {
 		if schema == schemaPublic {
-			return false
+			return nil
 		}
 		if catalog.Relation(schema, n.Name) != nil {
-			break
+			return errNoRelation(stmt, n).WithDetail("In search_path, %s.%s comes before schema public.", schema, quote.Name(n.Name)).
+				WithHint("Write public.%s.", quote.Name(n.Name))
 		}
 	}
-	return true
+	return explainOffPath(errNoRelation(stmt, n), n)
 }
 
-// offPathUse is what a session is warned of only once: a leader repeats its RENEW all the time.
-type offPathUse struct{ tag, name string }
+// checkCreatesOnPath returns 3F000 if the name of a new stream has no schema, and search_path lacks public.
+func (q *querySession) checkCreatesOnPath(stmt sql.Statement, n sql.Name) error {
+	if n.Schema != "" || slices.Contains(pgcatalog.Catalog{Session: q}.ExplicitPath(), schemaPublic) {
+		return nil
+	}
+	return explainOffPath(&pgerror.Error{Code: pgerrcode.InvalidSchemaName, Message: "no schema has been selected to create in",
+		Position: stmt.Position(n.Location)}, n)
+}
 
-// offPathUsesMax bounds the memory for them.
-const offPathUsesMax = 100
-
-// warnIfOffPath warns of a name for which isOffPath holds.
-func (q *querySession) warnIfOffPath(stmt sql.Statement, n sql.Name) {
-	if !q.isOffPath(n) {
-		return
-	}
-	use := offPathUse{stmt.Tag(), n.Name}
-	if q.offPath[use] {
-		return
-	}
-	if q.offPath == nil || len(q.offPath) == offPathUsesMax {
-		q.offPath = make(map[offPathUse]bool)
-	}
-	use.name = strings.Clone(use.name) // it may be part of a long statement
-	q.offPath[use] = true
-	full := schemaPublic + "." + quote.Name(n.Name)
-	q.session.hazards.Warn(hazard.OffPath,
-		pgerror.Newf(pgerrcode.Warning, "%s uses %s, which search_path hides from queries", use.tag, full).
-			WithDetail("All streams and tables are in schema public.").
-			WithHint("Write %s, or put public into search_path.", full))
+func explainOffPath(err *pgerror.Error, n sql.Name) error {
+	return err.WithDetail("All streams and tables are in schema public, which is not in search_path.").
+		WithHint("Write public.%s, or put public into search_path.", quote.Name(n.Name))
 }

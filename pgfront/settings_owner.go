@@ -36,7 +36,7 @@ func (s settingsOwner) SettingsChanged() {
 	s.access.Become(s.settings.Get("session_authorization"), s.settings.Get("role"))
 	s.settings.SetSuperuser(s.access.ProvedSuperuser())
 	s.out.role.Store(uint32(s.access.Role()))
-	s.view.style = pgcatalog.StyleOf(s.view)
+	s.view.style, s.view.path = pgcatalog.StyleOf(s.view), s.settings.Get("search_path")
 	s.codec = query.NewCodec(s.env(&resolver{session: s.session}, nil))
 	s.codec.Client = converting(s.settings.Get("client_encoding"))
 	s.out.encoder = rowEncoder{s.codec, s.server.memory}

@@ -111,15 +111,13 @@ func DropIndex(ctx context.Context, s Session, stmt *sql.DropIndex) error {
 	var names []string
 	for _, qualified := range stmt.Indexes {
 		name, err := s.StreamName(stmt, qualified)
-		if err != nil {
-			return err
-		}
-		if slices.Contains(names, name) {
-			continue
-		}
-		if d, ok := now.StreamOfIndex(name); ok && s.Sees(&d) {
+		switch d, ok := now.StreamOfIndex(name); {
+		case isNoStream(err):
+			err = skipIf(s, stmt.IfExists, errUndefinedIndex(name))
+		case err != nil, slices.Contains(names, name):
+		case ok && s.Sees(&d):
 			names, err = append(names, name), cmp.Or(s.MustOwn(d), mustBeNoConstraint(d, name))
-		} else {
+		default:
 			err = errNoIndex(s, now, name, stmt.IfExists)
 		}
 		if err != nil {
@@ -176,14 +174,18 @@ func errNoIndex(s Session, now *state.Snapshot, name string, ifExists bool) erro
 		return pgerror.Newf(pgerrcode.DependentObjectsStillExist, "cannot drop index %s because stream %s requires it", name, d.Name).
 			WithHint("Only the indexes of CREATE INDEX can be dropped.")
 	}
-	return skipIf(s, ifExists, pgerror.Newf(pgerrcode.UndefinedObject, "index \"%s\" does not exist", name))
+	return skipIf(s, ifExists, errUndefinedIndex(name))
+}
+
+func errUndefinedIndex(name string) *pgerror.Error {
+	return pgerror.Newf(pgerrcode.UndefinedObject, "index \"%s\" does not exist", name)
 }
 
 // AlterIndex runs ALTER INDEX, which changes nothing.
 func AlterIndex(ctx context.Context, s Session, stmt *sql.AlterIndex) error {
 	name, err := s.StreamName(stmt, stmt.Index)
 	if err != nil {
-		return err
+		return skipMissingRelation(s, stmt.IfExists, stmt.Index.Name, err)
 	}
 	now, err := s.Cluster().Catalog.Refresh(ctx)
 	if err != nil {

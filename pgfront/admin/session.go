@@ -30,8 +30,8 @@ type Session interface {
 
 	// StreamName checks that a name is in the schema of streams, and returns its last part.
 	StreamName(sql.Statement, sql.Name) (string, error)
-	// IsOffPath reports whether a name lacks a schema, and search_path keeps queries from finding the stream by it.
-	IsOffPath(sql.Name) bool
+	// NewStreamName is StreamName for a stream that the statement creates.
+	NewStreamName(sql.Statement, sql.Name) (string, error)
 	// FindStream looks a stream up in a fresh catalog. The role must see it, and have the privileges, if any.
 	FindStream(ctx context.Context, stmt sql.Statement, name sql.Name, needs rights.Privileges) (state.Desc, error)
 	// Sees reports whether the role may know of a stream or a consumer.

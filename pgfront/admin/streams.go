@@ -30,7 +30,7 @@ func CreateStream(ctx context.Context, s Session, stmt *sql.CreateStream) error 
 
 // streamCreation reads CREATE STREAM. With OR ALTER, the right to create matters only if the stream is new.
 func streamCreation(ctx context.Context, s Session, stmt *sql.CreateStream) (*creation, error) {
-	name, err := s.StreamName(stmt, stmt.Stream)
+	name, err := s.NewStreamName(stmt, stmt.Stream)
 	if err != nil {
 		return nil, err
 	}

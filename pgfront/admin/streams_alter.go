@@ -20,7 +20,7 @@ import (
 func AlterStream(ctx context.Context, s Session, stmt *sql.AlterStream) error {
 	name, err := s.StreamName(stmt, stmt.Stream)
 	if err != nil {
-		return err
+		return skipMissingRelation(s, stmt.IfExists, stmt.Stream.Name, err)
 	}
 	s = limitedFor(s, stmt)
 	switch action := stmt.Action.(type) {
@@ -41,14 +41,16 @@ func AlterStream(ctx context.Context, s Session, stmt *sql.AlterStream) error {
 	default:
 		err = changeStream(ctx, s, name, stmt)
 	}
-	if stmt.IfExists && isNoStream(err) {
-		s.Notice("NOTICE", &pgerror.Error{
-			Code:    pgerrcode.SuccessfulCompletion,
-			Message: fmt.Sprintf("relation \"%s\" does not exist, skipping", name),
-		})
-		err = nil
+	return skipMissingRelation(s, stmt.IfExists, name, err)
+}
+
+// skipMissingRelation returns err. With IF EXISTS, it makes a notice of one that says that the relation does not exist.
+func skipMissingRelation(s Session, ifExists bool, name string, err error) error {
+	if !ifExists || !isNoStream(err) {
+		return err
 	}
-	return err
+	s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "relation \"%s\" does not exist, skipping", name))
+	return nil
 }
 
 // isNoStream reports whether an error says that a stream does not exist.

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,16 +19,13 @@ import (
 func DropStream(ctx context.Context, s Session, stmt *sql.DropStream) error {
 	name, err := s.StreamName(stmt, stmt.Stream)
 	if err != nil {
-		return err
+		return skipMissingRelation(s, stmt.IfExists, stmt.Stream.Name, err)
 	}
 	var was state.Desc
 	req := catalog.DropRequest{Ref: state.Ref{Name: name}, IfExists: stmt.IfExists, Cascade: stmt.Cascade}
 	req.Guard = func(d state.Desc) error {
 		if d.Consumer == nil {
 			was = d
-		}
-		if d.Schema.IsTable() {
-			return cmp.Or(s.MustOwn(d), mustBeOnPath(s, stmt.Stream))
 		}
 		return s.MustOwn(d)
 	}

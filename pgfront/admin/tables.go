@@ -56,9 +56,7 @@ func limitedFor(s Session, stmt *sql.AlterStream) Session {
 func DropTable(ctx context.Context, s Session, stmt *sql.DropTable, refusal error) error {
 	s = tablesOnly{s, "DROP"}
 	var found []sql.Name
-	for _, written := range stmt.Tables {
-		name := written
-		name.Schema = cmp.Or(name.Schema, "public") // mustBeOnPath takes the place of a warning
+	for _, name := range stmt.Tables {
 		d, err := s.FindStream(ctx, stmt, name, 0)
 		switch {
 		case isNoStream(err) && stmt.IfExists:
@@ -69,7 +67,7 @@ func DropTable(ctx context.Context, s Session, stmt *sql.DropTable, refusal erro
 		case err != nil:
 			return err
 		}
-		if err := cmp.Or(s.MustOwn(d), mustBeOnPath(s, written), refusal); err != nil {
+		if err := cmp.Or(s.MustOwn(d), refusal); err != nil {
 			return err
 		}
 		if !slices.ContainsFunc(found, func(n sql.Name) bool { return n.Name == name.Name }) {
@@ -88,17 +86,6 @@ func DropTable(ctx context.Context, s Session, stmt *sql.DropTable, refusal erro
 		}
 	}
 	return nil
-}
-
-// mustBeOnPath refuses to drop a table that search_path hides: the client may mean one in another schema. IF EXISTS
-// does not skip it either, because the CREATE TABLE that usually follows would find the table with its old rows.
-func mustBeOnPath(s Session, table sql.Name) error {
-	if !s.IsOffPath(table) {
-		return nil
-	}
-	return pgerror.Newf(pgerrcode.UndefinedTable, "table \"%s\" is not on the search path", table.Name).
-		WithDetail("Schema public has a table of that name, which search_path hides from queries.").
-		WithHint("To drop that table, write public.%s.", quote.Name(table.Name))
 }
 
 // CreateSchema runs CREATE SCHEMA IF NOT EXISTS public.

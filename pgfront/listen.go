@@ -108,14 +108,15 @@ func (cs *channels) change(ctx context.Context, c channelChange) error {
 	return cs.apply(ctx, c)
 }
 
-// commit does what a transaction block has asked for. The client gets a warning for a stream that
-// is gone by then.
-func (cs *channels) commit(ctx context.Context) {
+// applyBlock does what a transaction block has asked for. It precedes the block's append, so that a COMMIT which cannot
+// listen fails without any effect.
+func (cs *channels) applyBlock(ctx context.Context) error {
 	for _, c := range cs.session.tx.channels {
 		if err := cs.apply(ctx, c); err != nil {
-			cs.session.out.notice("WARNING", cs.session.server.explain(err))
+			return err
 		}
 	}
+	return nil
 }
 
 // settle commits or rolls back the changes that apply has made.

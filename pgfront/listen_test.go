@@ -115,6 +115,24 @@ func TestListen(t *testing.T) {
 	})
 }
 
+// TestListenFailsCommit fails if a COMMIT succeeds, or appends, although its LISTEN has had no effect.
+func TestListenFailsCommit(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 1)
+		conn := s.connect(0)
+		exec(t, conn, "CREATE STREAM kept", "CREATE STREAM gone", "CREATE TABLE t (n int)")
+		exec(t, conn, "BEGIN", "LISTEN kept", "LISTEN gone", "INSERT INTO t VALUES (1)")
+		exec(t, s.connect(0), "DROP STREAM gone")
+		_, err := conn.Exec(t.Context(), "COMMIT")
+		wantError(t, "COMMIT", err, "42P01")
+		var rows, channels int
+		err = conn.QueryRow(t.Context(), "SELECT (SELECT count(*) FROM t), (SELECT count(*) FROM pg_listening_channels())").Scan(&rows, &channels)
+		if err != nil || rows != 0 || channels != 0 {
+			t.Errorf("the failed COMMIT has left %d rows and %d channels: %v", rows, channels, err)
+		}
+	})
+}
+
 // TestListenDropped: a session that listens to a stream is told when the stream is
 // dropped: nothing more will come.
 func TestListenDropped(t *testing.T) {

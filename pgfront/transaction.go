@@ -162,6 +162,9 @@ func commit(ctx context.Context, s *session, stmt *sql.Commit) (*result, error) 
 	}
 	var appended engine.AppendResult
 	shared, err := s.tx.group.shared != nil, s.portals.readHeld(ctx)
+	if err == nil {
+		err = s.channels.applyBlock(ctx)
+	}
 	if err == nil && !s.tx.group.empty() {
 		if appended, err = s.appendNow(ctx); err == nil {
 			s.batch.noteAppend()
@@ -175,7 +178,6 @@ func commit(ctx context.Context, s *session, stmt *sql.Commit) (*result, error) 
 		reportLastEntry(s, appended.Last)
 	}
 	s.portals.keepHeld()
-	s.channels.commit(ctx)
 	s.endBlock(false, stmt.Chain)
 	return &result{tag: stmt.Tag()}, nil
 }

@@ -108,6 +108,11 @@ func (d directory) Definition(id replication.StreamID) uint64 { return d.catalog
 
 func (d directory) IsDropped(id replication.StreamID) bool { return !d.catalog.Snapshot().Has(id) }
 
+func (d directory) Confirm(ctx context.Context, id replication.StreamID) error {
+	_, err := d.catalog.Names.ConfirmLog(ctx, id)
+	return err
+}
+
 func (d directory) AwaitVersion(ctx context.Context, version replication.EntryID) error {
 	soon, cancel := context.WithTimeout(ctx, followDelay)
 	defer cancel()

@@ -19,11 +19,12 @@ type Consistency int
 const (
 	// Recent is what Engine.Bounds returns: usually some milliseconds behind the writer.
 	Recent Consistency = iota
-	// Fresh includes every append that was acknowledged or read before. It relies on the writer's lease. It becomes Recent
-	// on a node that reaches no majority of the members, or whose region has none.
+	// Nearby is Fresh if a majority of the members answers in this node's region, and otherwise Recent. It does not
+	// confirm the stream's definition.
+	Nearby
+	// Fresh includes every append that was acknowledged or read before, on any node, or fails with KindNoQuorum. It also
+	// fails if this node cannot get a change of the stream that a member knows. It relies on the writer's lease.
 	Fresh
-	// FreshAnywhere is Fresh, but also asks a majority that is in other regions.
-	FreshAnywhere
 	// Linearizable includes the same appends on every node and with any clock, or fails.
 	Linearizable
 )
@@ -32,7 +33,6 @@ const (
 type End struct {
 	Bounds
 	Confirmed bool // false if they are only Recent
-	CutOff    bool // they are, and no majority has answered the last question
 }
 
 // Target names a stream whose end is wanted.
@@ -43,19 +43,17 @@ type Ends struct {
 	engine    *Engine
 	asker     *question.Asker
 	directory atomic.Pointer[Directory]
-	// catchUpAt is the replication.Time before which no read waits for the catalog, since one has waited in vain.
-	catchUpAt atomic.Int64
 	finishing sync.Map // has the replication.StreamID of each running finishAsking
 }
 
 // Search is the search for the end of one stream. One goroutine uses it, once.
 type Search struct {
-	ends   *Ends
-	target Target
-	level  Consistency
-	far    bool           // a Fresh search leaves its region if it has to
-	cutOff bool           // it has become Recent, because no majority answers
-	poll   *question.Poll // a question that is under way; may be nil
+	ends     *Ends
+	target   Target
+	wanted   Consistency
+	level    Consistency    // how it searches: Fresh for Nearby too, and Recent once it has given up on a majority
+	poll     *question.Poll // a question that is under way; may be nil
+	outdated bool           // the last answers tell of a change of the stream that this node could not get
 
 	// These were noted before the last question.
 	first, localFirst replication.EntryID // of the stream, and of its part on the members
@@ -71,9 +69,9 @@ func (s *Ends) Ask(level Consistency, targets ...Target) []Search {
 	var asked []Target
 	for i, t := range targets {
 		q := &searches[i]
-		*q = Search{ends: s, target: t, level: level}
-		if level == FreshAnywhere {
-			q.level, q.far = Fresh, true
+		*q = Search{ends: s, target: t, wanted: level, level: level}
+		if level == Nearby {
+			q.level = Fresh
 		}
 		if level != Recent {
 			q.begin()
@@ -99,20 +97,6 @@ func (s *Ends) Find(ctx context.Context, level Consistency, t Target) (End, erro
 	return s.Ask(level, t)[0].Await(ctx)
 }
 
-// CatchUp gives this node's catalog the changes of some streams that a Fresh read would find. It asks once at most, and
-// waits for no entries.
-func (s *Ends) CatchUp(ctx context.Context, targets ...Target) {
-	if !s.catalog().KnowsAskEnd() { // no answer would tell of the catalog
-		return
-	}
-	for _, q := range s.Ask(Fresh, targets...) {
-		if q.poll != nil {
-			turn.Of(ctx).Pause()
-			q.nextTally(ctx)
-		}
-	}
-}
-
 // begin notes what this node knows before a question, and decides whether a Fresh read can have one.
 func (q *Search) begin() {
 	e, id := q.ends.engine, q.target.Stream
@@ -129,9 +113,9 @@ func (q *Search) begin() {
 	} else if p, hosted := e.node.Progress(id); hosted {
 		q.target.Writer = p.Standing().Writer
 	}
-	inReach := q.far || q.own.overdue || q.target.Config.Blocks(q.ends.catalog().IsNear)
+	inReach := q.wanted != Nearby || q.target.Config.Blocks(q.ends.catalog().IsNear)
 	if q.level == Fresh && (!inReach || q.ends.isCutOff(id)) {
-		q.level, q.cutOff = Recent, inReach
+		q.level = Recent
 	}
 }
 
@@ -171,8 +155,11 @@ func (q *Search) Await(ctx context.Context) (End, error) {
 		}
 		q.begin()
 	}
+	if q.wanted == Fresh {
+		return End{}, q.errCutOff()
+	}
 	b, err := e.Bounds(ctx, id, q.target.Config)
-	return End{Bounds: b, CutOff: q.cutOff || q.ends.isUnanswered(id)}, err
+	return End{Bounds: b}, err
 }
 
 // AwaitAll is Await for several searches, with a result for each. They wait together: each may take a second to give up
@@ -214,6 +201,10 @@ func (q *Search) commit(ctx context.Context) (replication.EntryID, error) {
 	switch {
 	case q.ends.catalog().IsDropped(id):
 		err = noStream("read", id)
+	case q.outdated && ctx.Err() != nil:
+		err = e.ended(ctx, "read", id)
+	case q.outdated:
+		err = errOutdated()
 	case q.level == Linearizable:
 		_, err = e.ReadPoint(ctx, id, q.target.Config)
 	default:
@@ -242,10 +233,10 @@ func (q *Search) insist(ctx context.Context) error {
 	complete, _ := e.freshness(id, q.target.Config)
 	answered, err := e.askMajority(ctx, id, q.target.Config, complete)
 	switch {
-	case answered: // ReadPoint has learned nothing of the catalog
-		q.ends.CatchUp(ctx, q.target)
+	case answered:
+		return q.confirmDefinition(ctx) // ReadPoint has learned nothing of the catalog
 	case err == nil:
-		q.level, q.cutOff = Recent, true
+		q.level = Recent
 		q.ends.watchCutOff(q.target)
 	case complete && ctx.Err() != nil:
 		q.ends.finishAsking(q.target)
@@ -270,7 +261,7 @@ func (q *Search) Try(ctx context.Context) (commit replication.EntryID, ok bool) 
 	pause := backoff.Delay{Min: time.Millisecond, Max: ownReplicaWait}
 	for deadline := e.uptime() + q.ends.timeout(); ; {
 		tally := q.nextTally(ctx)
-		if !tally.IsMajority() {
+		if !tally.IsMajority() || q.outdated {
 			return 0, false
 		}
 		late := e.uptime() >= deadline
@@ -286,7 +277,8 @@ func (q *Search) Try(ctx context.Context) (commit replication.EntryID, ok bool) 
 	}
 }
 
-// nextTally returns the answers to a question, once this node knows the changes of the stream that they tell of.
+// nextTally returns the answers to a question, once this node knows the changes of the stream that they tell of, or has
+// failed to get them.
 func (q *Search) nextTally(ctx context.Context) question.Tally {
 	poll := q.poll
 	if poll == nil {
@@ -294,7 +286,10 @@ func (q *Search) nextTally(ctx context.Context) question.Tally {
 	}
 	q.poll = nil
 	tally := poll.Wait(ctx)
-	q.ends.catchUp(ctx, q.target.Stream, tally)
+	if q.wanted != Nearby {
+		known := q.ends.catchUp(ctx, q.target.Stream, tally)
+		q.outdated = !known && q.wanted == Fresh // a Linearizable reader confirms its names by itself
+	}
 	return tally
 }
 

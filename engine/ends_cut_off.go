@@ -5,8 +5,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// When no majority has answered a Fresh read, the next ones do not wait for it again. The node asks in the background
-// instead, for as long as the stream has readers, so that they are fresh again as soon as a majority is back.
+// When no majority has answered a Fresh read, the next ones fail at once, so that their clients can move on. The node asks
+// in the background instead, for as long as the stream has readers, so that they succeed as soon as a majority is back.
 
 // isCutOff reports whether the members are being asked in the background, in vain so far. It counts as a read.
 func (s *Ends) isCutOff(id replication.StreamID) bool {
@@ -22,15 +22,19 @@ func (s *Ends) isCutOff(id replication.StreamID) bool {
 	return true
 }
 
-// isUnanswered reports whether no majority has answered the last question about a stream.
-func (s *Ends) isUnanswered(id replication.StreamID) bool {
-	s.engine.mu.Lock()
-	defer s.engine.mu.Unlock()
-	return s.engine.cache[id].unanswered
+// errCutOff is the error of a Fresh search that has given up on a majority. This node has read the stream before, so its
+// replica can serve a Recent read.
+func (q *Search) errCutOff() error {
+	err := &Error{Op: "read", Stream: q.target.Stream, Kind: KindNoQuorum,
+		Detail: "This node cannot tell whether it has all acknowledged rows."}
+	if q.hosted {
+		err.Hint = "Try again, or on another node. SET read_consistency = 'recent' reads the rows that this node knows."
+	}
+	return err
 }
 
 // finishAsking takes over the question of a read that was cancelled. Otherwise readers with a short timeout would never
-// find out that there is no majority, and each of them would fail.
+// find out that there is no majority, and each of them would time out.
 func (s *Ends) finishAsking(t Target) {
 	e := s.engine
 	e.mu.Lock()

@@ -8,7 +8,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Directory is what questions need of this node's catalog. Only AwaitVersion may block.
+// Directory is what questions need of this node's catalog. Only AwaitVersion and Confirm may block.
 type Directory interface {
 	// KnowsAskEnd reports whether all nodes know replication.AskEnd.
 	KnowsAskEnd() bool
@@ -21,6 +21,8 @@ type Directory interface {
 	Definition(id replication.StreamID) uint64
 	IsDropped(id replication.StreamID) bool
 	AwaitVersion(ctx context.Context, version replication.EntryID) error
+	// Confirm returns once the catalog has every acknowledged change of a stream.
+	Confirm(ctx context.Context, id replication.StreamID) error
 }
 
 // noDirectory serves until the catalog is open.
@@ -33,6 +35,7 @@ func (noDirectory) Version() replication.EntryID                            { re
 func (noDirectory) Definition(replication.StreamID) uint64                  { return 0 }
 func (noDirectory) IsDropped(replication.StreamID) bool                     { return false }
 func (noDirectory) AwaitVersion(context.Context, replication.EntryID) error { return nil }
+func (noDirectory) Confirm(context.Context, replication.StreamID) error     { return nil }
 
 func newEnds(e *Engine) *Ends {
 	s := &Ends{engine: e}
@@ -45,23 +48,6 @@ func newEnds(e *Engine) *Ends {
 func (s *Ends) Use(d Directory) { s.directory.Store(&d) }
 
 func (s *Ends) catalog() Directory { return *s.directory.Load() }
-
-// catchUp waits for the catalog if an answer tells of a change of the stream that this node has missed. A node that is
-// cut off from the catalog goes on with what it knows.
-func (s *Ends) catchUp(ctx context.Context, id replication.StreamID, tally question.Tally) {
-	catalog, clock := s.catalog(), s.engine.cfg.Clock
-	for _, a := range tally.Answers {
-		missed := a.Catalog > catalog.Version() && a.Definition != catalog.Definition(id)
-		if !missed || int64(clock.Now()) < s.catchUpAt.Load() {
-			continue
-		}
-		limited, cancel := context.WithTimeout(ctx, s.engine.Patience.question())
-		if catalog.AwaitVersion(limited, a.Catalog) != nil && ctx.Err() == nil {
-			s.catchUpAt.Store(int64(clock.Now().Add(retryAfter)))
-		}
-		cancel()
-	}
-}
 
 // askingNode implements question.Node.
 type askingNode struct{ *Ends }

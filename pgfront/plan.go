@@ -45,7 +45,9 @@ func (s *session) makePlan(p *prepared) error {
 	p.kind = s.server.kinds.kindOf(p.stmt)
 	s.view.readClock = false
 	made, err := p.kind.plan(s, p.stmt, p.types, r)
-	if fresh := r.newerCatalog(err); fresh != nil {
+	if fresh, doubt := r.newerCatalog(err); doubt != nil {
+		err = doubt
+	} else if fresh != nil {
 		r = &resolver{session: s, snapshot: fresh, rereads: p.rereads}
 		made, err = p.kind.plan(s, p.stmt, p.types, r)
 	}
@@ -97,7 +99,9 @@ func (s *session) refresh(p *prepared, checkAtStart bool) error {
 	} else if p.names.wantsFreshNames() {
 		_, _ = p.names.confirm(listTimeout, p.deps) // a tail goes on with the names that this node knows
 	} else if !checkAtStart {
-		s.catchUp(p)
+		if err := s.catchUp(p); err != nil {
+			return err
+		}
 	}
 	snapshot := s.server.cfg.Catalog.Snapshot()
 	p.names.reset(snapshot)

@@ -63,12 +63,32 @@ func (s *session) learnsColumns(p *prepared) bool {
 	return !slices.ContainsFunc(p.deps, func(d dependency) bool { return !q.prepared.HasTable(streamOID(d.id)) })
 }
 
-// catchUp gives this node the changes of a statement's streams that a default read has to know.
-func (s *session) catchUp(p *prepared) {
+// askMembers gives this node the changes of a statement's streams that a default read has to know. It returns the streams
+// unless their members have confirmed that.
+func (s *session) askMembers(p *prepared) (unconfirmed []dependency) {
 	if pinningPlan(p.plan) == nil || p.names.follows || s.reads.Consistency() != engine.Fresh {
-		return
+		return nil
 	}
-	s.server.cfg.Engine.Ends.CatchUp(s.life.running(), s.targetsOf(p.audited().deps)...)
+	deps := p.audited().deps
+	if s.server.cfg.Engine.Ends.ConfirmDefinitions(s.life.running(), s.targetsOf(deps)...) {
+		return nil
+	}
+	return deps
+}
+
+// catchUp is askMembers for a statement that must not run with old columns. That leaves out the streams which a query only
+// mentions, as in 't'::regclass: pg_catalog answers without a majority.
+func (s *session) catchUp(p *prepared) error {
+	unconfirmed := s.askMembers(p)
+	if q, isQuery := pinningPlan(p.plan).(*selectPlan); isQuery && !p.audited().names.hasRowType {
+		isMention := func(d dependency) bool { return !q.prepared.NamesTable(streamOID(d.id)) }
+		unconfirmed = slices.DeleteFunc(slices.Clone(unconfirmed), isMention)
+	}
+	if len(unconfirmed) == 0 {
+		return nil
+	}
+	_, err := p.names.confirm(lookupTimeout, unconfirmed)
+	return err
 }
 
 func (s *session) targetsOf(deps []dependency) (targets []engine.Target) {
@@ -85,7 +105,7 @@ func (s *session) confirmResult(p *prepared) error {
 	if p.columns() == nil {
 		return nil
 	}
-	s.catchUp(p)
+	s.askMembers(p) // if they do not answer, each execution checks the columns or fails
 	if s.isOutdated(p) {
 		return s.makePlan(p)
 	}
@@ -106,7 +126,9 @@ func (s *session) snapshot(ctx context.Context, tables []relation.Relation, grow
 		return sn, err
 	}
 	if q, isQuery := pinningPlan(p.plan).(*selectPlan); isQuery && q.prepared.ReadsNothing() && len(tables) == 0 {
-		s.catchUp(p)
+		if err := s.catchUp(p); err != nil {
+			return nil, err
+		}
 	}
 	if s.isOutdated(p) {
 		return nil, errOutdated
@@ -119,7 +141,9 @@ func (s *session) checkUnpinned() error {
 	if s.unchecked == nil {
 		return nil
 	}
-	s.catchUp(s.unchecked)
+	if err := s.catchUp(s.unchecked); err != nil {
+		return err
+	}
 	if s.isOutdated(s.unchecked) {
 		return errOutdated
 	}

@@ -1,7 +1,6 @@
 package pgfront
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -24,34 +23,54 @@ func mayBeOfColumns(err error) bool {
 
 // newerCatalog returns a fresh catalog if a statement was planned with an old one, and that may be why it failed, or it
 // needs fresh columns or names. Otherwise, or if this node finds no newer one, it returns nil.
-func (r *resolver) newerCatalog(failure error) *state.Snapshot {
-	suspect := mayBeOfColumns(failure) &&
-		!r.session.settings.ReadsLocal() && slices.ContainsFunc(r.used, func(d dependency) bool { return d.schema != nil })
+//
+// doubt takes the place of a failure that may be due to a change which this node cannot rule out. Programs take "column does
+// not exist" for a fault of their own, and would not try again.
+func (r *resolver) newerCatalog(failure error) (fresh *state.Snapshot, doubt error) {
+	suspect := mayBeOfColumns(failure) && !r.session.settings.ReadsLocal() && len(r.used) > 0
 	timeout := listTimeout
 	switch {
 	case r.refreshed:
-		return nil
+		return nil, nil
 	case r.needsFreshColumns():
 		timeout = lookupTimeout
 	case !suspect && !r.wantsFreshNames():
-		return nil
+		return nil, nil
 	}
-	var fresh *state.Snapshot
-	if failure != nil { // the statement may have more names than the planner has come to
-		fresh, _ = r.session.server.refreshWithin(r.session.life.running(), timeout)
+	var unconfirmed error
+	if failure == nil {
+		_, _ = r.confirm(timeout, r.used) // the execution asks again
 	} else {
-		fresh, _ = r.confirm(timeout, r.used)
+		unconfirmed = r.confirmFailed(timeout)
 	}
-	if fresh = cmp.Or(fresh, r.session.server.cfg.Catalog.Snapshot()); fresh.Version() != r.snapshot.Version() {
-		return fresh
+	now := r.session.server.cfg.Catalog.Snapshot()
+	if suspect && unconfirmed != nil {
+		return nil, errDoubtfulColumns(failure)
 	}
-	return nil
+	if now.Version() != r.snapshot.Version() {
+		return now, nil
+	}
+	return nil, nil
 }
 
-// confirm returns a catalog that is fresh for some streams. If it gets none in time, it returns what this node knows, and
-// an error.
-func (r *resolver) confirm(timeout time.Duration, deps []dependency) (*state.Snapshot, error) {
-	var names []state.Ref
+// confirmFailed is confirm for a statement that could not be planned. It asks the catalog first, because the statement may have
+// more names than the planner has come to.
+func (r *resolver) confirmFailed(timeout time.Duration) error {
+	_, err := r.session.server.refreshWithin(r.session.life.running(), timeout)
+	if _, independent := r.snapshot.Witnesses(refsOf(r.used)...); err != nil && independent {
+		_, err = r.confirm(timeout, r.used)
+	}
+	return err
+}
+
+func errDoubtfulColumns(failure error) error {
+	told, _ := errors.AsType[*pgerror.Error](failure)
+	return pgerror.Newf(pgerrcode.CannotConnectNow, "cannot tell whether the statement fits the present columns").
+		WithDetail("This node could not find out whether its catalog is up to date. By that catalog, %s.", told.Message).
+		WithHint("Try again, or on another node.")
+}
+
+func refsOf(deps []dependency) (names []state.Ref) {
 	for _, d := range deps {
 		if d.consumer != "" {
 			names = append(names, state.Ref{Name: d.consumer, Consumer: true})
@@ -59,10 +78,16 @@ func (r *resolver) confirm(timeout time.Duration, deps []dependency) (*state.Sna
 			names = append(names, state.Ref{Name: d.name})
 		}
 	}
+	return names
+}
+
+// confirm returns a catalog that is fresh for some streams. If it gets none in time, it returns what this node knows, and
+// an error.
+func (r *resolver) confirm(timeout time.Duration, deps []dependency) (*state.Snapshot, error) {
 	ctx, cancel := context.WithTimeout(r.session.life.running(), r.session.server.cfg.Engine.Patience.For(timeout))
 	defer cancel()
 	c := r.session.server.cfg.Catalog
-	_, err := c.Names.Confirm(ctx, names...)
+	_, err := c.Names.Confirm(ctx, refsOf(deps)...)
 	return c.Snapshot(), ended(ctx, err)
 }
 

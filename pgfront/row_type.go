@@ -19,7 +19,7 @@ func checkRowTypes(s *session) error {
 	return s.checkUnpinned()
 }
 
-// confirmRowTypes is the same for an INSERT. What that stores lasts, so unlike a query it does not go on without an answer,
+// confirmRowTypes is the same for an INSERT. What that stores lasts, so it does not go on without an answer,
 // whatever read_consistency says. A transaction asks once: in PostgreSQL, a later ALTER would wait for its end.
 func confirmRowTypes(ctx context.Context, s *session, deps []dependency) error {
 	now := resolver{session: s}

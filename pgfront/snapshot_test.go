@@ -2,17 +2,14 @@ package pgfront_test
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine/enginetest"
-	"github.com/walle-log/walle/replication"
 )
 
 // inTurn runs statements at different times: the clock of a bubble stands still while they run.
@@ -29,38 +26,64 @@ func runCase(t *testing.T, name string, test func(*testing.T)) {
 	t.Run(name, func(t *testing.T) { enginetest.Run(t, test) })
 }
 
-func notingHazards(names *[]string) func(*pgx.ConnConfig) {
-	return func(cfg *pgx.ConnConfig) {
-		cfg.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { *names = append(*names, n.ConstraintName) }
-	}
-}
-
-// A later stream is cut at every level, after a warning about another stream, and below the transaction's own rows.
+// A later stream is cut at every level, after a failure of another stream, and below the transaction's own rows.
 func TestLaterStreamsAreCut(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		s := serve(t, 3)
-		var hazards []string
-		shop, report := s.connect(0), s.connect(1, notingHazards(&hazards))
+		shop, report := s.connect(0), s.connect(1)
 		exec(t, shop, "CREATE TABLE orders (n int)", "CREATE TABLE payments (n int)", "CREATE TABLE mine (n int)", "CREATE STREAM log (n int)")
 		sold := 0
 		for _, level := range []string{"REPEATABLE READ", "SERIALIZABLE"} {
 			for _, consistency := range []string{"default", "recent", "linearizable"} {
-				hazards = nil
 				inTurn(t, report, "SET read_consistency = '"+consistency+"'", "BEGIN ISOLATION LEVEL "+level, "TABLE orders")
 				inTurn(t, shop, "INSERT INTO orders VALUES (1)", "INSERT INTO payments VALUES (1)", "INSERT INTO mine VALUES (1)",
 					"CLAIM STREAM log", "INSERT INTO log VALUES (1)", "RELEASE STREAM log")
 				exec(t, report, "CLAIM STREAM log", "INSERT INTO mine VALUES (100)")
 				eventually(t, report, fmt.Sprint(sold+100), "SELECT sum(n)::text FROM mine")
-				eventually(t, report, fmt.Sprint(sold+1), "SELECT sum(n)::text FROM log")
+				if consistency == "recent" {
+					eventually(t, report, fmt.Sprint(sold+1), "SELECT sum(n)::text FROM log")
+				} else {
+					_, err := report.Exec(t.Context(), "SAVEPOINT a; TABLE log")
+					wantError(t, level+", "+consistency, err, "40001")
+					exec(t, report, "ROLLBACK TO a")
+				}
 				eventually(t, report, fmt.Sprint(sold), "SELECT count(n)::text FROM payments")
 				exec(t, report, "ROLLBACK", "RELEASE STREAM log")
-				if !slices.Equal(hazards, []string{"skewed_snapshot"}) {
-					t.Errorf("%s, %s: the warnings are %q", level, consistency, hazards)
-				}
 				sold++
 			}
 		}
 	})
+}
+
+// A CLAIM moves the pin of its stream. That must show no payment without its order, and fail no transaction that is right.
+func TestClaimMovesPin(t *testing.T) {
+	const pay, order = "CLAIM STREAM payments; INSERT INTO payments VALUES (2)", "INSERT INTO orders VALUES (2)"
+	const first, sum = "SELECT FROM payments WHERE entry_id = 1", "SELECT sum(n)::text FROM "
+	for name, c := range map[string]struct {
+		before, meanwhile []string
+		read, want        string // want is "" if the read fails
+	}{
+		"payment alone":       {[]string{"TABLE orders", first}, []string{pay}, "payments", "3"},
+		"order after payment": {[]string{"TABLE orders", first}, []string{pay, order}, "payments", "3"},
+		"order first":         {[]string{"TABLE orders", first}, []string{order, pay}, "payments", ""},
+		"later stream":        {[]string{"TABLE payments"}, []string{pay, order}, "orders", "1"},
+	} {
+		runCase(t, name, func(t *testing.T) {
+			s := serve(t, 1)
+			shop, report := s.connect(0), s.connect(0)
+			exec(t, shop, "CREATE TABLE orders (n int)", "CREATE STREAM payments (n int)", "INSERT INTO orders VALUES (1)",
+				"CLAIM STREAM payments", "INSERT INTO payments VALUES (1)", "RELEASE STREAM payments")
+			inTurn(t, report, append([]string{"BEGIN ISOLATION LEVEL REPEATABLE READ"}, c.before...)...)
+			inTurn(t, shop, append(c.meanwhile, "RELEASE STREAM payments")...)
+			exec(t, report, "CLAIM STREAM payments")
+			if c.want != "" {
+				eventually(t, report, c.want, sum+c.read)
+				return
+			}
+			_, err := report.Exec(t.Context(), sum+c.read)
+			wantError(t, name, err, "40001")
+		})
+	}
 }
 
 // A cut must not hide an entry on which an INSERT of the transaction has rested.
@@ -100,19 +123,17 @@ func TestErasedEntriesOfLaterStream(t *testing.T) {
 		trim    string
 		version state.ClusterVersion
 		fails   bool
-		hazards int
 	}{
 		{trim: "ALTER STREAM payments SET (retention = '20s')"},
 		{trim: "TRIM STREAM payments TO 2", fails: true},
-		{trim: "TRIM STREAM payments TO 2", version: state.Version11, hazards: 1},
+		{trim: "TRIM STREAM payments TO 2", version: state.Version11, fails: true},
 	} {
 		runCase(t, c.trim, func(t *testing.T) {
 			s := &served{t: t, nodes: enginetest.New(t, 2), newest: c.version}
 			for _, node := range s.nodes.Nodes {
 				s.open(node, foundersOf(s.nodes))
 			}
-			var hazards []string
-			shop, report := s.connect(0), s.connect(1, notingHazards(&hazards))
+			shop, report := s.connect(0), s.connect(1)
 			exec(t, shop, "CREATE STREAM payments (n int) WITH (writers = 'any', members = '{n1}', retention = '1 day')",
 				"CREATE TABLE orders (n int)", "INSERT INTO payments VALUES (1)")
 			time.Sleep(30 * time.Second)
@@ -124,8 +145,8 @@ func TestErasedEntriesOfLaterStream(t *testing.T) {
 			err := report.QueryRow(t.Context(), "SELECT array_agg(n)::text FROM payments").Scan(&got)
 			if c.fails {
 				wantError(t, c.trim, err, "40001")
-			} else if got != "{2}" || len(hazards) != c.hazards {
-				t.Errorf("%+v: %s with the warnings %q and the error %v", c, got, hazards, err)
+			} else if got != "{2}" {
+				t.Errorf("%+v: %s with the error %v", c, got, err)
 			}
 		})
 	}
@@ -146,40 +167,5 @@ func TestLockAfterTrims(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		exec(t, dump, "LOCK TABLE log IN ACCESS SHARE MODE")
 		eventually(t, dump, "{2}", "SELECT array_agg(n)::text FROM log")
-	})
-}
-
-// A default read without a majority must answer and warn, and wait no longer for eight streams than for one.
-func TestReadsOfCutOffNode(t *testing.T) {
-	enginetest.Run(t, func(t *testing.T) {
-		s := serve(t, 3)
-		var hazards, selects []string
-		conn := s.connect(0, notingHazards(&hazards))
-		for i := range 9 {
-			selects = append(selects, fmt.Sprint("SELECT n FROM s", i))
-			exec(t, conn, fmt.Sprintf("CREATE STREAM s%d (n int)", i), selects[i])
-		}
-		read := func(sql string, want ...string) time.Duration {
-			t.Helper()
-			began := time.Now() // by the clock of the bubble
-			hazards = nil
-			exec(t, conn, sql)
-			if !slices.Equal(hazards, want) {
-				t.Errorf("%s: the warnings are %q", sql, hazards)
-			}
-			return time.Since(began)
-		}
-		read("SET strict = on; TABLE s0")
-		s.nodes.Lose(func(replication.Envelope) bool { return true })
-		if one, all := read(selects[0], "stale_read"), read(strings.Join(selects[1:], " UNION "), "stale_read"); all > 2*one {
-			t.Errorf("one stream takes %v, and eight take %v", one, all)
-		}
-		read("SELECT count(*) FROM s0", "stale_read")
-		read("COPY s0 TO STDOUT", "stale_read")
-		read("BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE s0; COMMIT", "stale_read")
-		read("BEGIN; SET LOCAL read_consistency = 'recent'; TABLE s0; COMMIT")
-		s.nodes.Lose(func(replication.Envelope) bool { return false })
-		time.Sleep(2 * time.Second)
-		read("TABLE s0")
 	})
 }

@@ -3,6 +3,9 @@ package pgfront_test
 import (
 	"slices"
 	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // A table that keeps the snapshot beside newer entries gets a warning, even with strict.
@@ -94,5 +97,11 @@ func TestOuterJoinAfterEndOfTail(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func notingHazards(names *[]string) func(*pgx.ConnConfig) {
+	return func(cfg *pgx.ConnConfig) {
+		cfg.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { *names = append(*names, n.ConstraintName) }
 	}
 }

@@ -27,7 +27,7 @@ func (w window) widened(skew int64) window {
 // backdate returns the time for the streams that a transaction reads from now on. It returns nil if no earlier pin has
 // changed, so that all pins can show the present.
 func (c *Cut) backdate(ctx context.Context) *window {
-	if change := c.firstChange(ctx); change < math.MaxInt64 {
+	if change := c.firstChange(ctx, c.pins); change < math.MaxInt64 {
 		return new(c.windowUpTo(ctx, min(change-1, c.asked)))
 	}
 	c.instant, c.stale = c.asked, nil
@@ -37,14 +37,14 @@ func (c *Cut) backdate(ctx context.Context) *window {
 	return &window{from: c.instant, until: c.instant}
 }
 
-// firstChange returns the time of the earliest change that the pins leave out: math.MaxInt64 if there is none, and 0 if
+// firstChange returns the time of the earliest change that some pins leave out: math.MaxInt64 if there is none, and 0 if
 // it may have come right after them.
-func (c *Cut) firstChange(ctx context.Context) int64 {
-	ends, err := c.askConfirmed(ctx, c.pins)
-	if err != nil || !slices.EqualFunc(c.pins, ends, func(p *engine.Pin, e engine.End) bool { return e.First <= p.First }) {
+func (c *Cut) firstChange(ctx context.Context, pins []*engine.Pin) int64 {
+	ends, err := c.askConfirmed(ctx, pins)
+	if err != nil || !slices.EqualFunc(pins, ends, func(p *engine.Pin, e engine.End) bool { return e.First <= p.First }) {
 		return 0
 	}
-	leftOut, err := c.firstLeftOut(ctx, c.pins, ends)
+	leftOut, err := c.firstLeftOut(ctx, pins, ends)
 	if err != nil {
 		return 0
 	}

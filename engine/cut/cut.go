@@ -66,7 +66,7 @@ func (c *Cut) Begin() {
 }
 
 // Fit moves the bounds of new pins to the time of the cut. After an error they may show another time, and DoubtOf tells
-// whether that is excused. least returns the entry up to which a new pin must reach because its stream is claimed.
+// why. least returns the entry up to which a new pin must reach because its stream is claimed.
 func (c *Cut) Fit(ctx context.Context, added []*engine.Pin, least func(*engine.Pin) replication.EntryID) (err error) {
 	if c.fixed == nil && len(added) > 1 {
 		err = c.together(ctx, added)
@@ -87,19 +87,32 @@ func (c *Cut) Fit(ctx context.Context, added []*engine.Pin, least func(*engine.P
 	return err
 }
 
-// Keep adds a pin for which Fit has been called.
+// Keep adds a copy of a pin for which Fit has been called.
 func (c *Cut) Keep(p *engine.Pin) {
-	c.pins = append(c.pins, p)
+	c.pins = append(c.pins, new(*p))
 	c.answered, _ = c.streams.Clocks()
 	if !p.Confirmed {
 		c.stale = NoMajority
 	}
 }
 
-// Moved says that a claim has moved the end of a pin to a later time.
-func (c *Cut) Moved() {
-	c.stale, c.fixed = Claimed, nil
+// Advance is to be called before a read through a kept pin whose end a claim has moved. Until then the cut stays where it
+// was. It fails with Claimed unless the other pins are still complete at the time of the new end.
+func (c *Cut) Advance(ctx context.Context, moved *engine.Pin) error {
+	i := slices.IndexFunc(c.pins, func(p *engine.Pin) bool { return p.Stream == moved.Stream })
+	if i < 0 || c.pins[i].Commit >= moved.Commit {
+		return nil
+	}
+	if others := slices.Delete(slices.Clone(c.pins), i, i+1); len(others) > 0 {
+		if change := c.firstChange(ctx, others); change < math.MaxInt64 {
+			if at, err := c.endTime(ctx, moved); err != nil || change <= at+c.skew() {
+				return Claimed
+			}
+		}
+	}
+	c.pins[i].Commit, c.fixed = moved.Commit, nil
 	c.answered, _ = c.streams.Clocks()
+	return nil
 }
 
 // skew returns by how many µs the clocks may have differed since the first question.

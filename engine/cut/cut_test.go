@@ -242,6 +242,27 @@ func TestDoubt(t *testing.T) {
 	}
 }
 
+// A claim moves a pin to a later time. It may be read only if the other pins are complete at that time.
+func TestAdvance(t *testing.T) {
+	for name, c := range map[string]struct {
+		appends []int
+		want    error
+	}{
+		"only the claimed stream has grown": {appends: []int{1}},
+		"the other one has grown later":     {appends: []int{1, 0}},
+		"the other one has grown before":    {appends: []int{0, 1}, want: Claimed},
+	} {
+		w := newWorld()
+		cut := New(w, w.ask)
+		w.append(0, 1)
+		w.pin(cut, 0, 0, 1)
+		w.append(c.appends...)
+		if err := cut.Advance(t.Context(), reaching(cut.pins[1], 2)); err != c.want {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
 // A stream that is dated ahead must not make a statement chase the ends of the others.
 func TestAheadHasNoSay(t *testing.T) {
 	w, questions := newWorld(), 0

@@ -14,10 +14,11 @@
 //	C2  It has every entry that was acknowledged before its first question.
 //	C3  It has no trim without the appends before it, and no append without the trims before it. Only entries that a retention
 //	    has expired may be gone early.
-//	C4  Otherwise it fails, unless a repetition would fail again. Then it is in doubt (doubt.go).
+//	C4  Otherwise it fails. If the failure is only a doubt (doubt.go), a reader that accepts skew can use the pins.
 //
 // Time cannot decide for a stream that is dated ahead, if the entries at the cut are closer than the clocks agree, or if
-// their times cannot be read. A statement then looks for a moment in which only one stream changes (still.go).
+// their times cannot be read. A statement then looks for a moment in which only one stream changes (still.go), and tries again
+// for some seconds (attempts.go).
 //
 // The streams that a transaction reads later show the present until an earlier one has changed. Then the cut chooses one time
 // (backdate.go), and takes each further stream back to it (rewind.go).

@@ -8,8 +8,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Doubt is a reason why pins may show different times, which a repetition would meet again. The pins are as close to the
-// cut as they can be without lacking an entry that they may need.
+// Doubt is a reason why pins may show different times. The pins are as close to the cut as they can be without lacking
+// an entry that they may need.
 type Doubt string
 
 // These are all doubts (C4).

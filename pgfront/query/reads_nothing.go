@@ -1,10 +1,19 @@
 package query
 
-import "github.com/walle-log/walle/pgfront/query/relation"
+import (
+	"slices"
+
+	"github.com/walle-log/walle/pgfront/query/relation"
+)
 
 // ReadsNothing reports whether the statement surely reads no relation, as when a driver asks for the columns with
 // WHERE false or LIMIT 0.
 func (p *Prepared) ReadsNothing() bool { return p.readsNothing }
+
+// NamesTable is like HasTable, but also counts a table of which the statement needs only the columns.
+func (p *Prepared) NamesTable(oid OID) bool {
+	return slices.ContainsFunc(p.tables, func(r relation.Relation) bool { return r.Desc().OID == oid })
+}
 
 // snapshotTables returns no tables if the statement reads nothing, unless its transaction keeps the snapshot.
 func (p *Prepared) snapshotTables() []relation.Relation {

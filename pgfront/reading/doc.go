@@ -9,7 +9,7 @@
 //	snapshot.go, view.go         a statement pins its streams, and reads through the pins
 //	pinner.go                    which stream a name means, and where that ends
 //	transaction.go, pins.go      the pins of a transaction above READ COMMITTED; kept_*.go note what it has read
-//	premises.go, doubt.go        when a snapshot fails or warns
+//	premises.go, uncut.go        when a snapshot fails
 //	stream.go, skip.go           the entries that a scan asks for; key.go and index.go leave out more
 //	rows.go, batch.go, range.go  their rows: one by one, in batches, and in parallel
 //	history.go                   warns of a key whose first entries are trimmed

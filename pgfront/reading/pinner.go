@@ -18,8 +18,7 @@ type pinner struct {
 	renames bool // names are compared with the catalog, even if their streams still exist
 	exact   bool // a majority is asked whatever the level is, and must answer
 
-	views      []*streamView // that were pinned last
-	unanswered error         // of askAgain, if no majority has answered
+	views []*streamView // that were pinned last
 }
 
 func (rd *Reader) newPinner() *pinner {
@@ -160,16 +159,9 @@ func (n *Node) findEnds(ctx context.Context, level engine.Consistency, streams [
 	return engine.AwaitAll(ctx, n.Engine.Ends.Ask(level, targets...))
 }
 
-// askFurther raises the level for a cut, since ends that no majority has confirmed lag by different amounts. A recent read
-// then asks within its region, and a default one beyond it.
-func (p *pinner) askFurther() {
-	switch p.level {
-	case engine.Recent:
-		p.level = engine.Fresh
-	case engine.Fresh:
-		p.level = engine.FreshAnywhere
-	}
-}
+// askFurther makes a recent read ask within its region for a cut, since ends that no majority has confirmed lag by
+// different amounts.
+func (p *pinner) askFurther() { p.level = max(p.level, engine.Nearby) }
 
 // askAgain is a cut.Ask. It fails after a rename, for the reason that pin gives.
 func (p *pinner) askAgain(ctx context.Context, pins []*engine.Pin) ([]engine.End, error) {
@@ -181,9 +173,6 @@ func (p *pinner) askAgain(ctx context.Context, pins []*engine.Pin) ([]engine.End
 		}
 	}
 	ends, err := p.ends(ctx, streams)
-	if engine.KindOf(err) == engine.KindNoQuorum {
-		p.unanswered = err
-	}
 	for _, v := range p.views {
 		if now, _ := c.Snapshot().StreamByID(v.pin.Stream); p.renames && now.Named != v.found.desc.Named {
 			return nil, &engine.Error{Op: "read", Name: v.desc.Name, Kind: engine.KindNoStream}

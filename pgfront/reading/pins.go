@@ -6,7 +6,6 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/cut"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/replication"
@@ -24,8 +23,7 @@ type Pins struct {
 	charge   memory.Charge
 
 	cut    *cut.Cut
-	pinner *pinner     // of the statement that is adding pins
-	warned hazard.Once // that the pins may show different times
+	pinner *pinner // of the statement that is adding pins
 }
 
 // pinBytes is about the memory of a kept pin.
@@ -63,24 +61,11 @@ func (ps *Pins) lacking(views []*streamView) []*streamView {
 
 // pin gives the views of a statement the transaction's pins, and makes those that are missing.
 func (ps *Pins) pin(ctx context.Context, views []*streamView) error {
-	rd, asked := ps.reader, ps.lacking(views)
-	ps.pinner = ps.newPinner(len(asked))
-	if ps.pinner.level == engine.Linearizable { // for their names
-		asked = views
-	}
-	ps.cut.Begin()
-	if err := ps.pinner.pin(ctx, asked); err != nil {
+	ps.pinner = ps.newPinner()
+	if err := ps.advanceCut(ctx, views); err != nil {
 		return err
 	}
-	for _, v := range views {
-		if err := ps.checkName(v); err != nil {
-			return err
-		}
-		if err := rd.Buffer.Decide(ctx, v.found); err != nil {
-			return err
-		}
-	}
-	if err := ps.fit(ctx, ps.lacking(asked)); err != nil {
+	if err := ps.pinLacking(ctx, views); err != nil {
 		return err
 	}
 	for _, v := range views {
@@ -93,19 +78,74 @@ func (ps *Pins) pin(ctx context.Context, views []*streamView) error {
 	return nil
 }
 
-// newPinner returns the pinner for so many new pins. Even the first one needs a majority: if it lagged, a later stream would
+// newPinner returns the pinner for a statement. Even the first pin needs a majority: if it lagged, a later stream would
 // have to lag too, and could hide what the session has written.
-func (ps *Pins) newPinner(adding int) *pinner {
+func (ps *Pins) newPinner() *pinner {
 	p := ps.reader.newPinner()
-	switch {
-	case ps.reader.Settings.Isolation() == settings.Serializable:
-		p.exact = true
-	case len(ps.list)+adding > 1:
-		p.level = max(p.level, engine.FreshAnywhere)
-	default:
+	if p.exact = ps.reader.Settings.Isolation() == settings.Serializable; !p.exact {
 		p.askFurther()
 	}
 	return p
+}
+
+// advanceCut fails if a CLAIM has moved the pin of a view to a time at which the other pins lack entries.
+func (ps *Pins) advanceCut(ctx context.Context, views []*streamView) error {
+	rd := ps.reader
+	for _, v := range views {
+		kept := ps.byKey[ps.keyOf(v)]
+		if kept == nil || kept.Local || ps.claimed[kept.stream] == 0 {
+			continue
+		}
+		if unfit := ps.cut.Advance(ctx, kept.Pin); unfit != nil && !rd.acceptsSkew() {
+			other := slices.IndexFunc(ps.list, func(p *KeptPin) bool { return p.stream != kept.stream })
+			return rd.errUncut(ctx, unfit, ps.list[other].Name, kept.Name)
+		}
+	}
+	return nil
+}
+
+// pinLacking gives new pins to the views that need them. They show the same time as each other, and as the earlier ones.
+func (ps *Pins) pinLacking(ctx context.Context, views []*streamView) error {
+	rd, added := ps.reader, ps.lacking(views)
+	for attempts := (cut.Attempts{}); ; {
+		ps.cut.Begin()
+		if err := ps.ask(ctx, views, added); err != nil {
+			return err
+		}
+		if added = ps.lacking(views); len(added) == 0 || rd.Settings.ReadsLocal() { // a name may mean a pinned stream by now
+			return nil
+		}
+		unfit := ps.cut.Fit(ctx, pinsOf(added), ps.least)
+		if unfit == nil || (cut.DoubtOf(unfit) != "" && rd.acceptsSkew()) {
+			return ps.checkPremisesOf(ctx, added)
+		}
+		if !attempts.AwaitNext(ctx, ps.cut, unfit) {
+			first := added[0].desc.Name
+			if len(ps.list) > 0 {
+				first = ps.list[0].Name
+			}
+			return rd.errUncut(ctx, unfit, first, added[len(added)-1].desc.Name)
+		}
+	}
+}
+
+// ask pins the added views among those of a statement, as they are now.
+func (ps *Pins) ask(ctx context.Context, views, added []*streamView) error {
+	if ps.pinner.level == engine.Linearizable { // for their names
+		added = views
+	}
+	if err := ps.pinner.pin(ctx, added); err != nil {
+		return err
+	}
+	for _, v := range views {
+		if err := ps.checkName(v); err != nil {
+			return err
+		}
+		if err := ps.reader.Buffer.Decide(ctx, v.found); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (ps *Pins) checkName(v *streamView) error {
@@ -131,32 +171,13 @@ func (ps *Pins) keep(key pinKey, v *streamView) (*KeptPin, error) {
 	return ps.byKey[key], nil
 }
 
-// fit makes new pins show the same time as each other, and as the earlier ones.
-func (ps *Pins) fit(ctx context.Context, added []*streamView) error {
-	rd := ps.reader
-	if len(added) == 0 || rd.Settings.ReadsLocal() {
-		return nil
-	}
-	unfit := ps.cut.Fit(ctx, pinsOf(added), ps.least)
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
+func (ps *Pins) checkPremisesOf(ctx context.Context, added []*streamView) error {
 	for _, v := range added {
 		if err := ps.checkKeptPremises(ctx, v); err != nil {
 			return err
 		}
 	}
-	if unfit == nil {
-		return nil
-	}
-	first, last := added[0].desc.Name, added[len(added)-1].desc.Name
-	if len(ps.list) > 0 {
-		first = ps.list[0].Name
-	}
-	if !rd.isExcused(unfit) {
-		return rd.errUncut(unfit, first, last)
-	}
-	return ps.warned.Check(rd.Hazards, hazard.SkewedSnapshot, rd.errSkewed(unfit, "transaction", first, last))
+	return context.Cause(ctx)
 }
 
 // least returns the entry up to which the transaction has to see a stream that it reads later than others. It needs all
@@ -178,7 +199,6 @@ func (ps *Pins) Advance(stream replication.StreamID, tail replication.EntryID) {
 	for _, p := range ps.list {
 		if p.stream == stream && !p.Tail && p.Commit < tail {
 			p.Commit = tail
-			ps.cut.Moved()
 		}
 	}
 }

@@ -68,17 +68,12 @@ func (v *streamView) open(ctx context.Context, entries relation.Span) error {
 }
 
 // checkPin makes sure that the view has a pin that may be read now.
-func (v *streamView) checkPin(ctx context.Context) (err error) {
+func (v *streamView) checkPin(ctx context.Context) error {
 	if v.failure != nil {
 		return v.failure
 	}
 	if v.pin == nil {
-		p := v.reader.newPinner()
-		p.renames = v.linearizable() // a cursor may open its tail long after the name was looked up
-		if err = p.pin(ctx, []*streamView{v}); err == nil {
-			v.reader.warnIfCutOff(v)
-		}
-		return err
+		return v.pinAlone(ctx, v.reader.Consistency())
 	}
 	if !v.reader.Settings.ReadsLocal() && !v.reader.Catalog.Snapshot().Has(v.found.desc.ID) {
 		return &engine.Error{Op: "read", Name: v.desc.Name, Kind: engine.KindNoStream}
@@ -93,6 +88,13 @@ func (v *streamView) checkPin(ctx context.Context) (err error) {
 		return v.kept.Fits(v.reader.Buffer.Appends())
 	}
 	return nil
+}
+
+// pinAlone pins a view that belongs to no snapshot.
+func (v *streamView) pinAlone(ctx context.Context, level engine.Consistency) error {
+	// Only a linearizable read checks the name again: a cursor may open its tail long after the name was looked up.
+	p := &pinner{reader: v.reader, level: level, renames: level == engine.Linearizable}
+	return p.pin(ctx, []*streamView{v})
 }
 
 // pinAgain gives a growing view the present end. One question after each page of the tails finds all that was acknowledged

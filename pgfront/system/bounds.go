@@ -42,7 +42,7 @@ func (w *schema) boundsOf(ctx context.Context, l listing) ([]*engine.Bounds, err
 		if linearizable {
 			end.Bounds, errs[i] = w.latestBounds(bounded, d)
 		} else if end, errs[i] = w.cluster.Engine.Ends.Find(bounded, level, target); errs[i] != nil {
-			end.Bounds, known = w.cluster.Engine.Known(d.ID)
+			end.Bounds, known = w.knownBounds(bounded, d)
 		}
 		if errs[i] == nil || known {
 			bounds[i] = &end.Bounds
@@ -58,6 +58,15 @@ func (w *schema) boundsOf(ctx context.Context, l listing) ([]*engine.Bounds, err
 		}
 	}
 	return bounds, nil
+}
+
+// knownBounds returns what this node can find out about a stream without a majority.
+func (w *schema) knownBounds(ctx context.Context, d state.Desc) (b engine.Bounds, ok bool) {
+	if b, ok = w.cluster.Engine.Known(d.ID); ok || w.session.Consistency() == engine.Recent {
+		return b, ok
+	}
+	b, err := w.cluster.Engine.Bounds(ctx, d.ID, d.Config)
+	return b, err == nil
 }
 
 func errBoundsUnknown(stream string, linearizable bool) *pgerror.Error {

@@ -216,7 +216,7 @@ func TestCaretakerIsFit(t *testing.T) {
 			stageIdle(t, func(s *scene) {
 				s.endOn(3, engine.Fresh)
 				defer spoil(s)()
-				defer s.repeatOn([]int{3}, often, func(n int) { s.endOn(n, engine.FreshAnywhere) })()
+				defer s.repeatOn([]int{3}, often, func(n int) { s.endOn(n, engine.Fresh) })()
 				s.wantTerms(0, idleAfter)
 			})
 		})
@@ -368,9 +368,7 @@ func TestCaretakerMissesDrop(t *testing.T) {
 		defer cutOff(s.host(reader))()
 		_, err := s.on(catalogWriter).catalog.Statements.Drop(s.Context(), catalog.DropRequest{Ref: s.stream().Ref()})
 		s.must(err)
-		if end, _ := s.endOn(reader, engine.Fresh); !end.CutOff {
-			s.Errorf("the caretaker finds %+v", end)
-		}
+		s.wantCutOff(reader)
 	})
 }
 

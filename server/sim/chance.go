@@ -45,6 +45,7 @@ const (
 	forOffsets
 	forAge
 	forCaretakers
+	forRegions
 )
 
 // between returns a time from low to high.

@@ -59,7 +59,7 @@
 //	progress.go  after the faults, changes end, all members have all entries, and needless copies go
 //	names.go     which stream had a name, against the order of changes in the catalog's log
 //	entries.go   every acknowledged entry is there, once, complete and in order
-//	fresh.go     in half of the seeds: reads on any node see what was acknowledged or read before
+//	fresh.go     in half of the seeds: reads on any node, in up to three regions, see what was acknowledged or read before
 //	states.go    a statement or a transaction shows a state that has existed
 //	sequence.go  in shared streams: versions, the order of each session, answers without an append
 //	recovery.go  which entries a recovery may lose: those that none of its survivors had

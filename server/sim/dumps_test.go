@@ -34,6 +34,30 @@ func TestDumpsOfManyStreams(t *testing.T) {
 	}
 }
 
+// A time service corrects the clocks of the machines one by one, while a program appends to three streams without a pause.
+// A statement that reads them all may wait, but must neither fail nor show a state that has not existed.
+func TestJoinsDuringClockCorrection(t *testing.T) {
+	for _, step := range []time.Duration{5 * time.Millisecond, -5 * time.Millisecond, 400 * time.Millisecond, -400 * time.Millisecond, -3 * time.Second} {
+		with := calm(3, func(_, _ int) time.Duration { return time.Millisecond })
+		with.clockHold = clockHold
+		stageScene(t, with, func(s *scene) {
+			ring := newRing(s, 3)
+			s.elapse(2 * time.Second)
+			var appending sync.WaitGroup
+			defer appending.Wait()
+			defer s.world.stop()
+			appending.Go(ring.run)
+			for n := 1; n <= 3; n++ {
+				s.setClocks(step, n)
+				for i := range 12 {
+					s.elapse(150 * time.Millisecond)
+					ring.dump(newTransaction(s.on(1+i%3), repeatableRead), len(ring.streams))
+				}
+			}
+		})
+	}
+}
+
 // A transaction on a member must outlast restarts of all other members. Of the streams that it reads afterwards, one was trimmed
 // before its snapshot, and one since then by a retention.
 func TestReportOutlastsRestarts(t *testing.T) {

@@ -56,6 +56,7 @@ func (s *sightings) forget() {
 }
 
 // checkedEnd finds the end of a stream as a statement does, and compares it with what clients had been told before.
+// Only a Nearby read may lag, and has to say so.
 func (s *session) checkedEnd(ctx context.Context, level engine.Consistency, d state.Desc) (engine.End, error) {
 	w := s.process.host.world
 	s.process.host.sleepPaused() // its clock stands still meanwhile
@@ -82,18 +83,23 @@ func (s *session) checkedEnd(ctx context.Context, level engine.Consistency, d st
 	w.tell("%s finds %+v in stream %d, at level %d since %v", s.process, end, d.ID, level, began)
 	for recovered, last := range seen {
 		missed := recovered > d.Config.Recovered || (recovered == d.Config.Recovered && end.Commit < last)
-		if missed && end.Confirmed {
+		if missed && (level != engine.Nearby || end.Confirmed) {
 			w.fail(readsAreFresh, "a read on %s from %v on ends stream %d at entry %d after recovery %d. Entry %d after recovery %d was known before",
 				s.process, began, d.ID, end.Commit, d.Config.Recovered, last, recovered)
 		}
+	}
+	if w.weights.regions > 0 && level == engine.Fresh {
+		w.count("default read among regions")
 	}
 	w.ledger.sightings.add(d.ID, d.Config.Recovered, end.Commit)
 	return end, nil
 }
 
+func (w *world) hasFreshReaders() bool { return w.chance(forFreshness).IntN(2) == 1 }
+
 // startFreshReaders starts clients that read a stream on any node, often just when another client has got a new entry.
 func (w *world) startFreshReaders() {
-	if w.chance(forFreshness).IntN(2) == 0 {
+	if !w.hasFreshReaders() {
 		return
 	}
 	w.ledger.sightings.news = make(chan replication.StreamID)

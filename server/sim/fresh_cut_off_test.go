@@ -40,9 +40,7 @@ func testRemovalBehindWriter(t *testing.T, remove func(s *scene, on *session) (w
 			if took := time.Since(began); warns != (lease == time.Minute) || took > min(lease, 15*time.Second)+2*time.Second {
 				s.Errorf("with %+v, the statement takes %v, and warns: %v", test, took, warns)
 			}
-			if end, _ := s.endOn(writer, engine.Fresh); !end.CutOff {
-				s.Errorf("with %+v, the writer's node finds %+v", test, end)
-			}
+			s.wantCutOff(writer)
 		})
 	}
 }

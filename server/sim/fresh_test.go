@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -18,13 +19,29 @@ func oneRegion(_, _ int) time.Duration { return localTrip }
 // endOn returns the end of "s" for a read on a node, and how long that took.
 func (s *scene) endOn(n int, level engine.Consistency) (engine.End, time.Duration) {
 	s.Helper()
+	end, took, err := s.tryEndOn(n, level)
+	s.must(err)
+	return end, took
+}
+
+func (s *scene) tryEndOn(n int, level engine.Consistency) (engine.End, time.Duration, error) {
+	s.Helper()
 	reader := s.on(n)
 	d, err := reader.stream(s.Context(), "s", reader.catalog.Stream)
 	s.must(err)
 	began := time.Now()
 	end, err := reader.checkedEnd(s.withTimeout(), level, d)
-	s.must(err)
-	return end, time.Since(began)
+	return end, time.Since(began), err
+}
+
+// wantCutOff demands that a default read of "s" on a node fails for lack of a majority, and returns how long that took.
+func (s *scene) wantCutOff(n int) time.Duration {
+	s.Helper()
+	end, took, err := s.tryEndOn(n, engine.Fresh)
+	if engine.KindOf(err) != engine.KindNoQuorum {
+		s.Errorf("n%d finds %+v, %v, want no quorum", n, end, err)
+	}
+	return took
 }
 
 // wantFresh demands that a default read of "s" on a node finds its last entry in time.
@@ -150,10 +167,13 @@ func TestFreshWithoutMajority(t *testing.T) {
 	stageWritten(t, 1, func(s *scene, writer *session) {
 		s.wantFresh(3, 1, 2*localTrip)
 		s.world.net.mute(replication.End{}, replication.Status{})
-		s.endOn(3, engine.Fresh)
+		s.wantCutOff(3)
 		for range 10 {
 			s.elapse(time.Second)
-			if end, took := s.endOn(3, engine.Fresh); end.Confirmed || end.Commit != 1 || took > 0 {
+			if took := s.wantCutOff(3); took > 0 {
+				s.Fatalf("n3 fails after %v", took)
+			}
+			if end, took := s.endOn(3, engine.Nearby); end.Confirmed || end.Commit != 1 || took > 0 {
 				s.Fatalf("n3 finds %+v in %v", end, took)
 			}
 		}
@@ -164,7 +184,7 @@ func TestFreshWithoutMajority(t *testing.T) {
 	})
 }
 
-// Reads are fresh in the region of the majority, even if that takes the far member. Elsewhere they wait for nobody.
+// Default reads are fresh in every region, and wait for another one only if they need it. A nearby read never does.
 func TestFreshInRegions(t *testing.T) {
 	trip := func(from, to int) time.Duration {
 		if from == 2 || to == 2 {
@@ -181,8 +201,8 @@ func TestFreshInRegions(t *testing.T) {
 		s.create(time.Minute, 1, 2, 3)
 		s.append(s.claim(1))
 		s.wantFresh(2, 1, 2*localTrip)
-		s.endOn(3, engine.Fresh)
-		if end, took := s.endOn(3, engine.Fresh); end.Confirmed || took > 0 {
+		s.wantFresh(3, 1, roundTrip+5*localTrip)
+		if end, took := s.endOn(3, engine.Nearby); end.Confirmed || took > 0 {
 			s.Errorf("the far node finds %+v in %v", end, took)
 		}
 		s.host(2).pause(time.Second)
@@ -224,6 +244,25 @@ func TestFreshNames(t *testing.T) {
 			s.wantRenamedOn(lagging)
 		})
 	}
+}
+
+// A member tells a node of a rename that it cannot get. The node must not read the stream under its former name.
+func TestFreshWithUnreachableChange(t *testing.T) {
+	stageScene(t, calm(8, oneRegion), func(s *scene) {
+		s.create(time.Minute, 6, 7, 8)
+		s.endOn(8, engine.Fresh)
+		catalogWriter, _ := s.catalogRoles()
+		heal := s.world.cutLinks(func(from, to *host) bool {
+			return min(from.index, to.index) < 5 && max(from.index, to.index) == 7
+		})
+		s.renameOn(catalogWriter)
+		s.elapse(100 * time.Millisecond)
+		if end, _, err := s.tryEndOn(8, engine.Fresh); !errors.Is(err, engine.ErrOutdated) {
+			s.Errorf("the read finds %+v, %v", end, err)
+		}
+		s.endOn(8, engine.Nearby)
+		heal()
+	})
 }
 
 // The catalog answers a linearizable read before a rename, and the members after an append under the new name.

@@ -59,9 +59,14 @@ type host struct {
 func newHost(w *world, i int) *host {
 	r := w.chance(forHosts, uint64(i))
 	name := fmt.Sprintf("n%d", i+1)
+	region := ""
+	if w.weights.regions > 0 {
+		region = fmt.Sprint("r", i%w.weights.regions)
+	}
 	return &host{
 		world: w, index: i,
-		self:  state.Node{ID: nodeID(i), Name: name, PeerAddr: name + ":7433", SQLAddr: name + ":5432", Version: "sim", Zone: fmt.Sprint("z", i%2)},
+		self: state.Node{ID: nodeID(i), Name: name, PeerAddr: name + ":7433", SQLAddr: name + ":5432", Version: "sim",
+			Region: region, Zone: fmt.Sprint("z", i%2)},
 		rate:  1 + w.weights.drift*(2*r.Float64()-1),
 		state: diskImage{streams: &memstore.Store{}, records: map[string][]byte{}, dropped: map[replication.StreamID]replication.ConfigNumber{}},
 	}

@@ -105,8 +105,8 @@ func (r *reporter) act(p *process) error {
 		}
 		seen.bounds = append(seen.bounds, pin.Bounds)
 	}
-	// A warning is an excuse only for a cause that the world confirms.
-	excused := t.doubted && (t.unanswered || r.world.weights.offsets != nil)
+	// Only a recent read has an excuse, and only for a cause that the world confirms.
+	excused := t.level == recentRead && t.doubted && (t.unanswered || r.world.weights.offsets != nil)
 	if !excused && p.over.Err() == nil {
 		if r.world.weights.offsets != nil {
 			r.world.count("report with clocks that differ")

@@ -81,7 +81,7 @@ func allFaults() []string {
 	all := []string{
 		"drain", "removal of a drained node", "repair", "lost disk", "replacement", "discarded copy", "trim for size", "rise in vain",
 		"full disks", "hung disk", "delivery",
-		"lost entries", "trim by time", "trim under a reader",
+		"lost entries", "trim by time", "trim under a reader", "default read among regions",
 		"recovery from 1", "recovery from 2", "recovery from 3", "recovery of the catalog", "recovery of an old catalog",
 	}
 	for _, f := range slices.Concat(faultTable, operatedFaults) {

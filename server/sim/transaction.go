@@ -16,7 +16,7 @@ type isolation int
 const (
 	serializable isolation = iota
 	linearizableRead
-	readCommitted // or the first statement of a recent transaction
+	recentRead // the only one that goes on with a doubt
 	repeatableRead
 	isolations // their number
 )
@@ -28,7 +28,7 @@ type transaction struct {
 	cut        *cut.Cut
 	pins       []*engine.Pin
 	unanswered bool // some question has found no majority
-	doubted    bool // its client would have got a warning
+	doubted    bool // it has accepted pins that may show different times
 }
 
 func newTransaction(s *session, level isolation) *transaction {
@@ -39,32 +39,45 @@ func newTransaction(s *session, level isolation) *transaction {
 
 // pin returns an error where the transaction would fail.
 func (t *transaction) pin(ctx context.Context, streams []state.Desc) error {
-	t.cut.Begin()
-	var added []*engine.Pin
+	for attempts := (cut.Attempts{}); ; {
+		t.cut.Begin()
+		added, err := t.take(ctx, streams)
+		if err != nil {
+			return err
+		}
+		unfit := t.cut.Fit(ctx, added, func(*engine.Pin) replication.EntryID { return 0 })
+		if unfit == nil || (cut.DoubtOf(unfit) != "" && t.level == recentRead) {
+			t.keep(added, unfit)
+			return ctx.Err()
+		}
+		if !attempts.AwaitNext(ctx, t.cut, unfit) {
+			return unfit
+		}
+	}
+}
+
+// take pins streams as they are now.
+func (t *transaction) take(ctx context.Context, streams []state.Desc) (added []*engine.Pin, _ error) {
 	for _, d := range streams {
 		added = append(added, t.engine.Pins.Begin(d.ID, d.Config))
 		if _, err := t.catalog.AwaitRecovered(ctx, d); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	ends, err := t.ask(ctx, added)
-	if err != nil {
-		return err
+	for i, end := range ends {
+		t.engine.Pins.Fix(added[i], end)
 	}
-	for i, pin := range added {
-		t.engine.Pins.Fix(pin, ends[i])
-		t.doubted = t.doubted || !pin.Confirmed
-	}
-	err = t.cut.Fit(ctx, added, func(*engine.Pin) replication.EntryID { return 0 })
-	if err != nil && cut.DoubtOf(err) == "" {
-		return err
-	}
-	t.doubted, t.unanswered = t.doubted || err != nil, t.unanswered || engine.KindOf(err) == engine.KindNoQuorum
+	return added, err
+}
+
+func (t *transaction) keep(added []*engine.Pin, doubt error) {
+	t.doubted, t.unanswered = t.doubted || doubt != nil, t.unanswered || engine.KindOf(doubt) == engine.KindNoQuorum
 	for _, pin := range added {
+		t.doubted = t.doubted || !pin.Confirmed
 		t.cut.Keep(pin)
 	}
 	t.pins = append(t.pins, added...)
-	return ctx.Err()
 }
 
 func (t *transaction) ask(ctx context.Context, pins []*engine.Pin) ([]engine.End, error) {
@@ -87,10 +100,10 @@ func (t *transaction) ends(ctx context.Context, streams []state.Desc) ([]engine.
 	switch t.level {
 	case linearizableRead:
 		return t.catalog.Names.Ends(ctx, engine.Linearizable, streams...)
-	case readCommitted:
-		return t.catalog.Names.Ends(ctx, engine.Fresh, streams...)
+	case recentRead:
+		return t.catalog.Names.Ends(ctx, engine.Nearby, streams...)
 	case repeatableRead:
-		return t.catalog.Names.Ends(ctx, engine.FreshAnywhere, streams...)
+		return t.catalog.Names.Ends(ctx, engine.Fresh, streams...)
 	}
 	var targets []engine.Target
 	for _, d := range streams {

@@ -95,6 +95,7 @@ type weights struct {
 
 	hosts      int              // that form the cluster
 	joining    int              // hosts that join it later
+	regions    int              // over which the hosts are spread; 0 if they have no such label
 	operated   bool             // the run has an operator
 	keyed      bool             // streams have columns and a key
 	consumed   bool             // the run has consumers
@@ -209,6 +210,9 @@ func (w *world) drawWeights() {
 	}
 	if r := w.chance(forOffsets); w.hasReports() && w.weights.mayOffsetClocks() && r.IntN(3) > 0 {
 		w.weights.offsetClocks(r)
+	}
+	if r := w.chance(forRegions); w.hasFreshReaders() && r.IntN(2) == 0 {
+		w.weights.regions = 2 + r.IntN(2)
 	}
 }
 

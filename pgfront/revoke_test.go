@@ -305,21 +305,17 @@ func TestListenRevoked(t *testing.T) {
 	})
 }
 
-// Without authentication, a client's own name stands for walle. A client that means the role of that name must be told.
+// A client's own name stands for walle only until a role has that name. Then SET ROLE must not leave it a superuser.
 func TestSetRoleToOwnName(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
-		var warnings []*pgconn.Notice
-		s := serve(t, 1)
-		app := s.connect(0, collectWarnings(&warnings))
-		exec(t, app, "SET ROLE app", "CREATE ROLE app", "CREATE ROLE other", "SET ROLE other", "DISCARD ALL")
-		// libpq gives up if a warning comes before AuthenticationOk.
-		s.connect(0, collectWarnings(&warnings), func(c *pgx.ConnConfig) { c.RuntimeParams["role"] = "app" })
-		if len(warnings) != 0 {
-			t.Fatalf("too early: %+v", warnings[0])
-		}
-		exec(t, app, "SET ROLE app", "SET SESSION AUTHORIZATION app", "CREATE STREAM s")
-		if len(warnings) != 2 {
-			t.Errorf("%d warnings", len(warnings))
-		}
+		app := serve(t, 1).connect(0)
+		exec(t, app, "SET ROLE app", "CREATE ROLE app", "SET ROLE app")
+		_, err := app.Exec(t.Context(), "CREATE STREAM s")
+		wantError(t, "a statement that the role app may not run", err, "42501")
+		exec(t, app, "RESET ROLE")
+		_, err = app.Exec(t.Context(), "SET SESSION AUTHORIZATION app")
+		wantError(t, "the session's own name", err, "0A000")
+		exec(t, app, "CREATE ROLE other", "SET SESSION AUTHORIZATION other", "RESET SESSION AUTHORIZATION",
+			"CREATE STREAM s", "SET ROLE app", "DISCARD ALL", "CREATE STREAM t")
 	})
 }

@@ -66,6 +66,11 @@ func (s settingsOwner) CheckRole(name string) error {
 // CheckAuthorization does so for SET SESSION AUTHORIZATION. Only the role that has signed in counts, whatever
 // the session has become since.
 func (s settingsOwner) CheckAuthorization(name string) error {
+	if name == s.user && s.access.RoleNamed(name) != s.access.SignedIn { // it could not be told from a RESET
+		return pgerror.Unsupported("SET SESSION AUTHORIZATION to role \"%s\" in this session", name).
+			WithDetail("The session has logged in under that name, but as %s.", rights.BootstrapName).
+			WithHint("Use SET ROLE.")
+	}
 	return s.checkBecomes(name, s.access.SignedIn, func(from *rights.Actor, to rights.OID) error {
 		if from.Super() || from.Role.OID == to {
 			return nil
@@ -87,18 +92,6 @@ func (s settingsOwner) checkBecomes(name string, from rights.OID, may func(*righ
 		return access.ErrRoleGone
 	}
 	return may(a, to)
-}
-
-// RoleSet warns if a name does not stand for the role that has it.
-func (s settingsOwner) RoleSet(name string) {
-	if r, ok := s.access.Roles().ByName(name); ok && s.access.Believed && r.OID != s.access.RoleNamed(name) {
-		s.out.notice("WARNING", &pgerror.Error{
-			Code:    pgerrcode.Warning,
-			Message: "the session has the privileges of \"walle\", not those of role \"" + name + "\"",
-			Detail:  "Without authentication, the name that the client has connected with stands for walle.",
-			Hint:    "To act as that role, connect with another user name.",
-		})
-	}
 }
 
 // RoleRequested gives the running statement a line in the audit trail, be it SET or a query that calls set_config.

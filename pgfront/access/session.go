@@ -17,7 +17,7 @@ type Session struct {
 	node     *Node
 	user     string     // the name that the client gave
 	SignedIn rights.OID // the role of the client; it never changes
-	// Believed: the client has not proved who it is. Whatever its name, it acts as walle.
+	// Believed: the client has proved nothing, and acts as walle whatever its name.
 	Believed bool
 
 	SessionUser, Current rights.OID    // session_user and current_user
@@ -37,7 +37,7 @@ func (n *Node) NewSession(c *login.Client) Session {
 	}
 }
 
-// ProvedSuperuser reports whether the client has proved who it is, and acts as a superuser.
+// ProvedSuperuser reports whether the session acts as a superuser, and its client is not merely believed.
 func (s *Session) ProvedSuperuser() bool {
 	r, ok := s.Roles().ByOID(s.Current)
 	return ok && !s.Believed && r.Has(rights.Superuser)
@@ -91,24 +91,28 @@ var ErrRoleGone = &pgerror.Error{Code: pgerrcode.InsufficientPrivilege, Message:
 // Become makes the session act as the settings session_authorization and role say. They were checked when they
 // were set, and a role may have got another name since.
 func (s *Session) Become(user, role string) {
-	if s.names[0] != user {
+	if user == s.user {
+		s.SessionUser = s.SignedIn
+	} else if s.names[0] != user {
 		s.SessionUser = s.RoleNamed(user)
 	}
 	switch {
 	case strings.EqualFold(role, settings.RoleNone):
 		s.Current = s.SessionUser
-	case s.names[1] != role:
+	case s.names[1] != role, s.Believed && role == s.user: // a role of that name may have been created since
 		s.Current = s.RoleNamed(role)
 	}
 	s.names = [2]string{user, role}
 }
 
-// RoleNamed returns the role with a name; 0, which may do nothing, if there is none any more.
+// RoleNamed returns the role with a name; 0, which may do nothing, if there is none any more. The name that a believed
+// client gave stands for walle only while no role has it.
 func (s *Session) RoleNamed(name string) rights.OID {
-	if name == s.user {
+	r, exists := s.Roles().ByName(name)
+	switch {
+	case name == s.user && !(exists && s.Believed):
 		return s.SignedIn
-	}
-	if r, ok := s.Roles().ByName(name); ok {
+	case exists:
 		return r.OID
 	}
 	return 0

@@ -52,8 +52,6 @@ type Owner interface {
 	CheckAuthorization(name string) error
 	// RoleRequested is called when the client sets or resets role or session_authorization, before any check.
 	RoleRequested(name string)
-	// RoleSet is called when a statement that sets one of the two has passed the checks.
-	RoleSet(name string)
 	// Actor is the role in whose name the session acts.
 	Actor() (*rights.Actor, error)
 	// IsDrained and IsCutOff report why the node poses as read-only, if it does.
@@ -305,9 +303,6 @@ func (s *Session) set(name, text string, local bool) (string, error) {
 	value, err := s.parse(d, text)
 	if err != nil {
 		return "", err
-	}
-	if d.setsRole() {
-		s.owner.RoleSet(value)
 	}
 	switch d.name {
 	case "transaction_isolation":

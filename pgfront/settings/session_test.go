@@ -20,7 +20,6 @@ func (r *reports) CheckRole(string) error          { return nil }
 func (r *reports) CheckAuthorization(string) error { return nil }
 func (r *reports) Actor() (*rights.Actor, error)   { return nil, errors.New("no role") }
 func (r *reports) RoleRequested(string)            {}
-func (r *reports) RoleSet(string)                  {}
 func (r *reports) Keep(int64) error                { return nil }
 func (r *reports) HasAppended() bool               { return false }
 func (r *reports) ReportSetting(name, value string) {

@@ -116,6 +116,14 @@ func (r *resolver) outdates(deps []dependency) bool {
 	})
 }
 
+// Doubt lets regclass and to_regclass fail for a name that this node could not look up.
+func (r *resolver) Doubt() error {
+	if r.doubt == nil {
+		return nil
+	}
+	return r.doubt
+}
+
 // caughtUp reports whether this node knows what the names mean.
 func (s *Server) caughtUp() bool {
 	select {

@@ -138,6 +138,12 @@ func (cat Catalog) roleOID(name string) (OID, error) {
 	return 0, pgerror.Newf(pgerrcode.UndefinedObject, "role \"%s\" does not exist", name)
 }
 
+// doubter is a relation.Resolver that may be unable to find out whether a relation exists.
+type doubter interface {
+	// Doubt returns the error to give in place of "does not exist", or nil if a name that was not found is surely unused.
+	Doubt() error
+}
+
 func (cat Catalog) classOID(parts []string) (OID, error) {
 	full := strings.Join(parts, ".")
 	if len(parts) > 3 {
@@ -166,6 +172,9 @@ func (cat Catalog) classOID(parts []string) (OID, error) {
 	}
 	if index := cat.indexByName(schema, name); index != nil {
 		return index.OID, nil
+	}
+	if r, ok := cat.Resolver.(doubter); ok && r.Doubt() != nil {
+		return 0, r.Doubt()
 	}
 	return 0, pgerror.Newf(pgerrcode.UndefinedTable, "relation \"%s\" does not exist", strings.Join(parts, "."))
 }

@@ -70,7 +70,8 @@ func (s *Server) refreshWithin(ctx context.Context, timeout time.Duration) (*sta
 	return s.cfg.Catalog.Refresh(ctx)
 }
 
-var errOldOverview = &pgerror.Error{Code: pgerrcode.Warning, Message: "the list of streams and nodes may be out of date", Detail: errOldList.Detail, Hint: hintLocal}
+var errOldOverview = &pgerror.Error{Code: pgerrcode.Warning, Message: "the list of streams and nodes may be out of date",
+	Detail: errOldList.Detail + " Recent streams, entries and writers may be missing.", Hint: hintLocal}
 
 // systemSession is a session as package system sees it.
 type systemSession struct{ *session }

@@ -209,7 +209,8 @@ func (d *diagnosis) availability() {
 		if unavailable.all > 0 {
 			reason += " Appends fail for " + unavailable.String() + "."
 		}
-		d.add(Finding{Status: Down, Problem: NoMajority, Reason: reason + d.aboutIndependent(), NextStep: recovery}.about(unavailable))
+		reason += d.aboutIndependent() + " This report may lack recent streams and entries."
+		d.add(Finding{Status: Down, Problem: NoMajority, Reason: reason, NextStep: recovery}.about(unavailable))
 	case d.copies.recovering.all > 0:
 		d.add(Finding{Status: Down, Problem: StreamsUnavailable, NextStep: d.toFinishRecovery(),
 			Reason: "Appends fail for " + unavailable.String() + ", and a recovery has not finished."}.about(unavailable))

@@ -197,9 +197,7 @@ func (c *conn) eachRow(visit func([]pgconn.FieldDescription, [][]byte) error) (c
 				return nil, err
 			}
 		case *pgproto3.NoticeResponse:
-			if msg.ConstraintName != "" {
-				c.client.log().Warn("walle: "+msg.Message, "hazard", msg.ConstraintName, "detail", msg.Detail, "hint", msg.Hint)
-			} else if (msg.Code == codeLimit && !c.limited) || (c.defining && msg.Severity == "WARNING") {
+			if (msg.Code == codeLimit && !c.limited) || (c.defining && msg.Severity == "WARNING") {
 				c.limited = c.limited || msg.Code == codeLimit
 				c.client.log().Warn("walle: "+msg.Message, "detail", msg.Detail, "hint", msg.Hint)
 			}

@@ -101,14 +101,10 @@ func (p parameters) config() (*pgx.ConnConfig, error) {
 	return cfg, nil
 }
 
-// noticeText leaves the hint out, unless f.Hints is set or the notice is a hazard. Only hazards have a constraint
-// name.
+// noticeText leaves the hint out, unless f.Hints is set.
 func (f Flags) noticeText(n *pgconn.Notice) string {
 	text := strings.TrimSpace(n.Message + "\n" + n.Detail)
-	switch {
-	case n.ConstraintName != "":
-		return fmt.Sprintf("%s\nThis is the hazard %s. %s", text, n.ConstraintName, n.Hint)
-	case f.Hints && n.Hint != "":
+	if f.Hints && n.Hint != "" {
 		return text + "\n" + n.Hint
 	}
 	return text

@@ -8,6 +8,12 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
+// After these SQLSTATEs a statement has had no effect, and another attempt may succeed.
+const (
+	CannotConnectNow     = "57P03" // this node cannot serve it, usually for lack of a majority
+	SerializationFailure = "40001" // it has met a change of a stream, or found no snapshot of several
+)
+
 // Explain adds the DETAIL and HINT of an error from the cluster to its message.
 func Explain(err error) error {
 	if errors.Is(err, pgconn.ErrConnClosed) { // pgx drops the cause

@@ -64,7 +64,7 @@ func (c *Console) serveExport(w http.ResponseWriter, r *http.Request) {
 	case d.begun:
 		panic(http.ErrAbortHandler) // the browser must not take a part for the whole
 	default:
-		c.render(w, http.StatusBadRequest, "export-failed", problemOf(err))
+		c.render(w, http.StatusBadRequest, "export-failed", panelView{Problem: problemOf(err), Query: q})
 	}
 }
 
@@ -73,7 +73,7 @@ func (c *Console) export(ctx context.Context, d *download, q params) error {
 	if !ok {
 		return fmt.Errorf("format %q is neither csv nor jsonl", q.Get("format"))
 	}
-	d.format, d.name = format, fileName(q.Get("stream"))+"."+q.Get("format")
+	d.format = format
 	limit := q.Get("limit")
 	if _, err := strconv.ParseUint(limit, 10, 63); limit == "" {
 		limit = "ALL"
@@ -83,19 +83,26 @@ func (c *Console) export(ctx context.Context, d *download, q params) error {
 
 	opening, cancel := context.WithTimeout(ctx, panelTimeout)
 	defer cancel()
-	s, err := c.pool.open(opening)
-	if err != nil {
+	var t *table
+	var wanted search
+	s, err := c.pool.read(opening, func(s *session) (err error) {
+		if t, err = openTable(opening, s, q); err == nil {
+			wanted, err = t.searchOf(opening, q)
+		}
+		return err
+	})
+	if s == nil {
 		return err
 	}
 	defer s.release()
-	t, err := openTable(opening, s, q)
 	if err != nil {
-		return err
+		return s.explain(err, panelTimeout, q)
 	}
-	wanted, err := t.searchOf(opening, q)
-	if err != nil {
-		return err
+	d.name = fileName(q.Get("stream"))
+	if t.local { // only its name can tell that the file may lack entries
+		d.name += ".partial-" + fileName(s.Node)
 	}
+	d.name += "." + q.Get("format")
 	return t.send(ctx, d, wanted, limit)
 }
 

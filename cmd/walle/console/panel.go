@@ -10,6 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/cmd/walle/client"
 )
 
 // panelTimeout is long enough for the system relations to give up on a node that has just begun to hang.
@@ -46,10 +48,12 @@ func (c *Console) servePanel(name string, timeout time.Duration, load loader) ht
 		var view panelView
 		var err error
 		if view.Query, err = paramsOf(r); err == nil {
-			view.Session, err = c.pool.open(ctx)
+			view.Session, err = c.pool.show(ctx, func(s *session) (err error) {
+				view.Data, err = load(ctx, s, view.Query)
+				return err
+			})
 		}
-		if err == nil {
-			view.Data, err = load(ctx, view.Session, view.Query)
+		if view.Session != nil {
 			err = view.Session.explain(err, timeout, view.Query)
 			view.Session.release()
 		}
@@ -100,6 +104,9 @@ type problem struct {
 }
 
 func (p *problem) Error() string { return p.Title }
+
+// MayLackMajority reports whether the cause may be that the node reaches no majority. Its own copy is then still readable.
+func (p *problem) MayLackMajority() bool { return p.TimedOut || p.Code == client.CannotConnectNow }
 
 // problemOf returns nil for nil.
 func problemOf(err error) *problem {

@@ -368,6 +368,7 @@ func testNoMajority(u user) {
 	u.shoot("overview-down")
 	u.open("/stream", "stream", "orders")
 	u.until(`$$("#entries tbody tr").length == 50`)
+	u.see("#entries", "Acknowledged entries may be missing")
 	u.see("#summary", "No majority")
 	u.see("#verdict", "The cluster is down")
 	u.shoot("entries-down")

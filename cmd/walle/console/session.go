@@ -16,6 +16,7 @@ type session struct {
 	Node, Role string
 	Statements []string
 	Notices    []string
+	Lagging    bool // no node reaches a majority, so it reads the entries that its own knows
 
 	pool    *pool
 	address string
@@ -41,6 +42,14 @@ func (p *pool) begin(ctx context.Context, address string, conn *pgx.Conn) (*sess
 		return nil, err
 	}
 	return s, nil
+}
+
+// setConsistency returns the statement after which the transaction reads streams.
+func (s *session) setConsistency() string {
+	if s.Lagging {
+		return "SET LOCAL read_consistency = 'recent'"
+	}
+	return "SET LOCAL read_consistency = 'default'"
 }
 
 func collectNotice(conn *pgconn.PgConn, n *pgconn.Notice) {

@@ -59,7 +59,7 @@ func (r *results) query(ctx context.Context, s *session, sql string) error {
 	if err := checkReadOnly(sql); err != nil {
 		return err
 	}
-	if err := s.exec(ctx, "SET read_consistency = 'default'; BEGIN READ ONLY"); err != nil {
+	if err := s.exec(ctx, "BEGIN READ ONLY; "+s.setConsistency()); err != nil {
 		return err
 	}
 	ctx, stop := context.WithCancel(ctx)
@@ -84,18 +84,21 @@ func (r *results) script(ctx context.Context, s *session, sql string) error {
 		_ = r.add(answers.ResultReader(), func() {}) // Close returns it again
 	}
 	err := answers.Close()
-	if _, answered := errors.AsType[*pgconn.PgError](err); err != nil && !answered {
+	if _, answered := errors.AsType[*pgconn.PgError](err); answered {
+		return problemOf(err) // pool.read does not repeat this kind of error: earlier statements may have taken effect
+	}
+	if err != nil {
 		return &problem{
 			Title: "The outcome is unknown", Detail: "The node has not answered: " + err.Error() + ".",
 			Hint: "Check whether the statements took effect before you run them again.",
 		}
 	}
-	if err == nil && s.conn.PgConn().TxStatus() != 'I' {
+	if s.conn.PgConn().TxStatus() != 'I' {
 		return &problem{
 			Title: "The transaction was rolled back", Hint: "Each run is a session of its own. End it with COMMIT.",
 		}
 	}
-	return err
+	return nil
 }
 
 // add reads the answer to a statement. It calls full for each row that it has no room for.

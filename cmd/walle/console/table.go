@@ -80,7 +80,7 @@ func openTable(ctx context.Context, s *session, q params) (*table, error) {
 	}
 	begin := "BEGIN READ ONLY"
 	if !t.local {
-		begin += "; SET LOCAL read_consistency = 'default'"
+		begin += "; " + s.setConsistency()
 	}
 	if err := s.exec(ctx, begin); err != nil {
 		return nil, err

@@ -61,6 +61,8 @@ function show(panel, content) {
     morph(panel, content);
     return;
   }
+  panel.querySelector(".source")?.remove(); // the majority may have been lost, or have returned
+  old.before(...content.querySelectorAll(".source"));
   old.setAttribute("data-last", fresh.getAttribute("data-last") ?? "");
   for (const row of rows) row.classList.add("new");
   body?.prepend(...rows);

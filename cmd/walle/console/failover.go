@@ -1,0 +1,59 @@
+package console
+
+import (
+	"context"
+	"time"
+
+	"github.com/walle-log/walle/cmd/walle/client"
+)
+
+const (
+	// moveTimeout limits the search for another node. Without a majority most of the others hang, and a panel still
+	// needs time to show what its node has.
+	moveTimeout = 1500 * time.Millisecond
+	maxRepeats  = 3 // after 40001
+)
+
+// read calls work, which only reads, with a session. It calls work again with a new session after 40001, and after 57P03
+// once on each other node. It returns the last session, which the caller releases, or nil if no node has answered.
+func (p *pool) read(ctx context.Context, work func(*session) error) (*session, error) {
+	s, err := p.open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var skipped []string
+	for repeats := 0; ; {
+		switch err = work(s); {
+		case client.Code(err) == client.SerializationFailure && repeats < maxRepeats:
+			repeats++
+		case isUnserved(err):
+			skipped = append(skipped, s.address)
+		default:
+			return s, err
+		}
+		moving, cancel := context.WithTimeout(ctx, moveTimeout)
+		next, failure := p.open(moving, skipped...)
+		cancel()
+		if failure != nil {
+			return s, err
+		}
+		s.release()
+		s = next
+	}
+}
+
+// show is read for a panel. If no node serves it, the panel gets the entries that the last one knows, and says so. A file
+// could not say that, so an export does not use show.
+func (p *pool) show(ctx context.Context, work func(*session) error) (*session, error) {
+	s, err := p.read(ctx, work)
+	if s == nil || !isUnserved(err) || s.exec(ctx, "ROLLBACK") != nil {
+		return s, err
+	}
+	s.Lagging, s.Statements, s.Notices = true, nil, nil
+	err = work(s)
+	s.Lagging = !isUnserved(err) // otherwise it shows no entries at all
+	return s, err
+}
+
+// isUnserved reports whether a node cannot serve a read now, usually because it reaches no majority.
+func isUnserved(err error) bool { return client.Code(err) == client.CannotConnectNow }

@@ -151,12 +151,12 @@ func (o *nodeOptions) drain(cmd *cobra.Command, node string) error {
 	if err != nil {
 		return err
 	}
-	conn, err := client.Connect(ctx, cfg)
+	m, err := client.NewMover(ctx, cfg, output.Warner(cmd))
 	if err != nil {
 		return client.Explain(err)
 	}
-	defer func() { conn.Close(context.WithoutCancel(ctx)) }()
-	if err := beginDrain(ctx, conn, node); err != nil {
+	defer m.End(ctx)
+	if err := m.Do(ctx, func() error { return beginDrain(ctx, m.Conn, node) }); err != nil {
 		return client.Explain(err)
 	}
 	stuckSince := time.Now()
@@ -164,7 +164,9 @@ func (o *nodeOptions) drain(cmd *cobra.Command, node string) error {
 	defer bar.Clear()
 	for ; ; backoff.Sleep(ctx, drainEvery) {
 		var d draining
-		err := conn.QueryRow(ctx, drainQuery, node).Scan(&d.state, &d.replicas, &d.stuck, &d.missing, &d.noRoom)
+		err := m.Do(ctx, func() error {
+			return m.QueryRow(ctx, drainQuery, node).Scan(&d.state, &d.replicas, &d.stuck, &d.missing, &d.noRoom)
+		})
 		switch {
 		case ctx.Err() != nil:
 			return fmt.Errorf("interrupted, but the replicas continue to move. To see the progress: walle node drain %s. To stop it: walle node cancel %[1]s",
@@ -172,18 +174,18 @@ func (o *nodeOptions) drain(cmd *cobra.Command, node string) error {
 		case client.Code(err) == cannotConnectNow: // the catalog's writer may have stopped a moment ago
 			output.Warner(cmd)(client.Explain(err).Error())
 			continue
-		case err != nil && !conn.IsClosed():
+		case err != nil && !m.IsClosed():
 			return client.Explain(err)
 		case err != nil:
 			next, err := client.Connect(ctx, cfg)
 			if err != nil {
 				return fmt.Errorf("%w\nThe replicas continue to move", client.Explain(err))
 			}
-			conn = next
+			m.Conn = next
 			continue
 		case d.state == "drained":
 			bar.Clear()
-			return tellDrained(cmd, conn, node)
+			return tellDrained(cmd, m.Conn, node)
 		case d.state != "draining":
 			return errors.New("the node is not drained any more: another session has changed it")
 		case d.replicas == 0 || d.stuck < d.replicas:

@@ -126,17 +126,17 @@ func runStatements(cmd *cobra.Command, cluster client.Flags, sources []query.Sou
 	if err != nil {
 		return &exit.Error{Code: exitNoConnection, Err: err}
 	}
-	conn, err := client.Connect(cmd.Context(), cfg)
+	session, err := client.NewMover(cmd.Context(), cfg, say)
 	if err != nil {
 		return &exit.Error{Code: exitNoConnection, Err: client.Explain(err)}
 	}
-	defer conn.Close(context.WithoutCancel(cmd.Context()))
+	defer session.End(cmd.Context())
 	begin := func(s query.Statement) { running = s }
-	err = client.Explain(query.Run(cmd.Context(), conn, statements, cmd.InOrStdin(), output.New(cmd), begin))
+	err = client.Explain(query.Run(cmd.Context(), session, statements, cmd.InOrStdin(), output.New(cmd), begin))
 	if err == nil && failOnWarning && warnings > 0 {
 		return fmt.Errorf("all statements have run, but with %s", plural.Count(warnings, "warning", "warnings"))
 	}
-	if err != nil && conn.IsClosed() {
+	if err != nil && session.IsClosed() {
 		return &exit.Error{Code: exitNoConnection, Err: err}
 	}
 	return err

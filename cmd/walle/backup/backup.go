@@ -153,7 +153,7 @@ func (r *run) copyStreams(ctx context.Context, list []state.StreamDump,
 		c := &copier{run: r, stream: stream{StreamDump: d}}
 		c.folder, c.states = r.folders.of(c.key()), newStateLog(&c.stream)
 		previous := known[c.key()]
-		err := c.copyAll(ctx)
+		err := r.cluster.Do(ctx, func() error { return c.copyAll(ctx) })
 		if err == nil {
 			err = c.keepTrimmed(ctx, previous)
 		} else if (hasCode(err, ioError) || hasCode(err, dataCorrupted)) && c.copyLocal(ctx, previous) {

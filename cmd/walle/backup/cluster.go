@@ -17,7 +17,7 @@ import (
 )
 
 // cluster is a session that sees everything that was acknowledged before each statement.
-type cluster struct{ *pgx.Conn }
+type cluster struct{ *client.Mover }
 
 func connect(ctx context.Context, flags client.Flags, say func(string)) (*cluster, error) {
 	cfg, err := flags.Config(say)
@@ -27,11 +27,11 @@ func connect(ctx context.Context, flags client.Flags, say func(string)) (*cluste
 	cfg.RuntimeParams["read_consistency"] = "linearizable"
 	cfg.RuntimeParams["application_name"] = "walle"
 	cfg.RuntimeParams["statement_timeout"] = "0" // the role may have one
-	conn, err := client.Connect(ctx, cfg)
-	return &cluster{conn}, client.Explain(err)
+	session, err := client.NewMover(ctx, cfg, say)
+	return &cluster{session}, client.Explain(err)
 }
 
-func (c *cluster) close(ctx context.Context) { _ = c.Close(context.WithoutCancel(ctx)) }
+func (c *cluster) close(ctx context.Context) { c.End(ctx) }
 
 // gone reports whether nothing more can be done, so that an error is not the fault of one stream.
 func (c *cluster) gone(ctx context.Context) bool { return ctx.Err() != nil || c.IsClosed() }

@@ -123,7 +123,7 @@ func (o *backupFlags) backup(cmd *cobra.Command, name, program string) error {
 	defer c.close(ctx)
 	r := &run{place: p, cluster: c, bar: bar, pace: pace{limit: int64(o.rate)}, program: program,
 		prune: o.prune, keep: time.Duration(o.keep), acceptRollback: o.acceptRollback}
-	err = r.backup(ctx)
+	err = c.Do(ctx, func() error { return r.backup(ctx) })
 	bar.Clear()
 	if ctx.Err() != nil {
 		return errors.New("interrupted. The same command continues from here")

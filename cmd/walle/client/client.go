@@ -27,8 +27,8 @@ const (
 	superuser = "walle"
 )
 
-// Connect connects to the first host of cfg that answers. cfg is from Flags.Config, which gives each host its own
-// timeout: one deadline for all would be used up by the first host that hangs.
+// Connect connects to the first host of cfg that answers and is not cut off, or else to one that is. cfg is from
+// Flags.Config, which gives each host its own timeout: one deadline for all would be used up by the first host that hangs.
 func Connect(ctx context.Context, cfg *pgx.ConnConfig) (*pgx.Conn, error) {
 	conn, err := pgx.ConnectConfig(ctx, cfg)
 	if second := pghost.WithoutCertificate(&cfg.Config, err); second != nil {
@@ -38,6 +38,12 @@ func Connect(ctx context.Context, cfg *pgx.ConnConfig) (*pgx.Conn, error) {
 	}
 	if hasSkippedReadOnly(err) {
 		return pgx.ConnectConfig(ctx, acceptingCutOff(cfg))
+	}
+	if err == nil && isCutOff(conn.PgConn()) && len(pghost.List(&cfg.Config)) > 1 {
+		if better, err := pgx.ConnectConfig(ctx, refusingCutOff(cfg)); err == nil {
+			_ = conn.Close(ctx) // it is closed in any case
+			return better, nil
+		}
 	}
 	return conn, err
 }

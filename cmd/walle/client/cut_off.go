@@ -8,9 +8,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// A node that is cut off poses as read-only, so target_session_attrs=read-write skips it. But operators copy the address
-// from their applications, and the last survivor of a cluster is where they inspect and recover it. So the commands
-// accept such a node if no other host suits.
+// A node that is cut off serves no stream, and its system relations show the past. But the last survivor of a cluster is
+// where operators inspect and recover it. So the commands take such a node only if no other host suits. They then do so
+// even with target_session_attrs=read-write, which skips it: operators copy the address from their applications.
 
 // isCutOff reports whether the node was cut off when a session began. Only such a node omits in_hot_standby.
 func isCutOff(conn *pgconn.PgConn) bool { return conn.ParameterStatus("in_hot_standby") == "" }
@@ -28,6 +28,21 @@ func acceptingCutOff(cfg *pgx.ConnConfig) *pgx.ConnConfig {
 		return cfg.ValidateConnect(ctx, conn)
 	}
 	return lenient
+}
+
+// refusingCutOff returns a copy of cfg that skips the nodes which are cut off.
+func refusingCutOff(cfg *pgx.ConnConfig) *pgx.ConnConfig {
+	choosy := cfg.Copy()
+	choosy.ValidateConnect = func(ctx context.Context, conn *pgconn.PgConn) error {
+		switch {
+		case isCutOff(conn):
+			return errors.New("the node is cut off")
+		case cfg.ValidateConnect == nil:
+			return nil
+		}
+		return cfg.ValidateConnect(ctx, conn)
+	}
+	return choosy
 }
 
 // findsOnlyCutOff reports whether target_session_attrs leaves no host but one that is cut off. It connects only if that

@@ -16,14 +16,18 @@ import (
 	"github.com/walle-log/walle/internal/pghost"
 )
 
-// Session calls work with a new session. The error has its DETAIL and HINT.
+// Session calls work with a new session, and again as Mover.Do does. The error has its DETAIL and HINT.
 func (f Flags) Session(ctx context.Context, notice func(string), work func(*pgx.Conn) error) error {
 	cfg, err := f.Config(once(notice))
 	if err != nil {
 		return err
 	}
-	_, err = session(ctx, cfg, work)
-	return Explain(err)
+	m, err := NewMover(ctx, cfg, notice)
+	if err != nil {
+		return Explain(err)
+	}
+	defer m.End(ctx)
+	return Explain(m.Do(ctx, func() error { return work(m.Conn) }))
 }
 
 // once drops a notice that repeats the previous one: each system relation in a query gives the same warning.
@@ -43,7 +47,7 @@ type ending int
 const (
 	finished    ending = iota // with a result, or an error that any node would give
 	unreachable               // it has not begun
-	lost                      // its node has failed
+	lost                      // its node has failed, or a change of the stream has interrupted a read
 )
 
 func session(ctx context.Context, cfg *pgx.ConnConfig, work func(*pgx.Conn) error) (ending, error) {
@@ -56,7 +60,7 @@ func session(ctx context.Context, cfg *pgx.ConnConfig, work func(*pgx.Conn) erro
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
 	err = work(conn)
-	if err != nil && (conn.IsClosed() || pghost.NodeFailed(err)) {
+	if err != nil && (conn.IsClosed() || pghost.NodeFailed(err) || Code(err) == SerializationFailure) {
 		return lost, err
 	}
 	return finished, err

@@ -100,7 +100,7 @@ func (o options) run(cmd *cobra.Command, name string, entries []string) (receipt
 	if err != nil {
 		return receipt{}, err
 	}
-	if err := w.enter(ctx); err != nil {
+	if err := w.start(ctx); err != nil {
 		return receipt{}, err
 	}
 	if rows != nil {

@@ -25,7 +25,7 @@ type writer struct {
 }
 
 // newWriter connects, and finds the stream. It does not claim it yet.
-func newWriter(ctx context.Context, cfg *pgx.ConnConfig, name string, wait time.Duration, warn func(string)) (_ *writer, err error) {
+func newWriter(ctx context.Context, cfg *pgx.ConnConfig, name string, wait time.Duration, warn func(string)) (*writer, error) {
 	w := &writer{claimant: appender.Claimant{Name: "walle append"}, wait: wait, done: receipt{Stream: name}}
 	w.Config, w.Stream.Name = cfg.Copy(), name
 	w.Transient = []string{"40001", "55000"} // the term has risen, or the node has ended the claim. A fenced writer stops
@@ -38,14 +38,29 @@ func newWriter(ctx context.Context, cfg *pgx.ConnConfig, name string, wait time.
 			cfg.OnNotice(conn, n)
 		}
 	}
-	if err := w.Connect(ctx); err != nil {
-		return nil, err
-	}
-	if w.target, err = findTarget(ctx, w.Conn, name); err != nil {
+	err := w.Retry(ctx, func() (_ bool, err error) {
+		if err = w.Connect(ctx); err == nil {
+			w.target, err = findTarget(ctx, w.Conn, name)
+		}
+		return false, err
+	})
+	if err != nil {
 		w.Close()
 		return nil, err
 	}
 	return w, nil
+}
+
+// start makes the writer ready for its first rows.
+func (w *writer) start(ctx context.Context) error {
+	return w.Retry(ctx, func() (bool, error) {
+		if w.Conn.IsClosed() {
+			if err := w.Connect(ctx); err != nil {
+				return false, err
+			}
+		}
+		return false, w.enter(ctx)
+	})
 }
 
 // enter makes a new session ready to continue where the previous one has stopped.

@@ -9,12 +9,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/interrupt"
 	"github.com/walle-log/walle/cmd/walle/output"
 	"github.com/walle-log/walle/cmd/walle/terminal"
@@ -23,30 +24,44 @@ import (
 
 // Run runs statements in turn until one fails. A COPY FROM STDIN reads in. When ctx ends, the running statement is
 // cancelled, and Run still waits for its outcome. begin is called before each statement.
-func Run(ctx context.Context, conn *pgx.Conn, statements []Statement, in io.Reader, p output.Printer, begin func(Statement)) error {
+//
+// Only the first statement is repeated, as client.Mover does, and only if it has failed from its start. A later one may
+// rely on the session's settings, claims or transaction.
+func Run(ctx context.Context, session *client.Mover, statements []Statement, in io.Reader, p output.Printer,
+	begin func(Statement)) error {
 	for _, statement := range statements {
 		if strings.HasPrefix(strings.TrimSpace(statement.Text), `\`) {
 			return errors.New("backslash commands need psql: walle sql -- -c '…'")
 		}
 	}
-	patient := context.WithoutCancel(ctx)
-	defer context.AfterFunc(ctx, func() { _ = conn.PgConn().CancelRequest(patient) })() // a second signal ends all
 	stdin := &input{reader: interrupt.Reader(ctx, in), typed: terminal.IsInput(in)}
-	for _, statement := range statements {
+	for i, statement := range statements {
 		if ctx.Err() != nil {
 			return statement.locate(interrupt.Err)
 		}
 		begin(statement)
-		e := &exchange{conn: conn.PgConn(), in: stdin, printer: p, record: output.Record{Types: conn.TypeMap()}}
-		if err := cmp.Or(e.run(patient, statement.Text), e.endTable()); err != nil {
+		repeatable := i == 0 && !mayFollow.MatchString(statement.Text)
+		var e *exchange
+		var err error
+		_ = session.Do(ctx, func() error {
+			e = &exchange{conn: session.PgConn(), in: stdin, printer: p, record: output.Record{Types: session.TypeMap()}}
+			if err = e.run(ctx, statement.Text); !repeatable || e.begun || ctx.Err() != nil {
+				return nil
+			}
+			return err
+		})
+		if err = cmp.Or(err, e.endTable()); err != nil {
 			return statement.locate(err)
 		}
 	}
-	if conn.PgConn().TxStatus() != 'I' {
+	if session.PgConn().TxStatus() != 'I' {
 		return errors.New("the transaction was not committed, and is rolled back; end the statements with COMMIT")
 	}
 	return nil
 }
+
+// mayFollow matches every statement with a tail. Sent again, a tail would begin later, and skip the entries in between.
+var mayFollow = regexp.MustCompile(`(?i)\btail\b`)
 
 // exchange is one Query message and its answers.
 type exchange struct {
@@ -55,6 +70,7 @@ type exchange struct {
 	printer output.Printer
 
 	refusal error // the node's
+	begun   bool  // a part has had an effect, or has produced output
 	ready   bool  // the last answer has come
 
 	// Of the present result:
@@ -66,6 +82,8 @@ type exchange struct {
 }
 
 func (e *exchange) run(ctx context.Context, statement string) error {
+	interrupted, ctx := ctx, context.WithoutCancel(ctx)
+	defer context.AfterFunc(interrupted, func() { _ = e.conn.CancelRequest(ctx) })() // a second signal ends all
 	err := e.send(&pgproto3.Query{String: statement})
 	for err == nil && !e.ready {
 		// Watch for a closed pipe only while rows arrive, so that it cancels no statement that has nothing to print
@@ -109,6 +127,7 @@ func (e *exchange) receive(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	e.begun = e.begun || showsProgress(msg)
 	switch msg := msg.(type) {
 	case *pgproto3.ReadyForQuery:
 		e.ready = true
@@ -134,6 +153,17 @@ func (e *exchange) receive(ctx context.Context) error {
 		return e.complete(string(msg.CommandTag))
 	}
 	return nil
+}
+
+// showsProgress reports whether a statement cannot simply be sent again after this message.
+func showsProgress(msg pgproto3.BackendMessage) bool {
+	switch msg := msg.(type) {
+	case *pgproto3.DataRow, *pgproto3.CopyData, *pgproto3.CopyInResponse, *pgproto3.CommandComplete:
+		return true
+	case *pgproto3.ErrorResponse:
+		return msg.DataTypeName != "" // it has facts, such as that a part of a batch was appended
+	}
+	return false
 }
 
 func (e *exchange) describe(msg *pgproto3.RowDescription) {

@@ -1,0 +1,72 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// Mover is a session that moves to another node when its own cannot serve it. Only one goroutine may use it.
+type Mover struct {
+	*pgx.Conn // changes with each move
+
+	cfg  *pgx.ConnConfig
+	warn func(string)
+}
+
+// NewMover connects. warn, unless nil, is told of each move.
+func NewMover(ctx context.Context, cfg *pgx.ConnConfig, warn func(string)) (*Mover, error) {
+	conn, err := Connect(ctx, cfg)
+	return &Mover{Conn: conn, cfg: cfg, warn: warn}, err
+}
+
+// End closes the present session, even if ctx has ended.
+func (m *Mover) End(ctx context.Context) { _ = m.Close(context.WithoutCancel(ctx)) }
+
+// maxRepeats limits how often Do calls work again after 40001.
+const maxRepeats = 3
+
+// Do calls work, and calls it again after the two errors which say that a statement has had no effect: after 40001 in the
+// same session, and after 57P03 once on each other node. So work must not rely on the state of its session, and whatever it
+// does before its last statement must be safe to repeat.
+func (m *Mover) Do(ctx context.Context, work func() error) error {
+	others := m.cfg
+	for repeats := 0; ; {
+		err := work()
+		switch code := Code(err); {
+		case code == SerializationFailure && repeats < maxRepeats:
+			repeats++
+		case code == CannotConnectNow:
+			others = skipping(others, m.PgConn().Conn().RemoteAddr())
+			next, failure := Connect(ctx, others)
+			if failure != nil {
+				return err
+			}
+			if m.warn != nil {
+				m.warn(fmt.Sprint("moving to another node: ", err))
+			}
+			m.End(ctx)
+			m.Conn = next
+		default:
+			return err
+		}
+	}
+}
+
+// skipping returns a copy of cfg that does not log in at an address. It goes by where a connection has arrived, because
+// one name may stand for several nodes, and several names for one.
+func skipping(cfg *pgx.ConnConfig, skipped net.Addr) *pgx.ConnConfig {
+	dial := cfg.DialFunc
+	cfg = cfg.Copy()
+	cfg.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := dial(ctx, network, address)
+		if err == nil && conn.RemoteAddr().String() == skipped.String() {
+			return nil, errors.Join(errors.New("the node could not serve this command"), conn.Close())
+		}
+		return conn, err
+	}
+	return cfg
+}

@@ -12,7 +12,6 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/access"
 	"github.com/walle-log/walle/pgfront/activity"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/logical"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
@@ -27,7 +26,6 @@ type slotsSession struct{ *session }
 
 func (s slotsSession) Codec() *query.Codec                      { return s.codec }
 func (s slotsSession) Notice(severity string, e *pgerror.Error) { s.out.notice(severity, e) }
-func (s slotsSession) Hazards() hazard.Guard                    { return s.hazards }
 func (s slotsSession) OID(id replication.StreamID) query.OID    { return streamOID(id) }
 
 func (s slotsSession) Name() string {
@@ -81,14 +79,14 @@ func (q *querySession) Slots(ctx context.Context) ([]pgcatalog.Slot, error) {
 	return s.slots.List(ctx, now, s.liveSessions(ctx))
 }
 
-func (q *querySession) CurrentLSN(ctx context.Context) (uint64, error) {
+func (q *querySession) CurrentLSN(ctx context.Context) (pgcatalog.CurrentLSN, error) {
 	s := q.session
 	now, err := systemSession{s}.KnownCatalog(ctx)
 	if err != nil {
-		return 0, err
+		return pgcatalog.CurrentLSN{}, err
 	}
-	at, err := s.slots.Current(ctx, now, s.liveSessions(ctx))
-	return uint64(at), err
+	end, err := s.slots.Current(ctx, now, s.liveSessions(ctx))
+	return pgcatalog.CurrentLSN{Shown: uint64(end.Vague()), End: uint64(end)}, err
 }
 
 func (q *querySession) Senders(ctx context.Context) ([]pgcatalog.Sender, error) {

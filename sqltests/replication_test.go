@@ -87,8 +87,9 @@ func (r *replica) message() (pglogrepl.XLogData, error) {
 	}
 }
 
-// next returns the row of the next transaction, without its term and its time.
-func (r *replica) next() (row string, err error) {
+// next returns the rows of the next transaction, without their terms and times.
+func (r *replica) next() (string, error) {
+	var rows []string
 	for {
 		xlog, err := r.message()
 		if err != nil {
@@ -100,13 +101,14 @@ func (r *replica) next() (row string, err error) {
 		case *pglogrepl.RelationMessage:
 			r.columns = m.Columns
 		case *pglogrepl.InsertMessage:
-			row = string(m.Tuple.Columns[0].Data)
+			row := string(m.Tuple.Columns[0].Data)
 			for i, c := range m.Tuple.Columns[3:] {
 				row += fmt.Sprintf(" %s=%s", r.columns[3+i].Name, c.Data)
 			}
+			rows = append(rows, row)
 		case *pglogrepl.CommitMessage:
 			r.end = m.TransactionEndLSN
-			return row, nil
+			return strings.Join(rows, ", "), nil
 		}
 	}
 }
@@ -141,7 +143,7 @@ func TestReplication_Slow(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *sqltests.Cluster, *pgx.Conn){
 		"resume": testSlotResumes, "temporary": testTemporarySlot, "snapshot": testSlotSnapshot, "ended": testStreamingEnds,
 		"elsewhere": testPositionFromElsewhere, "sums": testSums, "stored": testStoredPositions, "earlier": testEarlierPosition,
-		"plus": testCommitPlusOne,
+		"plus": testCommitPlusOne, "groups": testGroups, "bookmark": testBookmark,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -157,9 +159,16 @@ func TestReplication_Slow(t *testing.T) {
 // numbers creates a stream with three entries, and returns its writer.
 func numbers(t *testing.T, c *sqltests.Cluster, name string) *pgx.Conn {
 	conn := connect(t, c.DSN(1))
-	mustExec(t, conn, fmt.Sprintf(`CREATE STREAM "%s" (n int)`, name), fmt.Sprintf(`CLAIM STREAM "%s"`, name),
-		fmt.Sprintf(`INSERT INTO "%s" VALUES (10), (20), (30)`, name))
+	mustExec(t, conn, fmt.Sprintf(`CREATE STREAM "%s" (n int)`, name), fmt.Sprintf(`CLAIM STREAM "%s"`, name))
+	appendEach(t, conn, name, 10, 20, 30)
 	return conn
+}
+
+// appendEach appends each number in a transaction of its own.
+func appendEach(t *testing.T, conn *pgx.Conn, stream string, numbers ...int) {
+	for _, n := range numbers {
+		mustExec(t, conn, fmt.Sprintf(`INSERT INTO "%s" VALUES (%d)`, stream, n))
+	}
 }
 
 // testSlotResumes: another node goes on at what was confirmed, or at a later position that the subscriber has kept.

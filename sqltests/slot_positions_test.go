@@ -14,7 +14,7 @@ import (
 
 // testSums: a program that confirms or stores a message's position plus its length goes on with its next entry.
 func testSums(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
-	mustExec(t, writer, "INSERT INTO sums SELECT 10 * generate_series(4, 9)")
+	appendEach(t, writer, "sums", 40, 50, 60, 70, 80, 90)
 	r := newReplica(t, c.DSN(2))
 	r.create("sums", false)
 	r.must(r.start("sums", "sums", 0))
@@ -72,9 +72,52 @@ func testStoredPositions(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
 	}
 }
 
+// testGroups: an append is one transaction, also if it fills many pages. A subscriber that has stored a position within
+// it, as release 0.10 sent them, gets the rest.
+func testGroups(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
+	const last = 50000
+	mustExec(t, writer, fmt.Sprintf("INSERT INTO groups SELECT 10 * generate_series(4, %d)", last),
+		"INSERT INTO groups VALUES (1), (2)")
+	var rows []string
+	for id := 4; id <= last; id++ {
+		rows = append(rows, fmt.Sprintf("%d n=%[1]d0", id))
+	}
+	r := newReplica(t, c.DSN(2))
+	r.create("groups", false)
+	r.must(r.start("groups", "groups", 0))
+	r.receives("1 n=10", "2 n=20", "3 n=30", strings.Join(rows, ", "))
+	r.end += 1 + 21 // the sum of a row of the next transaction confirms no half of this one
+	r.stop()
+	r.must(r.start("groups", "groups", 0))
+	if got, err := r.next(); got != strings.Join(rows, ", ") {
+		t.Fatalf("after a sum: %.50s (%v)", got, err)
+	}
+	r.end = 0
+	r.stop()
+	r.must(r.start("groups", "groups", (last-2)*16+15))
+	r.receives("49999 n=499990, 50000 n=500000", "50001 n=1, 50002 n=2")
+}
+
+// testBookmark: a slot skips nothing for a position of pg_current_wal_lsn(), at the start or in feedback.
+func testBookmark(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
+	r := newReplica(t, c.DSN(2))
+	r.create("bookmark", false)
+	r.must(r.start("bookmark", "bookmark", 0))
+	r.receives("1 n=10")
+	r.stop()
+	current, err := pglogrepl.ParseLSN(texts(t, writer, "SELECT pg_current_wal_lsn()::text")[0])
+	r.must(err)
+	for range 2 {
+		r.must(r.start("bookmark", "bookmark", current))
+		r.receives("2 n=20", "3 n=30")
+		r.end = current
+		r.stop()
+	}
+}
+
 // testCommitPlusOne: a program that confirms one beyond a commit, with later entries on their way, goes on with the next.
 func testCommitPlusOne(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
-	mustExec(t, writer, "INSERT INTO plus VALUES (40), (50)")
+	appendEach(t, writer, "plus", 40, 50)
 	r := newReplica(t, c.DSN(2))
 	r.create("plus", false)
 	r.must(r.start("plus", "plus", 0))
@@ -88,7 +131,7 @@ func testCommitPlusOne(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
 // testEarlierPosition: a program that asks for the same position at each start, like pg_recvlogical --startpos, goes on
 // at its slot. A subscription gets its entries again, unless they are trimmed or a statement has skipped them.
 func testEarlierPosition(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
-	mustExec(t, writer, "INSERT INTO earlier VALUES (40), (50), (60)")
+	appendEach(t, writer, "earlier", 40, 50, 60)
 	r := newReplica(t, c.DSN(2))
 	goesOn := func(from pglogrepl.LSN, rows ...string) {
 		t.Helper()
@@ -98,9 +141,6 @@ func testEarlierPosition(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
 	}
 	r.create("earlier", false)
 	goesOn(0, "1 n=10", "2 n=20")
-	r.must(r.exec("SET strict = on"))
-	wantCode(t, "a strict start before the slot", r.start("earlier", "earlier", 0x1F), "WA003")
-	r.must(r.exec("SET strict = off"))
 	goesOn(0x1F, "3 n=30")
 
 	r.must(r.exec("SELECT set_config('search_path', '', false); SET extra_float_digits = 3")) // as PostgreSQL does
@@ -149,6 +189,7 @@ func TestSlotLag_Slow(t *testing.T) {
 	want("long<", "SELECT count(*) FROM pg_logical_slot_get_changes('long', NULL, 1)")
 	waitFor(t, conn, "32", "SELECT pg_wal_lsn_diff(pg_current_wal_lsn(), confirmed_flush_lsn)::text FROM pg_replication_slots")
 	want("long=", read("long"))
+	waitFor(t, conn, "0", "SELECT (pg_current_wal_lsn() - confirmed_flush_lsn)::text FROM pg_replication_slots")
 	want("long< short<", "CREATE STREAM short (n int)", "CLAIM STREAM short", create("short", true))
 	want("long= short=", read("short"))
 	want("long= short<", "INSERT INTO short VALUES (1)")

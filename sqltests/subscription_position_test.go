@@ -97,7 +97,6 @@ func (s subscriptions) restored() {
 	s.disable("restored")
 	mustExec(s, s.pg, "DELETE FROM restored WHERE entry_id > 1", fmt.Sprintf(rewind, "0/1F"), "ALTER SUBSCRIPTION restored ENABLE")
 	waitFor(s.T, s.pg, "1 2 3", ids)
-	s.logs(`slot "restored" sends entries 2 to 3 again`)
 
 	s.disable("restored")
 	mustExec(s, s.pg, fmt.Sprintf(rewind, "0/0"), "ALTER SUBSCRIPTION restored ENABLE")
@@ -117,7 +116,7 @@ func (s subscriptions) filtered() {
 		"CREATE TRIGGER discard BEFORE INSERT ON filtered FOR EACH ROW WHEN (NEW.n = 0) EXECUTE FUNCTION discard()",
 		"ALTER TABLE filtered ENABLE ALWAYS TRIGGER discard", s.create("filtered", "filtered", ""))
 	s.ready("filtered")
-	mustExec(s, s.walle, "INSERT INTO filtered VALUES (4), (0), (0)")
+	mustExec(s, s.walle, "INSERT INTO filtered VALUES (4)", "INSERT INTO filtered VALUES (0), (0)")
 	s.disable("filtered")
 	mustExec(s, s.walle, "INSERT INTO filtered VALUES (7)", "TRIM STREAM filtered TO 7")
 	mustExec(s, s.pg, "ALTER SUBSCRIPTION filtered ENABLE")

@@ -55,6 +55,13 @@ func ErrPhysical() *pgerror.Error {
 		WithHint("Use logical replication: CREATE SUBSCRIPTION, or pg_recvlogical. For a backup, use walle backup.")
 }
 
+// errExport refuses a client that is about to copy a table, and would then get the same rows from its slot.
+func errExport() *pgerror.Error {
+	return pgerror.Unsupported("exporting a snapshot").
+		WithDetail("A new slot sends all entries that its stream keeps, so a copy of the table would double them.").
+		WithHint("Create the slot with NOEXPORT_SNAPSHOT, and do not copy the table.")
+}
+
 // Parse reads a replication command. It returns nil and no error if the text is none, and so may be SQL.
 func Parse(text string) (Command, error) {
 	p := &parser{rest: text}
@@ -103,15 +110,19 @@ func (p *parser) createSlot() CreateSlot {
 			continue
 		}
 		c.UseSnapshot = o.Value == "use"
-		if !slices.Contains([]string{"use", "export", "nothing"}, o.Value) {
-			p.fail(errValue(o).WithHint("The values are export, use and nothing."))
+		if o.Value == "export" {
+			p.fail(errExport())
+		} else if o.Value != "use" && o.Value != "nothing" {
+			p.fail(errValue(o).WithHint("The values are use and nothing."))
 		}
 	}
 	for { // the options as they were written before PostgreSQL 15
 		switch {
 		case p.maybe("use_snapshot"):
 			c.UseSnapshot = true
-		case p.maybe("export_snapshot"), p.maybe("noexport_snapshot"), p.maybe("two_phase"):
+		case p.maybe("export_snapshot"):
+			p.fail(errExport())
+		case p.maybe("noexport_snapshot"), p.maybe("two_phase"):
 		default:
 			return c
 		}

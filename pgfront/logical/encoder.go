@@ -23,6 +23,24 @@ type Column struct {
 	Typmod int32
 }
 
+// Page is consecutive entries of a stream. It may begin and end within a group.
+type Page struct {
+	Table   *Table
+	Entries []replication.Entry
+	// GroupEnd is the last entry of the last group. A transaction has to name its commit when it begins.
+	GroupEnd replication.EntryID
+}
+
+// lastOfGroup returns the last entry of the group of Entries[i].
+func (p Page) lastOfGroup(i int) replication.EntryID {
+	for ; i < len(p.Entries); i++ {
+		if p.Entries[i].GroupEnd {
+			return p.Entries[i].ID
+		}
+	}
+	return p.GroupEnd
+}
+
 // Encoder turns entries into the messages of a plugin. One goroutine uses it.
 type Encoder struct {
 	Plugin Plugin
@@ -31,17 +49,27 @@ type Encoder struct {
 
 	described *Table
 	buf       []byte
+	// first and last are the entries of the open transaction, or of the previous one.
+	first, last replication.EntryID
 }
 
-// Transaction emits the transaction of an entry, or nothing if it returns an error. A group of entries is not one
-// transaction, since a trim may cut it, and then a second connection would see other borders (R3).
-func (c *Encoder) Transaction(t *Table, e *replication.Entry) error {
+// Add emits the messages for entry i of a page, or nothing if it returns an error. The first entry that it is given
+// begins a transaction even within a group: a trim may have cut the group, or a subscriber may have its beginning.
+//
+// All rows are at the position of the first. If a subscriber reports one and then loses the open transaction, it gets
+// all of that transaction again (R3).
+func (c *Encoder) Add(page Page, i int) error {
+	t, e := page.Table, &page.Entries[i]
 	row, err := t.Row(e)
 	if err != nil {
 		return err
 	}
 	defer clear(row) // it would keep a large entry in memory
-	buf := c.Plugin.begin(borrowed.Reuse(c.buf), e)
+	buf, first, last := borrowed.Reuse(c.buf), c.first, c.last
+	if e.ID > last {
+		first, last = e.ID, page.lastOfGroup(i)
+		buf = c.Plugin.begin(buf, last, CommitTime(e))
+	}
 	begun := len(buf)
 	if t != c.described {
 		if buf, err = c.Plugin.describe(buf, t); err != nil {
@@ -52,24 +80,30 @@ func (c *Encoder) Transaction(t *Table, e *replication.Entry) error {
 	if buf, err = c.Plugin.insert(buf, t, row); err != nil {
 		return err
 	}
-	inserted := len(buf)
-	buf = c.Plugin.commit(buf, e)
 
-	c.Emit(changeOf(e.ID), buf[:begun])
+	c.described, c.first, c.last = t, first, last
+	if begun > 0 {
+		c.Emit(changeOf(first), buf[:begun])
+	}
 	if described > begun {
 		c.Emit(0, buf[begun:described]) // as in PostgreSQL, it has no position
 	}
-	c.Emit(changeOf(e.ID), buf[described:inserted])
-	c.Emit(EndOf(e.ID), buf[inserted:])
-	c.described = t
+	c.Emit(changeOf(first), buf[described:])
+	if e.ID == last {
+		buf = c.Plugin.commit(borrowed.Reuse(buf), e)
+		c.Emit(EndOf(last), buf)
+	}
 	if cap(buf) <= flushAt {
 		c.buf = buf
 	}
 	return nil
 }
 
-// XID is the number of an entry's transaction. Subscribers only show it.
-func XID(e replication.EntryID) uint32 { return uint32(e) }
+// XID is the number of the transaction whose message is being emitted.
+func (c *Encoder) XID() uint32 { return xid(c.last) }
+
+// xid is the number of the transaction that ends with an entry. Subscribers only show it.
+func xid(last replication.EntryID) uint32 { return uint32(last) }
 
 // pgEpoch is 2000-01-01, from which PostgreSQL counts, in µs since 1970.
 const pgEpoch = 946684800 * datum.MicrosPerSecond

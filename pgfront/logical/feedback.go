@@ -45,10 +45,13 @@ func (s *Sender) noteFeedback(m []byte) {
 	}
 }
 
-// reachedLocked returns a position that a subscriber has surely reached if it reports l (R5).
+// reachedLocked returns a position that a subscriber has surely reached if it reports l (R5, R7).
 func (s *Sender) reachedLocked(l LSN) LSN {
-	if l = resolve(s.Plugin, l); !l.isExact() {
-		l -= min(l, s.reach)
+	switch l = resolve(s.Plugin, l); {
+	case l.IsVague():
+		return 0
+	case !l.isExact():
+		l, s.guessed = l-min(l, s.reach), true
 	}
 	return min(l, s.status.Sent)
 }
@@ -73,7 +76,16 @@ func (s *Sender) confirm(ctx context.Context) error {
 func (s *Sender) confirmOnce(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), confirmTimeout)
 	defer cancel()
-	return s.Source.Confirm(ctx, s.Status().Flushed.Entry())
+	s.mu.Lock()
+	flushed, guessed := s.status.Flushed.Entry(), s.guessed
+	s.mu.Unlock()
+	if guessed { // otherwise the next start could send the second half of a transaction again, by itself
+		var err error
+		if flushed, err = s.Source.WholeGroups(ctx, flushed); err != nil {
+			return err
+		}
+	}
+	return s.Source.Confirm(ctx, flushed)
 }
 
 // keepAlive answers the subscriber's requests for a keepalive, and asks for replies. These show that an idle subscriber

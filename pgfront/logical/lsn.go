@@ -9,13 +9,15 @@ import (
 
 // LSN is a position in a stream, as subscribers know it. Its hexadecimal digits but the last are the entry's id:
 //
-//	0/2A0   the row of entry 0x2A
-//	0/2A8   its commit
-//	0/2AF   its end
+//	0/2A0   the beginning and all rows of a transaction whose first entry is 0x2A
+//	0/2C2   what pg_current_wal_lsn() returns for a stream whose last entry is 0x2C
+//	0/2C8   the commit of a transaction whose last entry is 0x2C
+//	0/2CF   its end
 type LSN uint64
 
 const (
 	perEntry     = 16
+	vagueOffset  = 2
 	commitOffset = 8
 	endOffset    = 15
 )
@@ -31,6 +33,18 @@ func commitOf(e replication.EntryID) LSN { return changeOf(e) + commitOffset }
 
 // EndOf is the position of a subscriber that has all entries up to e.
 func EndOf(e replication.EntryID) LSN { return changeOf(e) + endOffset }
+
+// Vague returns what pg_current_wal_lsn() shows of the end of a stream. It compares with the positions of slots as that
+// end does, but no slot goes by it, because nothing says to which stream it belongs (R7).
+func (l LSN) Vague() LSN {
+	if l <= Origin {
+		return l
+	}
+	return l - l%perEntry + vagueOffset
+}
+
+// IsVague reports whether l may come from pg_current_wal_lsn().
+func (l LSN) IsVague() bool { return l > Origin && l%perEntry == vagueOffset }
 
 // Entry is the last entry that commits before l; 0 if there is none.
 func (l LSN) Entry() replication.EntryID {

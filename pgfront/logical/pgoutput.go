@@ -85,9 +85,9 @@ func (p *pgOutput) appendName(buf []byte, name string) ([]byte, error) {
 	return append(buf, 0), err
 }
 
-func (p *pgOutput) begin(buf []byte, e *replication.Entry) []byte {
-	buf = appendWords(append(buf, 'B'), uint64(commitOf(e.ID)), uint64(CommitTime(e)))
-	return binary.BigEndian.AppendUint32(buf, XID(e.ID))
+func (p *pgOutput) begin(buf []byte, last replication.EntryID, commitTime int64) []byte {
+	buf = appendWords(append(buf, 'B'), uint64(commitOf(last)), uint64(commitTime))
+	return binary.BigEndian.AppendUint32(buf, xid(last))
 }
 
 func (p *pgOutput) insert(buf []byte, t *Table, row []datum.Value) (_ []byte, err error) {

@@ -27,9 +27,9 @@ type Plugin interface {
 
 	// describe appends nothing if the plugin has no message that describes a table.
 	describe(buf []byte, t *Table) ([]byte, error)
-	begin(buf []byte, e *replication.Entry) []byte
+	begin(buf []byte, last replication.EntryID, commitTime int64) []byte
 	insert(buf []byte, t *Table, row []datum.Value) ([]byte, error)
-	commit(buf []byte, e *replication.Entry) []byte
+	commit(buf []byte, last *replication.Entry) []byte
 	// commitSpan is where the commit message of an entry is streamed, and its greatest length: see sum.go.
 	// Any goroutine may call it.
 	commitSpan(replication.EntryID) (at, length LSN)

@@ -14,7 +14,9 @@ import (
 // Source is the entries of a stream, through a slot.
 type Source interface {
 	// Next waits for the entries that follow, and returns some. They are valid until the next call.
-	Next(context.Context) (*Table, []replication.Entry, error)
+	Next(context.Context) (Page, error)
+	// WholeGroups returns the last entry of the last group that is complete with an entry. Next may be waiting meanwhile.
+	WholeGroups(context.Context, replication.EntryID) (replication.EntryID, error)
 	// Confirm stores how far the subscriber has come. It is called once a second, also if that has not changed and
 	// while Next waits, and returns an error if the subscriber must not go on.
 	Confirm(context.Context, replication.EntryID) error
@@ -45,14 +47,15 @@ type Sender struct {
 
 	writing sync.Mutex // held while messages are made and sent; guards what follows
 	out     wire.Buffer
-	sent    replication.EntryID // the last entry whose messages are in out, or have left
+	sent    replication.EntryID // the last entry whose commit is in out, or has left
 	longest int                 // the length of the longest message so far
 	now     uint64              // the time in the messages that are being made
 
 	mu       sync.Mutex // guards what follows. It is never held during a write
 	status   Status
-	reported LSN // the greatest position that the subscriber has called written, as it has said it
-	reach    LSN // how far a sum may be beyond the position of its message
+	reported LSN  // the greatest position that the subscriber has called written, as it has said it
+	reach    LSN  // how far a sum may be beyond the position of its message
+	guessed  bool // a position of status was not reported exactly, so it may lie within a transaction
 	// busyAt is when the subscriber was last heard, or was last sent its next flushAt bytes of entries. A few entries
 	// prove nothing: the kernel takes them for hours, even if the subscriber hangs.
 	busyAt  time.Time
@@ -117,25 +120,26 @@ func (s *Sender) stream(ctx context.Context) error {
 	encoder := s.newEncoder()
 	err := s.sendKeepalive(false) // tells the subscriber where it starts
 	for err == nil && ctx.Err() == nil {
-		var table *Table
-		var entries []replication.Entry
-		if table, entries, err = s.Source.Next(ctx); err == nil {
-			err = s.send(encoder, table, entries)
+		var page Page
+		if page, err = s.Source.Next(ctx); err == nil {
+			err = s.send(encoder, page)
 		}
 	}
 	return err
 }
 
 // send sends entries and then a keepalive, which makes a busy subscriber report its position.
-func (s *Sender) send(encoder *Encoder, table *Table, entries []replication.Entry) error {
+func (s *Sender) send(encoder *Encoder, page Page) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
 	s.now = clock()
-	for i := range entries {
-		if err := encoder.Transaction(table, &entries[i]); err != nil {
+	for i := range page.Entries {
+		if err := encoder.Add(page, i); err != nil {
 			return cmp.Or(s.flushLocked(), err) // the subscriber gets all that is before the bad entry
 		}
-		s.sent = entries[i].ID
+		if page.Entries[i].GroupEnd {
+			s.sent = page.Entries[i].ID
+		}
 		if s.out.Len() >= flushAt {
 			if err := s.flushLocked(); err != nil {
 				return err
@@ -174,7 +178,7 @@ func (s *Sender) sendKeepalive(wantsReply bool) error {
 	return s.keepaliveLocked(EndOf(s.sent), wantsReply)
 }
 
-// keepaliveLocked sends what has gathered, and a keepalive. Its position means the last entry sent (R2).
+// keepaliveLocked sends what has gathered, and a keepalive. Its position means the last commit sent (R2).
 func (s *Sender) keepaliveLocked(at LSN, wantsReply bool) error {
 	buf, mark := s.out.Begin('d')
 	s.out.End(append(appendWords(append(buf, 'k'), uint64(at), clock()), flagByte(wantsReply)), mark)

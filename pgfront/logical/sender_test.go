@@ -17,11 +17,12 @@ import (
 
 // link is a Sender's Source and its Client.
 type link struct {
-	pages    chan []replication.Entry
+	pages    chan Page
 	feedback chan []byte              // closing it is CopyDone
 	reading  chan struct{}            // Send blocks until it is closed
 	ended    chan error               // of Run
 	stored   chan replication.EntryID // the first that was confirmed
+	group    replication.EntryID      // how many entries each group has
 
 	mu        sync.Mutex // guards what follows
 	received  [][]byte   // the contents of CopyData
@@ -38,21 +39,25 @@ var testTable = &Table{OID: 1, Name: "t", Columns: []Column{{"id", datum.Int8OID
 func start(t *testing.T, after replication.EntryID) *link { return startSender(t, &Sender{}, after) }
 
 func startSender(t *testing.T, s *Sender, after replication.EntryID) *link {
-	l := &link{pages: make(chan []replication.Entry, 9), feedback: make(chan []byte), reading: make(chan struct{}),
-		ended: make(chan error, 1), stored: make(chan replication.EntryID, 1)}
+	l := &link{pages: make(chan Page, 9), feedback: make(chan []byte), reading: make(chan struct{}),
+		ended: make(chan error, 1), stored: make(chan replication.EntryID, 1), group: 1}
 	s.Source, s.Client, s.Timeout = l, l, time.Minute
 	s.Plugin = &pgOutput{codec: datum.NewCodec(datum.Style{}, nil), binary: true}
 	go func() { l.ended <- s.Run(t.Context(), after) }()
 	return l
 }
 
-func (l *link) Next(ctx context.Context) (*Table, []replication.Entry, error) {
+func (l *link) Next(ctx context.Context) (Page, error) {
 	select {
 	case page := <-l.pages:
-		return testTable, page, nil
+		return page, nil
 	case <-ctx.Done():
-		return nil, nil, ctx.Err()
+		return Page{}, ctx.Err()
 	}
+}
+
+func (l *link) WholeGroups(_ context.Context, e replication.EntryID) (replication.EntryID, error) {
+	return e / l.group * l.group, nil
 }
 
 func (l *link) Confirm(_ context.Context, e replication.EntryID) error {
@@ -89,9 +94,10 @@ func (l *link) Receive(ctx context.Context) ([]byte, error) {
 
 // append adds a page of entries of 1 kB.
 func (l *link) append(first, last replication.EntryID) {
-	var page []replication.Entry
+	page := Page{Table: testTable, GroupEnd: (last + l.group - 1) / l.group * l.group}
 	for id := first; id <= last; id++ {
-		page = append(page, replication.Entry{ID: id, Data: []byte(strings.Repeat("x", 1000))})
+		e := replication.Entry{ID: id, GroupEnd: id%l.group == 0, Data: []byte(strings.Repeat("x", 1000))}
+		page.Entries = append(page.Entries, e)
 	}
 	l.pages <- page
 }
@@ -116,9 +122,10 @@ type transaction struct {
 	first, last replication.EntryID // of its rows
 }
 
-// transactions streams entries in pages that end at these ids.
+// transactions streams groups of three entries, in pages that end at these ids.
 func transactions(t *testing.T, after replication.EntryID, pageEnds ...replication.EntryID) (list []transaction) {
 	l := start(t, after)
+	l.group = 3
 	close(l.reading)
 	for _, last := range pageEnds {
 		l.append(after+1, last)
@@ -175,6 +182,49 @@ func TestHandOver(t *testing.T) {
 			if reached.end.Entry() != reached.last {
 				t.Errorf("a subscriber that has entry %d would go on after %d", reached.last, reached.end.Entry())
 			}
+		}
+	})
+}
+
+// TestGroups fails where a transaction is not a group, whatever the pages are, or where a subscriber that has the
+// beginning of a group does not get just the rest.
+func TestGroups(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		want := []transaction{{0x38, 0x3F, 1, 3}, {0x68, 0x6F, 4, 6}, {0x98, 0x9F, 7, 9}}
+		if got := transactions(t, 0, 1, 2, 7, 9); !slices.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+		want = []transaction{{0x68, 0x6F, 5, 6}, {0x98, 0x9F, 7, 9}}
+		if got := transactions(t, 4, 5, 9); !slices.Equal(got, want) {
+			t.Errorf("after entry 4: got %v, want %v", got, want)
+		}
+	})
+}
+
+// TestFeedbackWithinTransaction fails where a slot moves into a transaction, whose first rows a subscriber would lose
+// with its connection (R3), or where it moves for a position of pg_current_wal_lsn() (R7).
+func TestFeedbackWithinTransaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := start(t, 0)
+		l.group = 100
+		close(l.reading)
+		l.append(1, 200)
+		received, _ := l.seen()
+		confirms := func(what string, at LSN, want replication.EntryID) {
+			l.report(at, at, false)
+			time.Sleep(confirmInterval)
+			if _, confirmed := l.seen(); confirmed[len(confirmed)-1] != want {
+				t.Fatalf("%s %v confirms entry %d, want %d", what, at, confirmed[len(confirmed)-1], want)
+			}
+		}
+		confirms("the current position", EndOf(200).Vague(), 0)
+		confirms("the sum of a short row", changeOf(101)+21, 0)
+		committed := replication.EntryID(0)
+		for _, m := range received {
+			if m[0] == 'w' && m[25] == 'C' {
+				committed += 100
+			}
+			confirms("a message at", lsnAt(m, 1), committed)
 		}
 	})
 }

@@ -40,7 +40,7 @@ type Stream struct {
 	First, Commit replication.EntryID // the entries that it keeps
 }
 
-// Resume returns the entry after which a subscriber goes on that asks for a position (R4). The caller passes on the Warning.
+// Resume returns the entry after which a subscriber goes on that asks for a position (R4).
 func (s Slot) Resume(stream Stream, asked LSN) (after replication.EntryID, err error) {
 	if err := s.Fits(stream); err != nil {
 		return 0, err
@@ -67,50 +67,17 @@ func (s Slot) Resume(stream Stream, asked LSN) (after replication.EntryID, err e
 				uint64(after), uint64(stream.Commit), EndOf(stream.Commit)).
 			WithHint("The position may be from another stream, or from before a restore. " + hintAgain)
 	}
-	if s.Unused && asked.Entry() > s.Confirmed {
+	if s.Unused && asked.Entry() > s.Confirmed && !asked.IsVague() {
 		return 0, s.errNotSent(stream, asked.Entry())
 	}
 	return after, nil
 }
 
-// Warning returns what a subscriber has to know if Resume lets it go on after an entry, or nil.
-func (s Slot) Warning(asked LSN, after replication.EntryID) *pgerror.Error {
-	var w *pgerror.Error
-	switch {
-	case asked > Origin && asked.Entry() < after:
-		w = pgerror.Newf(pgerrcode.Warning,
-			"replication slot \"%s\" is at %v already, so it goes on there and not at %v", s.Name, EndOf(after), asked)
-		if s.Resends { // no error: PostgreSQL does not store the position of a transaction that has changed nothing
-			w = w.WithDetail("The subscription has confirmed entries %d to %d, and not all of them are kept. "+
-				"If its triggers have discarded them, all is well. If it was restored from a backup, its table lacks them.",
-				uint64(asked.Entry()+1), uint64(after)).WithHint("If the table lacks entries, subscribe again with an empty one.")
-		}
-	case asked.isSum():
-		w = pgerror.Newf(pgerrcode.Warning,
-			"replication slot \"%s\" goes on at %v and not at %v", s.Name, EndOf(after), asked).
-			WithDetail(detailSum + " Entries that the slot has not confirmed are sent again.").WithHint(hintExact)
-	case asked.isLate() && after > s.Confirmed:
-		w = pgerror.Newf(pgerrcode.Warning, "position %v is taken for that of the row of entry %d", asked, uint64(after+1)).
-			WithDetail("If it is an earlier row's position plus its length, entries are skipped.").WithHint(hintExact)
-	case after < s.Confirmed:
-		w = pgerror.Newf(pgerrcode.Warning,
-			"replication slot \"%s\" sends entries %d to %d again", s.Name, uint64(after+1), uint64(s.Confirmed)).
-			WithDetail("The subscription has confirmed them, but asks for them. " +
-				"It was restored from a backup, or its triggers have discarded them.")
-	default:
-		return nil
-	}
-	return w.WithFact("next_entry_id", uint64(after+1))
-}
-
-const (
-	detailSum = "The position is not that of a commit or its end. It may be a row's position plus its length."
-	hintExact = "Store the position of a commit message as it was sent, and start from there."
-)
-
 func errSum(asked LSN) error {
 	return pgerror.Newf(pgerrcode.InvalidParameterValue, "position %v does not say which entry comes next", asked).
-		WithDetail(detailSum).WithHint(hintExact)
+		WithDetail("It is not that of a commit or its end. " +
+			"It may come from pg_current_wal_lsn(), or be a row's position plus its length.").
+		WithHint("Start from the position of a commit message as it was sent, or from 0/0 for all entries.")
 }
 
 func (s Slot) errNotSent(stream Stream, after replication.EntryID) error {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestResume fails where a subscriber goes on with another entry than its next, without an error or a warning (R4).
+// TestResume fails where a subscriber goes on with another entry than its next, without an error (R4).
 func TestResume(t *testing.T) {
 	own := History{Stream: 7}
 	stream := Stream{Name: "s", History: own, First: 10, Commit: 20}
@@ -22,15 +22,15 @@ func TestResume(t *testing.T) {
 		{"a new slot, at a trimmed position", Slot{}, EndOf(8), "55000"},
 		{"no position", Slot{History: own, Confirmed: 12}, 0, "after 12"},
 		{"a position that the slot has not heard of", Slot{History: own, Confirmed: 3}, EndOf(14), "after 14"},
-		{"a position that the slot has passed", Slot{History: own, Confirmed: 12}, EndOf(10), "after 12, warned"},
-		{"the same, of a subscription", Slot{History: own, Confirmed: 12, Resends: true}, EndOf(9), "after 9, warned"},
-		{"the same, and its entries are trimmed", Slot{History: own, Confirmed: 12, Resends: true}, EndOf(8), "after 12, warned"},
+		{"a position that the slot has passed", Slot{History: own, Confirmed: 12}, EndOf(10), "after 12"},
+		{"the same, of a subscription", Slot{History: own, Confirmed: 12, Resends: true}, EndOf(9), "after 9"},
+		{"the same, and its entries are trimmed", Slot{History: own, Confirmed: 12, Resends: true}, EndOf(8), "after 12"},
 		{"the position of a new slot, much later", Slot{History: own, Confirmed: 12, Resends: true}, Origin, "after 12"},
-		{"the last row that was confirmed", Slot{History: own, Confirmed: 12}, changeOf(12), "after 12, warned"},
-		{"the sum of a row", Slot{History: own, Confirmed: 12}, changeOf(14) + 69, "after 12, warned"},
-		{"the sum of a row that the slot has passed", Slot{History: own, Confirmed: 18}, changeOf(11) + 69, "after 18, warned"},
+		{"the last row that was confirmed", Slot{History: own, Confirmed: 12}, changeOf(12), "after 12"},
+		{"the sum of a row", Slot{History: own, Confirmed: 12}, changeOf(14) + 69, "after 12"},
+		{"the sum of a row that the slot has passed", Slot{History: own, Confirmed: 18}, changeOf(11) + 69, "after 18"},
 		{"a new slot, at the sum of a row", Slot{}, changeOf(14) + 69, "22023"},
-		{"a new slot, at a late row", Slot{}, changeOf(14) + 4, "after 13, warned"},
+		{"a new slot, at a late row", Slot{}, changeOf(14) + 4, "after 13"},
 		{"a late row that is next", Slot{History: own, Confirmed: 13}, changeOf(14) + 6, "after 13"},
 		{"the position of a row", Slot{History: own}, changeOf(14), "after 13"},
 		{"the position of a commit", Slot{History: own}, commitOf(14), "after 13"},
@@ -51,8 +51,6 @@ func TestResume(t *testing.T) {
 		got := fmt.Sprint("after ", uint64(after))
 		if err != nil {
 			got = codeOf(err)
-		} else if c.slot.Warning(c.asked, after) != nil {
-			got += ", warned"
 		}
 		if got != c.want {
 			t.Errorf("%s: %s, want %s", c.what, got, c.want)

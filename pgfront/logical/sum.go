@@ -1,12 +1,5 @@
 package logical
 
-import (
-	"github.com/jackc/pgerrcode"
-
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/replication"
-)
-
 // Many clients confirm, or store, a message's position plus its length. In PostgreSQL such a sum stays near the
 // message. Here 16 bytes are a whole entry, so at face value it would pass entries that the client has not received.
 // Others add 1 to a position. So each message is sent where its sum cannot be taken for either (R5):
@@ -15,13 +8,14 @@ import (
 //	0, 1, 8, F   exact: a row, a commit, an end, or one beyond a row or an end
 //	9, A, 3      with pgoutput: its commit message, one beyond that, and its sum. All three count as the end
 //	4, 6         a row that is sent late, since its sum would otherwise be one of the above
+//	2            vague, and counts for nothing: pg_current_wal_lsn(), a sum, or a row that no other digit suits
 //	any other    a sum. It does not say which entry was reached, unless it is that of a commit of test_decoding
 //
 // If pgoutput's commit message were sent at the end, its sum would be one beyond the commit of a later entry, which
 // is what other clients report. Nothing that a client sends tells these two apart.
 //
-// A length that is a multiple of 16 keeps the digit, so two doubts remain, and each gets a warning at the start: a late
-// row may be the sum of an earlier row, and the sum of a long commit of test_decoding may be exact.
+// A length that is a multiple of 16 keeps the digit, so such a row is sent at a vague position. One doubt remains: a
+// commit of test_decoding has to be at its end, and if it has 16 bytes or more, its sum may be an exact position.
 
 // commitLengthMax is at least the length of any plugin's commit message.
 const commitLengthMax = 64
@@ -37,7 +31,7 @@ func (l LSN) isSum() bool  { return !l.isExact() && !l.isLate() }
 
 // resolve returns the end of a transaction if l comes from its commit message, and otherwise l.
 func resolve(p Plugin, l LSN) LSN {
-	if l.isExact() {
+	if l.isExact() || l.IsVague() {
 		return l
 	}
 	for e := l.Entry(); e > 0 && EndOf(e)+commitLengthMax >= l; e-- {
@@ -55,32 +49,17 @@ func shift(p Plugin, at LSN, length int) (sent LSN) {
 		return sent
 	}
 	for _, try := range [...]LSN{at, at + 1, at + 4, at + 6} {
-		switch sum := resolve(p, try+LSN(length)); {
-		case sum.isSum() || sum.Entry() <= at.Entry():
+		if sum := resolve(p, try+LSN(length)); sum.isSum() || sum.Entry() <= at.Entry() {
 			return try
-		case sum.isLate():
-			sent = try
 		}
 	}
-	return max(sent, at)
+	return at + vagueOffset
 }
 
 // Asked returns the position that a subscriber asks for; 0 if it leaves that to the slot.
 func (c Start) Asked(p Plugin) LSN {
-	if c.From == Unreachable {
+	if c.From == Unreachable || c.From == Unreachable.Vague() {
 		return 0
 	}
 	return resolve(p, c.From)
-}
-
-// SumWarning returns a warning if a subscriber may have come to an entry by a sum that was taken for a position.
-func SumWarning(p Plugin, after replication.EntryID) *pgerror.Error {
-	if at, length := p.commitSpan(after); after == 0 || at != EndOf(after) || length < perEntry {
-		return nil
-	}
-	return pgerror.Newf(pgerrcode.Warning, "a COMMIT line's position plus its length may be that of a later entry").
-		WithDetail("The next entry is %d. A subscriber that confirms or stores such sums may have skipped entries.",
-			uint64(after+1)).
-		WithHint("Use positions as they were sent. If the subscriber does, all is well.").
-		WithFact("next_entry_id", uint64(after+1))
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // TestSums fails where a message's position plus its length confirms an entry whose commit has not been sent by then,
-// or lets a subscriber start after one, without a warning (R5). It also fails where the sum of a commit, a position as it
+// or lets a subscriber start after one (R5). It also fails where the sum of a commit, a position as it
 // was sent, or one beyond a commit, counts for less than it says.
 func TestSums(t *testing.T) {
 	codec := datum.NewCodec(datum.Style{Location: time.UTC}, nil)
@@ -34,12 +34,12 @@ func checkSums(t *testing.T, name string, plugin Plugin, first replication.Entry
 	close(l.reading)
 	page := make([]replication.Entry, 40)
 	for i := range page {
-		page[i] = replication.Entry{ID: first + replication.EntryID(i), AppendedAt: 1, Data: []byte(strings.Repeat("x", size))}
+		page[i] = replication.Entry{ID: first + replication.EntryID(i), AppendedAt: 1, GroupEnd: true, Data: []byte(strings.Repeat("x", size))}
 	}
 	s := &Sender{Client: l, Plugin: plugin}
 	table := *testTable
 	table.Name = strings.Repeat("t", 1+size)
-	if err := s.send(s.newEncoder(), &table, page); err != nil {
+	if err := s.send(s.newEncoder(), Page{Table: &table, Entries: page}); err != nil {
 		t.Fatal(err)
 	}
 	stream := Stream{History: History{Stream: 1}, First: 1, Commit: first + 1000}
@@ -64,7 +64,7 @@ func checkSums(t *testing.T, name string, plugin Plugin, first replication.Entry
 		for _, reported := range exact {
 			after, err := Slot{}.Resume(stream, Start{From: reported}.Asked(plugin))
 			confirmed := s.reachedLocked(reported).Entry()
-			if at > Origin && (err != nil || after != received || confirmed > received || isCommit && confirmed != received) {
+			if at > Origin && !at.IsVague() && (err != nil || after != received || confirmed > received || isCommit && confirmed != received) {
 				t.Fatalf("%s: %v for %q at %v confirms entry %d, and starts after %d (%v); the subscriber has %d",
 					name, reported, message, at, confirmed, after, err, received)
 			}
@@ -72,9 +72,10 @@ func checkSums(t *testing.T, name string, plugin Plugin, first replication.Entry
 		sum := at + LSN(len(message))
 		asked, confirmed := Start{From: sum}.Asked(plugin), s.reachedLocked(sum).Entry()
 		after, err := slot.Resume(stream, asked)
-		right := confirmed <= received && (after <= received || asked.isLate() && slot.Warning(asked, after) != nil)
+		right := confirmed <= received && after <= received
 		if isCommit {
-			right = confirmed == received && after == received || SumWarning(plugin, max(after, confirmed)) != nil
+			_, length := plugin.commitSpan(max(after, confirmed, received))
+			right = confirmed == received && after == received || !plugin.Binary() && length >= perEntry // see sum.go
 		}
 		if err != nil || !right {
 			t.Fatalf("%s: the sum of %q at %v confirms entry %d, and starts after %d (%v); the subscriber has %d",
@@ -86,11 +87,20 @@ func checkSums(t *testing.T, name string, plugin Plugin, first replication.Entry
 	}
 }
 
-// TestSumWarning fails where a subscriber is warned although all its sums are recognized.
-func TestSumWarning(t *testing.T) {
-	for _, plugin := range []Plugin{&pgOutput{}, &testDecoding{xids: true}} {
-		if w := SumWarning(plugin, 99_999_999); w != nil {
-			t.Errorf("%T: %v", plugin, w)
+// TestCurrentPosition fails where a position of pg_current_wal_lsn() lets a subscriber start beyond its slot (R7).
+func TestCurrentPosition(t *testing.T) {
+	codec := datum.NewCodec(datum.Style{Location: time.UTC}, nil)
+	timed, _ := newTestDecoding([]Option{{Name: "include-timestamp"}}, codec)
+	stream := Stream{History: History{Stream: 1}, First: 1, Commit: 1 << 40}
+	for _, plugin := range []Plugin{&pgOutput{}, &testDecoding{}, &testDecoding{xids: true}, timed} {
+		for end := replication.EntryID(5); end < stream.Commit; end *= 3 {
+			asked := Start{From: EndOf(end).Vague()}.Asked(plugin)
+			if after, err := (Slot{History: stream.History, Confirmed: 3}).Resume(stream, asked); after != 3 {
+				t.Errorf("%T: %v starts after entry %d (%v)", plugin, asked, after, err)
+			}
+			if after, err := (Slot{}).Resume(stream, asked); err == nil {
+				t.Errorf("%T: %v starts a new slot after entry %d", plugin, asked, after)
+			}
 		}
 	}
 }

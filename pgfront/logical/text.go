@@ -57,8 +57,8 @@ func (p *testDecoding) Binary() bool        { return p.binary }
 
 func (p *testDecoding) describe(buf []byte, _ *Table) ([]byte, error) { return buf, nil }
 
-func (p *testDecoding) begin(buf []byte, e *replication.Entry) []byte {
-	return p.appendXID(append(buf, "BEGIN"...), e.ID)
+func (p *testDecoding) begin(buf []byte, last replication.EntryID, _ int64) []byte {
+	return p.appendXID(append(buf, "BEGIN"...), last)
 }
 
 func (p *testDecoding) commit(buf []byte, e *replication.Entry) []byte {
@@ -66,8 +66,8 @@ func (p *testDecoding) commit(buf []byte, e *replication.Entry) []byte {
 }
 
 func (p *testDecoding) commitSpan(e replication.EntryID) (at, length LSN) {
-	var xid [len(" 4294967295")]byte
-	return EndOf(e), LSN(len("COMMIT") + len(p.appendXID(xid[:0], e)) + p.timeLength)
+	var digits [len(" 4294967295")]byte
+	return EndOf(e), LSN(len("COMMIT") + len(p.appendXID(digits[:0], e)) + p.timeLength)
 }
 
 func (p *testDecoding) appendTime(buf []byte, at int64) []byte {
@@ -81,7 +81,7 @@ func (p *testDecoding) appendXID(buf []byte, e replication.EntryID) []byte {
 	if !p.xids {
 		return buf
 	}
-	return strconv.AppendUint(append(buf, ' '), uint64(XID(e)), 10)
+	return strconv.AppendUint(append(buf, ' '), uint64(xid(e)), 10)
 }
 
 func (p *testDecoding) insert(buf []byte, t *Table, row []datum.Value) ([]byte, error) {

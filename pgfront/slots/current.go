@@ -17,9 +17,9 @@ import (
 // lag is where a slot is, and where it will have caught up.
 type lag struct{ confirmed, end logical.LSN }
 
-// Current is pg_current_wal_lsn(), given the sessions of all nodes. The streams have no common end, but programs compare
-// this position with those of slots. So it is the greatest end that some slot has yet to reach, and no slot that is
-// behind seems to have caught up. If none is behind, it is one that all have reached.
+// Current is the end that pg_current_wal_lsn() stands for, given the sessions of all nodes. The streams have no common
+// end, but programs compare this position with those of slots. So it is the greatest end that some slot has yet to reach,
+// and no slot that is behind seems to have caught up. If none is behind, it is one that all have reached.
 func (m *Manager) Current(ctx context.Context, now *state.Snapshot, sessions []activity.Session) (logical.LSN, error) {
 	lags, err := m.lags(ctx, now, sessions)
 	if err != nil || len(lags) == 0 {
@@ -36,7 +36,7 @@ func (m *Manager) Current(ctx context.Context, now *state.Snapshot, sessions []a
 	current := max(pending, reached)
 	if current == logical.Unreachable || slices.ContainsFunc(lags, func(l lag) bool { return l.end != current }) {
 		m.Session.Notice("WARNING", pgerror.Newf(pgerrcode.Warning,
-			"position %v is not the end of every replication slot's stream", current).
+			"position %v is not the end of every replication slot's stream", current.Vague()).
 			WithDetail("Each stream has positions of its own. A slot that has caught up may seem to be behind.").
 			WithHint("The column lag of walle.consumers is exact."))
 	}

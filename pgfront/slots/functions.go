@@ -14,6 +14,10 @@ import (
 
 // Advance is pg_replication_slot_advance. As in PostgreSQL, it stops at the end of the stream, and returns where.
 func (m *Manager) Advance(ctx context.Context, name string, to logical.LSN) (logical.LSN, error) {
+	if to.IsVague() {
+		return 0, errVague(to).WithHint("Advance to the lsn of the last COMMIT that you have processed. " +
+			"To skip all entries, call pg_current_wal_lsn() in the same statement.")
+	}
 	c, err := m.open(ctx, name)
 	if err != nil {
 		return 0, err
@@ -35,11 +39,20 @@ func (m *Manager) Advance(ctx context.Context, name string, to logical.LSN) (log
 	return logical.EndOf(last), c.advance(ctx, last, true)
 }
 
+func errVague(l logical.LSN) *pgerror.Error {
+	return pgerror.Newf(pgerrcode.InvalidParameterValue, "position %v is not one of this replication slot", l).
+		WithDetail("Each stream has positions of its own, and pg_current_wal_lsn() may return one of any stream.")
+}
+
 // maxChanges is after how many bytes Changes leaves the rest for its next call.
 const maxChanges = 16 << 20
 
 // Changes is pg_logical_slot_get_changes and its relatives.
 func (m *Manager) Changes(ctx context.Context, req pgcatalog.ChangesRequest) ([]pgcatalog.Change, error) {
+	upTo := logical.LSN(req.UpTo)
+	if upTo.IsVague() { // a client that has peeked up to there would consume entries that it has not seen
+		return nil, errVague(upTo).WithHint("Give NULL for all entries, or the lsn of a COMMIT.")
+	}
 	c, err := m.open(ctx, req.Slot)
 	if err != nil {
 		return nil, err
@@ -60,8 +73,13 @@ func (m *Manager) Changes(ctx context.Context, req pgcatalog.ChangesRequest) ([]
 	if err := c.seek(ctx, plugin.Publication(), 0); err != nil {
 		return nil, err
 	}
-	last := c.stream.Lost().Reach(c.after+1, min(logical.LSN(req.UpTo).Entry(), c.commit))
-	if last <= c.after {
+	last := c.commit
+	if upTo.Entry() < last {
+		if last, err = c.WholeGroups(ctx, upTo.Entry()); err != nil {
+			return nil, err
+		}
+	}
+	if last = c.stream.Lost().Reach(c.after+1, last); last <= c.after {
 		return nil, nil
 	}
 	changes, last, err := c.collect(ctx, plugin, last, req.Limit)
@@ -75,7 +93,7 @@ func (m *Manager) Changes(ctx context.Context, req pgcatalog.ChangesRequest) ([]
 // It also returns the last entry among them.
 func (c *cursor) collect(
 	ctx context.Context, plugin logical.Plugin, last replication.EntryID, limit int,
-) (changes []pgcatalog.Change, entry replication.EntryID, err error) {
+) (changes []pgcatalog.Change, _ replication.EntryID, err error) {
 	source, err := c.read(ctx, last)
 	if err != nil {
 		return nil, 0, err
@@ -83,22 +101,22 @@ func (c *cursor) collect(
 	defer source.scan.Close()
 	const overhead = 200 // of a row in memory
 	size := 0
-	encoder := &logical.Encoder{Plugin: plugin, Emit: func(at logical.LSN, message []byte) {
-		changes = append(changes, pgcatalog.Change{LSN: uint64(at), XID: logical.XID(entry), Data: string(message)})
+	encoder := &logical.Encoder{Plugin: plugin}
+	encoder.Emit = func(at logical.LSN, message []byte) {
+		changes = append(changes, pgcatalog.Change{LSN: uint64(at), XID: encoder.XID(), Data: string(message)})
 		size += len(message) + overhead
-	}}
+	}
 	for {
-		table, page, err := source.Next(ctx)
+		page, err := source.Next(ctx)
 		if err != nil {
 			return nil, 0, err
 		}
-		for i := range page {
-			entry = page[i].ID
-			if err := encoder.Transaction(table, &page[i]); err != nil {
+		for i := range page.Entries {
+			if err := encoder.Add(page, i); err != nil {
 				return nil, 0, err
 			}
-			if entry == last || len(changes) >= limit || size >= maxChanges {
-				return changes, entry, nil
+			if e := &page.Entries[i]; e.GroupEnd && (e.ID >= last || len(changes) >= limit || size >= maxChanges) {
+				return changes, e.ID, nil
 			}
 		}
 	}

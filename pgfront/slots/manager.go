@@ -23,7 +23,6 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/pgfront/cluster"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/logical"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -44,8 +43,6 @@ type Session interface {
 	Codec() *datum.Codec
 	// Notice sends a "NOTICE" or a "WARNING", if the client wants it.
 	Notice(severity string, e *pgerror.Error)
-	// Hazards takes the warnings that the setting strict turns into errors.
-	Hazards() hazard.Guard
 	// Reserve waits for the memory to send an entry of this size, and gives back what was reserved before.
 	Reserve(ctx context.Context, size int) error
 	// CountRead counts the data of entries that the session has read.

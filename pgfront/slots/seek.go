@@ -9,7 +9,6 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/logical"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/replication"
@@ -40,20 +39,6 @@ func (c *cursor) seek(ctx context.Context, publication string, asked logical.LSN
 	return nil
 }
 
-// checkPosition tells a subscriber that may not go on where it has stopped. That is no hazard for a subscription that
-// gets the entries which it asks for again, or whose slot a statement has moved on purpose.
-func (c *cursor) checkPosition(asked logical.LSN) error {
-	session := c.manager.Session
-	switch warning := c.slot.Warning(asked, c.after); {
-	case warning == nil:
-	case c.after < c.slot.Confirmed, session.IsSubscription() && !c.slot.Resends:
-		session.Notice("WARNING", warning)
-	default:
-		return session.Hazards().Check(hazard.SlotPosition, warning)
-	}
-	return nil
-}
-
 // place chooses the entry to go on with. It binds a new slot there. A slot that is beyond it stays where it is:
 // if it moved back, a trim that is already under way could make it lost.
 func (c *cursor) place(ctx context.Context, asked logical.LSN) error {
@@ -67,9 +52,6 @@ func (c *cursor) place(ctx context.Context, asked logical.LSN) error {
 		}
 	}
 	if c.after, err = c.slot.Resume(stream, asked); err != nil {
-		return err
-	}
-	if err := c.checkPosition(asked); err != nil {
 		return err
 	}
 	if c.slot.History == stream.History {

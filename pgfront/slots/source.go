@@ -18,8 +18,9 @@ type source struct {
 	*cursor
 	scan    engine.Scanner
 	page    []replication.Entry
-	checked *state.Snapshot // the last one in which the stream could be sent
-	schema  *state.Schema   // of table
+	end     replication.EntryID // of the last group of page
+	checked *state.Snapshot     // the last one in which the stream could be sent
+	schema  *state.Schema       // of table
 	table   *logical.Table
 }
 
@@ -36,13 +37,13 @@ func (c *cursor) read(ctx context.Context, last replication.EntryID) (*source, e
 }
 
 // Next is logical.Source's.
-func (s *source) Next(ctx context.Context) (*logical.Table, []replication.Entry, error) {
+func (s *source) Next(ctx context.Context) (logical.Page, error) {
 	clear(s.page)
 	if err := s.manager.Session.Reserve(ctx, 0); err != nil {
-		return nil, nil, err
+		return logical.Page{}, err
 	}
 	if !s.scan.Next(ctx) {
-		return nil, nil, s.streamError(s.scan.Err())
+		return logical.Page{}, s.streamError(s.scan.Err())
 	}
 	s.page = append(append(s.page[:0], *s.scan.Entry()), s.scan.Ahead()...)
 	largest, all := 0, 0
@@ -52,7 +53,7 @@ func (s *source) Next(ctx context.Context) (*logical.Table, []replication.Entry,
 	}
 	s.manager.Session.CountRead(all)
 	if err := s.manager.Session.Reserve(ctx, largest); err != nil {
-		return nil, nil, err
+		return logical.Page{}, err
 	}
 	err := s.adopt(s.manager.Cluster.Catalog.Snapshot())
 	// This node may get an entry before the ALTER that came first. The subscriber would lack an added value for ever.
@@ -62,7 +63,12 @@ func (s *source) Next(ctx context.Context) (*logical.Table, []replication.Entry,
 			err = s.adopt(now)
 		}
 	}
-	return s.table, s.page, err
+	if last := &s.page[len(s.page)-1]; last.GroupEnd {
+		s.end = last.ID
+	} else if err == nil && s.end < last.ID {
+		s.end, err = s.lastOfGroup(ctx, last.ID)
+	}
+	return logical.Page{Table: s.table, Entries: s.page, GroupEnd: s.end}, err
 }
 
 func (s *source) hasLaterColumns(e replication.Entry) bool {

@@ -7,7 +7,6 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/activity"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/logical"
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
@@ -50,11 +49,6 @@ func (m *Manager) Stream(ctx context.Context, cmd logical.Start, client Client, 
 		return err
 	}
 	c.warnOfNoPosition(asked)
-	if warning := logical.SumWarning(plugin, c.after); warning != nil {
-		if err := m.Session.Hazards().Check(hazard.SlotPosition, warning); err != nil {
-			return err
-		}
-	}
 	if err := c.checkSync(ctx, asked); err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ try:
     cursor.consume_stream(consume)
 except StopReplication:
     pass
-assert [line.split()[-1] for line in lines] == ["1", "word[text]:'eins'", "1", "2", "word[text]:'zwölf'", "2"], lines
+assert [line.split()[-1] for line in lines] == ["2", "word[text]:'eins'", "word[text]:'zwölf'", "2"], lines
 
 position = None
 while position != (2,):

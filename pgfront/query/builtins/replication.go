@@ -64,7 +64,7 @@ func dropSlot(c *Call, s pgcatalog.SessionSlots, v []Value) (Value, error) {
 }
 
 func advanceSlot(c *Call, s pgcatalog.SessionSlots, v []Value) (Value, error) {
-	at, err := s.AdvanceSlot(c.Ctx, v[0].Str(), uint64(v[1].Int()))
+	at, err := s.AdvanceSlot(c.Ctx, v[0].Str(), c.position(v[1]))
 	return slotAt(v[0], "end_lsn", at), err
 }
 
@@ -82,7 +82,7 @@ func slotChanges(variant pgcatalog.ChangesRequest) SetFunc {
 		if err != nil {
 			return nil, err
 		}
-		req, err := readChangesRequest(variant, datum.CloneRow(v))
+		req, err := readChangesRequest(c, variant, datum.CloneRow(v))
 		if err != nil {
 			return nil, err
 		}
@@ -95,7 +95,7 @@ func slotChanges(variant pgcatalog.ChangesRequest) SetFunc {
 	}
 }
 
-func readChangesRequest(req pgcatalog.ChangesRequest, v []Value) (pgcatalog.ChangesRequest, error) {
+func readChangesRequest(c *Call, req pgcatalog.ChangesRequest, v []Value) (pgcatalog.ChangesRequest, error) {
 	if len(v) == 3 {
 		v = append(v[:3:3], datum.TextArray(nil))
 	}
@@ -104,7 +104,7 @@ func readChangesRequest(req pgcatalog.ChangesRequest, v []Value) (pgcatalog.Chan
 	}
 	req.Slot, req.UpTo, req.Limit = v[0].Str(), math.MaxUint64, math.MaxInt
 	if !v[1].IsNull() && v[1].Int() != 0 {
-		req.UpTo = uint64(v[1].Int())
+		req.UpTo = c.position(v[1])
 	}
 	if !v[2].IsNull() && v[2].Int() != 0 {
 		req.Limit = int(v[2].Int())

@@ -23,7 +23,7 @@ type Statement struct {
 	Ticks     int
 	zone      Memo
 	clock     datum.ZoneClock
-	lsn       *uint64 // of pg_current_wal_lsn(), once it was called
+	lsn       *pgcatalog.CurrentLSN // once pg_current_wal_lsn() was called
 }
 
 // zoneOf finds the zone that AT TIME ZONE names. A statement names one for all of its rows, and to find

@@ -20,13 +20,22 @@ func currentLSN(c *Call) (Value, error) {
 		}
 		c.lsn = &at
 	}
-	return datum.Int(int64(*c.lsn)), nil
+	return datum.Int(int64(c.lsn.Shown)), nil
+}
+
+// position returns the value of a pg_lsn. Within its own statement, the result of pg_current_wal_lsn() cannot be
+// outdated, and stands for the exact end: so the lag of a slot that has caught up is 0, and a slot can be read up to now.
+func (s *Statement) position(lsn Value) uint64 {
+	if s.lsn != nil && s.lsn.Shown == uint64(lsn.Int()) {
+		return s.lsn.End
+	}
+	return uint64(lsn.Int())
 }
 
 // lsnDifference is a - b in bytes.
-func lsnDifference(_ *Call, a, b Value) (Value, error) {
+func lsnDifference(c *Call, a, b Value) (Value, error) {
 	var x, y, d apd.BigInt
-	d.Sub(x.SetUint64(uint64(a.Int())), y.SetUint64(uint64(b.Int())))
+	d.Sub(x.SetUint64(c.position(a)), y.SetUint64(c.position(b)))
 	return datum.Numeric(apd.NewWithBigInt(&d, 0)), nil
 }
 

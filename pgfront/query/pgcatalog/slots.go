@@ -15,7 +15,7 @@ type SessionSlots interface {
 	Slots(context.Context) ([]Slot, error)
 	Senders(context.Context) ([]Sender, error)
 	// CurrentLSN is a position that no slot has reached unless it has caught up.
-	CurrentLSN(context.Context) (uint64, error)
+	CurrentLSN(context.Context) (CurrentLSN, error)
 
 	CreateSlot(ctx context.Context, name, plugin string, temporary bool) (at uint64, err error)
 	DropSlot(ctx context.Context, name string) error
@@ -44,6 +44,12 @@ type SenderProgress struct {
 	Started, RepliedAt              time.Time
 	CatchingUp                      bool
 	Sent, Written, Flushed, Applied uint64
+}
+
+// CurrentLSN is the result of pg_current_wal_lsn().
+type CurrentLSN struct {
+	End   uint64 // of some slot's stream
+	Shown uint64 // a little less, so that slots recognize it: see logical.LSN.Vague
 }
 
 // ChangesRequest is a call of pg_logical_slot_get_changes or one of its relatives.

@@ -46,7 +46,7 @@ type outcome struct {
 	err     error
 	unknown bool // in spite of err, the batch may be appended
 
-	uncompared bool // a row was skipped because its version is trimmed
+	uncompared bool // a repeated row cannot be compared, because its version is trimmed
 }
 
 // A pipeline is slower to leave its node than a claim, because that makes outcomes unknown. A node that finds no
@@ -247,7 +247,7 @@ func (p *pipeline) receiveAll() error {
 				o.receipt.Version = bigint(msg.Values[2])
 			}
 		case *pgproto3.NoticeResponse:
-			o.uncompared = o.uncompared || isUncompared(msg)
+			o.uncompared = o.uncompared || isUncompared(msg.DataTypeName, msg.Message)
 			if msg.Severity != "DEBUG" { // with those, a node checks that its client is still connected
 				p.client.log().Warn("walle: "+msg.Message, "stream", string(p.stream), "detail", msg.Detail, "hint", msg.Hint)
 			}
@@ -256,7 +256,9 @@ func (p *pipeline) receiveAll() error {
 			if refusal.SeverityUnlocalized == "FATAL" {
 				return p.conn.fail(refusal)
 			}
-			o = p.refused(refusal)
+			if o = p.refused(refusal); isUncompared(msg.DataTypeName, msg.Message) {
+				o = outcome{uncompared: true}
+			}
 		case *pgproto3.ReadyForQuery:
 			p.answered(o)
 			o = outcome{}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgproto3"
 )
 
 // Event is an entry for Publish.
@@ -241,8 +240,9 @@ func asConflict(err error) error {
 	return &ConflictError{Current: current, cause: pg}
 }
 
-// isUncompared reports whether a notice says that a row was skipped without a comparison. Older nodes send no facts.
-func isUncompared(n *pgproto3.NoticeResponse) bool {
-	compared, _ := fact(n.DataTypeName, "compared")
-	return compared == "false" || strings.HasSuffix(n.Message, "skipped without comparing their values")
+// isUncompared reports whether an error says that a repeated row cannot be compared. Nodes before 0.11 skip the row, and
+// say so in a notice. The oldest send no facts.
+func isUncompared(facts, message string) bool {
+	compared, _ := fact(facts, "compared")
+	return compared == "false" || strings.HasSuffix(message, "skipped without comparing their values")
 }

@@ -15,11 +15,10 @@ import (
 // input, or only their ACK. contextAppended tells it, if all rows of the batch are appended at one point. So an ACK is
 // refused in other batches: after a failure, their client would skip or duplicate results.
 type batch struct {
-	several  bool  // it is a Query of several statements
-	appends  int   // how many statements have appended, so far
-	complete bool  // one has, and no row has been buffered or refused since
-	acked    bool  // an ACK has followed rows
-	lastval  int64 // an entry of a shared stream that lastval() returns without a warning: see lastval.go
+	several  bool // it is a Query of several statements
+	appends  int  // how many statements have appended, so far
+	complete bool // one has, and no row has been buffered or refused since
+	acked    bool // an ACK has followed rows
 
 	// explained says that it has run EXPLAIN ANALYZE INSERT. Programs measure several streams in one such batch, so rows
 	// for another stream close the group instead of being refused.

@@ -91,10 +91,6 @@ func (s *session) queueReply() bool {
 
 // commitShared is commitImplicit for a shared stream.
 func (s *session) commitShared() {
-	if s.shared.mayBeDoubtful(&s.tx.group) {
-		s.commitNow()
-		return
-	}
 	g, r := s.tx.group, s.out.openReply()
 	var gaps *results
 	if r.hasGaps() {
@@ -129,11 +125,7 @@ func (s *session) appendNow(ctx context.Context) (engine.AppendResult, error) {
 	if err := s.checkReads(); err != nil {
 		return engine.AppendResult{}, err
 	}
-	r, err := s.appendSharedNow(ctx)
-	if r.Last != 0 {
-		s.batch.lastval = int64(r.Last)
-	}
-	return r, err
+	return s.appendSharedNow(ctx)
 }
 
 // appendTraced is appendNow with measurements.

@@ -2,10 +2,8 @@ package pgfront
 
 import (
 	"context"
-	"slices"
 
 	"github.com/walle-log/walle/pgfront/copyformat"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/memory"
@@ -21,9 +19,6 @@ type columnsIn struct {
 	room   memory.Room
 	isText bool // the format is lines, and a line is the text form of a value
 
-	expected int // the field with the expected version; -1 if there is none
-	warned   hazard.Once
-
 	waiting unnumberedRows
 	lines   []int64 // of those rows
 }
@@ -32,10 +27,6 @@ func newColumnsIn(in *copyIn) *columnsIn {
 	given, format := in.plan.given, int16(in.plan.options.Format.Code())
 	c := &columnsIn{copyIn: in, given: given, values: make([]query.Value, len(given.targets))}
 	c.room = memory.Room{Node: in.session.server.memory, Account: in.session.account}
-	c.expected = -1
-	if !given.desc.Schema.IsUnique() {
-		c.expected = slices.Index(given.places, given.version)
-	}
 	codec := *in.codec
 	if in.plan.options.Format == copyformat.Lines && given.targets[0].Type != datum.ByteaOID {
 		c.isText, format, codec.Client = true, datum.TextFormat, nil
@@ -84,9 +75,6 @@ func (c *columnsIn) addValues(ctx context.Context, values []query.Value) error {
 	payload, err := c.given.encode(ctx, c.codec, values, nil)
 	if id := c.given.id; id >= 0 && err == nil {
 		err = c.checkID(ctx, values[id].Int())
-	}
-	if c.expected >= 0 && err == nil {
-		err = checkVersion(c.session, &c.warned, &c.plan.desc, values[c.expected])
 	}
 	if err != nil {
 		return err

@@ -150,7 +150,6 @@ func (in *copyIn) finish(ctx context.Context, err error) error {
 	s.life.turns.Pause()
 	in.running.Wait() // until each append is answered, has timed out, or is given up: see unlimitedWaits
 	s.meter.cost.Rows = int64(in.durable)
-	s.shared.warnOfDoubt()
 	if err == nil {
 		err = in.failure()
 	}
@@ -172,9 +171,6 @@ func (in *copyIn) finish(ctx context.Context, err error) error {
 			told.Hint = strings.TrimPrefix(told.Hint, nothingAppended)
 		}
 		return told.WithFact("rows_appended", in.durable).WithFact("rows_unknown", in.unknown)
-	}
-	if in.own.shared != nil && in.durable > 0 {
-		s.batch.lastval = in.own.shared.last.Load()
 	}
 	s.batch.noteAppend()
 	s.out.sendTag(countedTag("COPY", in.durable))

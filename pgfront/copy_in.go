@@ -128,6 +128,9 @@ func (in *copyIn) openGroup(ctx context.Context) error {
 		}
 		return s.shared.sequencer.Admit(ctx) // now that no data is in the way, it needs no probe: see presence.go
 	}
+	if err := s.checkUndated(true); err != nil {
+		return err
+	}
 	c, err := s.claims.forAppend(ctx, p.desc, p.id >= 0)
 	if err != nil {
 		return err
@@ -335,6 +338,9 @@ func (in *copyIn) payload(field []byte) ([]byte, error) {
 		}
 	}
 	payload, err := datum.ParseBytea(string(field))
+	if err == nil {
+		err = checkJSONText(string(field))
+	}
 	return []byte(payload), err
 }
 

@@ -137,10 +137,6 @@ func (s *session) bindArgs(p *prepared, formats []int16, m *wire.Body) ([]query.
 		return nil, nil
 	}
 	args, tally := make([]query.Value, n), memory.Tally{Room: memory.Room{Node: s.server.memory, Account: s.account}}
-	var texts []query.Value
-	if p.rereads != nil {
-		texts = make([]query.Value, n)
-	}
 	for i := range args {
 		data := m.Value()
 		if m.Broken() {
@@ -150,22 +146,16 @@ func (s *session) bindArgs(p *prepared, formats []int16, m *wire.Body) ([]query.
 			continue // null
 		}
 		v, err := s.codec.Parse(types[i], formatOf(formats, i), data)
+		if err == nil && types[i] == datum.ByteaOID && formatOf(formats, i) == datum.TextFormat && len(v.Str()) != len(data) {
+			err = checkJSONArgument(p.plan, string(data))
+		}
 		if err == nil {
 			err = tally.Add(v)
 		}
 		if err != nil {
 			return nil, err
 		}
-		if types[i] == datum.ByteaOID && formatOf(formats, i) == datum.TextFormat {
-			s.noteBackslashes(string(data))
-		}
 		args[i] = v
-		if texts != nil && formatOf(formats, i) == datum.TextFormat {
-			texts[i], _ = s.codec.Parse(datum.TextOID, datum.TextFormat, data) // its encoding has just been checked
-		}
-	}
-	if texts != nil {
-		return withTexts(s, p, args, texts), nil
 	}
 	return args, nil
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/monitor/usage"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/replication"
@@ -32,7 +31,7 @@ type group struct {
 	// them, or fail.
 	promised bool
 	// stamp is the term and time that the client was told. The group must get
-	// them, too. It is zero until told is called.
+	// them, too. Each is zero until told has returned it.
 	stamp engine.Stamp
 
 	// These are for a shared stream.
@@ -40,7 +39,6 @@ type group struct {
 	witness sequencer.Witness
 	keyed   *keyedRows          // nil until a statement of a block needs it; savepoints share it
 	vetted  replication.EntryID // no row has a conflict with the entries up to there: see pendingRows.vet
-	warned  hazard.Once         // by queries that use the ids of the rows
 }
 
 // desc is the stream of a group that was opened.
@@ -51,15 +49,25 @@ func (g *group) desc() *state.Desc {
 	return g.claim.Desc()
 }
 
-// told is a row with the id, term and time of the first entry. From then on the group must get them, or
-// fail.
-func (g *group) told() entryRow {
+// told is a row with the id and the term of the first entry. It has a time if dated is true, or was so in an earlier call.
+// From then on the group must get these values, or fail. See group_date.go.
+func (g *group) told(dated bool) entryRow {
 	g.promised = true
-	if g.stamp.At.IsZero() {
-		g.stamp = g.claim.Stamp()
+	now := g.claim.Stamp()
+	if g.stamp.Term == 0 {
+		g.stamp.Term = now.Term
 	}
-	return entryRow{id: g.first, term: g.stamp.Term, at: datum.Time(g.stamp.At)}
+	if dated && !g.isDated() {
+		g.stamp.At = now.At
+	}
+	row := entryRow{id: g.first, term: g.stamp.Term}
+	if g.isDated() {
+		row.at = datum.Time(g.stamp.At)
+	}
+	return row
 }
+
+func (g *group) isDated() bool { return !g.stamp.At.IsZero() }
 
 func (g *group) empty() bool { return len(g.payloads) == 0 }
 

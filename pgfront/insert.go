@@ -12,7 +12,6 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/turn"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -40,14 +39,17 @@ type insertPlan struct {
 	returning *query.Exprs
 	decoder   *rowcodec.Decoder // for RETURNING
 	stamped   bool              // RETURNING has the term or appended_at
+	dated     bool              // RETURNING has appended_at, of a stream that is not shared
+	needsDate bool              // and not only as a part of *, which JDBC sends for generated keys. In a block, * has null for it
 	wholeRow  bool              // RETURNING has * or the relation's name, so a new column changes its result
 
 	rowCalls, returningCalls query.CounterCalls // see insert_counter_calls.go
 	rewinds                  bool               // RETURNING needs rewindCounter
 	rowTypes                 []dependency       // all streams of the statement, if it uses one as a type
 
-	granted *rights.Actor // see mayStill
-	advisor advisor
+	granted    *rights.Actor // see mayStill
+	versions   givenVersions
+	repetition repetitionCheck
 	sharedInsert
 
 	reads    bool                // some part of the statement reads a stream
@@ -88,7 +90,7 @@ func planInsert(s *session, stmt *sql.Insert, types []query.OID, r *resolver) (s
 	if err != nil {
 		return nil, err
 	}
-	if err := p.checkIdentity(); err != nil {
+	if err := cmp.Or(p.checkIdentity(), p.checkJSONLiterals()); err != nil {
 		return nil, err
 	}
 	p.rowCalls = planner.TakeCounterCalls()
@@ -105,7 +107,7 @@ func planInsert(s *session, stmt *sql.Insert, types []query.OID, r *resolver) (s
 	}
 	p.findDirect()
 	p.bare = p.isBare()
-	p.advisor = newAdvisor(p)
+	p.versions, p.repetition = planVersions(p), newRepetitionCheck(p)
 	p.reads, p.tables = len(r.used) > known || planner.HasTail(), planner.Tables()
 	return p, nil
 }
@@ -151,17 +153,8 @@ func (p *insertPlan) planValues(planner *query.Planner) (err error) {
 			nodes, targets = append(nodes, v.Node), append(targets, p.given.targets[i])
 		}
 	}
-	if p.values, err = planner.Exprs(nodes, targets); err != nil {
-		return err
-	}
-	for _, row := range p.stmt.Rows {
-		for i, v := range row {
-			if v.Kind == sql.ValueString && targets[i].Type == datum.ByteaOID {
-				p.session.noteBackslashes(v.Text)
-			}
-		}
-	}
-	return nil
+	p.values, err = planner.Exprs(nodes, targets)
+	return err
 }
 
 var nullNode = &pg_query.Node{Node: &pg_query.Node_AConst{AConst: &pg_query.A_Const{Isnull: true}}}
@@ -268,7 +261,8 @@ func (p *insertPlan) addRows(ctx context.Context, in *insertion, args []query.Va
 		err = p.checkReturnedCalls(len(g.payloads) - in.start)
 	}
 	if err == nil && in.trimmedTo > 0 {
-		err = s.hazards.Check(hazard.UncomparedRetry, errNotCompared(p.desc.Name, in.trimmedTo))
+		s.pipeline.noteDiverged(p.desc.ID)
+		err = errNotCompared(p.desc.Name, in.trimmedTo)
 	}
 	if err != nil {
 		g.cut(in.start)
@@ -280,6 +274,12 @@ func (p *insertPlan) addRows(ctx context.Context, in *insertion, args []query.Va
 func (p *insertPlan) openGroup(ctx context.Context) error {
 	if p.desc.Shared {
 		return p.openShared()
+	}
+	if err := p.session.checkUndated(p.reads); err != nil {
+		return err
+	}
+	if p.needsDate && p.session.tx.block {
+		return errDateInBlock(p.desc.Name)
 	}
 	if c := p.kept.current(); c != nil {
 		return p.session.tx.group.open(c)
@@ -297,8 +297,9 @@ type insertion struct {
 	plan  *insertPlan
 	group *group
 	start int // rows that the group had before
-	// Entries below trimmedTo are trimmed: rows that repeat them were passed over
-	// without a look at their data.
+	rows  int // of the statement so far, with those that were skipped
+	// trimmedTo is the first entry of the stream, if a row has had a lower entry_id. That fails the statement, unless
+	// one of its other rows turns out to differ from its entry, which tells the client more.
 	trimmedTo replication.EntryID
 }
 
@@ -393,9 +394,10 @@ func (in *insertion) add(ctx context.Context, row []query.Value, defaults []bool
 	if err != nil {
 		return err
 	}
-	if err := p.advisor.checkRow(row, defaults); err != nil {
+	if err := cmp.Or(p.versions.checkRow(&p.desc, in.rows, row), p.repetition.checkRow(row, defaults)); err != nil {
 		return err
 	}
+	in.rows++
 	if id := p.given.id; id >= 0 && (defaults == nil || !defaults[id]) {
 		if row[id].IsNull() {
 			return rowcodec.NullError(p.desc.Name, "entry_id")

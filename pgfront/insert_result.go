@@ -32,10 +32,16 @@ func (p *insertPlan) planReturning(planner *query.Planner) (err error) {
 		p.planSharedReturning(&rel)
 		return err
 	}
-	// A name that is no declared column may be the whole row: *, or its relation's name.
-	isStamp := func(name string) bool { return name != "entry_id" && p.given.layout.Index(name) < 0 }
 	for _, target := range p.stmt.Returning.Targets {
-		p.stamped = p.stamped || refersTo(target.ProtoReflect(), isStamp)
+		shows := func(names ...string) bool {
+			return refersTo(target.ProtoReflect(), func(name string) bool {
+				return slices.Contains(names, name) && p.given.layout.Index(name) < 0
+			})
+		}
+		column := target.GetResTarget().GetVal().GetColumnRef()
+		dated, isStar := shows("appended_at", "", rel.Name), column != nil && columnName(column) == "" // or the whole row
+		p.dated, p.needsDate = p.dated || dated, p.needsDate || (dated && !isStar)
+		p.stamped = p.stamped || dated || shows("term")
 	}
 	return err
 }
@@ -96,7 +102,7 @@ func (in *insertion) result(ctx context.Context, args []query.Value) (*result, e
 	in.group.promised = true
 	first := entryRow{id: in.group.first}
 	if p.stamped {
-		first = in.group.told()
+		first = in.group.told(p.dated && !s.tx.block)
 	}
 	first.id += replication.EntryID(in.start)
 	rows, err := p.evalReturning(ctx, args, payloads, first)

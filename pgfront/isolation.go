@@ -1,17 +1,11 @@
 package pgfront
 
 import (
-	"context"
-
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/settings"
-	"github.com/walle-log/walle/replication"
 )
 
 // SERIALIZABLE needs the transaction's reads to be current when its rows are appended. Only the writer of a stream
@@ -48,36 +42,11 @@ func (s *session) checkReads() error {
 			if g.unchanged == nil || p.Commit < *g.unchanged {
 				g.unchanged = new(p.Commit)
 			}
-		case g.shared != nil && !p.Tail: // most tails are read in batches, whose results cannot change
-			return errUnchecked(p, pgerrcode.FeatureNotSupported, g).WithHint(nothingAppended +
-				"Use READ COMMITTED, and give each row the version that its key must get.")
 		default:
-			warning := errUnchecked(p, pgerrcode.Warning, g).WithHint(
-				"Claim that stream too, read it only up to a known entry_id, or use REPEATABLE READ.")
-			if err := s.hazards.Check(hazard.UncheckedRead, warning); err != nil {
-				return err
-			}
+			return errUnchecked(p, g)
 		}
 	}
 	return nil
-}
-
-// checkOnNode stands in for a sequencer of an older release. It returns an error unless a shared stream still ends at an
-// entry, and warns of the appends that may come between this check and the transaction's own.
-func checkOnNode(ctx context.Context, s *session, desc *state.Desc, end replication.EntryID) error {
-	ctx, cancel := s.server.bounded(ctx, s.settings.AppendTimeout(), "append", *desc)
-	defer cancel()
-	tail, err := s.server.cfg.Engine.ReadPoint(ctx, desc.ID, desc.Config)
-	if err != nil {
-		return ended(ctx, err)
-	}
-	if tail > end {
-		return &engine.Error{Op: "append", Stream: desc.ID, Kind: engine.KindChanged, Tail: tail}
-	}
-	return s.hazards.Check(hazard.UncheckedRead, pgerror.Newf(pgerrcode.Warning,
-		"cannot fully serialize an append to stream \"%s\" before all nodes are upgraded", desc.Name).
-		WithDetail("The stream has not grown since the transaction read it, but a concurrent append is not detected.").
-		WithHint("Upgrade all nodes, or give each row the version that its key must get."))
 }
 
 // isHeld reports whether the session's own claim keeps the stream from growing beyond p.
@@ -86,9 +55,13 @@ func isHeld(s *session, p *reading.KeptPin) bool {
 	return c != nil && c.Valid() > 0 && c.Next() == p.Commit+1
 }
 
-func errUnchecked(p *reading.KeptPin, code string, g *group) *pgerror.Error {
-	return pgerror.Newf(code, "cannot serialize an append to stream \"%s\" with a read of stream \"%s\"",
+func errUnchecked(p *reading.KeptPin, g *group) error {
+	hint := "Claim that stream too, read it only up to a known entry_id, or use REPEATABLE READ."
+	if g.shared != nil {
+		hint = "Use READ COMMITTED, and give each row the version that its key must get."
+	}
+	return pgerror.Newf(pgerrcode.FeatureNotSupported, "cannot serialize an append to stream \"%s\" with a read of stream \"%s\"",
 		g.desc().Name, p.Name).
-		WithDetail("The writer of \"%s\" cannot tell whether the entries that were read are still the last ones.",
-			g.desc().Name)
+		WithDetail("The writer of \"%s\" cannot tell whether the entries that were read are still the last ones.", g.desc().Name).
+		WithHint("%s", nothingAppended+hint)
 }

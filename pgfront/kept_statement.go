@@ -63,7 +63,7 @@ func (s *session) keepStatement(p *prepared) error {
 
 // unplanned returns a copy of the statement without its plan.
 func (p *prepared) unplanned() *prepared {
-	return &prepared{name: p.name, stmt: p.stmt, types: p.types, rereads: p.rereads, made: p.made, source: p.source}
+	return &prepared{name: p.name, stmt: p.stmt, types: p.types, made: p.made, source: p.source}
 }
 
 // isExecute reports whether a statement runs or explains a prepared one.

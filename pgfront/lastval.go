@@ -5,18 +5,13 @@ import (
 	"context"
 	"strconv"
 
-	"github.com/jackc/pgerrcode"
-
-	"github.com/walle-log/walle/pgfront/hazard"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/replication"
 )
 
 // The rows of a shared stream get their ids at the commit. After its answer, a connection pool may give the session to
-// another client, and the node cannot tell. So the last id leaves with that answer, and lastval() warns the first time
-// that it is asked in a later batch.
+// another client, and the node cannot tell. So the last id leaves with that answer.
 
 // lastEntryStatus is the parameter that COMMIT reports.
 const lastEntryStatus = "walle.last_entry_id"
@@ -59,16 +54,8 @@ func (q *querySession) LastEntry(stream query.OID) (id int64, ok bool, err error
 		return id, true, nil
 	}
 	id, ok = s.shared.lastEntry(d.ID)
-	if ok && id != s.batch.lastval {
-		err = s.shared.warned.Check(s.hazards, hazard.EarlierLastval, errEarlierEntry)
-	}
-	return id, ok, err
+	return id, ok, nil
 }
-
-var errEarlierEntry = pgerror.Newf(pgerrcode.Warning, "this entry_id is from an earlier request of the session").
-	WithDetail("If a connection pool shares the session, the entry may be that of another client.").
-	WithHint("Use RETURNING, or send \"COMMIT; SELECT lastval()\" as one query. COMMIT also reports the parameter %s.",
-		lastEntryStatus)
 
 func isDiscardSequences(stmt *sql.Discard) bool { return stmt.Target == "SEQUENCES" }
 
@@ -80,7 +67,6 @@ func discardSequences(_ context.Context, s *session, _ *sql.Discard) error {
 		last.Store(0)
 	}
 	s.shared.latest.Store(0)
-	s.shared.warned = hazard.Once{}
 	for _, last := range s.shared.last {
 		last.Store(0)
 	}

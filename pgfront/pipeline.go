@@ -32,7 +32,7 @@ type pipeline struct {
 	claims *claims
 
 	next     clientState
-	diverged []replication.StreamID // in which ON CONFLICT has found other data, since the client last waited
+	diverged []replication.StreamID // in which ON CONFLICT has failed to find a row, since the client last waited
 }
 
 // clientState is what a session knows of its client's next message.
@@ -96,7 +96,7 @@ func (p *pipeline) mayGiveID(g *group) error {
 		return nil
 	}
 	return pgerror.Newf(pgerrcode.SerializationFailure, "an earlier append of this pipeline has failed").
-		WithDetail("Stream \"%s\" has other data at its entry_id, so this row would follow a gap.", g.desc().Name).
+		WithDetail("Stream \"%s\" has other data at its entry_id, or has trimmed that entry, so this row may follow a gap.", g.desc().Name).
 		WithHint(nothingAppended + "Read all answers and the new entries, then decide what to append.")
 }
 

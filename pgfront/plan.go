@@ -41,14 +41,14 @@ func (s *session) makePlan(p *prepared) error {
 		defer s.beginPlanning(p.stmt)()
 	}
 	ctx := s.current
-	r := &resolver{session: s, snapshot: s.server.cfg.Catalog.Snapshot(), rereads: p.rereads}
+	r := &resolver{session: s, snapshot: s.server.cfg.Catalog.Snapshot()}
 	p.kind = s.server.kinds.kindOf(p.stmt)
 	s.view.readClock = false
 	made, err := p.kind.plan(s, p.stmt, p.types, r)
 	if fresh, doubt := r.newerCatalog(err); doubt != nil {
 		err = doubt
 	} else if fresh != nil {
-		r = &resolver{session: s, snapshot: fresh, rereads: p.rereads}
+		r = &resolver{session: s, snapshot: fresh}
 		made, err = p.kind.plan(s, p.stmt, p.types, r)
 	}
 	if cause, ok := context.Cause(ctx).(*pgerror.Error); ok && (err != nil || cause != errStatementTimeout) {
@@ -64,7 +64,7 @@ func (s *session) makePlan(p *prepared) error {
 		s.audit.statement(p, err)
 		return sql.Located(p.stmt, err)
 	}
-	r.running, p.readClock, p.rereads = true, s.view.readClock, r.rereads
+	r.running, p.readClock = true, s.view.readClock
 	p.plan, p.names, p.deps, p.from, p.path = made, r, r.used, r.snapshot.Version(), s.view.path
 	return nil
 }
@@ -114,7 +114,7 @@ func (s *session) refresh(p *prepared, checkAtStart bool) error {
 
 // replan replaces the plan of p. The client has been told the types of its parameters and its result, so they stay.
 func (s *session) replan(p *prepared, params []query.OID, result uint64) error {
-	next := &prepared{stmt: p.stmt, types: params, rereads: p.rereads}
+	next := &prepared{stmt: p.stmt, types: params}
 	if err := s.makePlan(next); err != nil {
 		return err
 	}
@@ -146,6 +146,5 @@ func (s *session) env(r *resolver, types []query.OID) query.Env {
 	return query.Env{Resolver: r, Session: s.view, ParamTypes: types,
 		Memory: s.server.memory, Account: s.account, Temp: s.temp, MayRead: s.mayRead,
 		Snapshot: s.snapshot, Running: func() context.Context { return s.current },
-		Rereads: r.rereads, NoteRereads: func(all query.Rereads) { r.rereads = all },
 		NoteTail: func() { r.follows = true }, NoteRowType: func() { r.hasRowType = true }}
 }

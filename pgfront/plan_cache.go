@@ -78,9 +78,6 @@ func (c *planCache) find(key planKey) *prepared {
 		return nil
 	}
 	p.names.reset(snapshot)
-	if insert, ok := p.plan.(*insertPlan); ok {
-		insert.advisor = newAdvisor(insert) // each statement gets its warnings
-	}
 	return p
 }
 

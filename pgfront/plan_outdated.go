@@ -185,7 +185,7 @@ func (s *session) replanPortal(portal *portal) error {
 	if p.name != "" || len(portal.formats) > 1 || !s.out.retractColumns(p.columns(), portal.formats) {
 		return s.replan(p, p.params(), hashFields(p.columns()))
 	}
-	portal.prepared = &prepared{stmt: p.stmt, types: p.params(), rereads: p.rereads} // other portals may share p
+	portal.prepared = &prepared{stmt: p.stmt, types: p.params()} // other portals may share p
 	if err := s.makePlan(portal.prepared); err != nil {
 		portal.prepared = p
 		return err

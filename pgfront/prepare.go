@@ -114,15 +114,13 @@ func (p *executePlan) run(ctx context.Context, _ []query.Value) (*result, error)
 }
 
 func (p *executePlan) evalArgs(ctx context.Context) ([]query.Value, error) {
-	args, err := p.args.Eval(ctx, nil, nil)
-	if err != nil || p.inner.rereads == nil {
-		return args, err
-	}
-	texts := make([]query.Value, len(args))
-	for i, arg := range p.stmt.Args {
-		if arg.Kind == sql.ValueString && arg.Cast == "" {
-			texts[i] = datum.String(arg.Text)
+	for i, t := range p.inner.params() {
+		if t != datum.ByteaOID {
+			continue
+		}
+		if err := checkJSONArgument(p.inner.plan, p.stmt.Args[i].Text); err != nil {
+			return nil, err
 		}
 	}
-	return withTexts(p.session, &p.inner, args, texts), nil
+	return p.args.Eval(ctx, nil, nil)
 }

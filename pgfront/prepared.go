@@ -42,9 +42,6 @@ type prepared struct {
 
 	readClock bool // the plan has a literal such as 'today'
 
-	rereads           query.Rereads // they stay when the statement is planned again, since its types are given then
-	warnedOfNarrowing bool
-
 	made   time.Time
 	source sql.Statement // the PREPARE that made it, if one did
 

@@ -60,7 +60,7 @@ func (r *reply) isRewriting() bool { return r != nil && r.results != nil && r.re
 // expose notes that the client may have seen the results, so that they cannot be revised.
 func (r *reply) expose() {
 	if r.results != nil {
-		r.results.exposed = true
+		r.results.exposed, r.results.flushed = true, true
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 
 	"github.com/jackc/pgproto3/v2"
 
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/wire"
@@ -25,16 +24,15 @@ type results struct {
 	list    []*insertResult // in the order of their rows
 	spans   []span          // in the order of the messages
 	known   bool            // the results have their rows
-	exposed bool            // some of them may have left the session
+	exposed bool            // they cannot be revised any more
+	flushed bool            // the client may have seen some of them
 
 	movesCounter bool // some RETURNING does
 
 	// The next evaluate and write go by these.
-	outcome  sequencer.Result
-	sent     *sentGroup // only during rewrite
-	encoder  rowEncoder
-	encoding *clientEncoding
-	warns    bool // the client wants warnings
+	outcome sequencer.Result
+	sent    *sentGroup // only during rewrite
+	encoder rowEncoder
 
 	growth int // about how many bytes the gaps of a queued reply will have
 }
@@ -124,15 +122,10 @@ func (o *output) prepareGaps(rows int) bool {
 	if rows > maxQueuedRows || o.Len() > maxQueuedBytes || slices.ContainsFunc(all.spans, evaluates) {
 		return false
 	}
-	o.configure(all)
+	all.encoder = o.encoder
 	all.encoder.codec = datum.NewCodec(o.encoder.codec.Style(), nil) // the session goes on using its own
 	all.growth = idRowBytes * rows
 	return true
-}
-
-// configure makes results follow the session's current settings.
-func (o *output) configure(all *results) {
-	all.encoder, all.encoding, all.warns = o.encoder, o.encoding, o.settings.Wants("WARNING")
 }
 
 // rewrite writes the spans of the reply for an outcome of the group with these payloads.
@@ -141,7 +134,7 @@ func (o *output) rewrite(ctx context.Context, outcome sequencer.Result, payloads
 	all.outcome = outcome
 	all.sent = &sentGroup{payloads: payloads, first: all.firstEntry(), versions: outcome.Versions}
 	defer func() { all.sent = nil }()
-	o.configure(all)
+	all.encoder = o.encoder
 	if err := all.evaluate(ctx); err != nil {
 		return err
 	}
@@ -200,13 +193,6 @@ func (all *results) write(ctx context.Context, out *wire.Buffer, messages []byte
 	for i := range all.spans {
 		at := &all.spans[i]
 		out.Raw(messages[copied:at.from])
-		if i == 0 && all.outcome.Unchecked {
-			p := at.result.plan
-			warning := p.session.hazards.Accept(hazard.UncomparedRetry, errVersionsNotCompared(p.desc.Name))
-			if all.warns {
-				sendNotice(out, "WARNING", all.encoding.readableError(warning))
-			}
-		}
 		copied, at.from = at.to, out.Len()
 		if err := at.write(ctx, out, all.encoder); err != nil {
 			return err

@@ -21,7 +21,6 @@ type resolver struct {
 	session  *session
 	snapshot *state.Snapshot // nil: whatever is current
 	used     []dependency
-	rereads  query.Rereads // of the plan that is being made
 	// refreshed: the snapshot is as fresh as can be.
 	refreshed bool
 	// listed: it is for a list, as fresh as this node could get it.

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/jackc/pgerrcode"
-
 	"github.com/walle-log/walle/engine"
 	rowformat "github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -95,12 +93,14 @@ func trimmedTo(err error) (first replication.EntryID, ok bool) {
 	return failed.First, true
 }
 
-const hintNotCompared = "Keep entries for longer than clients retry."
+// hintNotCompared is for a row that ON CONFLICT cannot compare. Its code must not be 23505, which clients take for "not
+// stored".
+const hintNotCompared = "An earlier attempt may have stored the row: find that out elsewhere before you append it as a new one. " +
+	"Keep entries for longer than clients retry."
 
-// errNotCompared is the warning about rows that may differ from the entries that were appended with their
-// entry_id.
-func errNotCompared(stream string, first replication.EntryID) *pgerror.Error {
-	return pgerror.Newf(pgerrcode.Warning,
-		"rows for trimmed entries of stream \"%s\" were passed over without comparing their data", stream).
-		WithDetail("The lowest entry kept is %d.", first).WithHint(hintNotCompared).WithFact("compared", false)
+// errNotCompared is the error for rows that may differ from the entries that were appended with their entry_id.
+func errNotCompared(stream string, first replication.EntryID) error {
+	return pgerror.Newf(pgerror.Hazard, "ON CONFLICT cannot compare a row with a trimmed entry of stream \"%s\"", stream).
+		WithDetail("The lowest entry kept is %d.", first).WithHint(hintNotCompared).
+		WithFact("compared", false).WithFact("first_entry_id", first)
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/reading"
@@ -79,25 +78,32 @@ func (p pendingRows) matching(ctx context.Context, spec relation.ScanSpec, commi
 	if p.count == 0 || spec.Entries.To <= int64(commit) {
 		return nil, nil
 	}
-	r, g, rows := p.stream, p.group, p.withKeys(spec.Keys)
-	uses := func(column int) bool { return spec.Columns == nil || spec.Columns[column] }
-	usesEntry := !spec.Entries.Full() || uses(reading.EntryColumn) || uses(reading.TermColumn) || uses(reading.AppendedColumn)
-	version, versioned := r.Planned().Schema.VersionIndex()
-	showsNull := func(data []byte) bool {
-		return usesEntry || (versioned && uses(reading.DataColumn+version) && versionOf(r.Planned().Schema, data) == 0)
-	}
-	if guard := p.session.hazards; g.warned.Due(guard, hazard.UnassignedIDs) && slices.ContainsFunc(rows, showsNull) {
-		if err := g.warned.Check(guard, hazard.UnassignedIDs, errUnassigned(r.Planned().Name)); err != nil {
-			return nil, err
-		}
-	}
-	if spec.Extreme || !spec.Entries.Full() {
-		rows = slices.DeleteFunc(rows, showsNull)
-	}
+	rows := p.withKeys(spec.Keys)
 	if len(rows) == 0 {
 		return nil, nil
 	}
+	if column := p.missingColumn(spec, rows); column != "" {
+		return nil, errUnassigned(p.stream.Planned().Name, column)
+	}
 	return rows, p.vet(ctx, commit)
+}
+
+// missingColumn returns the name of a column that a scan needs and some of the rows do not have yet, or "".
+func (p pendingRows) missingColumn(spec relation.ScanSpec, rows [][]byte) string {
+	if !spec.Entries.Full() {
+		return idColumns[reading.EntryColumn]
+	}
+	for column, name := range idColumns[:reading.DataColumn] {
+		if spec.Needs(column) {
+			return name
+		}
+	}
+	schema := p.stream.Planned().Schema
+	lacksVersion := func(data []byte) bool { return versionOf(schema, data) == 0 }
+	if version, ok := schema.VersionIndex(); ok && spec.Needs(reading.DataColumn+version) && slices.ContainsFunc(rows, lacksVersion) {
+		return schema.VersionName()
+	}
+	return ""
 }
 
 // withKeys returns the rows that are not skipped. If the reader wants only some keys, it leaves out the others.

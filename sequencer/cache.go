@@ -10,8 +10,7 @@ type latest struct {
 	unknown bool  // the key has yet to be looked up, so version and entry mean nothing
 
 	// These are set if entry is the end of an abandoned range: see lost.go.
-	unseen bool  // no entry of the key is readable; only a hash in the index suggests that it exists
-	doubt  int64 // by how much its version may be higher
+	doubt int64 // by how much its version may be higher
 }
 
 // cache remembers the latest entries of the keys that were used recently. It has every key with an entry above its

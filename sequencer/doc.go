@@ -27,7 +27,7 @@
 //	S10 The sequencer refuses the rows of a statement that began after a change of columns, and has missed it.
 //	S11 A request that needs the archive is set aside, with the later ones of its session and of its keys. It is not
 //	    taken until it resumes, and passes S5 to S10 again.
-//	S12 A version that an abandoned entry may have is issued only on demand, and the result says so.
+//	S12 A version that an abandoned entry may have is issued only on demand.
 //	S13 A dry run whose keys have no entry in flight sees only what is committed, so its answer may leave at once.
 //	S14 A table's numbers come from the newest block in the catalog, and only from the process that has reserved it.
 //	S15 A request without an answer has succeeded if the log has its group, with a value that was generated for it alone.

@@ -14,7 +14,7 @@ import (
 //	entries   … k:7 … | 100 lost | …           the version of k is between 7 and 107
 //
 // A row without a version then gets 108, which was never issued. A row that gives version 8 may be right, and its
-// client has no other way to go on. So that row is appended, and its result is Doubtful (S12).
+// client has no other way to go on. So that row is appended (S12).
 
 // addLost corrects found, which has the latest readable entry of each key, for the abandoned entries that follow those
 // entries. The keys have no entries above horizon.
@@ -37,11 +37,11 @@ func (l *log) addLost(ctx context.Context, found map[string]latest, horizon repl
 				k.version += counts[i]
 				k.doubt += int64(lost.Last+1-lost.First) - counts[i]
 			case counts[i]+unknown > 0:
-				k = latest{version: k.version + counts[i], entry: lost.Last, doubt: unknown, unseen: readable[i] == 0}
+				k = latest{version: k.version + counts[i], entry: lost.Last, doubt: unknown}
 				if lost.Grown { // as above: an entry may have skipped versions for the earlier part of the range
 					k.doubt = int64(lost.Last+1-lost.First) - counts[i]
 				}
-				if k.unseen { // its versions may have begun among the trimmed entries
+				if readable[i] == 0 { // its versions may have begun among the trimmed entries
 					k.doubt += int64(l.first - 1)
 				}
 			}

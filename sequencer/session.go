@@ -30,8 +30,11 @@ type Request struct {
 	NeverRetried bool
 	// Early lets the answer to a DryRun overtake those to earlier requests. It has no effect before state.Version9.
 	Early bool
-	// MustCompare makes the request a dry run if its result is Unchecked or Doubtful. It needs state.Version8.
+	// MustCompare makes the request a dry run if its result is Unchecked. It needs state.Version8.
 	MustCompare bool
+	// NeedsHistories says that the rows' versions count all entries that their keys have ever had. If the stream is trimmed,
+	// nothing is appended, and the result is Unchecked. It needs state.Version8, and releases before 0.11 ignore it.
+	NeedsHistories bool
 	// Unchanged, if set, makes the append conditional: the stream must still end at that entry, counting the appends in
 	// flight. Otherwise the error is of KindChanged, unless a row's version is refused. It needs state.Version7.
 	Unchanged *replication.EntryID
@@ -101,8 +104,7 @@ func (r *Request) size() int {
 type Result struct {
 	engine.AppendResult
 	Versions  []int64 // of each row, 0 if it was skipped; without Schema.Key, 1 for the others, or nil if none was
-	Unchecked bool    // SkipSame has skipped a row whose entry is trimmed, without comparing them
-	Doubtful  bool    // a row was appended or skipped, although abandoned entries may have called for the opposite
+	Unchecked bool    // a trim has removed what a row had to be compared with: see MustCompare and NeedsHistories
 	Reply     []byte  // of a Dispatcher; nothing else is set then
 }
 

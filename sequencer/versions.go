@@ -89,6 +89,10 @@ func (v *versions) decide(ctx context.Context, j *job, result *Result) ([][]byte
 	if slices.ContainsFunc(j.parsed, parsed.isUnknown) {
 		return nil, errAside
 	}
+	if j.NeedsHistories && v.keys[0].first > 1 {
+		result.Unchecked = true
+		return nil, nil
+	}
 	v.undo = v.undo[:0]
 	result.Versions = allocate(&v.freeVersions, len(j.Rows), 256)
 	accepted, repeated, wrong := v.assign(j, result)
@@ -105,7 +109,6 @@ func (v *versions) decide(ctx context.Context, j *job, result *Result) ([][]byte
 			wrong = v.partialRetry(j, repeated)
 		}
 	}
-	j.DryRun = j.DryRun || (j.MustCompare && result.Doubtful)
 	if wrong != nil || j.DryRun {
 		v.undoJob()
 	}
@@ -169,8 +172,7 @@ func (v *versions) assign(j *job, result *Result) (accepted [][]byte, repeated [
 	accepted = allocate(&v.freeRows, len(j.Rows), 256)[:0]
 	for i, data := range j.Rows {
 		keys, mode := j.keysOf(i), j.onConflict(i)
-		if known := skippedFor(keys, mode); known != nil {
-			result.Doubtful = result.Doubtful || known.unseen
+		if isSkipped(keys, mode) {
 			continue
 		}
 		if first := keys[0]; mode == SkipSame && first.given != 0 && first.given <= first.of.current(first.latest) {
@@ -187,7 +189,6 @@ func (v *versions) assign(j *job, result *Result) (accepted [][]byte, repeated [
 			if version == 0 {
 				return nil, nil, &conflict{row: i, key: n, kind: refused}
 			}
-			result.Doubtful = result.Doubtful || version <= p.of.highest(p.latest)
 			v.undo = append(v.undo, change{p.latest, *p.latest})
 			*p.latest = latest{version: version, entry: entry}
 			if p.of.further == nil {
@@ -199,17 +200,17 @@ func (v *versions) assign(j *job, result *Result) (accepted [][]byte, repeated [
 	return accepted, repeated, nil
 }
 
-// skippedFor returns the record of the existing key because of which a row is skipped without a comparison, or nil.
+// isSkipped reports whether a row is skipped without a comparison, because one of its keys exists.
 // With SkipSame, a row that gives its version is never skipped here: its client asks whether the row is a retry, and a
 // clash with another row's further key must not look like a yes.
-func skippedFor(keys []parsed, mode OnConflict) *latest {
+func isSkipped(keys []parsed, mode OnConflict) bool {
 	anyKey := mode == SkipSame && keys[0].given == 0
 	for _, p := range keys {
 		if (mode == p.of.target || (anyKey && p.of.unique)) && p.of.current(p.latest) > 0 {
-			return p.latest
+			return true
 		}
 	}
-	return nil
+	return false
 }
 
 // nextVersion returns the version that a row gets in one of its keys, or else 0 and the reason.

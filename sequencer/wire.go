@@ -18,7 +18,7 @@ import (
 //
 //	opening   | stream | process | number | from | to |     the last two only for a detour, since state.Version9
 //	name      | 1 | name | catalog version |                 holds for the requests after it
-//	request   | 2 | timeout | flags | rows | row … | on conflict |   flags: 1 is DryRun, 2 is MustCompare, 4 is Early
+//	request   | 2 | timeout | flags | rows | row … | on conflict |   flags: 1 is DryRun, 2 MustCompare, 4 Early, 8 NeedsHistories
 //	condition | 8 | unchanged | timeout | … |                a request, since state.Version7
 //	deadline  | 10 | time since the origin |                 of the requests after it, since state.Version7
 //	given     | 20 | sets | set … |                          of the next request, since state.Version8
@@ -32,7 +32,7 @@ import (
 //
 //	ready     | 3 | recovered |
 //	claim     | 26 | term | commit |                         since state.Version11
-//	applied   | 4 | seen | first | term | time | flags | versions | version … |   1 is Unchecked, 2 is Doubtful
+//	applied   | 4 | seen | first | term | time | flags | versions | version … |   any flag is Unchecked
 //	conflict  | 5 | seen | kind | row | key | given | current | reason |   1 differs, 2 partial, 4n further key n
 //	changed   | 9 | seen |                                   answers a condition
 //	reply     | 11 | bytes |                                 of a Dispatcher
@@ -144,7 +144,7 @@ func (e *encoder) request(r *Request, version replication.EntryID) {
 	} else {
 		e.numbers(recordRequest)
 	}
-	e.numbers(uint64(r.Timeout), bit(r.DryRun)+2*bit(r.MustCompare)+4*bit(r.Early), uint64(len(r.Rows)))
+	e.numbers(uint64(r.Timeout), bit(r.DryRun)+2*bit(r.MustCompare)+4*bit(r.Early)+8*bit(r.NeedsHistories), uint64(len(r.Rows)))
 	for _, data := range r.Rows {
 		e.bytes(data)
 	}
@@ -190,7 +190,7 @@ func (e *encoder) answer(a *answer) {
 	}
 	if a.Err == nil {
 		e.numbers(recordApplied, uint64(a.seen), uint64(a.First), uint64(a.Term), uint64(a.AppendedAt.UnixMicro()),
-			bit(a.Unchecked)+2*bit(a.Doubtful), uint64(len(a.Versions)))
+			bit(a.Unchecked), uint64(len(a.Versions)))
 		for _, version := range a.Versions {
 			e.numbers(uint64(version))
 		}
@@ -309,7 +309,7 @@ func (d *decoder) jobs(message []byte, in *inlet, jobs []job) (_ []job, ok bool)
 func (d *decoder) request(stream replication.StreamID) Request {
 	r := Request{Stream: stream, Name: d.name, Timeout: time.Duration(d.Uvarint())}
 	flags := d.Uvarint()
-	r.DryRun, r.MustCompare, r.Early = flags&1 != 0, flags&2 != 0, flags&4 != 0
+	r.DryRun, r.MustCompare, r.Early, r.NeedsHistories = flags&1 != 0, flags&2 != 0, flags&4 != 0, flags&8 != 0
 	r.Given, d.given = d.given, nil
 	r.draw, d.draw = d.draw, nil
 	r.Block, r.EndsBlock, d.block, d.endsBlock = d.block, d.endsBlock, 0, false
@@ -384,7 +384,7 @@ func (d *decoder) readAnswer(kind uint64) (ok bool) {
 			a.Last, a.Term, a.AppendedAt = a.seen, term, at
 		}
 		flags := d.Uvarint()
-		a.Unchecked, a.Doubtful = flags&1 != 0, flags&2 != 0
+		a.Unchecked = flags != 0 // with 2, release 0.10 has held back rows that abandoned entries may have had
 		if n := d.Count(1); n > 0 {
 			a.Versions = allocate(&d.freeVersions, n, 256)
 		}

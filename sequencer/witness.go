@@ -83,13 +83,11 @@ func (s search) ownGroups(ctx context.Context, c *recognizer, sentAfter map[*req
 	if err != nil {
 		return nil, err
 	}
-	desc, _ := fresh.StreamByID(s.stream)
 	own := make(map[*request]Result)
 	for r, groups := range c.groups {
 		groups = slices.DeleteFunc(groups, func(g Result) bool { return g.First <= sentAfter[r] || !s.isBrokenTerm(g.Term) })
 		switch {
 		case len(groups) != 1: // of two, one is a copy that a client has made
-		case (groups[0].Versions != nil || desc.Schema.HasFurtherKeys()) && len(desc.Lost()) > 0: // only the sequencer knew whether the result is Doubtful
 		case r.Witness.Value == RandomUUID, fresh.DrawnOnce(s.stream, numberOf(c.schema, r.Rows[r.Witness.Row])):
 			own[r] = groups[0]
 		}

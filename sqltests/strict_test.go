@@ -20,7 +20,6 @@ func TestStrictCopy_Slow(t *testing.T) {
 	many := strings.Repeat("1,a\n", 10_000)
 	wantCode(t, "a bad last row", load("s", many+"x,a\n"), "22P02")
 	wantCode(t, "more than a group", load("s", strings.Repeat("1,"+strings.Repeat("a", 1<<20)+"\n", 17)), "WA003")
-	wantCode(t, "a null version", load("s (k, version)", "1,1\n1,\n"), "WA003")
 	if err := load("s", many); err != nil {
 		t.Fatal(err)
 	}

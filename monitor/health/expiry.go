@@ -36,7 +36,7 @@ func (x Expiry) Consequence() string {
 	case x.BySize:
 		when += ", or once retention_bytes is reached"
 	}
-	return "Without expiring_keys, strict sessions cannot append with a version " + when + "."
+	return "Without expiring_keys, rows cannot give a version once an entry is trimmed, which may happen " + when + "."
 }
 
 // Expiries remembers how the streams begin whose retention cuts histories. Any goroutine may use it.
@@ -55,7 +55,7 @@ type head struct {
 }
 
 const (
-	// Appends ask for each row, so a stream is looked at rarely and briefly.
+	// A stream is looked at rarely and briefly.
 	headEvery   = 5 * time.Second
 	headTimeout = time.Second
 	// expiriesReported is how many streams a node reports, and a diagnosis names.

@@ -1,7 +1,7 @@
 package query
 
 import (
-	"maps"
+	"cmp"
 	"slices"
 
 	"github.com/jackc/pgerrcode"
@@ -19,8 +19,8 @@ const maxParams = 65535
 //
 // WALLE accepts more statements than PostgreSQL does, which refuses uses that want different types (42P08). So a
 // statement that repeats such a parameter is analyzed twice. If it is valid in PostgreSQL's order, that plan counts,
-// unless it takesFewerNumbers. Otherwise the lenient one does, in which a use does not suffer from the type of another:
-// see reread.
+// unless it takesFewerNumbers. Otherwise the lenient one does, provided that no use suffers from the type of another: see
+// keepsValue.
 
 // typing is a way to give parameters their types.
 type typing uint8
@@ -43,11 +43,10 @@ type params struct {
 	inferred map[int]bool // the numbers of those that had no type at their first use
 	repeated bool         // one of them has a second use
 	open     int          // counts the uses that are open: see paramRef
-	rereads  Rereads
 }
 
 func newParams(env Env) *params {
-	return &params{types: slices.Clone(env.ParamTypes), rereads: maps.Clone(env.Rereads)}
+	return &params{types: slices.Clone(env.ParamTypes)}
 }
 
 // inBestTyping analyzes a part of a statement.
@@ -100,8 +99,7 @@ func (p *params) use(n int) (*paramRef, error) {
 	for len(p.types) < n {
 		p.types = append(p.types, 0)
 	}
-	_, isReread := p.rereads[n]
-	ref := &paramRef{params: p, number: n, open: p.typing == lenientTyping && (p.inferred[n] || isReread)}
+	ref := &paramRef{params: p, number: n, open: p.typing == lenientTyping && p.inferred[n]}
 	p.repeated = p.repeated || p.inferred[n]
 	if p.typeOf(n) == datum.UnknownOID && p.typing != plainTyping {
 		if p.inferred == nil {
@@ -129,13 +127,42 @@ func (a *analyzer) coerceOpen(ref *paramRef, t OID, typmod int32, ctx overload.C
 	a.params.open--
 	source := ref.typ()
 	if a.params.isStrict() && source != datum.UnknownOID && source != t {
-		return nil, pgerror.Newf(pgerrcode.AmbiguousParameter, "inconsistent types deduced for parameter %s", ref)
+		return nil, errInconsistent(ref, source, t)
 	}
 	cast, err := a.coerceType(ref, t, typmod, ctx, at)
 	if cast == nil || err != nil {
 		return nil, err
 	}
-	return a.params.maybeReread(ref, source, cast), nil
+	if source != datum.UnknownOID && !keepsValue(source, cast.typ()) {
+		return nil, errInconsistent(ref, source, cast.typ())
+	}
+	return cast, nil
+}
+
+// widthOrders are series of types in which each holds all that those before it would read from the same text.
+var widthOrders = [][]OID{
+	{datum.Int2OID, datum.Int4OID, datum.Int8OID, datum.Float8OID, datum.NumericOID},
+	{datum.Float4OID, datum.Float8OID, datum.NumericOID},
+	{datum.DateOID, datum.TimestampOID, datum.TimestamptzOID},
+	{datum.JSONBOID, datum.JSONOID},
+}
+
+// keepsValue reports whether a parameter of one type still has all that a use as another type wants. A driver converts
+// the program's value to the parameter's type, so a date has lost its time of day, and an integer the zeros of '007'.
+func keepsValue(source, target OID) bool {
+	from, to := cmp.Or(datum.ElemType(source), source), cmp.Or(datum.ElemType(target), target)
+	if from == to || from == datum.TextOID || from == datum.VarcharOID || (datum.IsInteger(from) && datum.IsInteger(to)) {
+		return true
+	}
+	return slices.ContainsFunc(widthOrders, func(order []OID) bool {
+		return slices.Contains(order[:max(slices.Index(order, from), 0)], to)
+	})
+}
+
+func errInconsistent(ref *paramRef, source, target OID) error {
+	return pgerror.Newf(pgerrcode.AmbiguousParameter, "inconsistent types deduced for parameter %s", ref).
+		WithDetail("%s versus %s", datum.TypeName(source), datum.TypeName(target)).
+		WithHint("Give each use a parameter of its own.")
 }
 
 // finish returns all types; a parameter that no context gave a type is an error.

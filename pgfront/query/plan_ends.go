@@ -77,17 +77,14 @@ func risingArguments(aggregate string, calls []*aggCall, scan wrappedScan) (args
 // endOf returns the plan for the first or the last values of some rising columns.
 func endOf(w wrappedScan, columns []expr, last bool) planNode {
 	scan, one := *w.scanNode, newConstant(datum.Int(1), datum.Int8OID)
-	// A transaction's own row may have a version but no entry_id yet, and an extreme scan that uses both leaves it out.
-	isVersion := func(e expr) bool { index, _ := w.maybeColumn(e); return index == w.versionColumn() }
-	scan.desc, scan.extreme = last, !slices.ContainsFunc(columns, isVersion)
+	scan.desc = last
 	if len(w.steps) == 0 {
 		scan.limit = []expr{one}
 	}
 	return &endNode{input: w.around(scan), columns: columns}
 }
 
-// endNode has the rows of its input up to the first that has values in all of some columns. Only a transaction's own
-// rows can precede that one.
+// endNode has the first row of its input, which is the minimum or the maximum of some columns.
 type endNode struct {
 	input   planNode
 	columns []expr
@@ -109,21 +106,20 @@ func (n *endNode) open(r *run, outer *frame) (Rows, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &endRows{Rows: in, columns: n.columns}, nil
+	return &endRows{Rows: in}, nil
 }
 
 type endRows struct {
 	Rows
-	columns []expr
-	done    bool
+	done bool
 }
 
 func (it *endRows) Next(ctx context.Context) bool {
-	if it.done || !it.Rows.Next(ctx) {
+	if it.done {
 		return false
 	}
-	it.done = !slices.ContainsFunc(it.columns, func(c expr) bool { return it.Row()[c.(*column).index].IsNull() })
-	return true
+	it.done = true
+	return it.Rows.Next(ctx)
 }
 
 // endsNode has the first and the last row of a scan. If there is no first row, it does not search the entries again.

@@ -47,7 +47,7 @@ func seekFirstRows(in Rows, s *firstRows) {
 	key := s.by[0]
 	in, e := below(in, key.e, isVolatile)
 	scan, ok := in.(*scanRows)
-	if !ok || !scan.mayNarrow() || isStopped(isVolatile, scan.conds...) || scan.spec.Arrange != nil || scan.spec.Descending {
+	if !ok || !scan.mayNarrow() || isStopped(isVolatile, scan.conds...) || scan.ordered || scan.spec.Descending {
 		return
 	}
 	x := scan.indexes.on(e, false)

@@ -1,30 +1,64 @@
 package query
 
-import "slices"
+// The rows that a transaction has inserted lack some values until it commits, such as the entry_id in a shared stream. A
+// query may list those as null, since ORMs select all columns. But a result that depends on one would be wrong, so the
+// relation refuses such a scan: see relation.ScanSpec.Needed.
 
-// arrangePending implements relation.ScanSpec.Arrange for a scan that replaces an ORDER BY. The log's order says nothing
-// about rows whose entry_id is still null: NULLS FIRST or LAST places them, and the later keys break their ties.
-func arrangePending(rows [][]Value, order []sortKey, f frame) (before int) {
-	type keyed struct{ keys, row []Value }
-	list := make([]keyed, len(rows))
-	for i, row := range rows {
-		f.row, list[i] = row, keyed{make([]Value, len(order)), row}
-		for k, key := range order {
-			if v, err := key.e.eval(&f); err == nil { // the filter has not seen the row yet
-				list[i].keys[k] = v
+// markNeeded tells the scans of a statement on which of their columns its result depends. root may be nil. It runs before
+// the plans are simplified, and the copies of a scan share what it marks.
+func (a *analyzer) markNeeded(root planNode) {
+	seen := map[*cte]bool{}
+	if root != nil && a.targets != nil { // INSERT would store the null
+		markNeeded(root, nil, seen)
+	} else if root != nil {
+		markNeeded(root, columnSet{}, seen)
+	}
+	for _, q := range a.subqueries {
+		var columns columnSet
+		if len(q.columns) == 0 { // as in EXISTS
+			columns = columnSet{}
+		}
+		markNeeded(q.plan, columns, seen)
+	}
+}
+
+// markNeeded marks the scans below p, of whose own columns some are needed.
+func markNeeded(p planNode, columns columnSet, seen map[*cte]bool) {
+	switch n := p.(type) {
+	case *scanNode:
+		columns = columns.with(append(keyExprs(n.order), n.conditions()...)...)
+		for i := range n.needed {
+			n.needed[i] = n.needed[i] || (columns.has(i) && (columns != nil || n.used[i]))
+		}
+		return
+	case *joinNode:
+		left, right := columns.with(n.conds...).with(n.lateralReads...).split(n.leftWidth)
+		markNeeded(n.left, left, seen)
+		markNeeded(n.right, right, seen)
+		return
+	case *lookupNode: // its other way has copies of the same scans
+		markNeeded(n.each, columns, seen)
+		return
+	case *cteNode:
+		if *n.cte.uses > 1 { // visiting it for each reader could take exponential time
+			if seen[n.cte] {
+				return
+			}
+			seen[n.cte], columns = true, nil
+		}
+	case *projectNode:
+		columns = n.needs(columns)
+		for _, e := range n.exprs {
+			if _, lists := e.(*column); !lists {
+				columns = columns.with(e)
 			}
 		}
+	case step:
+		columns = n.needs(columns)
+	default:
+		columns = nil
 	}
-	slices.SortStableFunc(list, func(a, b keyed) int { return compareKeys(order, a.keys, b.keys) })
-	for i, r := range list {
-		rows[i] = r.row
-		leads := order[0].desc // a version that the row states is above the committed ones
-		if r.keys[0].IsNull() {
-			leads = order[0].nullsFirst
-		}
-		if leads {
-			before++
-		}
+	for _, input := range p.children() {
+		markNeeded(input, columns, seen)
 	}
-	return before
 }

@@ -398,7 +398,7 @@ func (b *selectBuilder) useScanOrder(distinct bool) {
 // way, but several rows may have one. The version of a single key is as good as entry_id.
 func followsEntries(keys []sortKey, scan *scanNode) bool {
 	if !scan.follow && slices.ContainsFunc(keys, func(k sortKey) bool { return isVolatile(k.e) }) {
-		return false // arrangePending would evaluate it again
+		return false // the sort must evaluate it
 	}
 	d := scan.rel.Desc()
 	for _, k := range keys {

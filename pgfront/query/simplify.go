@@ -42,6 +42,7 @@ func (a *analyzer) simplify(p planNode) planNode {
 	if p == nil && len(a.subqueries) == 0 {
 		return nil
 	}
+	a.markNeeded(p)
 	s := &simplifier{simplifies: a.enabled("enable_simplify"), narrows: a.enabled("enable_narrowing"),
 		plansJoins: a.enabled("enable_join_planning"), work: &a.work, effort: maxEffort, pending: a.subqueries,
 		mayReadAhead: a.volatile == 0 && !a.hasTail, guardsEffects: a.hasVolatileSet && !a.hasTail}

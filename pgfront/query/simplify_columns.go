@@ -104,7 +104,7 @@ func (n *projectNode) computing(columns columnSet) *projectNode {
 }
 
 // reading returns the columns that a stream's scan has to decode for its reader and itself. It keeps the entry's own
-// columns and the version if the statement names them, because hazards and pending rows depend on that.
+// columns and the version if the statement names them, because pending rows depend on that.
 func (n *scanNode) reading(columns columnSet) []bool {
 	desc, used := n.rel.Desc(), slices.Clone(n.used)
 	columns = columns.with(append(keyExprs(n.order), n.filter...)...)

@@ -185,7 +185,7 @@ func (h *holed) fill() {
 func (h *holed) publish(list []int) {
 	c := h.client()
 	r := c.must(c.append(0, c.events(0, list...)))
-	if r.First != h.last()+1 || r.Doubtful {
+	if r.First != h.last()+1 {
 		h.Fatalf("after entry %d the result is %+v", h.last(), r)
 	}
 	for i, key := range list {

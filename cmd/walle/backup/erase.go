@@ -166,7 +166,7 @@ func (r *restore) warnLostIndex(ctx context.Context, j *job, original string) er
 		}
 		effect := fmt.Sprintf("every look-up by key fails without a bound such as entry_id > %d", f.last.ID)
 		if _, versioned := j.Schema.VersionIndex(); versioned {
-			effect += ", versions may skip numbers, and a new key can be the hazard lost_versions"
+			effect += ". Versions may skip numbers, and a row that gives its version may get one that an abandoned entry had"
 		}
 		r.bar.Line(fmt.Sprintf("WARNING: stream %q: its index will not know the keys of the abandoned entries, so %s. "+
 			"Try your programs on it before you drop %q: see %s", j.as, effect, original, eraseGuide))

@@ -88,14 +88,11 @@ func TestAbandonedEntries_Slow(t *testing.T) {
 	restores("--7", none, "--from", "5")
 	wantSays(t, n.fails(RestoreCommand(), none, "--stream", "s", "--as", "x", "--to-archive=false"), "--until 2 or --from 7")
 
-	n.exec("SET strict = on")
 	n.refuses("INSERT INTO s (k, version) VALUES (3, 1)", "23505")
-	n.refuses("INSERT INTO "+blind+" (k, version) VALUES (3, 1)", "WA003")
 	n.want("INSERT INTO "+blind+" VALUES (3), (7) RETURNING version", "5, 2")
 	n.want("SELECT entry_id FROM "+blind+" WHERE k = 3 AND version >= 5", "8")
 	n.refuses("SELECT entry_id FROM "+blind+" WHERE k = 3 AND version >= 4", dataCorrupted)
-	n.hinted("INSERT INTO "+blind+" (k, version) VALUES (9, 1)", "never issued")
-	n.exec("SET strict = off")
+	n.want("INSERT INTO "+blind+" (k, version) VALUES (9, 1) RETURNING version", "1")
 	n.restore(append([]string{archived}, strings.Fields(n.hinted("DROP STREAM "+atEnd, "with (.*) NAME")[0]+" undropped")...)...)
 	n.wantReadable("undropped", "12----7")
 

@@ -3,7 +3,10 @@ package load
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"strconv"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -48,14 +51,15 @@ const (
 
 // SQLSTATEs that the load acts on.
 const (
-	codeTrimmed    = "22023"
-	codeFieldCount = "22P04"
-	codeOtherData  = "23505"
-	codeExtraValue = "42601"
-	codeShortValue = "08P01"
-	codeTermRisen  = "40001"
-	codeDenied     = "42501"
-	codeNoStream   = "42P01"
+	codeTrimmed     = "22023"
+	codeFieldCount  = "22P04"
+	codeOtherData   = "23505"
+	codeExtraValue  = "42601"
+	codeShortValue  = "08P01"
+	codeTermRisen   = "40001"
+	codeDenied      = "42501"
+	codeNotCompared = "WA003"
+	codeNoStream    = "42P01"
 )
 
 // sqlSession is the current session on a real cluster.
@@ -64,8 +68,9 @@ type sqlSession struct {
 	claimant appender.Claimant
 	form     form
 	copying  *errgroup.Group // the rest of the staged batch. It has the connection until it ends
-	// comparing is set while a statement compares data. Its only warning is that it has passed over trimmed entries.
-	comparing, warned bool
+	// comparing is set while a statement compares data, and trimmed if it has met trimmed entries. Nodes before 0.11 say
+	// that in their only warning.
+	comparing, trimmed bool
 }
 
 // newSQLSession does not connect yet.
@@ -77,7 +82,7 @@ func newSQLSession(cfg *pgx.ConnConfig, stream string, say func(string)) *sqlSes
 	s.Config.RuntimeParams["read_consistency"] = "linearizable"
 	s.Config.OnNotice = func(conn *pgconn.PgConn, n *pgconn.Notice) {
 		if s.comparing && n.Severity == "WARNING" {
-			s.warned = true
+			s.trimmed = true
 		} else {
 			cfg.OnNotice(conn, n)
 		}
@@ -149,12 +154,22 @@ func (s *sqlSession) commit(ctx context.Context) error {
 func (s *sqlSession) compare(ctx context.Context, first int64, lines [][]byte) (comparison, error) {
 	s.comparing = true
 	defer func() { s.comparing = false }()
-	send := func(first int64, lines [][]byte) error {
-		s.warned = false
-		return s.form.repeat(ctx, s.Conn, first, lines)
+	var send func(first int64, lines [][]byte) error
+	send = func(first int64, lines [][]byte) error {
+		s.trimmed = false
+		err := s.form.repeat(ctx, s.Conn, first, lines)
+		kept, ok := firstKept(err)
+		if !ok {
+			return err
+		}
+		if skip := kept - first; skip < int64(len(lines)) {
+			return send(kept, lines[skip:])
+		}
+		s.trimmed = true
+		return nil
 	}
 	err := send(first, lines)
-	if last := len(lines) - 1; err == nil && s.warned && last > 0 {
+	if last := len(lines) - 1; err == nil && s.trimmed && last > 0 {
 		err = send(first+int64(last), lines[last:])
 	}
 	switch {
@@ -162,8 +177,23 @@ func (s *sqlSession) compare(ctx context.Context, first int64, lines [][]byte) (
 		return different, nil
 	case err != nil:
 		return different, err
-	case s.warned:
+	case s.trimmed:
 		return allTrimmed, nil
 	}
 	return equal, nil
+}
+
+// firstKept returns the stream's first entry if err says that a row cannot be compared with a trimmed one.
+func firstKept(err error) (entry int64, ok bool) {
+	told, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok || told.Code != codeNotCompared {
+		return 0, false
+	}
+	for fact := range strings.FieldsSeq(told.DataTypeName) {
+		if value, ok := strings.CutPrefix(fact, "first_entry_id="); ok {
+			entry, err := strconv.ParseInt(value, 10, 64)
+			return entry, err == nil
+		}
+	}
+	return 0, false
 }

@@ -1,0 +1,41 @@
+package pgfront
+
+import (
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/pgfront/pgerror"
+)
+
+// Snapshots cut streams by appended_at, so an entry must not be dated before anything that it depends on. A group has one
+// date, and keeps it once a client has been told:
+//
+//  1. Ben's block inserts a payment, and RETURNING shows the time 10:00.
+//  2. Anna takes a snapshot at 10:01. Then Cleo commits an order.
+//  3. Ben sees that order, adds its payment to his block, and commits. That entry is dated 10:00 too.
+//  4. Anna's snapshot has the payment without its order.
+//
+// So a transaction block never learns the date of its rows. Statements that are sent together may, unless further rows
+// could depend on something newer.
+
+// checkUndated returns an error if the transaction's group has a date, and the next rows may depend on what has happened
+// since. late says that they come from a query or from COPY.
+func (s *session) checkUndated(late bool) error {
+	g, r := &s.tx.group, s.out.reply
+	if g.empty() || !g.isDated() {
+		return nil
+	}
+	if flushed := r != nil && r.results != nil && r.results.flushed; !late && !flushed && !s.tx.block {
+		return nil
+	}
+	return pgerror.Newf(pgerrcode.FeatureNotSupported,
+		"cannot add rows to a transaction that has shown their appended_at in stream \"%s\"", g.desc().Name).
+		WithDetail("All rows of a transaction have one time, which would precede what these rows may depend on.").
+		WithHint(nothingAppended + "Leave appended_at out of RETURNING and of queries, or commit before the next rows.")
+}
+
+func errDateInBlock(stream string) error {
+	return pgerror.Newf(pgerrcode.FeatureNotSupported,
+		"RETURNING cannot show appended_at of stream \"%s\" within a transaction block", stream).
+		WithDetail("Rows get their appended_at at COMMIT. Nothing was appended.").
+		WithHint("Use autocommit, or name the other columns in RETURNING.")
+}

@@ -100,7 +100,15 @@ func kind(err error) string {
 
 func (a adapter) publish(ctx context.Context) error {
 	for line := range a.lines {
-		r, err := a.Publish(ctx, a.name, client.Event{Values: []any{line[0], number(line[1])}, Idempotent: len(line) > 2})
+		event := client.Event{Values: []any{line[0], number(line[1])}}
+		for _, flag := range line[2:] {
+			if flag == "idempotent" {
+				event.Idempotent = true
+			} else {
+				event.Version = number(flag)
+			}
+		}
+		r, err := a.Publish(ctx, a.name, event)
 		report(err, "published", r.Entry)
 	}
 	return nil

@@ -6,7 +6,7 @@
 // Each client has an adapter, a program that calls one verb on a stream with the columns (k text, n bigint):
 //
 //	arguments                           input            output
-//	URL publish S                       K N [idempotent] published ID
+//	URL publish S                       K N [FLAG …]     published ID
 //	URL lead S LEASE_MS                 K N              leading TAIL TERM, appended ID, deposed
 //	URL follow S [ENTRY TERM STREAM]                     entry ID K N TERM STREAM
 //	URL key S N                                          the same, for the key N
@@ -16,6 +16,7 @@
 //	URL queue C                         CONTROL [ID]     changed COUNT
 //	URL work C [LIMIT_MS]                                job K ATTEMPT ID, finished K, interrupted K
 //
+// A FLAG is idempotent, or the version that the row must get.
 // A worker has four handlers and a grace of two seconds. A job takes N milliseconds, unless its K is fail, park,
 // postpone or crash. So does an entry of consume, whose lease is 3 s. A CONTROL is pause, resume, cancel or retry.
 // A crowd follows each key N up to COUNT from entry N. It has resumed when all have VERSION, and ends with the next.

@@ -132,7 +132,7 @@ class Claim(Lease):
         if not self._stream.knows(rows):
             self._adopt(describe(self._session, self._stream.name))
         sql, params = self._stream.insert([{**row, "entry_id": i} for i, row in enumerate(rows, self.tail + 1)])
-        try:  # The node compares a repeated row with its entry, and strict refuses it if that is trimmed.
+        try:  # The node compares a repeated row with its entry, and refuses it if that is trimmed.
             self._session.query(sql + (" ON CONFLICT DO NOTHING" if self._in_doubt else ""), *params)
         except BaseException as error:
             if leaves_doubt(error):

@@ -37,11 +37,11 @@ class Publication:
         try:
             return self.session.retry(lambda: self.attempt(rows))
         except Exception as error:
+            facts = (error.diag.datatype_name if isinstance(error, psycopg.Error) else None) or ""
             # A version that is taken stays so, but a hole may be filled before the earlier attempt arrives.
-            if self.doubt and sqlstate(error) != "23505":
+            if (self.doubt and sqlstate(error) != "23505") or "compared=false" in facts:
                 raise UnknownOutcome(f"the rows may be in {self.name!r}: {error}") from error
-            facts = error.diag.datatype_name if isinstance(error, psycopg.Error) else None
-            if version := re.search(r"current_version=(\d+)", facts or ""):
+            if version := re.search(r"current_version=(\d+)", facts):
                 conflict = Conflict(str(error))
                 conflict.current_version = int(version[1])
                 raise conflict from error

@@ -24,12 +24,12 @@ def report(error: Exception) -> None:
 
 def append(line: str, claim: walle.Claim | None = None) -> None:
     k, n, *flags = line.split()
-    row = {"k": k, "n": int(n)}
+    row = {"k": k, "n": int(n)} | {"version": int(flag) for flag in flags if flag.isdigit()}
     try:
         if claim:
             say("appended", claim.append(row))
         else:
-            say("published", client.publish(name, row, idempotent=bool(flags)).entry_id)
+            say("published", client.publish(name, row, idempotent="idempotent" in flags).entry_id)
     except Exception as error:  # noqa: BLE001
         report(error)
 

@@ -13,10 +13,11 @@ const say = (...words: (string | number | bigint)[]): void => console.log(words.
 const report = (error: Error & { code?: string }): void => say("error", error.code ?? error.name, error.message);
 
 async function append(line: string, claim?: Claim): Promise<void> {
-  const [k, n, flag] = line.split(" ");
-  const row = { k, n: BigInt(n) };
+  const [k, n, ...flags] = line.split(" ");
+  const version = flags.find((flag) => flag !== "idempotent");
+  const row = { k, n: BigInt(n), ...(version && { version: BigInt(version) }) };
   if (claim) say("appended", await claim.append(row));
-  else say("published", (await client.publish(name, row, { idempotent: Boolean(flag) })).entryId);
+  else say("published", (await client.publish(name, row, { idempotent: flags.includes("idempotent") })).entryId);
 }
 
 async function lead(claim: Claim): Promise<void> {

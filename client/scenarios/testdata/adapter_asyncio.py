@@ -22,12 +22,12 @@ def report(error: Exception) -> None:
 async def append(lines: asyncio.StreamReader, claim: walle.AsyncClaim | None = None) -> None:
     async for line in lines:
         k, n, *flags = line.decode().split()
-        row = {"k": k, "n": int(n)}
+        row = {"k": k, "n": int(n)} | {"version": int(flag) for flag in flags if flag.isdigit()}
         try:
             if claim:
                 say("appended", await claim.append(row))
             else:
-                say("published", (await client.publish(name, row, idempotent=bool(flags))).entry_id)
+                say("published", (await client.publish(name, row, idempotent="idempotent" in flags)).entry_id)
         except asyncio.CancelledError:
             say("error UnknownOutcome")  # which is what a cancelled append means
             raise

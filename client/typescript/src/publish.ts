@@ -29,11 +29,12 @@ export class Publication {
     try {
       return await this.session.nodes.retry(() => this.#attempt(rows), () => now() >= this.session.deadline);
     } catch (cause) {
+      const facts = refusal(cause)?.dataType ?? "";
       // A version that is taken stays so, but a hole may be filled before the earlier attempt arrives.
-      if (this.#doubt && !hasCode(cause, "23505")) {
+      if ((this.#doubt && !hasCode(cause, "23505")) || facts.includes("compared=false")) {
         throw new UnknownOutcome(`the rows may be in "${this.name}": ${String(cause)}`, { cause });
       }
-      const version = refusal(cause)?.dataType?.match(/current_version=(\d+)/)?.[1];
+      const version = /current_version=(\d+)/.exec(facts)?.[1];
       throw version ? new Conflict(BigInt(version), cause as Error) : cause;
     }
   }

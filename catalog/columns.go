@@ -118,9 +118,14 @@ const ColumnsGrace = spreadTimeout / 2
 // the local catalog, so a client that continues on another node would otherwise find the old columns there. A node that
 // does not answer is left behind: old columns read a row correctly, or fail.
 func (st *Statements) spreadColumns(ctx context.Context, d state.Desc) {
-	if d.Schema == nil {
-		return
+	if d.Schema != nil {
+		st.spreadChange(ctx, d)
 	}
+}
+
+// spreadChange is spreadColumns for any stream. A read learns of a rename or a drop only from the members that answer it, so
+// they have to know of it before the statement returns.
+func (st *Statements) spreadChange(ctx context.Context, d state.Desc) {
 	ctx, cancel := context.WithTimeout(ctx, spreadTimeout)
 	defer cancel()
 	version := st.catalog.Snapshot().Version()

@@ -293,7 +293,9 @@ func (e *UnheardError) Error() string {
 //
 // A later claim sees the change by itself: see Claim.
 func (st *Statements) awaitWriterInformed(ctx context.Context, d state.Desc) error {
-	st.spreadColumns(ctx, d)
+	if d.Consumer == nil {
+		st.spreadChange(ctx, d)
+	}
 	st.catalog.Pending.awaitRecoveryKnown(ctx, d)
 	version, began := st.catalog.Snapshot().Version(), time.Now()
 	unheard := &UnheardError{Stream: d.Name, Consumer: d.Consumer != nil}

@@ -6,9 +6,9 @@ import (
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
-// A program may rely on a join's look-up: it keeps rows away from an expression that would fail for them, or it notices
-// that the history of a key was trimmed. Such a link is the guard of its scan. The scan may go ahead of it only on trial,
-// and the guard then thins the scan's rows before any join sees them.
+// A program may rely on a join's look-up: it keeps rows away from an expression that would fail for them. Such a link
+// is the guard of its scan. The scan may go ahead of it only on trial, and the guard then thins the scan's rows before any
+// join sees them.
 
 // addGuards considers the join's first look-up of a key or an entry_id, or else all of its look-ups by equalities.
 // That of a scan which has keys of its own does not count as the first.
@@ -27,8 +27,7 @@ func (it *joinRows) addGuards() {
 
 // guard makes the link the guard of its scan, if a program could tell the difference.
 func (l *link) guard() {
-	checksHistories := l.byKey && hasHistories(l.scan.rel, l.scan.spec.Columns)
-	if !checksHistories && !l.long.mayRejectRow() {
+	if !l.long.mayRejectRow() {
 		return
 	}
 	if l.byKey || l.scan.guard == nil {
@@ -65,22 +64,14 @@ func (s *joinSide) mayRejectRow() bool {
 // isAwaited reports whether a guard, which may be nil, has yet to do its work.
 func (l *link) isAwaited() bool { return l != nil && !l.isIdle() && !l.short.isLong() }
 
-// mayTry reports whether a side is a scan that can be read and then rewound without a trace. A hazard would be one.
+// mayTry reports whether a side is a scan that can be read and then rewound without a trace.
 func (s *joinSide) mayTry() bool {
 	scan := s.scan(func(e expr) bool { return isVolatile(e) || correlates(e) })
 	if scan == nil || s.rewound || !scan.mayNarrow() {
 		return false
 	}
 	_, isLog := implements[relation.Log](scan.rel)
-	return isLog && (!scan.guard.isAwaited() || slices.Contains(s.guards, scan.guard) && !scan.mayLackHistories())
-}
-
-// mayLackHistories reports whether a look-up of keys could raise the hazard trimmed_history. The scan must not have begun.
-func (it *scanRows) mayLackHistories() bool {
-	spec := it.spec
-	spec.Entries.From = min(it.spans[0].From, it.spans[len(it.spans)-1].From)
-	log, isLog := implements[relation.Log](it.rel)
-	return isLog && log.MayLackHistories(spec)
+	return isLog && (!scan.guard.isAwaited() || slices.Contains(s.guards, scan.guard))
 }
 
 // try reads ahead. It rewinds a side that fails, or is too long for its guard to thin: a look-up may spare those rows.

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
 // joinChain is a sequence of inner joins, each of which adds one relation. They run in the order in which they are
@@ -45,7 +44,7 @@ const maxChain = 64
 func maybeConnectedFirst(n *joinNode, hints []hint) (_ planNode, ok bool) {
 	var c joinChain
 	c.collect(n, n.leftWidth+n.rightWidth, 0, maxChain)
-	if len(c.groups) < 3 || readsVersions(n) {
+	if len(c.groups) < 3 {
 		return nil, false
 	}
 	more := mapped(hints, func(h hint) expr { return h.cond }) // with equalities that connect relations too
@@ -104,17 +103,6 @@ func (c *joinChain) collect(p planNode, width, frames, room int) {
 		g.columns, c.owners = append(g.columns, len(c.owners)), append(c.owners, g.members)
 	}
 	c.groups = append(c.groups, g)
-}
-
-// readsVersions reports whether a plan reads the versions of a stream's keys. A look-up by the written order checks
-// that their histories are whole, and one by another order would lose that hazard.
-func readsVersions(p planNode) bool {
-	return hasScan(p, func(scan *scanNode) bool { return hasHistories(scan.rel, scan.used) })
-}
-
-func hasHistories(rel relation.Relation, used []bool) bool {
-	key := rel.Desc().Key
-	return key != nil && !key.Unique && key.Version > 0 && used[key.Version]
 }
 
 func (c *joinChain) readBy(e expr) (set relationSet) {

@@ -78,8 +78,6 @@ func (l *link) thinningBudget(all []*link) (most float64) {
 		case other.scan == nil || !other.scan.mayNarrow():
 		case other.scan == short && !other.tried && isStopped(mayRejectRow, other.long.keys...):
 			return 0 // that look-up may keep rows of the short side away from a cast
-		case other.scan.guard == other && other.isAwaited() && other.scan.mayLackHistories():
-			return 0 // it checks the histories of all its keys
 		case other.scan != short && other.scan != target:
 			most = max(most, least+perEntry*other.scan.candidates())
 		}

@@ -51,7 +51,7 @@ func (it *scanRows) narrow(s selection) {
 	for _, key := range s.keys {
 		have, t := it.spec.Keys, it.rel.Desc().Columns[key.Column].Type
 		switch {
-		case len(have) > 0 && have[0].Column == key.Column && it.guard != nil && isExact(t) && !it.mayLackHistories():
+		case len(have) > 0 && have[0].Column == key.Column && it.guard != nil && isExact(t):
 			also := datum.NewValueIndex(t, key.Values)
 			have[0].Values = slices.DeleteFunc(slices.Clone(have[0].Values), func(v Value) bool { _, ok := also.Find(v); return !ok })
 			have[0].Inferred = have[0].Inferred && key.Inferred

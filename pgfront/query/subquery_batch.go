@@ -94,8 +94,7 @@ func (it *aheadRows) maybeOpen(n *scanNode, outer *frame) (_ Rows, ok bool) {
 // asLookup returns nil unless the scan looks up a key of the enclosing row, and nobody can tell if it reads other keys too.
 func (n *scanNode) asLookup() *lookupNode {
 	t := n.keyTerm()
-	if t == nil || n.limit != nil || n.order != nil || n.readsOuter() || hasHistories(n.rel, n.used) ||
-		slices.ContainsFunc(n.filter, mayRejectRow) {
+	if t == nil || n.limit != nil || n.order != nil || n.readsOuter() || slices.ContainsFunc(n.filter, mayRejectRow) {
 		return nil
 	}
 	if key, ok := outerKey(t.written); ok {

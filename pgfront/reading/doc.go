@@ -12,7 +12,6 @@
 //	premises.go, uncut.go        when a snapshot fails
 //	stream.go, skip.go           the entries that a scan asks for; key.go and index.go leave out more
 //	rows.go, batch.go, range.go  their rows: one by one, in batches, and in parallel
-//	history.go                   warns of a key whose first entries are trimmed
 //	follow.go, fetch.go          tail(), and how far a FETCH reads it
 //	pages*.go                    walle.read()
 //	backup.go                    walle.backup()

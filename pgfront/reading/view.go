@@ -7,11 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/jackc/pgerrcode"
-
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/pgfront/hazard"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/replication"
@@ -31,9 +27,7 @@ type streamView struct {
 	kept    *KeptPin    // nil unless the transaction keeps the pin
 	failure error       // of any read
 
-	tailPages     uint64 // that of the reader, when a growing view was last pinned
-	warnedEvicted bool
-	warnedHistory bool
+	tailPages uint64 // that of the reader, when a growing view was last pinned
 }
 
 // newView returns a view that has no pin yet. Outside a snapshot, its first read makes one.
@@ -114,28 +108,20 @@ func (v *streamView) pinAgain(ctx context.Context) error {
 	return err
 }
 
-// checkEvicted keeps a local read from taking evicted entries for trimmed ones. Without a lower bound it only warns,
-// since such a read is how an operator rescues whatever a node has.
+// checkEvicted keeps a local read from taking evicted entries for trimmed ones. Without a lower bound it reads whatever the
+// node has, which is how an operator rescues that.
 func (v *streamView) checkEvicted(entries relation.Span) error {
 	r, local := v.found, v.pin
-	if !r.reader.Settings.ReadsLocal() {
+	if !r.reader.Settings.ReadsLocal() || entries.From < 1 {
 		return nil
 	}
 	first := r.reader.Engine.Tiers.First(r.desc.ID, local.First)
 	evicted := entries.Intersect(relation.Span{From: int64(first), To: int64(local.First) - 1})
-	const hint = "RESET read_consistency to read from the archive too, or read from entry_id %d on."
-	switch {
-	case evicted.Empty():
-	case entries.From > 0:
-		return &engine.Error{Op: "read", Stream: r.desc.ID, Kind: engine.KindNotHere, Entry: replication.EntryID(evicted.From),
-			Hint: fmt.Sprintf(hint, local.First)}
-	case !v.warnedEvicted:
-		v.warnedEvicted = true
-		return r.reader.Hazards.Check(hazard.ArchivedEntries, pgerror.Newf(pgerrcode.Warning,
-			"entries %d to %d of stream \"%s\" are left out, because they are not on this node", evicted.From, evicted.To, r.desc.Name).
-			WithHint(hint, local.First))
+	if evicted.Empty() {
+		return nil
 	}
-	return nil
+	return &engine.Error{Op: "read", Stream: r.desc.ID, Kind: engine.KindNotHere, Entry: replication.EntryID(evicted.From),
+		Hint: fmt.Sprintf("RESET read_consistency to read from the archive too, or read from entry_id %d on.", local.First)}
 }
 
 // Scan is relation.Relation's.
@@ -172,7 +158,6 @@ func (v *streamView) scan(ctx context.Context, spec relation.ScanSpec) (relation
 	if err := r.narrow(ctx, &req, spec.AppendedAt); err != nil {
 		return nil, err
 	}
-	from := req.From
 	if err := r.seekVersions(ctx, &req, spec); err != nil {
 		return nil, err
 	}
@@ -185,10 +170,7 @@ func (v *streamView) scan(ctx context.Context, spec relation.ScanSpec) (relation
 		_ = scan.Close() // it has read nothing
 		return nil, err
 	}
-	if req.From != from { // so the scan does not see where the history begins
-		spec.Entries.From = int64(req.From)
-	}
-	rows := r.newRows(v.watchHistories(scan, spec), spec)
+	rows := r.newRows(scan, spec)
 	rows.before, rows.after, rows.view = own[:before], own[before:], v
 	return rows, nil
 }

@@ -30,8 +30,6 @@ func plannerMutants() []mutant {
 			test: orders, old: "range l.conds {", new: "range l.conds[:0] {"},
 		{name: "a look-up in an index guards no cast", dir: dir, file: "join_guard.go", rests: rests,
 			test: test{"pgfront", "^TestLookupsPrecedeCasts$"}, old: "first < 0 &&", new: "first < -1 &&"},
-		{name: "a join's trial loses the hazard of a trimmed history", dir: "pgfront/reading", file: "history.go", rests: rests,
-			test: orders, old: "v.pin.First > 1 || ", new: ""},
 		{name: "a join thins by equalities alone", dir: dir, file: "join_thin.go", rests: anyOrder,
 			test: orders, old: "args: split.rest", new: "args: nil"},
 		{name: "a subquery's result is remembered for other rows", dir: dir, file: "subquery_memo.go", rests: rests,

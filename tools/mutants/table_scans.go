@@ -12,7 +12,5 @@ func scanMutants() []mutant {
 			rests: existed, test: test{"engine", "^TestTrimBeforeNews$"}, old: "known.First > max(c.first, 1)", new: "known.First == 0 && hosted"},
 		{name: "a trim that no majority has confirmed is shown in silence", dir: "engine", file: "bounds_cache.go",
 			rests: existed, test: test{"pgfront", "^TestUnconfirmedTrim$"}, old: "e.markFresh(id, 0, links", new: "e.markFresh(id, known.First, links"},
-		{name: "a trimmed history in a subquery is not refused", dir: "pgfront/reading", file: "history.go",
-			rests: rests, test: test{"pgfront", "^TestRewordedForms$"}, old: "|| first == 1 ||", new: "|| true ||"},
 	}
 }

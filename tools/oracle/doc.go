@@ -15,7 +15,7 @@
 //	                                            interleaved transactions of two or three sessions on a shared stream
 //	go run ./tools/oracle -walle ./walle -plans [-released ./walle-0.6]
 //	                                            nested, correlated and volatile queries, each also without the planner's
-//	                                            steps and with a small work_mem; errors and hazards beside that release's
+//	                                            steps and with a small work_mem; errors and warnings beside that release's
 //	go run ./tools/oracle -walle ./walle -indexes
 //	                                            random indexes on random streams; a scan takes the place of PostgreSQL
 //	go run ./tools/oracle -walle ./walle -laws -n 500

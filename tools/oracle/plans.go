@@ -211,8 +211,6 @@ func (p *panel) compareReleased(ctx context.Context, sql string, now difference)
 		d.kind = "no longer fails on trimmed entries"
 	case old.code == "" && len(d.ours.warnings) > 0 && len(old.warnings) == 0:
 		d.kind = "begins to warn"
-	case oneStream && old.code == "" && len(d.ours.warnings) == 0 && len(old.warnings) > 0:
-		d.kind = "no longer warns"
 	}
 	return d, err
 }

@@ -134,11 +134,8 @@ func Warnings(conn *pgx.Conn) []*pgconn.Notice {
 	return warnings
 }
 
-// IsStaleRead reports whether a warning says that a read has had no majority.
-func IsStaleRead(n *pgconn.Notice) bool { return n.ConstraintName == "stale_read" }
-
-// Warned reports whether Warnings has any, other than of stale reads.
-func Warned(conn *pgx.Conn) bool { return len(slices.DeleteFunc(Warnings(conn), IsStaleRead)) > 0 }
+// Warned reports whether Warnings has any.
+func Warned(conn *pgx.Conn) bool { return len(Warnings(conn)) > 0 }
 
 // HangUp closes a session cleanly. An error only means that the connection was broken
 // already.

@@ -5,8 +5,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/walle-log/walle/tools/rig"
 )
 
 // A leader has to stay, come and go as the manual promises, unless the run has an excuse. Excuses follow from
@@ -47,27 +45,9 @@ func excuse(faults []Fault) string {
 	return ""
 }
 
-// minorities are the faults that, like the moves, leave every running node a majority of three or more members.
-// The fault recover logs its time without one separately.
-var minorities = []string{"kill", "kill-leader", "term", "pause", "power", "cut", "behind", "decommission", "wipe", "recover"}
-
-// reconnectWithin is how long after a fault a node may still be without its links.
-const reconnectWithin = 3 * time.Second
-
-// PromisesFreshReads reports whether a default read, between a time of Run.Now and the present, has to see all that was
-// acknowledged or read before. It has to unless its node may be of an older release, or without a near majority.
-func (r *Run) PromisesFreshReads(since time.Duration) bool {
-	faults := r.struck.since(since - reconnectWithin)
-	if !r.WarnsOfStaleReads() || len(faults) > 1 {
-		return false
-	}
-	return len(faults) == 0 || slices.Contains(minorities, faults[0].Name) || slices.Contains(moves, faults[0].Name)
-}
-
-// WarnsOfStaleReads reports whether a default read has to warn unless it is fresh.
-func (r *Run) WarnsOfStaleReads() bool {
-	return r.Old == "" && !slices.ContainsFunc(r.Cluster.Members(), func(n *rig.Node) bool { return n.Location.Region != "" })
-}
+// PromisesFreshReads reports whether a default read has to see all that was acknowledged or read before, and its streams at
+// one time. It has to during any fault, unless its node may be of an older release.
+func (r *Run) PromisesFreshReads() bool { return r.Old == "" }
 
 // faultLog remembers when faults were in effect. It is safe for concurrent use.
 type faultLog struct {

@@ -6,13 +6,10 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/tools/nemesis/campaign"
 	"github.com/walle-log/walle/tools/rig"
@@ -126,7 +123,7 @@ type way struct {
 
 const linearizable = "BEGIN; SET LOCAL read_consistency = 'linearizable'"
 
-// ways lists all that show one state, warn or fail, even on a node without a majority.
+// ways lists all that show one state or fail, even on a node without a majority.
 func (s *Shop) ways() []way {
 	const orders = "array(SELECT entry_id FROM shop_orders WHERE data = 'o' ORDER BY entry_id)"
 	const payment = "(SELECT coalesce(max(entry_id), 0) FROM shop_payments)"
@@ -152,19 +149,18 @@ func (s *Shop) report(ctx context.Context, conn *pgx.Conn) error {
 		way := ways[i]
 		sent, paid := s.run.Now(), s.paid.Load()
 		seen, err := s.look(ctx, conn, way)
-		warnings := rig.Warnings(conn)
-		if rig.Code(err) == "40001" { // the shop trims
+		warned := rig.Warned(conn)
+		if rig.Code(err) == "40001" { // the shop trims, or the clocks differ
 			s.run.Refused("report", err)
 			continue
 		}
 		if err != nil {
 			return err
 		}
-		silent := s.run.WarnsOfStaleReads() && len(warnings) == 0
-		if seen.lacks(paid) && (silent || s.run.PromisesFreshReads(sent)) {
+		if seen.lacks(paid) && s.run.PromisesFreshReads() {
 			s.run.Fail("%v misses order %d or its payment: orders %v, and payments up to %d", way, paid, seen.orders, seen.payment)
 		}
-		if slices.ContainsFunc(warnings, func(n *pgconn.Notice) bool { return s.excuses(n, way, sent) }) {
+		if warned && !s.run.PromisesFreshReads() {
 			s.run.Count("reports with an excuse", 1)
 		} else if !seen.hasExisted() {
 			s.run.Fail("%v shows %s: orders %v, and payments up to %d", way, neverExisted, seen.orders, seen.payment)
@@ -173,21 +169,6 @@ func (s *Shop) report(ctx context.Context, conn *pgx.Conn) error {
 		s.run.Count("reports", 1)
 	}
 	return nil
-}
-
-// excuses reports whether a warning of a skewed snapshot names a cause that the run may have had.
-func (s *Shop) excuses(warning *pgconn.Notice, w way, sent time.Duration) bool {
-	switch hint := warning.Hint; {
-	case warning.ConstraintName != "skewed_snapshot":
-		return false
-	case strings.Contains(hint, "correcting their clocks"), strings.Contains(hint, "dated ahead"):
-		return s.run.Offset != 0
-	case w.begin == linearizable:
-		return false
-	case strings.Contains(hint, "no majority"):
-		return !s.run.PromisesFreshReads(sent)
-	}
-	return s.run.Old != "" || (w.begin == "BEGIN" && s.run.Archive != "") // the archive tells only the time of its last trim
 }
 
 func (s *Shop) look(ctx context.Context, conn *pgx.Conn, w way) (sighting, error) {

@@ -106,7 +106,7 @@ func (r *reader) advance(ctx context.Context, conn *pgx.Conn, c *cursor, lineari
 		return err
 	}
 	view.Recent = linearizable
-	if !linearizable && c.stream.replicas >= 3 && r.run.PromisesFreshReads(view.Call) {
+	if !linearizable && r.run.PromisesFreshReads() {
 		view.Recent = true
 		r.run.Count("default reads that must be fresh", 1)
 	}

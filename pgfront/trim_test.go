@@ -76,7 +76,7 @@ func TestTrimOfReplacedStream(t *testing.T) {
 }
 
 // A node that has heard of a trim may not have heard of the appends before it, so it asks a majority at once. If that
-// fails, it shows the stream as it was before the trim, for as long as it can.
+// fails, a recent read shows the stream as it was before the trim, for as long as it can.
 func TestUnconfirmedTrim(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		s := serve(t, 3)
@@ -91,7 +91,7 @@ func TestUnconfirmedTrim(t *testing.T) {
 		s.nodes.Nodes[0].Stop()
 		s.nodes.Nodes[1].Stop()
 
-		exec(t, reader, "SET strict = on")
+		exec(t, reader, "SET read_consistency = 'recent'")
 		eventually(t, reader, "1", "SELECT count(data)::text FROM checked")
 		eventually(t, reader, "2", "SELECT sum(length(data))::text FROM unchecked")
 		time.Sleep(enginetest.Grace)

@@ -216,7 +216,7 @@ func TestCaretakerIsFit(t *testing.T) {
 			stageIdle(t, func(s *scene) {
 				s.endOn(3, engine.Fresh)
 				defer spoil(s)()
-				defer s.repeatOn([]int{3}, often, func(n int) { s.endOn(n, engine.Fresh) })()
+				defer s.repeatOn([]int{3}, often, func(n int) { _, _, _ = s.tryEndOn(n, engine.Fresh) })()
 				s.wantTerms(0, idleAfter)
 			})
 		})

@@ -201,7 +201,7 @@ func TestFreshInRegions(t *testing.T) {
 		s.create(time.Minute, 1, 2, 3)
 		s.append(s.claim(1))
 		s.wantFresh(2, 1, 2*localTrip)
-		s.wantFresh(3, 1, roundTrip+5*localTrip)
+		s.wantFresh(3, 1, 2*roundTrip)
 		if end, took := s.endOn(3, engine.Nearby); end.Confirmed || took > 0 {
 			s.Errorf("the far node finds %+v in %v", end, took)
 		}

@@ -58,7 +58,7 @@ func TestLateTrim(t *testing.T) {
 		s.append(writer)
 		s.append(writer)
 		read := func() engine.Bounds {
-			tx := newTransaction(s.on(3), readCommitted)
+			tx := newTransaction(s.on(3), repeatableRead)
 			s.must(tx.pin(s.Context(), []state.Desc{d}))
 			return tx.pins[0].Bounds
 		}

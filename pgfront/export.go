@@ -1,9 +1,6 @@
 package pgfront
 
 import (
-	"github.com/jackc/pgerrcode"
-
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/pgcatalog"
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
@@ -13,15 +10,4 @@ func (q *querySession) exportVersion(d *relation.Desc) {
 	if d.IsTable() && d.Key != nil && !d.Key.Unique && pgcatalog.Exports(q) {
 		d.Exposed = max(d.Exposed, 1)
 	}
-}
-
-// noteUnseen is called when a list of the streams lacks some that the role may not see. PostgreSQL would list them, and
-// pg_dump would then fail. Here it would write an incomplete dump without a word.
-func (q *querySession) noteUnseen() {
-	if q.warnedOfUnseen || !pgcatalog.Exports(q) {
-		return
-	}
-	q.warnedOfUnseen = true
-	q.session.out.notice("WARNING", pgerror.Newf(pgerrcode.Warning, "the dump leaves out the streams on which role \"%s\" has no privilege", q.User()).
-		WithHint("To dump all streams, use a member of pg_read_all_data."))
 }

@@ -18,6 +18,9 @@ func planLock(s *session, stmt *sql.Lock, _ []query.OID, r *resolver) (statement
 	return newFuncPlan(nil, func(ctx context.Context) (*result, error) {
 		var streams []relation.Relation
 		for _, name := range stmt.Streams {
+			if err := (hiddenStreams{r}).checkLock(name.Name); err != nil {
+				return nil, err
+			}
 			d, err := r.streamFor(stmt, name)
 			if r.doubt != nil {
 				return nil, r.doubt

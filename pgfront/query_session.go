@@ -27,7 +27,6 @@ type querySession struct {
 
 	readClock bool // TransactionTime was called since makePlan has reset this
 
-	warnedOfUnseen bool // see noteUnseen
 }
 
 // seenRoles is the roles as the session sees them, made from those of the catalog.

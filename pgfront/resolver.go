@@ -112,12 +112,12 @@ func (r *resolver) findByOID(oid query.OID) (state.Desc, bool) {
 }
 
 func (r *resolver) systemRelations() []relation.Relation {
-	return system.Relations(r.session.server.cluster, systemSession{r.session})
+	return hiddenStreams{r}.addTo(system.Relations(r.session.server.cluster, systemSession{r.session}))
 }
 
 // Relation is relation.Resolver's.
 func (r *resolver) Relation(schema, name string) (relation.Relation, bool) {
-	if schema == schemaPublic && system.IsAlsoPublic(name) {
+	if schema == schemaPublic && (system.IsAlsoPublic(name) || name == hiddenTable && hiddenStreams{r}.exist()) {
 		if _, isStream := r.find(name); !isStream {
 			schema = schemaWalle
 		}
@@ -150,16 +150,10 @@ func (r *resolver) Relation(schema, name string) (relation.Relation, bool) {
 func (r *resolver) Relations() []relation.Relation {
 	r.refreshList()
 	list := r.systemRelations()
-	unseen := false
 	for desc := range r.now().Streams() {
 		if r.session.access.Sees(&desc) {
 			list = append(list, newStreamRelation(r.session, desc))
-		} else {
-			unseen = true
 		}
-	}
-	if unseen {
-		r.session.view.noteUnseen()
 	}
 	return list
 }

@@ -28,6 +28,9 @@ func (p *selectPlan) run(ctx context.Context, args []query.Value) (*result, erro
 }
 
 func planSelect(s *session, stmt *sql.Select, types []query.OID, r *resolver) (statementPlan, error) {
+	if err := (hiddenStreams{r}).checkPattern(stmt.Text()); err != nil {
+		return nil, err
+	}
 	s.released.plansTail = isScanOfTail(stmt)
 	defer func() { s.released.plansTail = false }()
 	return planQuery(s, stmt, stmt.Stmt, types, r)

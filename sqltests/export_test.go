@@ -47,6 +47,7 @@ func TestExport_Slow(t *testing.T) {
 		"tables":   exportScene.testTables,
 		"streams":  exportScene.testStreams,
 		"snapshot": exportScene.testSnapshot,
+		"rights":   exportScene.testRights,
 		"keys":     exportScene.testKeys,
 		"import":   exportScene.testImport,
 		"recipe":   exportScene.testImportRecipe,
@@ -170,6 +171,35 @@ func (s exportScene) testSnapshot(t *testing.T) {
 	pg := connect(t, loaded)
 	wantColumn(t, pg, "SELECT count(*) - (SELECT count(*) FROM payments) IN (0, 1) FROM orders", "t")
 	wantColumn(t, pg, "SELECT nextval('orders_id_seq') > max(id) FROM orders", "t")
+}
+
+// testRights: a dump has all the tables that were asked for or fails, and never names a hidden one.
+func (s exportScene) testRights(t *testing.T) {
+	dsn, conn := s.walle.DSN(2), connect(t, s.walle.DSN(1))
+	mustExec(t, conn, "CREATE ROLE nightly", "CREATE TABLE orders (id serial, n int)", `CREATE TABLE "it's $1" (n int)`,
+		"INSERT INTO orders (n) VALUES (7)", `GRANT SELECT ON orders, "it's $1" TO nightly`)
+	all := pgDump(t, dsn, "--role=nightly")
+	one := pgDump(t, dsn, "--role=nightly", "-t", "ord*")
+	if !strings.Contains(one, "\n1\t7\n") {
+		t.Fatalf("the dump lacks its row:\n%s", one)
+	}
+	mustExec(t, conn, "CREATE TABLE payments (n int)")
+	if got := pgDump(t, dsn, "--role=nightly", "-T", "walle_hidden_streams"); got != all {
+		t.Errorf("without the hidden streams:\n%s\nwant:\n%s", got, all)
+	}
+	if got := pgDump(t, dsn, "--role=nightly", "-t", "public.orders", "-t", "orders_id_seq"); got != one {
+		t.Errorf("one table:\n%s\nwant:\n%s", got, one)
+	}
+	pgDump(t, dsn, "--role=nightly", "-t", `"it's $1"`)
+	dir, err := installed.Server(installed.Supported())
+	noError(t, err)
+	for _, flags := range []string{"", "--data-only", "-n public", "-t *s", "-t public.*", "-t orders -t paymen?s", "-T orders"} {
+		args := append(strings.Fields(flags), "--role=nightly", dsn)
+		out, err := exec.CommandContext(t.Context(), filepath.Join(dir, "pg_dump"), args...).CombinedOutput()
+		if said := string(out); err == nil || !strings.Contains(said, "permission denied") || strings.Contains(said, "payments") {
+			t.Errorf("pg_dump %s: %v\n%s", flags, err, out)
+		}
+	}
 }
 
 func (s exportScene) testImport(t *testing.T) {

@@ -15,11 +15,13 @@ import (
 func Exports(s Session) bool { return Catalog{Session: s}.exports() }
 
 func (cat Catalog) exports() bool {
-	if cat.Session == nil {
-		return false
-	}
-	scans, _ := cat.Session.Setting("synchronize_seqscans")
-	return scans == "off" && cat.ExplicitPath() == nil
+	return cat.Session != nil && IsDump(cat.Session) && cat.ExplicitPath() == nil
+}
+
+// IsDump is like Exports, but also holds while pg_dump has reset search_path, to expand the patterns of -t and -T.
+func IsDump(s Session) bool {
+	scans, _ := s.Setting("synchronize_seqscans")
+	return scans == "off"
 }
 
 // exported narrows a list of relations to those that the session sees.

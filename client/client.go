@@ -32,6 +32,7 @@ type Client struct {
 	MaxSnapshots int
 
 	hosts     []*pgconn.Config // one for each host of the connection string
+	files     pghost.Files     // read again for each connection
 	preferred atomic.Int32     // index of the host to try first
 	lookups   atomic.Uint32    // rotates the addresses of a host that has several
 
@@ -68,7 +69,8 @@ const demoURL = "postgres://app@127.0.0.1:7432,127.0.0.1:7442,127.0.0.1:7452/wal
 //	postgres://app@db1:7432,db2:7432,db3:7432/walle
 //
 // PGHOST and libpq's other variables supply what it leaves out. If they name no host either, the empty string stands
-// for the cluster of "walle demo". New does not connect.
+// for the cluster of "walle demo". New does not connect. As in libpq, each connection reads the files of the
+// certificates and of the password again.
 func New(connString string) (*Client, error) {
 	if connString+os.Getenv("PGHOST")+os.Getenv("PGPORT")+os.Getenv("PGSERVICE") == "" {
 		connString = demoURL
@@ -81,8 +83,10 @@ func New(connString string) (*Client, error) {
 }
 
 // NewFromConfig is like New, for a configuration from pgx.ParseConfig that you have adjusted, such as its TLS settings.
+// If you have set the password or the root certificates, their files are not read again.
 func NewFromConfig(config *pgx.ConnConfig) *Client {
 	c := &Client{hosts: splitHosts(&config.Config), pipelines: make(map[stream]*pipeline), followers: make(map[stream]*followers)}
+	c.files = pghost.FilesOf(config)
 	c.queries, c.retries = newGate(maxIdle), newGate(maxIdle)
 	c.ctx, c.stop = context.WithCancelCause(context.Background())
 	return c

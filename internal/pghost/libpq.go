@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,7 +25,10 @@ import (
 func ParseConfig(connString string) (*pgx.ConnConfig, error) {
 	cfg, err := pgx.ParseConfig(connString)
 	if err == nil && cfg.RuntimeParams["hostaddr"] != "" && strings.HasPrefix(cfg.Host, "/") {
-		cfg, err = pgx.ParseConfig(withHost(connString, cfg.RuntimeParams["hostaddr"])) // a socket has no TLS settings
+		cfg, err = pgx.ParseConfig(with(connString, "host", cfg.RuntimeParams["hostaddr"])) // a socket has no TLS settings
+	}
+	if err == nil && needsRequireSSL(&cfg.Config) {
+		cfg, err = pgx.ParseConfig(with(cfg.ConnString(), "sslmode", "require"))
 	}
 	if err != nil {
 		return nil, err
@@ -40,14 +44,25 @@ func ParseConfig(connString string) (*pgx.ConnConfig, error) {
 	return cfg, k.err
 }
 
-func withHost(connString, hosts string) string {
+// needsRequireSSL reports whether PGREQUIRESSL, libpq's older form of PGSSLMODE=require, applies to a configuration that
+// may fall back on clear text.
+func needsRequireSSL(cfg *pgconn.Config) bool {
+	demanded := strings.HasPrefix(os.Getenv("PGREQUIRESSL"), "1") && os.Getenv("PGSSLMODE") == ""
+	encrypted := len(tlsOf(cfg))
+	return demanded && encrypted > 0 && encrypted < len(attemptsOf(cfg))
+}
+
+// with overrides a keyword of a connection string. The value must not contain a quote or a backslash.
+func with(connString, keyword, value string) string {
 	switch {
 	case !strings.HasPrefix(connString, "postgres://") && !strings.HasPrefix(connString, "postgresql://"):
-		return connString + " host='" + hosts + "'"
+		return connString + " " + keyword + "='" + value + "'"
+	case strings.HasSuffix(connString, "?"), strings.HasSuffix(connString, "&"):
+		return connString + keyword + "=" + url.QueryEscape(value)
 	case strings.Contains(connString, "?"):
-		return connString + "&host=" + url.QueryEscape(hosts)
+		return connString + "&" + keyword + "=" + url.QueryEscape(value)
 	}
-	return connString + "?host=" + url.QueryEscape(hosts)
+	return connString + "?" + keyword + "=" + url.QueryEscape(value)
 }
 
 // keywords takes libpq's keywords out of the settings of a configuration, and applies them.
@@ -60,16 +75,32 @@ func (k *keywords) fail(format string, args ...any) {
 	k.err = cmp.Or(k.err, fmt.Errorf(format, args...))
 }
 
+// variables has libpq's variables that protect a connection, and that pgx does not read.
+var variables = map[string]string{
+	"gssencmode": "PGGSSENCMODE", "requirepeer": "PGREQUIREPEER", "sslcrl": "PGSSLCRL", "sslcrldir": "PGSSLCRLDIR",
+	"ssl_min_protocol_version": "PGSSLMINPROTOCOLVERSION", "ssl_max_protocol_version": "PGSSLMAXPROTOCOLVERSION",
+}
+
+// lookUp returns the value of a keyword, or else that of its variable, with the name under which it was found.
+func (k *keywords) lookUp(keyword string) (name, value string) {
+	value, given := k.RuntimeParams[keyword]
+	delete(k.RuntimeParams, keyword)
+	if variable := variables[keyword]; !given && variable != "" {
+		return variable, os.Getenv(variable)
+	}
+	return keyword, value
+}
+
 func (k *keywords) take(keyword string) string {
-	defer delete(k.RuntimeParams, keyword)
-	return k.RuntimeParams[keyword]
+	_, value := k.lookUp(keyword)
+	return value
 }
 
 // oneOf returns the value of a keyword, or "" if it is not given.
 func (k *keywords) oneOf(keyword string, supported ...string) string {
-	value := k.take(keyword)
+	name, value := k.lookUp(keyword)
 	if value != "" && !slices.Contains(supported, value) {
-		k.fail("%s must be %s", keyword, strings.Join(supported, " or "))
+		k.fail("%s must be %s", name, strings.Join(supported, " or "))
 	}
 	return value
 }
@@ -161,16 +192,14 @@ func (k *keywords) encryption() {
 		k.take(withoutEffect)
 	}
 	for _, keyword := range []string{"sslcrl", "sslcrldir", "requirepeer"} {
-		if k.take(keyword) != "" {
-			k.fail("%s is not supported", keyword)
+		if name, value := k.lookUp(keyword); value != "" {
+			k.fail("%s is not supported: remove it", name)
 		}
 	}
 	versions := map[string]uint16{"TLSv1.2": tls.VersionTLS12, "TLSv1.3": tls.VersionTLS13} // Go offers no older one
 	least := versions[k.oneOf("ssl_min_protocol_version", "TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3")]
 	most := versions[k.oneOf("ssl_max_protocol_version", "TLSv1.2", "TLSv1.3")]
-	for _, attempt := range attemptsOf(k.Config) {
-		if c := attempt.TLSConfig; c != nil {
-			c.MinVersion, c.MaxVersion = max(c.MinVersion, least), most
-		}
+	for _, c := range tlsOf(k.Config) {
+		c.MinVersion, c.MaxVersion = max(c.MinVersion, least), most
 	}
 }

@@ -1,6 +1,7 @@
 package pghost
 
 import (
+	"crypto/tls"
 	"fmt"
 	"strings"
 	"testing"
@@ -17,7 +18,7 @@ func TestParseConfig(t *testing.T) {
 		"host=a hostaddr=b":                                               "hostaddr must list numeric addresses",
 		"host=a gssencmode=require":                                       "gssencmode must be disable or prefer",
 		"host=a keepalives=yes":                                           "keepalives must be an integer",
-		"host=a sslcrl=revoked":                                           "sslcrl is not supported",
+		"host=a sslcrl=revoked":                                           "sslcrl is not supported: remove it",
 	} {
 		cfg, err := ParseConfig(text)
 		got := []string{fmt.Sprint(err)}
@@ -36,6 +37,49 @@ func TestParseConfig(t *testing.T) {
 			t.Errorf("%s: got %q, want %s", text, got, want)
 		}
 	}
+}
+
+// A variable that protects a connection must take effect or be refused, unless the connection string overrides it.
+func TestVariables(t *testing.T) {
+	for _, c := range []struct{ variable, text, want string }{
+		{"PGGSSENCMODE=require", "host=a", "PGGSSENCMODE must be disable or prefer"},
+		{"PGGSSENCMODE=require", "host=a gssencmode=disable", "TLS, clear"},
+		{"PGSSLCRL=revoked", "host=a", "PGSSLCRL is not supported: remove it"},
+		{"PGSSLCRL=revoked", "postgres://a?sslcrl=", "TLS, clear"},
+		{"PGSSLCRLDIR=revoked", "host=a", "PGSSLCRLDIR is not supported: remove it"},
+		{"PGREQUIREPEER=postgres", "host=/run", "PGREQUIREPEER is not supported: remove it"},
+		{"PGREQUIRESSL=1", "host=a,b", "TLS, TLS"},
+		{"PGREQUIRESSL=1", "postgres://a?", "TLS"},
+		{"PGREQUIRESSL=1", "host=a sslmode=disable", "clear"},
+		{"PGREQUIRESSL=0", "host=a", "TLS, clear"},
+		{"PGSSLMINPROTOCOLVERSION=TLSv1.3", "host=a sslmode=require", "TLS 1.3"},
+	} {
+		t.Run(c.variable, func(t *testing.T) {
+			name, value, _ := strings.Cut(c.variable, "=")
+			t.Setenv(name, value)
+			cfg, err := ParseConfig(c.text)
+			got := []string{fmt.Sprint(err)}
+			if err == nil {
+				got = nil
+				for _, attempt := range attemptsOf(&cfg.Config) {
+					got = append(got, encryptionOf(attempt.TLSConfig))
+				}
+			}
+			if strings.Join(got, ", ") != c.want {
+				t.Errorf("%s: got %q, want %s", c.text, got, c.want)
+			}
+		})
+	}
+}
+
+func encryptionOf(c *tls.Config) string {
+	switch {
+	case c == nil:
+		return "clear"
+	case c.MinVersion == 0:
+		return "TLS"
+	}
+	return tls.VersionName(c.MinVersion)
 }
 
 func TestLoadBalanceHosts(t *testing.T) {

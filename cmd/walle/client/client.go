@@ -30,9 +30,9 @@ const (
 // Connect connects to the first host of cfg that answers and is not cut off, or else to one that is. cfg is from
 // Flags.Config, which gives each host its own timeout: one deadline for all would be used up by the first host that hangs.
 func Connect(ctx context.Context, cfg *pgx.ConnConfig) (*pgx.Conn, error) {
+	cfg = pghost.Reread(cfg)
 	conn, err := pgx.ConnectConfig(ctx, cfg)
 	if second := pghost.WithoutCertificate(&cfg.Config, err); second != nil {
-		cfg = cfg.Copy()
 		cfg.Config = *second
 		conn, err = pgx.ConnectConfig(ctx, cfg)
 	}

@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/walle-log/walle/internal/pghost"
-	"github.com/walle-log/walle/pgfront/password"
 )
 
 // demoDSN is the address of the nodes of walle demo.
@@ -94,11 +93,7 @@ func (p parameters) config() (*pgx.ConnConfig, error) {
 		invalid.ConnString = ""
 		err = errors.New(strings.TrimPrefix(invalid.Error(), "cannot parse ``: "))
 	}
-	if err != nil {
-		return nil, err
-	}
-	cfg.Password = password.Prepare(cfg.Password) // pgx normalizes less than PostgreSQL and libpq do
-	return cfg, nil
+	return cfg, err
 }
 
 // noticeText leaves the hint out, unless f.Hints is set.

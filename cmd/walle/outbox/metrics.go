@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/pghost"
 	"github.com/walle-log/walle/internal/quote"
 )
 
@@ -70,7 +71,7 @@ func (m *metrics) watch(ctx context.Context, timeout time.Duration) {
 	if watched == nil {
 		return
 	}
-	conn, err := pgx.ConnectConfig(ctx, watched.database)
+	conn, err := pgx.ConnectConfig(ctx, pghost.Reread(watched.database))
 	if err != nil {
 		return
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/pghost"
 )
 
 // An idle relay writes nothing, so no error tells it that the application has moved to another server. Each poll checks
@@ -47,7 +48,7 @@ func watchPrimary(ctx context.Context, database *pgx.ConnConfig, server string, 
 // survey connects to every host. It returns the ids of the servers that answer, and whether each accepts writes.
 func survey(ctx context.Context, database *pgx.ConnConfig) map[string]bool {
 	servers := map[string]bool{}
-	cfg := database.Config.Copy()
+	cfg := &pghost.Reread(database).Config
 	cfg.ValidateConnect = func(ctx context.Context, conn *pgconn.PgConn) error {
 		defer conn.Close(ctx)
 		results, err := conn.Exec(ctx, "SELECT "+serverID+", "+isWritable).ReadAll()

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/walle-log/walle/cmd/walle/outbox/relay"
+	"github.com/walle-log/walle/internal/pghost"
 	"github.com/walle-log/walle/internal/quote"
 )
 
@@ -72,7 +73,7 @@ func (t *table) lockSQL() string {
 // openTable connects and inspects. It writes nothing.
 func openTable(ctx context.Context, cfg *pgx.ConnConfig, name string, timeout time.Duration) (_ *table, err error) {
 	t := &table{timeout: timeout, limit: 4}
-	cfg = cfg.Copy()
+	cfg = pghost.Reread(cfg)
 	cfg.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
 		if n.SeverityUnlocalized == "WARNING" {
 			t.warning = n.Message

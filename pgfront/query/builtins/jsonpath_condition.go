@@ -179,7 +179,7 @@ func (p *pathRun) likeRegex(n *datum.PathNode, v *datum.JSON) (truth, error) {
 			flags += "w"
 		}
 		var err error
-		if re, err = regex.Compile(n.Text, flags); err != nil {
+		if re, err = regex.Compile(p.call.Statement, n.Text, flags); err != nil {
 			return isUnknown, err
 		}
 		p.regexes[n] = re

@@ -1,6 +1,8 @@
 package builtins
 
 import (
+	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -25,6 +27,21 @@ func TestMemoOutlivesRow(t *testing.T) {
 		}
 		if again, _ := compilePattern(&c, next.row[:1], next.row[1:]); again != p {
 			t.Errorf("%v was compiled twice", p)
+		}
+	}
+}
+
+// TestMemoLetsGoOfLongTexts fails if an idle plan keeps what it has compiled of a long text, or forgets a short one.
+func TestMemoLetsGoOfLongTexts(t *testing.T) {
+	for length, want := range map[int]int{shortText: 1, shortText + 1: 2} {
+		var m Memo
+		compilations := 0
+		for range 2 {
+			_, _ = memoized(&m, strings.Repeat("a", length), "", func(string, string) (bool, error) { compilations++; return true, nil })
+			runtime.GC()
+		}
+		if compilations != want {
+			t.Errorf("a text of %d bytes was compiled %d times, want %d", length, compilations, want)
 		}
 	}
 }

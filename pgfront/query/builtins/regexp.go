@@ -13,7 +13,9 @@ import (
 
 // compilePattern returns the pattern of a call's arguments.
 func compilePattern(c *Call, source, flags string) (*regex.Pattern, error) {
-	return memoized(&c.Memo, source, flags, regex.Compile)
+	return memoized(&c.Memo, source, flags, func(source, flags string) (*regex.Pattern, error) {
+		return regex.Compile(c.Statement, source, flags)
+	})
 }
 
 // mostMatches is how many matches the flags ask for; -1 is all.

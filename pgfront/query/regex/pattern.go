@@ -54,11 +54,16 @@ func (o *options) set(flags string) error {
 }
 
 // Compile parses a pattern, with the flags of functions such as regexp_replace.
-func Compile(source, flags string) (*Pattern, error) {
+func Compile(host Host, source, flags string) (*Pattern, error) {
 	p := &Pattern{key: flags + "/" + source}
 	if err := p.set(flags); err != nil {
 		return nil, err
 	}
+	reserved, err := reserve(host, treeBytesPerByte*min(len(source), maxSize))
+	if err != nil {
+		return nil, err
+	}
+	defer reserved.release()
 	if err := parse(p, source); err != nil {
 		return nil, err
 	}

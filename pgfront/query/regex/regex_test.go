@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/tools/fuzztest"
 )
 
@@ -25,8 +26,10 @@ func (p *patience) Interrupted() error {
 	return nil
 }
 
+func (*patience) Room() memory.Room { return memory.Room{} }
+
 func mustCompile(t testing.TB, source string) *Pattern {
-	p, err := Compile(source, "")
+	p, err := Compile(new(patience), source, "")
 	if err != nil {
 		t.Fatalf("%s: %v", source, err)
 	}
@@ -130,8 +133,35 @@ func TestTooComplex(t *testing.T) {
 		`((a{255}){255}){255}`, `(((){255}){255}){255}`, strings.Repeat("(", 5000), strings.Repeat("a", maxSize+1),
 		strings.Repeat("(", 20) + "a" + strings.Repeat("){255}", 20),
 	} {
-		if _, err := Compile(source, ""); err == nil || !strings.Contains(err.Error(), "too complex") {
+		if _, err := Compile(new(patience), source, ""); err == nil || !strings.Contains(err.Error(), "too complex") {
 			t.Errorf("%.30s: %v", source, err)
+		}
+	}
+}
+
+// onNode is a statement on a node whose heap is empty.
+type onNode struct{ limit *memory.Limit }
+
+func (onNode) Interrupted() error  { return nil }
+func (n onNode) Room() memory.Room { return memory.Room{Node: n.limit} }
+
+// TestLargePatternsAskForMemory fails if a long source or a large automaton can take memory that the node lacks, or if
+// either keeps its reservation.
+func TestLargePatternsAskForMemory(t *testing.T) {
+	node := onNode{memory.NewLimit(1<<20, 0)} // with its headroom, it has 65 MiB
+	node.limit.Heap, node.limit.Collect = func() int64 { return 0 }, func() {}
+	for range 3 {
+		for source, fits := range map[string]bool{
+			strings.Repeat(".", 150_000): true, strings.Repeat(".", 300_000): false,
+			`((a{255}){255}){2}`: true, `((a{255}){255}){7}`: false,
+		} {
+			p, err := Compile(node, source, "")
+			if err == nil {
+				_, err = p.Match(node, "a")
+			}
+			if fits && err != nil || !fits && !pgerror.HasCode(err, "53200") {
+				t.Errorf("%.20s, of %d bytes: %v", source, len(source), err)
+			}
 		}
 	}
 }
@@ -146,7 +176,7 @@ func FuzzPattern(plain *testing.F) {
 		f.Add(source, "aab é")
 	}
 	f.Fuzz(func(t *testing.T, source, text string) {
-		p, err := Compile(source, "")
+		p, err := Compile(new(patience), source, "")
 		if err != nil {
 			if !pgerror.HasCode(err, "2201B", "0A000") {
 				t.Fatal(err)

@@ -5,9 +5,6 @@ import (
 	"unicode/utf8"
 )
 
-// An Interrupter is asked now and then during a search. Its error ends the search.
-type Interrupter interface{ Interrupted() error }
-
 // nowhere is the position of what was not found.
 const nowhere = -1
 
@@ -15,10 +12,11 @@ const nowhere = -1
 type search struct {
 	*cache
 	*workspace
-	text        string
-	interrupter Interrupter
-	work        int // steps since the interrupter was asked
-	err         error
+	text     string
+	host     Host
+	reserved reservation
+	work     int // steps since the host was asked
+	err      error
 
 	// A search tries one start after the other. Once that has wasted as many steps as the rest of the text has bytes,
 	// it marks all true starts in one backward pass.
@@ -29,8 +27,9 @@ type search struct {
 }
 
 // Match reports whether a text has a match.
-func (p *Pattern) Match(interrupter Interrupter, text string) (bool, error) {
-	s := p.search(interrupter, text, 0)
+func (p *Pattern) Match(host Host, text string) (bool, error) {
+	s := p.search(host, text, 0)
+	defer s.reserved.release()
 	start, _ := s.find(0, short)
 	return start != nowhere, s.close()
 }
@@ -44,8 +43,9 @@ type Want struct {
 
 // Each calls visit with the start and end of each match, in bytes. If groups are wanted, their bounds follow, with -1
 // for a group that took no part. The next match overwrites them. An empty match may directly follow another match.
-func (p *Pattern) Each(interrupter Interrupter, text string, want Want, visit func(bounds []int) error) error {
-	s := p.search(interrupter, text, want.From)
+func (p *Pattern) Each(host Host, text string, want Want, visit func(bounds []int) error) error {
+	s := p.search(host, text, want.From)
+	defer s.reserved.release()
 	for pos := want.From; want.Most != 0; want.Most-- {
 		start, end := s.find(pos, p.root.prefers)
 		if start == nowhere {
@@ -125,7 +125,7 @@ func (s *search) charBefore(pos int) (r rune, width int) {
 func (s *search) spend(steps int) bool {
 	s.work += steps
 	if s.work > 1<<16 && s.err == nil {
-		s.work, s.err = 0, s.interrupter.Interrupted()
+		s.work, s.err = 0, s.host.Interrupted()
 	}
 	return s.err == nil
 }

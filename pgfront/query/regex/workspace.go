@@ -18,26 +18,30 @@ const workspaceBytes = 4 << 20
 
 var workspaces = sync.Pool{New: func() any { return &workspace{caches: map[string]*cache{}} }}
 
-func (p *Pattern) search(interrupter Interrupter, text string, from int) search {
+func (p *Pattern) search(host Host, text string, from int) search {
 	w := workspaces.Get().(*workspace)
 	c := w.caches[p.key]
 	if c == nil {
 		c = newCache(p)
 		w.caches[p.key] = c
-		w.bytes += entryBytes * (8 + len(p.key)) // the empty cache, and the tree
+	} else {
+		w.bytes -= c.keptBytes()
 	}
-	w.bytes -= c.bytes
 	if w.bytes > workspaceBytes {
 		*w = workspace{caches: map[string]*cache{p.key: c}}
 	}
 	w.tried.reset(from)
-	return search{cache: c, workspace: w, text: text, interrupter: interrupter}
+	reserved, err := reserve(host, searchBytesPerPlace*p.root.size)
+	return search{cache: c, workspace: w, text: text, host: host, reserved: reserved, err: err}
 }
+
+// keptBytes is roughly what a cache takes with its tree.
+func (c *cache) keptBytes() int { return c.bytes + entryBytes*(8+len(c.key)) }
 
 // close returns the error that has ended the search, if any.
 func (s *search) close() error {
 	if len(s.text) < workspaceBytes { // or its marks are too large to keep
-		s.workspace.bytes += s.cache.bytes
+		s.workspace.bytes += s.keptBytes()
 		workspaces.Put(s.workspace)
 	}
 	return s.err

@@ -3,12 +3,12 @@ package budget
 import (
 	"bufio"
 	"fmt"
+	"io/fs"
 	"math"
 	"os"
 	"path"
 	"runtime/debug"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -22,17 +22,31 @@ func MachineLimit() int64 {
 	if kib, ok := meminfo("MemTotal"); ok {
 		most = kib << 10
 	}
-	groups, _ := os.ReadFile("/proc/self/cgroup")
-	for _, file := range groupFiles(string(groups)) {
-		text, err := os.ReadFile("/sys/fs/cgroup" + file)
-		if err != nil {
-			continue
-		}
-		if n, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil { // or "max"
-			most = min(most, n)
+	return min(most, groupLimit(os.DirFS("/")))
+}
+
+// groupLimit returns the lowest limit of the process's control groups, or math.MaxInt64.
+func groupLimit(root fs.FS) int64 {
+	least := int64(math.MaxInt64)
+	note := func(text string) {
+		var limit int64
+		if _, err := fmt.Sscan(text, &limit); err == nil { // or "max"
+			least = min(least, limit)
 		}
 	}
-	return most
+	for _, file := range groupFiles(readText(root, "proc/self/cgroup")) {
+		note(readText(root, "sys/fs/cgroup", file))
+		// A container cannot see the groups around it, such as that of its pod. Version 1 tells it their lowest limit.
+		_, inherited, _ := strings.Cut(readText(root, "sys/fs/cgroup", path.Dir(file), "memory.stat"), "hierarchical_memory_limit ")
+		note(inherited)
+	}
+	return least
+}
+
+// readText returns "" for a missing file, which sets no limit.
+func readText(root fs.FS, parts ...string) string {
+	text, _ := fs.ReadFile(root, path.Join(parts...))
+	return string(text)
 }
 
 // groupFiles lists where Linux may say how much memory the process has. Above memory.high, the kernel stalls it.

@@ -15,14 +15,10 @@ func Processors() float64 { return min(float64(runtime.GOMAXPROCS(0)), processor
 
 // processorQuota returns the lowest quota of the process's control groups, or infinity.
 func processorQuota(root fs.FS) float64 {
-	read := func(parts ...string) string {
-		text, _ := fs.ReadFile(root, path.Join(parts...)) // a missing file sets no quota
-		return string(text)
-	}
 	least := math.Inf(1)
-	for _, file := range controlFiles(read("proc/self/cgroup"), "cpu", "cpu.cfs_quota_us", "cpu.max") {
+	for _, file := range controlFiles(readText(root, "proc/self/cgroup"), "cpu", "cpu.cfs_quota_us", "cpu.max") {
 		// cpu.max has both numbers. Without a quota, the first is "max" or -1.
-		text := read("sys/fs/cgroup", file) + " " + read("sys/fs/cgroup", path.Dir(file), "cpu.cfs_period_us")
+		text := readText(root, "sys/fs/cgroup", file) + " " + readText(root, "sys/fs/cgroup", path.Dir(file), "cpu.cfs_period_us")
 		var quota, period float64
 		if _, err := fmt.Sscan(text, &quota, &period); err == nil && quota > 0 {
 			least = min(least, quota/period)

@@ -33,6 +33,13 @@ func (p *peeked) Read(b []byte) (int, error) {
 	return 1, nil
 }
 
+// ServeTLS returns a listener for connections with TLS, to which each client may come without a certificate.
+func (d *Directory) ServeTLS(l net.Listener, protocols ...string) net.Listener {
+	return tls.NewListener(l, &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		return d.Current().ServerConfig(protocols...), nil
+	}})
+}
+
 // ServeEither returns a listener for connections with and without TLS. A client with TLS needs no certificate.
 func (d *Directory) ServeEither(l net.Listener, protocols ...string) net.Listener {
 	return &eitherListener{Listener: l, config: func() *tls.Config { return d.Current().ServerConfig(protocols...) }}

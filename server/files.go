@@ -11,6 +11,7 @@ type fileShare struct {
 	limit       int // limit of the process
 	store       int
 	connections int
+	perPort     int // connections of the HTTP port, and those of the peer port that are not from a member
 }
 
 const (
@@ -22,9 +23,11 @@ const (
 
 	storeFilesMost  = 4096 // more would not make the store faster
 	storeFilesLeast = 64
-	// otherFiles is reserved for links to other nodes, the database's log, the index of keys, HTTP,
-	// and clients that are refused.
-	otherFiles = 128
+	// otherFiles is reserved for links to other nodes, the database's log, the index of keys, clients that are
+	// refused, and perPortLeast for each of the two ports.
+	otherFiles   = 128
+	perPortLeast = 32
+	perPortMost  = 128
 )
 
 // shareFiles divides limit files. With connections 0, clients get half of them, up to
@@ -38,5 +41,7 @@ func shareFiles(limit, connections int) (fileShare, error) {
 	if connections == 0 {
 		connections = max(least, min(connectionsDefault, free/2, free-storeFilesLeast))
 	}
-	return fileShare{limit: limit, store: min(storeFilesMost, free-connections), connections: connections}, nil
+	store := min(storeFilesMost, free-connections)
+	perPort := min(perPortMost, perPortLeast+(free-connections-store)/2)
+	return fileShare{limit: limit, store: store, connections: connections, perPort: perPort}, nil
 }

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/walle-log/walle/internal/connlimit"
 )
 
 // httpServer serves /healthz, /readyz and /prestop to everybody, and /metrics and the profiles of /debug/pprof/ to
@@ -26,10 +28,12 @@ func (s *server) serveHTTP(context.Context) error {
 	if s.cfg.HTTP == "" {
 		return nil
 	}
-	listener, err := net.Listen("tcp", s.cfg.HTTP)
+	tcp, err := net.Listen("tcp", s.cfg.HTTP)
 	if err != nil {
 		return fmt.Errorf("listen for HTTP at --http %s: %w", s.cfg.HTTP, err)
 	}
+	limited := connlimit.New(tcp, s.files.perPort)
+	var listener net.Listener = limited
 	switch {
 	case s.cfg.AcceptInsecure:
 		listener = s.certs.ServeEither(listener, "http/1.1")
@@ -56,7 +60,15 @@ func (s *server) serveHTTP(context.Context) error {
 	mux.HandleFunc("/prestop", s.servePreStop)
 	serveProfiles(handle)
 	s.http = &httpServer{server: &http.Server{
-		Handler: mux, ReadHeaderTimeout: 5 * time.Second, IdleTimeout: 2 * time.Minute,
+		Handler: mux, ReadHeaderTimeout: 5 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
+		ConnState: func(conn net.Conn, state http.ConnState) {
+			switch state {
+			case http.StateActive:
+				limited.NoteBusy(conn.RemoteAddr())
+			case http.StateIdle:
+				limited.NoteIdle(conn.RemoteAddr())
+			}
+		},
 		ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelDebug), // about handshakes that failed
 	}}
 	s.http.running.Go(func() {

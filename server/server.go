@@ -263,7 +263,7 @@ func (s *server) listen(context.Context) (err error) {
 		Self: s.self, Version: s.cfg.Version, Logger: s.log,
 		Certificates: s.certificates(), AcceptInsecure: s.cfg.AcceptInsecure,
 		Lineage: s.incarnations.past.Lineage, Mark: s.store.Mark, Seen: s.incarnations.seen, OnRefused: s.disown,
-		LogBytes: s.memory.PeerLog, BulkBytes: s.memory.PeerBulk,
+		LogBytes: s.memory.PeerLog, BulkBytes: s.memory.PeerBulk, Strangers: s.files.perPort,
 	}, s.cfg.Peer)
 	if err != nil {
 		return fmt.Errorf("listen for other nodes at --peer %s: %w", s.cfg.Peer, err)

@@ -85,10 +85,8 @@ func (c *nodeCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.
 			return nil, nil, err
 		}
 		if !secure {
-			certs.Admit(conn)
 			return c.allow(peeked)
 		}
-		defer certs.Admit(conn)
 		conn = peeked
 	}
 	secure := newGathered(conn, c.config(), tls.Server)
@@ -98,7 +96,6 @@ func (c *nodeCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.
 		}
 		return nil, nil, err
 	}
-	certs.Admit(conn)
 	return c.watch(secure), authInfo(secure.Conn), nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
+	grpcpeer "google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 )
 
@@ -138,6 +139,9 @@ func (n *Net) admit(ctx context.Context) (*peer, *sighting, error) {
 		// The other node may have dialled a stale name, and then reports which node it has reached instead.
 		_ = grpc.SetTrailer(ctx, metadata.Pairs(handshakeKey, string(encode(n.handshakeFor(b.from)))))
 		return nil, nil, status.Error(codes.FailedPrecondition, err.Error())
+	}
+	if caller, ok := grpcpeer.FromContext(ctx); ok {
+		n.listener.Exempt(caller.Addr)
 	}
 	return p, met, nil
 }

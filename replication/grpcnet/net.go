@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/certs"
+	"github.com/walle-log/walle/internal/connlimit"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/incarnation"
 	"github.com/walle-log/walle/replication/node"
@@ -46,6 +47,8 @@ type Config struct {
 	Certificates *certs.Directory
 	// AcceptInsecure lets a node with certificates talk to others that have none, while a cluster changes to TLS.
 	AcceptInsecure bool
+	// Strangers limits the incoming connections on which no peer has sent its handshake. A peer has at most five others.
+	Strangers int
 
 	// How many bytes may wait for one peer: small messages, the log's entries, and back-fill.
 	// Further messages are dropped.
@@ -71,6 +74,7 @@ type Network interface {
 func (c Config) withDefaults() Config {
 	c.Network = cmp.Or[Network](c.Network, tcp{})
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
+	c.Strangers = cmp.Or(c.Strangers, 32)
 	c.ControlBytes = cmp.Or(c.ControlBytes, 8<<20)
 	c.LogBytes = cmp.Or(c.LogBytes, 48<<20) // as much as all writers of a node have in flight
 	c.BulkBytes = cmp.Or(c.BulkBytes, 32<<20)
@@ -130,7 +134,7 @@ type Net struct {
 	cfg         Config
 	log         *slog.Logger
 	start       time.Time // zero point of now
-	listener    net.Listener
+	listener    *connlimit.Listener
 	server      *grpc.Server
 	credentials credentials.TransportCredentials
 	codec       *frameCodec
@@ -168,11 +172,8 @@ func Listen(cfg Config, addr string) (*Net, error) {
 		return nil, fmt.Errorf("grpcnet: %w", err)
 	}
 	cfg.Self.Addr = withBoundPort(cfg.Self.Addr, listener.Addr())
-	if cfg.Certificates != nil {
-		listener = certs.NewListener(listener)
-	}
 	n := &Net{
-		cfg: cfg, log: cfg.Logger, start: time.Now(), listener: listener, codec: new(frameCodec),
+		cfg: cfg, log: cfg.Logger, start: time.Now(), listener: connlimit.New(listener, cfg.Strangers), codec: new(frameCodec),
 		changed: make(chan struct{}), refusals: make(map[string]struct{}),
 	}
 	n.ctx, n.cancel = context.WithCancelCause(context.Background())
@@ -352,6 +353,9 @@ const (
 	ioBuffer   = 128 << 10
 )
 
+// maxHeaders has room for a handshake, and for the trailer with the longest error. gRPC's default may be as low as 8 KiB.
+const maxHeaders = 64 << 10
+
 // deadTime is how long a dead TCP connection may go unnoticed by gRPC, if this package sends no
 // pings on it.
 const deadTime = 10 * time.Second
@@ -361,7 +365,7 @@ func (n *Net) newServer() *grpc.Server {
 		grpc.Creds(n.credentials),
 		grpc.ForceServerCodecV2(n.codec), experimental.BufferPool(&n.codec.pool),
 		grpc.MaxRecvMsgSize(maxFrame), grpc.MaxSendMsgSize(maxFrame),
-		grpc.MaxHeaderListSize(64<<10),
+		grpc.MaxHeaderListSize(maxHeaders),
 		grpc.MaxConcurrentStreams(100_000), // a peer has a pipe for each shared stream that it uses
 		grpc.StaticStreamWindowSize(laneWindow), grpc.StaticConnWindowSize(connWindow),
 		grpc.ReadBufferSize(ioBuffer), grpc.WriteBufferSize(ioBuffer),
@@ -382,6 +386,7 @@ func (n *Net) newConn(addr string, window int32, dial func(context.Context, stri
 		grpc.WithContextDialer(dial),
 		grpc.WithTransportCredentials(n.credentials),
 		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(n.codec), grpc.MaxCallRecvMsgSize(maxFrame), grpc.MaxCallSendMsgSize(maxFrame)),
+		grpc.WithMaxHeaderListSize(maxHeaders),
 		experimental.WithBufferPool(&n.codec.pool),
 		grpc.WithStaticStreamWindowSize(window), grpc.WithStaticConnWindowSize(connWindow),
 		grpc.WithReadBufferSize(ioBuffer), grpc.WithWriteBufferSize(ioBuffer),

@@ -22,8 +22,8 @@ const (
 )
 
 // Attempt is one of the numbered claims of a program. A later attempt succeeds the earlier ones, and does not wait
-// for their leases (I8). Other programs still wait for those leases, unless the program releases the later attempt or
-// gives it a shorter lease.
+// for their leases (I8), unless its own is shorter. Other programs still wait for those leases, unless the program
+// releases the later attempt.
 //
 // The token alone would not be enough:
 //

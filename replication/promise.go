@@ -88,9 +88,10 @@ func (r *Replica) promise(now Time, env Envelope, m Prepare, out *Output) {
 
 // raisePromise promises term t to claim c. The answer must still wait for the leases that were granted before. A
 // writer that rises, or a later attempt of the same program, takes over the lease of the last term instead: that
-// lease does not delay the answer, and still keeps other claims away.
+// lease does not delay the answer, and still keeps other claims away. An attempt with a shorter lease has to wait,
+// because its first grant would cut short the lease on which its program may still rely.
 func (r *Replica) raisePromise(now Time, t Term, c ClaimID, holder Holder, lease time.Duration) {
-	succeeds := holder.Succeeds(r.state.Holder)
+	succeeds := holder.Succeeds(r.state.Holder) && lease >= r.holderLease()
 	if succeeds && r.begun() {
 		r.answerAt = 0 // the last promise was answered, so only a restart can have set this wait
 	}
@@ -112,6 +113,14 @@ func (r *Replica) raisePromise(now Time, t Term, c ClaimID, holder Holder, lease
 	r.state.Promised, r.state.Claim = t, c
 	r.state.Holder, r.state.Lease = holder, lease
 	r.state.Wait, r.state.Released = wait, false
+}
+
+// holderLease is the length of the lease that state.Holder may have here.
+func (r *Replica) holderLease() time.Duration {
+	if r.state.Claim.IsZero() { // see awaitedProgram
+		return r.state.Wait
+	}
+	return r.state.Lease
 }
 
 // answerPrepare answers a Prepare when its promise is durable and older leases have expired.

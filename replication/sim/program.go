@@ -44,9 +44,6 @@ func (p *program) claim(h *host, mode replication.ClaimMode, lease time.Duration
 	if p.lease > 0 && p.rand.IntN(8) != 0 {
 		lease = p.lease
 	}
-	if lease < p.lease {
-		p.giveUp(p.last)
-	}
 	p.last.Number++
 	p.lease = lease
 	a := hungAttempt{p.last, mode, lease}

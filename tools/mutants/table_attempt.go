@@ -9,6 +9,8 @@ func attemptMutants() []mutant {
 			old: "case r.state.Holder.Succeeds(m.Holder):", new: "case false:"},
 		{name: "an attempt succeeds other programs", file: "promise.go", rests: "I8", quick: true,
 			old: "succeeds := holder.Succeeds(r.state.Holder)", new: "succeeds := !holder.Attempt().IsZero()"},
+		{name: "an attempt with a shorter lease cuts that of its predecessor short", file: "promise.go", rests: "I8",
+			hunter: scripts, old: " && lease >= r.holderLease()", new: ""},
 		{name: "an attempt succeeds itself", file: "holder.go", rests: "I8", hunter: scripts,
 			old: "a.Number > b.Number", new: "a.Number >= b.Number"},
 		{name: "an attempt succeeds another role", file: "holder.go", rests: "I8", hunter: scripts,

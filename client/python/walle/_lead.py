@@ -73,7 +73,7 @@ class Candidate:
         try:
             sql = f"CLAIM {self.object} {mode} WITH ({options})"
             [row] = self.session.query(sql, self.token, self.attempt, self.name, self.lease)
-            self.lease = f"{row['lease_ms']}ms"  # a shorter one would cut short the lease that it succeeds
+            self.lease = f"{row['lease_ms']}ms"  # a shorter one would have to wait for the lease that it succeeds
             stream = known if known and keeps_name(self.session, known) else describe(self.session, row["stream"])
             # This shows that the name still means the claimed stream, and replaces the time that waiting has used up.
             return Grant(stream, row["term"], row["tail_entry_id"], row["lease_ms"] / 1000, *self.renew())

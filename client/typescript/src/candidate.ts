@@ -43,7 +43,7 @@ export class Candidate {
     const lease = this.#leaseMs === undefined ? null : `${this.#leaseMs}ms`;
     try {
       const row = (await this.session.query<ClaimRow>(sql, [this.#token, ++this.#attempt, this.#name, lease]))[0]!;
-      this.#leaseMs = Number(row.lease_ms); // a shorter one would cut short the lease that it succeeds
+      this.#leaseMs = Number(row.lease_ms); // a shorter one would have to wait for the lease that it succeeds
       const name = this.kind === "STREAM" ? this.target : row.stream;
       const stream = known && (await keepsName(this.session, known)) ? known : await describe(this.session, name);
       // This shows that the name still means what was claimed, and replaces the time that waiting has used up.

@@ -78,11 +78,6 @@ func (vs *Versions) CheckConditions(ctx context.Context) error {
 	return vs.Requires(ctx, state.Version7, "An append that depends on a read of a shared stream")
 }
 
-// CheckDeadlines returns an error unless the appends of all nodes to shared streams expire.
-func (vs *Versions) CheckDeadlines(ctx context.Context) error {
-	return vs.Requires(ctx, state.Version7, "SETTLE STREAM")
-}
-
 // CheckWorkers returns an error unless all nodes know receipts, and consumers with workers.
 func (vs *Versions) CheckWorkers(ctx context.Context) error {
 	if vs.catalog.Snapshot().ClusterVersion() >= state.Version7 { // each statement of a worker asks

@@ -9,23 +9,20 @@ import (
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/internal/quote"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/sequencer"
 )
 
-// SettleStreamStmt is SETTLE STREAM s [WRITER name]. It decides the outcome of earlier appends to a shared stream, as
+// SettleStreamStmt is SETTLE STREAM s WRITER name. It decides the outcome of earlier appends to a shared stream, as
 // a new CLAIM does for a stream with one writer.
 type SettleStreamStmt struct {
 	sql.Source
 	Stream sql.Name
-	Writer *pg_query.Node // nil without WRITER
+	Writer *pg_query.Node // nil without WRITER, which is refused with a hint
 }
 
 func (stmt *SettleStreamStmt) Parse(p *sql.Parser) {
@@ -37,9 +34,9 @@ func (stmt *SettleStreamStmt) Parse(p *sql.Parser) {
 
 func planSettle(s *session, stmt *SettleStreamStmt, types []query.OID, r *resolver) (statementPlan, error) {
 	if stmt.Writer == nil {
-		return newFuncPlan(nil, func(ctx context.Context) (*result, error) {
-			return &result{tag: stmt.Tag()}, settleByWaiting(ctx, s, stmt)
-		}), nil
+		return nil, pgerror.Newf(pgerrcode.SyntaxError, "SETTLE STREAM needs WRITER").
+			WithDetail("Only a name can keep out the rows that a proxy or a pool still has to deliver.").
+			WithHint("SET shared_writer = 'name' before you append, and use SETTLE STREAM %s WRITER 'name'.", quote.Name(stmt.Stream.Name))
 	}
 	planner := query.NewPlanner(s.env(r, types))
 	name, err := planner.Exprs([]*pg_query.Node{stmt.Writer}, []query.Target{{Name: "writer", Type: datum.TextOID, Typmod: -1}})
@@ -76,31 +73,6 @@ func settleWriter(ctx context.Context, s *session, stmt *SettleStreamStmt, name 
 		writer = s.server.cfg.Sequencer.NewWriter(name)
 	}
 	err = writer.Settle(ctx, sequencer.Request{Stream: desc.ID, Name: desc.Name, Timeout: s.settings.Timeouts.Append})
-	return s.server.explainShared(&desc, nil, err)
-}
-
-// settleByWaiting waits until the appends that have reached a node over a closed connection have expired.
-func settleByWaiting(ctx context.Context, s *session, stmt *SettleStreamStmt) error {
-	desc, err := stmt.find(ctx, s)
-	if err != nil {
-		return err
-	}
-	const hint = "SET shared_writer = 'name' before you append, and use SETTLE STREAM %s WRITER 'name'."
-	timeout := s.settings.Timeouts.Append
-	if timeout == settings.Unlimited {
-		return pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState, "SETTLE STREAM needs WRITER while append_timeout is 0").
-			WithDetail("It would wait until earlier appends have timed out, which they never do.").
-			WithHint(hint, quote.Name(desc.Name))
-	}
-	warning := pgerror.Newf(pgerrcode.Warning, "SETTLE STREAM without WRITER is not final").
-		WithDetail("A proxy or a pool may still deliver the rows of a closed connection afterwards.").
-		WithHint(hint, quote.Name(desc.Name))
-	if err := s.hazards.Check(hazard.UnnamedSettle, warning); err != nil {
-		return err
-	}
-	// After this time, the old session has either handed each append to the sequencer or dropped it: see presence.go.
-	backoff.Sleep(ctx, timeout+2*minSilence)
-	err = s.server.cfg.Sequencer.AwaitDecided(ctx, sequencer.Request{Stream: desc.ID, Name: desc.Name, Timeout: timeout})
 	return s.server.explainShared(&desc, nil, err)
 }
 

@@ -16,7 +16,7 @@ import (
 //	           aside      taken      aside       aside      taken
 //
 // A request that is aside is not taken. When it resumes, it passes all checks again, like one that has just arrived.
-// That is why Settle and AwaitDecided need not wait for it: their fence or their deadline will stop it.
+// That is why Settle need not wait for it: its fence will stop it.
 //
 // The sequencer tells the sender about a request that it sets aside, so the sender expects that answer out of order. A
 // node of an older release does not say which session a request belongs to. Its whole pipe then counts as one session,

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/internal/backoff"
 )
 
 // A request whose outcome is unknown must not stay possible for ever, or its client could never send the rows again:
@@ -50,17 +49,6 @@ func sinceOrigin(origin *time.Time, deadline time.Time) time.Duration {
 // afterOrigin is the inverse of sinceOrigin, on the sequencer's node.
 func afterOrigin(origin time.Time, since time.Duration) time.Time {
 	return origin.Add(since - since/driftShare)
-}
-
-// AwaitDecided returns once each request for the stream of req, which a node had queued before the call, is either committed
-// or never will be. Then reads on this node find the committed ones. Those requests must have had no longer timeout
-// than req, which has no rows.
-func (s *Service) AwaitDecided(ctx context.Context, req Request) error {
-	if err := s.cfg.Catalog.Versions.CheckDeadlines(ctx); err != nil {
-		return err
-	}
-	backoff.Sleep(ctx, req.Timeout+grace)
-	return s.awaitTaken(ctx, req)
 }
 
 // awaitTaken returns once the requests that a sequencer has taken are decided. Their entries may still be on their way

@@ -80,7 +80,7 @@ func (q *sequencer) run() {
 	err := q.begin()
 	close(q.begun)
 	if err == nil {
-		q.transfer.restart() // the previous sequencer may have answered AwaitDecided while this one read the tail
+		q.transfer.restart() // the previous sequencer may have answered an empty request while this one read the tail
 		q.enter(serving)
 		keeping.Go(q.keep)
 		err = q.serve()
@@ -247,7 +247,7 @@ func (q *sequencer) decide(j *job) error {
 	if j.misses(q.columns) { // S10
 		return q.fail(d, refusal(engine.KindMoving, "The stream's columns have changed."))
 	}
-	if len(rows) == 0 && j.Unchanged == nil && j.signature.writer == 0 && !j.EndsBlock { // from AwaitDecided, or a barrier
+	if len(rows) == 0 && j.Unchanged == nil && j.signature.writer == 0 && !j.EndsBlock { // from awaitTaken, or a barrier
 		q.transfer.restart()
 	}
 	outdated := j.Unchanged != nil && *j.Unchanged != q.next-1

@@ -10,7 +10,7 @@ import (
 // On a slow link, a large group takes longer than a request's timeout to reach the sequencer, and again to reach the
 // members. While such a transfer advances, the sequencer tells its senders, and the timeouts of the requests in their
 // pipes begin anew. The sequencer must then take these requests although their deadlines have passed, but only until
-// AwaitDecided has promised that it will not (S8).
+// it has answered an empty request, which says that all earlier requests are decided (S8).
 
 // advanceEvery is the shortest time between two such messages. A transfer that is quicker causes none.
 const advanceEvery = 50 * time.Millisecond

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
@@ -19,7 +20,7 @@ func TestLostSession_Slow(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 3)
 	other := connect(t, c.DSN(2))
-	mustExec(t, other, "CREATE STREAM readings (v text) WITH (writers = 'any')", "SET append_timeout = '1s'")
+	mustExec(t, other, "CREATE STREAM readings (v text) WITH (writers = 'any')")
 	const insert = "INSERT INTO readings VALUES ('lost')"
 	copyIn := func(rows int) []pgproto3.FrontendMessage {
 		return []pgproto3.FrontendMessage{&pgproto3.Query{String: "COPY readings FROM STDIN"},
@@ -67,10 +68,7 @@ func TestLostSession_Slow(t *testing.T) {
 		_ = closeConn()
 	}
 	waiting := patient.PgConn().Exec(t.Context(), "INSERT INTO readings VALUES ('patient')")
-	soon(t, func() error { // on a busy machine, a takeover may need more than the timeout
-		_, err := other.Exec(t.Context(), "SETTLE STREAM readings")
-		return err
-	})
+	time.Sleep(5 * time.Second) // the appends expire: twice their append_timeout, and 3 s of grace
 	if err := c.Act(t.Context(), 1, "resume"); err != nil {
 		t.Fatal(err)
 	}

@@ -180,7 +180,7 @@ func TestAsideIsSettled(t *testing.T) {
 			} else {
 				req.Timeout = time.Second
 				s.start(session, req)
-				s.check(s.nodes[1].process.shared().AwaitDecided(s.Context(), sequencer.Request{Stream: s.desc.ID, Name: "s", Timeout: req.Timeout}))
+				s.check(awaitDecided(s.Context(), s.nodes[1].process.shared(), sequencer.Request{Stream: s.desc.ID, Name: "s", Timeout: req.Timeout}))
 			}
 			s.must(<-slow)
 			if r := s.must(s.append(3, s.events(0, 7))); r.Versions[0] != 1 {

@@ -108,13 +108,13 @@ func TestSlowLinkToSequencer(t *testing.T) {
 	})
 }
 
-// A transfer must not carry a request past AwaitDecided.
+// A transfer must not carry a request past awaitDecided.
 func TestSlowLinkAndSettle(t *testing.T) {
 	stageScene(t, slowLinks(), func(s *scene) {
 		d := s.share("s", 1, 2, 3)
 		large := s.publish(4, d, largeBytes)
 		settle := sequencer.Request{Stream: d.ID, Name: d.Name, Timeout: publishTimeout}
-		s.must(s.host(1).running().shared().AwaitDecided(s.Context(), settle))
+		s.must(awaitDecided(s.Context(), s.host(1).running().shared(), settle))
 		err := <-large
 		s.elapse(3 * largeTime)
 		if engine.KindOf(err) != engine.KindNoQuorum || s.tail(1, d.ID) != 1 {

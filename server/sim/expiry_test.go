@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -10,7 +11,24 @@ import (
 	"github.com/walle-log/walle/tools/longtest"
 )
 
-// A request that reaches the sequencer after AwaitDecided has returned must not be appended. One that arrives a little after
+// awaitDecided waits until the requests with the timeout of req have expired, and then for the answer to req, which has
+// no rows, and so follows all that the sequencer has taken.
+func awaitDecided(ctx context.Context, service *sequencer.Service, req sequencer.Request) (err error) {
+	time.Sleep(req.Timeout + time.Second)
+	req.DryRun = true
+	for range 3 { // such a request is safe to repeat
+		done := make(chan sequencer.Result, 1)
+		if err := service.NewSession().Append(ctx, req, func(r sequencer.Result) { done <- r }); err != nil {
+			return err
+		}
+		if err = (<-done).Err; engine.KindOf(err) != engine.KindUnknown {
+			break
+		}
+	}
+	return err
+}
+
+// A request that reaches the sequencer after awaitDecided has returned must not be appended. One that arrives a little after
 // its timeout may be, and then reads must find it.
 func TestSequencerDropsLateRequest(t *testing.T) {
 	for late, want := range map[time.Duration]int64{2500 * time.Millisecond: 4, 8 * time.Second: 3} {
@@ -23,7 +41,7 @@ func TestSequencerDropsLateRequest(t *testing.T) {
 			}
 			// On the sequencer's node: another one would take the idle stream over, and that alone ends the pipe.
 			settle := sequencer.Request{Stream: s.desc.ID, Name: "s", Timeout: req.Timeout}
-			if err := s.nodes[0].process.shared().AwaitDecided(s.Context(), settle); err != nil {
+			if err := awaitDecided(s.Context(), s.nodes[0].process.shared(), settle); err != nil {
 				s.Fatal(err)
 			}
 			settled, err := s.nodes[0].engine.Bounds(s.Context(), s.desc.ID, s.desc.Config)
@@ -37,7 +55,7 @@ func TestSequencerDropsLateRequest(t *testing.T) {
 	}
 }
 
-// AwaitDecided must outlast a sequencer that is cut off, and then that one's entries must never commit.
+// awaitDecided must outlast a sequencer that is cut off, and then that one's entries must never commit.
 func TestSequencerIsSettledByAnother(t *testing.T) {
 	withShared(t, 2*time.Millisecond, func(s *sharing) {
 		s.must(s.append(1, s.next(0)))
@@ -46,10 +64,10 @@ func TestSequencerIsSettledByAnother(t *testing.T) {
 		req.Timeout = 3 * time.Second
 		stranded := s.start(s.nodes[0].process.shared().NewSession(), req)
 		settle := sequencer.Request{Stream: s.desc.ID, Name: "s", Timeout: req.Timeout}
-		err := s.nodes[1].process.shared().AwaitDecided(s.Context(), settle)
+		err := awaitDecided(s.Context(), s.nodes[1].process.shared(), settle)
 		mend()
 		if r := <-stranded; err != nil || r.Err == nil {
-			s.Errorf("AwaitDecided ends with %v, and the append before it with %v", err, r.Err)
+			s.Errorf("awaitDecided ends with %v, and the append before it with %v", err, r.Err)
 		}
 		if r := s.must(s.append(1, s.next(0))); r.First != 3 {
 			s.Errorf("the next append is entry %d, want 3", r.First)

@@ -135,7 +135,7 @@ func (r *Reader) ack(ctx context.Context, n replication.EntryID, skipped bool) e
 	if err := r.Err(); err != nil {
 		return r.at.Log.Ref().Named(err)
 	}
-	if err := r.MayAck(ctx, n); err != nil {
+	if err := r.mayAck(ctx, n); err != nil {
 		return err
 	}
 	ack := r.at.Ack
@@ -150,8 +150,8 @@ func (r *Reader) ack(ctx context.Context, n replication.EntryID, skipped bool) e
 	return r.at.Log.Ref().Named(err)
 }
 
-// MayAck returns an error unless n can be the next position.
-func (r *Reader) MayAck(ctx context.Context, n replication.EntryID) error {
+// mayAck returns an error unless n can be the next position.
+func (r *Reader) mayAck(ctx context.Context, n replication.EntryID) error {
 	stream, err := r.stream()
 	if err != nil {
 		return err

@@ -112,9 +112,6 @@ func acknowledge(ctx context.Context, s *session, c *claim, n replication.EntryI
 		return err
 	}
 	c.reader.Timeout = s.settings.AppendTimeout()
-	if err := s.claims.checkRead(ctx, c, n); err != nil {
-		return err
-	}
 	if err := c.reader.Ack(ctx, n); err != nil {
 		return ended(ctx, c.Note(err))
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/access"
 	"github.com/walle-log/walle/pgfront/claiming"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -33,12 +32,10 @@ type claim struct {
 	last     *atomic.Int64 // of claims.lastIDs
 	dropping atomic.Bool   // its own session has asked to drop the stream, so that is no loss
 	permit   access.Permit // to append; the session's goroutine owns it
-	warned   hazard.Once   // the session's goroutine owns it
 
 	// These are for a consumer. The session's goroutine owns them.
-	reader      *consumer.Reader   // nil for a stream
-	delivery    *consumer.Delivery // nil if the client checks by itself that it skips no entry
-	rightStream bool               // the session has read the consumer's stream
+	reader   *consumer.Reader   // nil for a stream
+	delivery *consumer.Delivery // nil if the client checks by itself that it skips no entry
 }
 
 // check returns an error once the role may not append any more, or not with this lease.
@@ -66,11 +63,12 @@ var claimFields = []query.Field{
 }
 
 // row is what CLAIM and RENEW return. Its tail_entry_id is the last committed entry, without those in
-// doubt. Its valid_ms counts from the arrival of the statement, which is after the client sent it.
+// doubt. Its valid_ms counts from the arrival of the statement, which is after the client sent it. It is 0 for a
+// claim that ends with its session, because a pool may end that at any time.
 func (c *claim) row(statementAt time.Time, bound time.Duration) []query.Value {
-	valid := c.Assured(bound)
-	if valid > 0 {
-		valid = min(valid+time.Since(statementAt), c.Lease()/4*3)
+	var valid time.Duration
+	if left := c.Assured(bound); left > 0 && c.IsCounted() {
+		valid = min(left+time.Since(statementAt), c.Lease()/4*3)
 	}
 	return []query.Value{
 		datum.String(c.Desc().Name), datum.Int(int64(c.Term())), datum.String(c.writer),
@@ -141,8 +139,7 @@ func (s *Server) bounded(ctx context.Context, most time.Duration, op string, des
 	return progress.WithTimeoutCause(ctx, most, cause)
 }
 
-// claimStream runs CLAIM. If the session has claimed the stream before, the
-// new claim has a new term.
+// claimStream runs CLAIM.
 func claimStream(ctx context.Context, s *session, stmt *sql.ClaimStream) (_ *result, err error) {
 	if err := s.closeGroup(ctx, stmt); err != nil {
 		return nil, err
@@ -165,22 +162,28 @@ func claimStream(ctx context.Context, s *session, stmt *sql.ClaimStream) (_ *res
 	}
 	slow := slowClaim{session: s, desc: desc}
 	ctx = slow.observe(ctx)
-	if t := s.settings.Timeouts; locksFirst(t) {
-		var cancel context.CancelFunc
-		ctx, cancel = s.server.cfg.Engine.Patience.WithLockTimeout(ctx, t.Lock, errLockTimeout)
-		defer cancel()
-	}
+	ctx, endWait := waitForLease(ctx, s)
+	defer endWait()
 	s.noticeLeaseWait(desc, claimModes[stmt.Mode])
-	defer s.life.await()()
 	decided := s.server.cfg.Metrics.ClaimBegun(claimModes[stmt.Mode])
 	defer func() { decided(outcomeOfClaim(err)) }()
-	s.life.turns.Pause()
 	for {
 		r, err := claimNamed(ctx, s, stmt, desc)
 		if !errors.As(err, new(*access.LeaseCapped)) { // else max_lease was lowered meanwhile: the options are read again
 			return r, slow.correct(err)
 		}
 	}
+}
+
+// waitForLease begins a wait for the lease of another session. lock_timeout ends it, and so does a shutdown.
+func waitForLease(ctx context.Context, s *session) (_ context.Context, end func()) {
+	s.life.turns.Pause()
+	endWait := s.life.await()
+	if !locksFirst(s.settings.Timeouts) {
+		return ctx, endWait
+	}
+	ctx, cancel := s.server.cfg.Engine.Patience.WithLockTimeout(ctx, s.settings.Timeouts.Lock, errLockTimeout)
+	return ctx, func() { endWait(); cancel() }
 }
 
 // locksFirst reports whether lock_timeout applies. A shorter statement_timeout wins, even if a busy node lets both timers
@@ -254,7 +257,10 @@ func (s *session) claimOnce(ctx context.Context, desc state.Desc, mode engine.Mo
 	if s.server.isDrained() {
 		return nil, errDrained(s.server.cfg.Node)
 	}
-	if err := s.claims.MakeWay(ctx, desc, o.Attempt); err != nil {
+	switch err := s.claims.MakeWay(ctx, desc, mode, o.Attempt); {
+	case errors.Is(err, claiming.ErrInUse):
+		return nil, errClaimInUse(desc)
+	case err != nil:
 		return nil, ended(ctx, err)
 	}
 	ctx, stop := context.WithCancelCause(ctx)
@@ -299,14 +305,10 @@ func renewStream(ctx context.Context, s *session, stmt *sql.RenewStream) (*resul
 	if err != nil {
 		return nil, err
 	}
-	if c.Reliance() == claiming.OnSession && c.reader == nil {
-		if err := c.warned.Check(s.hazards, hazard.UnguardedLease, errUnguardedLease); err != nil {
-			return nil, err
-		}
-	}
 	if err := renewClaim(ctx, s, c); err != nil {
 		return nil, err
 	}
+	c.Count()
 	c.meters.Renewed(time.Since(s.tx.statementAt))
 	return s.claimResult(ctx, stmt, c, desc), nil
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/claiming"
 	"github.com/walle-log/walle/pgfront/cluster"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
@@ -29,20 +28,14 @@ func (cs *claims) WarnDetached(c *claiming.Claim) {
 	cs.notice("WARNING", warning)
 }
 
-// MayReplace is claiming.Session's.
-func (cs *claims) MayReplace(desc state.Desc) error {
+// errClaimInUse explains claiming.ErrInUse.
+func errClaimInUse(desc state.Desc) error {
 	noun := cluster.Noun(desc)
-	warning := pgerror.Newf(pgerrcode.Warning, "this session already holds %s \"%s\"", noun, desc.Name).
-		WithDetail("A new claim replaces that one. If a pool shares the session, two clients then use the same claim.").
-		WithHint("Claim on a connection of your own. For a new term, use RELEASE %s %s first.",
+	return pgerror.Newf(pgerrcode.ObjectInUse, "this session already holds %s \"%s\"", noun, desc.Name).
+		WithDetail("If a pool shares the session, the claim may be another program's.").
+		WithHint("Claim on a connection of your own. If the claim is yours, go on using it, or use RELEASE %s %s before you claim again.",
 			strings.ToUpper(noun), quote.Name(desc.Name))
-	return cs.hazards.Check(hazard.ReplacedClaim, warning)
 }
-
-// errUnguardedLease is for the RENEW of a claim that the node renews anyway: only its valid_ms is of any use.
-var errUnguardedLease = pgerror.Newf(pgerrcode.Warning, "this claim can end before its valid_ms").
-	WithDetail("It is released at once if a pool closes or resets the session, and another program may then lead.").
-	WithHint("To rely on valid_ms, claim WITH (renew = 'client'). Otherwise the claim needs no RENEW.")
 
 // close ends all claims with the session, within the timeout.
 func (cs *claims) close(terminated bool, timeout time.Duration) {

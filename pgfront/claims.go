@@ -10,7 +10,6 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/claiming"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/replication"
 )
@@ -22,10 +21,8 @@ type claims struct {
 	meter    *meter
 	waits    *quorumWaits
 	notice   func(severity string, e *pgerror.Error) // the session's
-	hazards  hazard.Guard
-	last     atomic.Pointer[claim] // of the last entry that was appended
-	consumes bool                  // the session has claimed or read a consumer at some time
-	lastScan *readerScan           // the last one that has begun since then
+	last     atomic.Pointer[claim]                   // of the last entry that was appended
+	consumes bool                                    // the session has claimed or read a consumer at some time
 
 	// lastIDs has the session's last entry in each stream that it has claimed at some time; 0 if there is none.
 	lastIDs map[replication.StreamID]*atomic.Int64

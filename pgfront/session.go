@@ -190,7 +190,7 @@ func (s *session) open() {
 	s.out.box, s.out.account = outbox.New(s.conn, limit), s.account
 	s.out.conn, s.out.gathering = s.conn, memory.Loan{Account: s.account, Purpose: memory.Ahead}
 	s.waits = quorumWaits{settings: &s.settings, box: s.out.box}
-	s.claims = claims{meter: &s.meter, waits: &s.waits, notice: s.out.notice, hazards: s.hazards}
+	s.claims = claims{meter: &s.meter, waits: &s.waits, notice: s.out.notice}
 	s.claims.Set = claiming.NewSet[*claim](s.server.cfg.Catalog, s.server.cfg.Engine, &s.claims)
 }
 

@@ -117,6 +117,6 @@ func (e *LeaseCapped) Unwrap() error { return e.told }
 func errLeaseCapped(noun, name string, lease, limit time.Duration) error {
 	return &LeaseCapped{pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState, "the claim of %s \"%s\" has ended", noun, name).
 		WithDetail("Its lease is %v, and the %s's max_lease is now %v.", lease, noun, limit).
-		WithHint("Use CLAIM %s %s again in this session, which releases the old lease at once.",
+		WithHint("Use RELEASE %[1]s %[2]s, which ends the old lease at once, and then CLAIM %[1]s %[2]s again.",
 			strings.ToUpper(noun), quote.Name(name))}
 }

@@ -12,26 +12,18 @@ import (
 // except for IsCurrent.
 type Claim struct {
 	*engine.Claim
-	reliance Reliance
-	sharing  *sharedLeases // nil unless many writers share its session
+	quiet           bool          // see Options
+	closesToRelease bool          // likewise
+	sharing         *sharedLeases // nil unless many writers share its session
 
 	desc    atomic.Pointer[state.Desc]
+	counted atomic.Bool           // see IsCounted
 	verdict atomic.Int32          // a Verdict
 	exit    atomic.Int32          // an Exit
 	capped  atomic.Pointer[error] // see Cap
 
 	named uint64 // the period of the lease in which the stream had its name; the session's goroutine owns it
 }
-
-// Reliance is what tells a program that it still holds its claim. end.go explains why that matters.
-type Reliance int
-
-// The kinds of Reliance.
-const (
-	OnSession         Reliance = iota // the claim lasts as long as the session has it
-	OnLease                           // the program counts the lease: it has a token, or renews by itself
-	OnLeaseUntilClose                 // the same, but it stops counting before it closes the session
-)
 
 // Verdict is what errors have told the client about its claim. Each but Sound tells it to claim again. An error never
 // replaces a verdict by an earlier one of this list.
@@ -63,8 +55,12 @@ func (c *Claim) Desc() *state.Desc { return c.desc.Load() }
 
 func (c *Claim) rename(now state.Desc) { c.desc.Store(&now) }
 
-// Reliance follows from the claim's Options.
-func (c *Claim) Reliance() Reliance { return c.reliance }
+// IsCounted reports whether the program may count on the lease: the claim has a token, or the program renews it. Any
+// other claim lasts as long as its session has it, and must promise no time. end.go explains why.
+func (c *Claim) IsCounted() bool { return c.counted.Load() }
+
+// Count makes IsCounted true. It precedes the answer to a RENEW.
+func (c *Claim) Count() { c.counted.Store(true) }
 
 // Verdict follows from the calls of Note and NoteSuccess.
 func (c *Claim) Verdict() Verdict { return Verdict(c.verdict.Load()) }
@@ -116,9 +112,12 @@ func (c *Claim) Capped() error {
 	return nil
 }
 
-// isSpent reports whether the client was told to claim again. Only that CLAIM shows that it has given up the lease: until
-// then it may go by valid_ms.
-func (c *Claim) isSpent() bool { return c.Verdict() != Sound || c.Capped() != nil }
+// isInUse reports whether a client has reason to believe that it holds the claim: no error has told it to claim again,
+// and it has not let its lease expire.
+func (c *Claim) isInUse() bool {
+	expired := c.quiet && c.Valid() == 0
+	return c.Err() == nil && c.Verdict() == Sound && c.Capped() == nil && !expired
+}
 
 // IsCurrent reports whether Set.Find would return c for its Desc without further work.
 func (c *Claim) IsCurrent() bool {

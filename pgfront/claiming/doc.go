@@ -10,7 +10,7 @@
 //
 // Later statements get the claim from Set.Find. Beside the engine's claim, a Claim has three states (claim.go):
 //
-//	Reliance   what its program relies on, and so whether the session may release it unasked
+//	IsCounted  whether its program counts on the lease, which the session then must not release unasked
 //	Verdict    what errors have told the client about it
 //	Exit       how it has left its session
 package claiming

@@ -2,6 +2,7 @@ package claiming
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -18,7 +19,7 @@ import (
 //  3. If that released the claim, B would lead at once, beside A.
 //
 // So a claim whose program counts its lease ends early only by RELEASE. Otherwise it is detached: the session loses it,
-// and its lease runs out.
+// and its lease runs out. Any other claim has promised no time, so it is released with its session.
 
 // Release is RELEASE.
 func (s *Set[C]) Release(ctx context.Context, desc state.Desc) error {
@@ -30,9 +31,13 @@ func (s *Set[C]) Release(ctx context.Context, desc state.Desc) error {
 	return held.base().release(ctx)
 }
 
+// ErrInUse refuses a CLAIM of what the session holds. If a pool shares the session, the two claims may come from two
+// programs, and the appends of both would be accepted.
+var ErrInUse = errors.New("the session already holds the stream")
+
 // MakeWay ends the session's claim of a stream before its next one. A later attempt does not wait for the lease, so the
-// lease stays and keeps rivals away.
-func (s *Set[C]) MakeWay(ctx context.Context, desc state.Desc, next replication.Attempt) error {
+// lease stays and keeps rivals away. Any other CLAIM needs force to replace a claim that is in use.
+func (s *Set[C]) MakeWay(ctx context.Context, desc state.Desc, mode engine.Mode, next replication.Attempt) error {
 	held, ok := s.byStream[desc.ID]
 	if !ok {
 		return nil
@@ -40,10 +45,8 @@ func (s *Set[C]) MakeWay(ctx context.Context, desc state.Desc, next replication.
 	c := held.base()
 	switch {
 	case !next.SharesSecret(c.Attempt()):
-		if c.Err() == nil && c.Valid() > 0 && !c.isSpent() {
-			if err := s.session.MayReplace(desc); err != nil {
-				return err
-			}
+		if mode != engine.Force && c.isInUse() {
+			return ErrInUse
 		}
 		return s.leave(ctx, c, Replaced)
 	case next.Role != c.Attempt().Role:
@@ -77,7 +80,7 @@ func (s *Set[C]) Close(ctx context.Context, terminated bool) {
 			switch {
 			case !terminated:
 				c.Drop()
-			case c.reliance == OnLease:
+			case c.IsCounted() && !c.closesToRelease:
 				_ = s.detach(ctx, c)
 			default:
 				_ = c.release(ctx)
@@ -93,7 +96,7 @@ func (s *Set[C]) leave(ctx context.Context, c *Claim, how Exit) error {
 	switch {
 	case c.Err() != nil:
 		return nil
-	case c.reliance == OnSession, how == Replaced && c.isSpent():
+	case !c.IsCounted():
 		return c.release(ctx)
 	}
 	s.session.WarnDetached(c)

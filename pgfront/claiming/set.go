@@ -19,8 +19,6 @@ type Session interface {
 	AwaitAppends(ctx context.Context) error
 	// AwaitMajority calls ask, which needs a majority on behalf of c, within the session's limit for such a wait.
 	AwaitMajority(ctx context.Context, c *Claim, ask func(context.Context) error) error
-	// MayReplace can refuse a CLAIM that would replace a claim on which some client of the session still relies.
-	MayReplace(desc state.Desc) error
 	// WarnDetached tells the client that the session no longer holds c, and that the lease still runs.
 	WarnDetached(c *Claim)
 }
@@ -53,18 +51,8 @@ type Options struct {
 	Quiet   bool                // the client renews the lease, and the node does not
 	Attempt replication.Attempt // zero without a token
 
-	ClosesToRelease bool // see OnLeaseUntilClose
+	ClosesToRelease bool // the program stops counting on the lease before it closes the session
 	SharesSession   bool // see sharing.go
-}
-
-func (o Options) reliance() Reliance {
-	switch {
-	case !o.Quiet && o.Attempt.IsZero():
-		return OnSession
-	case o.ClosesToRelease:
-		return OnLeaseUntilClose
-	}
-	return OnLease
 }
 
 // Request asks for a claim. engine.ClaimRequest describes its fields.
@@ -93,7 +81,8 @@ func (s *Set[C]) Ask(ctx context.Context, desc state.Desc, req Request) (won *en
 // Add fills in the Claim of held, which is zero, from what Ask has won, and gives it to the session.
 func (s *Set[C]) Add(held C, won *engine.Claim, desc state.Desc, o Options) {
 	c := held.base()
-	c.Claim, c.reliance = won, o.reliance()
+	c.Claim, c.quiet, c.closesToRelease = won, o.Quiet, o.ClosesToRelease
+	c.counted.Store(o.Quiet || !o.Attempt.IsZero())
 	c.rename(desc)
 	if o.SharesSession {
 		s.shared.add(c)

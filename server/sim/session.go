@@ -34,7 +34,6 @@ func newSession(p *process) *session {
 type lenient struct{}
 
 func (lenient) AwaitAppends(context.Context) error { return nil }
-func (lenient) MayReplace(state.Desc) error        { return nil }
 func (lenient) WarnDetached(*claiming.Claim)       {}
 
 func (lenient) AwaitMajority(ctx context.Context, _ *claiming.Claim, ask func(context.Context) error) error {
@@ -104,7 +103,7 @@ func (s *session) win(ctx context.Context, name state.Ref, mode engine.Mode) (*e
 	return s.catalog.Statements.Claim(ctx, name, mode, func(ctx context.Context, d state.Desc, elected func()) (*engine.Claim, error) {
 		req := claiming.Request{Options: s.options, Mode: mode, Elected: elected}
 		req.Lease, req.Writer = cmp.Or(req.Lease, d.ClaimLease()), s.process.String()
-		if err := s.claims.MakeWay(ctx, d, req.Attempt); err != nil {
+		if err := s.claims.MakeWay(ctx, d, engine.Force, req.Attempt); err != nil { // no pool shares the session
 			return nil, err
 		}
 		won, _, err := s.claims.Ask(ctx, d, req)

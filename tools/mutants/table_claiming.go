@@ -5,9 +5,9 @@ func claimingMutants() []mutant {
 	const dir = "pgfront/claiming"
 	return []mutant{
 		{name: "claiming: a closed session releases a lease that its program counts", dir: dir, file: "end.go", rests: "I8",
-			hunter: nodes, old: "case c.reliance == OnLease:", new: "case false:"},
+			hunter: nodes, old: "case c.IsCounted() && !c.closesToRelease:", new: "case false:"},
 		{name: "claiming: a reset releases a lease that its program counts", dir: dir, file: "end.go", rests: "I8",
-			hunter: nodes, old: "how == Replaced && c.isSpent()", new: "how == Removed"},
+			hunter: nodes, old: "case !c.IsCounted():", new: "case !c.IsCounted(), how == Removed:"},
 		{name: "claiming: a writer without a lease trusts its stream's name", dir: dir, file: "set.go",
 			rests: "a name means one stream", test: inSim("TestExpiredWriterChecksName"),
 			old: "return held, s.stillNamed(ctx, c)", new: "return held, nil"},

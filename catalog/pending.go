@@ -99,7 +99,7 @@ func (p Pending) await(ctx context.Context, op string, marks []state.PendingChan
 			marks = marks[1:]
 			continue
 		}
-		if p.membersAreGone(s, now) {
+		if p.catalog.membersAreGone(s, s.LogOf(now), longAbsence) {
 			return pendingError(op, s, now, ErrPending)
 		}
 		select {
@@ -117,9 +117,10 @@ func (p Pending) await(ctx context.Context, op string, marks []state.PendingChan
 // Otherwise it would take hours to drop the streams of a region that is lost.
 const longAbsence = time.Minute
 
-func (p Pending) membersAreGone(s *state.Snapshot, mark state.PendingChange) bool {
-	return !s.LogOf(mark).Config.Majority(func(n replication.NodeID) bool {
-		return p.catalog.cfg.Alive(n) || s.StateOf(n) == state.NodeDropped || !p.catalog.Presence.isAbsentFor(n, longAbsence)
+// membersAreGone reports whether d has lacked a majority for some time, because of nodes that may still run.
+func (c *Catalog) membersAreGone(s *state.Snapshot, d state.Desc, least time.Duration) bool {
+	return !d.Config.Majority(func(n replication.NodeID) bool {
+		return c.cfg.Alive(n) || s.StateOf(n) == state.NodeDropped || !c.Presence.isAbsentFor(n, least)
 	})
 }
 

@@ -261,11 +261,11 @@ func TestKeepLog(t *testing.T) {
 func TestMistakenDrop(t *testing.T) {
 	t.Parallel()
 	service := newFixture(t)
-	member, f := service.join("anna", 1, long), service.part(0)
+	member, f := service.join("anna", 1, brief), service.part(0)
 	anna, running := member.texts[0], member.replicas[0]
 	f.awaitLead(running)
 	f.propose(running, "a")
-	f.exec("DROP STREAM %s")
+	f.exec("DROP STREAM %s FORCE")
 	<-running.Context().Done()
 	f.fails(member.Remove(f.stream), client.ErrDiverged, "Client.Import")
 	restarted := f.add(member, anna.state())

@@ -192,6 +192,11 @@ func TestExpiry(t *testing.T) {
 	t.Fatal("no append was in doubt")
 }
 
+// inSessionOf returns the statement that makes a session act for a claim, so that it can drop or rename the stream at once.
+func inSessionOf(claim *client.Claim) string {
+	return fmt.Sprintf("CLAIM STREAM %%s WITH (token = '%s', attempt = 1000, lease = '%dms')", claim.Token(), long.Milliseconds())
+}
+
 // TestRecreatedUnderClaim fails where a claim that moves appends to, or trims, another stream of its name.
 func TestRecreatedUnderClaim(t *testing.T) {
 	t.Parallel()
@@ -199,7 +204,7 @@ func TestRecreatedUnderClaim(t *testing.T) {
 	c, network := f.faultyClient()
 	claim := f.campaign(c)
 	network.cut(true)
-	f.exec(fmt.Sprintf("ALTER STREAM %%s RENAME TO renamed%d", streams.Add(1)), "CREATE STREAM %s")
+	f.exec(inSessionOf(claim), fmt.Sprintf("ALTER STREAM %%s RENAME TO renamed%d", streams.Add(1)), "CREATE STREAM %s")
 	pending := claim.Send(f.ctx, []byte("for the old stream"))
 	network.cut(false)
 	if _, err := pending.Wait(f.ctx); !errors.Is(err, client.ErrDiverged) {
@@ -217,7 +222,7 @@ func TestLeaderOfNamesake(t *testing.T) {
 	c, network := f.faultyClient()
 	claim := f.campaign(c)
 	network.cut(true)
-	f.exec("DROP STREAM %s", "CREATE STREAM %s")
+	f.exec(inSessionOf(claim), "DROP STREAM %s", "CREATE STREAM %s")
 	f.campaign(f.client())
 	network.cut(false)
 	f.until("the first claim ends", func() bool { return !claim.Valid() })

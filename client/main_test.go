@@ -54,6 +54,9 @@ func TestMain(m *testing.M) {
 // long is a lease that does not expire however slow the machine is. A test that waits for it has failed.
 const long = 10 * time.Minute
 
+// brief is the lease of a leader whose stream is dropped or renamed with FORCE, which waits for it.
+const brief = 5 * time.Second
+
 // fixture is a stream of one test's own.
 type fixture struct {
 	testing.TB

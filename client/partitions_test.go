@@ -251,7 +251,7 @@ func TestFailingPartitions(t *testing.T) {
 	f := newFixture(t)
 	_, err := f.client().ReplicatePartitions(f.ctx, f.stream, nil, client.Options{})
 	f.fails(err, nil, "CREATE STREAM")
-	anna := f.join("anna", 4, long)
+	anna := f.join("anna", 4, brief)
 	for _, r := range anna.replicas {
 		f.awaitLead(r)
 		f.propose(r, "a")
@@ -265,7 +265,7 @@ func TestFailingPartitions(t *testing.T) {
 	f.fails(err, client.ErrUnknown, "")
 	stops(anna.replicas[0], nil, "cannot digest it")
 
-	f.part(1).exec("DROP STREAM %s", "CREATE STREAM %s")
+	f.part(1).exec("DROP STREAM %s FORCE", "CREATE STREAM %s")
 	stops(anna.replicas[1], client.ErrDiverged, "")
 
 	f.ok(anna.Remove(f.part(2).stream))
@@ -281,17 +281,17 @@ func TestFailingPartitions(t *testing.T) {
 func TestRenamedPartition(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	anna := f.join("anna", 2, long)
+	anna := f.join("anna", 2, brief)
 	for _, r := range anna.replicas {
 		f.awaitLead(r)
 	}
-	f.part(0).exec("ALTER STREAM %s RENAME TO " + pgx.Identifier{f.part(2).stream}.Sanitize())
-	f.part(1).exec("ALTER STREAM %s RENAME TO " + pgx.Identifier{f.part(0).stream}.Sanitize())
+	f.part(0).exec("ALTER STREAM %s RENAME TO " + pgx.Identifier{f.part(2).stream}.Sanitize() + " FORCE")
+	f.part(1).exec("ALTER STREAM %s RENAME TO " + pgx.Identifier{f.part(0).stream}.Sanitize() + " FORCE")
 	_, err := anna.replicas[0].Propose(f.ctx, []byte("a"))
 	f.fails(err, client.ErrNotLeader, "")
 	f.part(0).wantLog()
 
-	f.part(0).exec("DROP STREAM %s", "CREATE STREAM %s", "CLAIM STREAM %s", `INSERT INTO %s (data) VALUES ('\xf862')`)
+	f.part(0).exec("DROP STREAM %s FORCE", "CREATE STREAM %s", "CLAIM STREAM %s", `INSERT INTO %s (data) VALUES ('\xf862')`)
 	f.fails(anna.replicas[0].Fetch(f.ctx, 1), client.ErrDiverged, "")
 }
 

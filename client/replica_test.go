@@ -364,7 +364,8 @@ func TestRevokedReplica(t *testing.T) {
 	f := newFixture(t)
 	role := fmt.Sprint("role", streams.Add(1))
 	f.exec("CREATE ROLE "+role, "GRANT SELECT ON %s TO "+role)
-	f.propose(f.lead(new(text), client.Options{}), "a")
+	leader := f.lead(new(text), client.Options{})
+	f.propose(leader, "a")
 	config, err := pgx.ParseConfig(cluster.URL())
 	f.ok(err)
 	config.RuntimeParams["options"] = "-crole=" + role
@@ -387,6 +388,7 @@ func TestRevokedReplica(t *testing.T) {
 	_, err = c.Replicate(f.ctx, f.stream, stored, opts)
 	f.fails(err, nil, "42501")
 
+	f.ok(leader.Close())
 	f.exec("DROP STREAM %s")
 	_, err = c.Replicate(f.ctx, f.stream, stored, opts)
 	f.fails(err, client.ErrDiverged, "dropped or renamed")

@@ -17,6 +17,7 @@
 // # Files
 //
 //	claim.go, takeover.go        claiming and appending
+//	reserve.go                   keeping writers away during a DROP or RENAME
 //	ends.go, ends_*.go           where a stream ends, for a statement
 //	bounds.go, bounds_cache.go   what this node has recently heard of that, and the search after a failure
 //	read.go, page.go             reading; since.go searches by time

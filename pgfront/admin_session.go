@@ -74,9 +74,18 @@ func (s adminSession) finderFor(stmt sql.Statement) streamFinder {
 	return c.Fresh
 }
 
-func (s adminSession) Holds(id replication.StreamID) bool {
+func (s adminSession) Holds(ctx context.Context, id replication.StreamID) bool {
 	c := s.claims.Get(id)
-	return c != nil && c.Err() == nil
+	if c == nil || c.Err() != nil {
+		return false
+	}
+	ctx, cancel := s.server.cfg.Engine.Patience.WithTimeout(ctx, noWaitTimeout)
+	defer cancel()
+	return c.Valid() > c.Lease()/4 || c.Renew(ctx, nil) == nil
+}
+
+func (s adminSession) WaitForLease(ctx context.Context) (context.Context, func()) {
+	return waitForLease(ctx, s.session)
 }
 
 func (s adminSession) WillDrop(name state.Ref) {

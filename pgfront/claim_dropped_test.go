@@ -19,7 +19,7 @@ func TestDroppedClaimsAreForgotten(t *testing.T) {
 			exec(t, worker, "CREATE STREAM "+name, "CLAIM STREAM "+name, fmt.Sprintf("INSERT INTO %s VALUES ('x')", name))
 		}
 		exec(t, worker, "CREATE CONSUMER c ON own", "CLAIM CONSUMER c", "DROP STREAM own CASCADE")
-		exec(t, other, "CLAIM STREAM fenced FORCE", "CLAIM STREAM lost FORCE", "DROP STREAM fenced", "DROP STREAM theirs")
+		exec(t, other, "CLAIM STREAM fenced FORCE", "CLAIM STREAM lost FORCE", "DROP STREAM fenced", "DROP STREAM theirs FORCE")
 		<-time.After(time.Second)
 		exec(t, worker, "INSERT INTO kept VALUES ('y')", "RENEW STREAM kept")
 		if n := s.servers[0].Claims(); n != 2 {

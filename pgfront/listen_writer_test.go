@@ -102,7 +102,7 @@ func TestListenWriterExpiry(t *testing.T) {
 		exec(t, writer, `INSERT INTO "writer:s" VALUES ('x')`)
 		wantNotification(t, "1", listener)
 
-		exec(t, listener, "CREATE ROLE blind", "GRANT INSERT ON s TO blind", "ALTER STREAM s RENAME TO t", "SET ROLE blind")
+		exec(t, listener, "CREATE ROLE blind", "GRANT INSERT ON s TO blind", "ALTER STREAM s RENAME TO t FORCE", "SET ROLE blind")
 		_, err := listener.Exec(t.Context(), `LISTEN "writer:t"`)
 		wantError(t, "LISTEN without the right to read", err, "42501")
 	})

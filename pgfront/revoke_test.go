@@ -117,7 +117,7 @@ func TestRevokeAndRename(t *testing.T) {
 		boss, anna := p.as("walle", 0), p.as("anna", 0)
 		exec(t, boss, "CREATE STREAM s", "CLAIM STREAM s", "INSERT INTO s VALUES ('a'), ('b')", "RELEASE STREAM s", "GRANT SELECT, INSERT ON s TO anna")
 		exec(t, anna, "CLAIM STREAM s", "DECLARE kept CURSOR WITH HOLD FOR SELECT * FROM s", "FETCH kept", "BEGIN", "INSERT INTO s VALUES ('c')")
-		exec(t, boss, "REVOKE ALL ON s FROM anna", "ALTER STREAM s RENAME TO secret")
+		exec(t, boss, "REVOKE ALL ON s FROM anna", "ALTER STREAM s RENAME TO secret FORCE")
 		for _, text := range []string{"COMMIT", "FETCH kept", "MOVE kept"} {
 			if got := run(anna, text); got != "42501 permission denied for table s" {
 				t.Errorf("%s: %q", text, got)

@@ -57,7 +57,7 @@ func TestStoredQuota(t *testing.T) {
 // Each way out must let the role append again within seconds.
 func TestStoredQuotaWaysOut(t *testing.T) {
 	for _, way := range []string{
-		"TRIM STREAM log TO 1990", "DROP STREAM log CASCADE", "ALTER STREAM log OWNER TO walle",
+		"TRIM STREAM log TO 1990", "DROP STREAM log CASCADE FORCE", "ALTER STREAM log OWNER TO walle",
 		"ALTER ROLE tenant SET max_stored_bytes = '30TB'", "ALTER ROLE tenant RESET max_stored_bytes",
 		"SELECT pg_sleep(30)", // for the retention, long before its next pass
 	} {

@@ -266,8 +266,8 @@ func testStreamingEnds(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
 		{"ALTER ROLE feed NOREPLICATION", "42501", "ALTER ROLE"},
 		{"SELECT pg_cancel_backend(active_pid) FROM pg_replication_slots WHERE slot_name = 'ended'", "57014", ""},
 		{"ALTER CONSUMER ended RESTART", "WA001", "Start the replication again"},
-		{"ALTER CONSUMER ended RENAME TO moved", "42704", "slot_name = moved"},
-		{"DROP STREAM ended CASCADE", "55000", "Drop the subscription"},
+		{"ALTER CONSUMER ended RENAME TO moved FORCE", "WA001", "Start the replication again"},
+		{"DROP STREAM ended CASCADE FORCE", "WA001", "Start the replication again"},
 	} {
 		mustExec(t, writer, "GRANT SELECT ON ended TO feed", "ALTER ROLE feed REPLICATION",
 			"ALTER CONSUMER IF EXISTS moved RENAME TO ended")

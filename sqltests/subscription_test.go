@@ -237,7 +237,7 @@ func (s subscriptions) mistakes() {
 	const ids = "SELECT string_agg(entry_id::text, ' ' ORDER BY entry_id) FROM a"
 	waitFor(s.T, s.pg, "1 3", ids)
 
-	mustExec(s, s.walle, "DROP STREAM a CASCADE", "CREATE STREAM a", "CLAIM STREAM a",
+	mustExec(s, s.walle, "DROP STREAM a CASCADE FORCE", "CREATE STREAM a", "CLAIM STREAM a",
 		"INSERT INTO a (data) SELECT 'new' FROM generate_series(1, 9)")
 	s.logs(`start WAL streaming: ERROR:[^\n]*slot "a"\s+DETAIL:  Its stream was dropped[^\n]*\s+HINT:  Drop the subscription`)
 	waitFor(s.T, s.pg, "1 3", ids)

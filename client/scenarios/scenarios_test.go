@@ -308,7 +308,7 @@ var scenarios = map[string]func(*scene){
 		s.sql("ALTER CONSUMER @c RESTART FROM 2")
 		second.expect("interrupted endless")
 		second.expect("entry 2")
-		s.sql("DROP CONSUMER @c")
+		s.sql("DROP CONSUMER @c FORCE")
 		second.expect("error 42704")
 	},
 	"follow tells a revoke from a drop": func(s *scene) {

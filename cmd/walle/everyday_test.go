@@ -191,7 +191,11 @@ func testDeleting(s shell) {
 	s.want("error: …\nDETAIL: The lowest entry kept is 3.…", "", "tail", "old", "--from", "2")
 	s.want("trimmed 2 entries…", "", "stream", "trim", "old", "--before", "2999-01-01 10:00", "-y")
 	s.want("", "", "tail", "old")
-	s.want("dropped stream old", "", "stream", "drop", "old", "--yes")
+	s.want("…", "", "sql", "-c", "CLAIM STREAM old WITH (token = 't', attempt = 1, lease = '1h')")
+	s.want("error: the stream is in use, and only --force…55006…", "", "stream", "drop", "old", "--yes")
+	s.want("…", "", "sql", "-c", "CLAIM STREAM old WITH (token = 't', attempt = 2, lease = '1h')", "-c", "RELEASE STREAM old",
+		"-c", "CLAIM STREAM old WITH (renew = 'client', lease = '2s')")
+	s.want("dropped stream old", "", "stream", "drop", "old", "--yes", "--force")
 	s.want("stream old does not exist", "", "stream", "drop", "old", "--if-exists")
 	s.want("error: …42P01…", "", "stream", "show", "old")
 }

@@ -73,7 +73,7 @@ func (w *watched) countsWork() {
 	w.exec("CREATE STREAM events (id int) WITH (writers = 'any', key = 'id')", once, once, "DROP STREAM events")
 	w.wantMetrics(`walle_appends_total{outcome="committed"} 3`, "walle_appended_entries_total 3")
 
-	w.exec("CLAIM STREAM secret WITH (renew = 'client', lease = '1min')", "SELECT pg_advisory_unlock_all()", "DROP STREAM secret", "CREATE STREAM secret")
+	w.exec("CLAIM STREAM secret WITH (renew = 'client', lease = '3s')", "SELECT pg_advisory_unlock_all()", "DROP STREAM secret FORCE", "CREATE STREAM secret")
 	w.wantMetrics(`walle_claims_lost_total{cause="session_ended"} 1`, `walle_claims_lost_total{cause="dropped"} 0`)
 }
 

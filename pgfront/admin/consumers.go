@@ -10,7 +10,6 @@ import (
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/replication"
@@ -19,14 +18,12 @@ import (
 // DropConsumer runs DROP CONSUMER.
 func DropConsumer(ctx context.Context, s Session, stmt *sql.DropConsumer) error {
 	ref := state.Ref{Name: stmt.Consumer, Consumer: true}
-	reader, err := leaderWarning(ctx, s, ref)
-	if err != nil {
-		return err
-	}
-	s.WillDrop(ref)
-	err = warnUnheard(s, s.Cluster().Catalog.Statements.DropConsumer(ctx, stmt.Consumer, s.MustOwn))
-	if err == nil && reader != nil {
-		s.Hazards().Warn(hazard.ClaimedName, reader)
+	leaders := newEviction(s, stmt.Force)
+	defer leaders.end(ctx)
+	guard, err := leaders.guard(ctx, ref, dropVictims(s, false))
+	if err == nil {
+		s.WillDrop(ref)
+		err = leaders.judge(s.Cluster().Catalog.Statements.DropConsumer(ctx, stmt.Consumer, guard))
 	}
 	return skipMissing(s, stmt.Consumer, stmt.IfExists, err)
 }
@@ -54,6 +51,8 @@ func AlterConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) (err
 		_, err = s.Cluster().Catalog.Statements.CancelMove(ctx, name, s.MustOwn)
 	case sql.RecoverStream:
 		err = recoverStream(ctx, s, name, action.Nodes)
+	case sql.RenameStream:
+		err = rename(ctx, s, name, action, s.MustOwn)
 	case sql.SetOwner:
 		err = statedOwner(action.To).change(ctx, s, func(e *rights.Edit) error {
 			d, err := ownKnownConsumer(s, name) // as in GrantConsumer
@@ -134,7 +133,7 @@ func ownKnownConsumer(s Session, name state.Ref) (state.Desc, error) {
 	return d, nil
 }
 
-// changeConsumer carries out ALTER CONSUMER with SET, RESET, CONFIRM or RENAME.
+// changeConsumer carries out ALTER CONSUMER with SET, RESET or CONFIRM.
 func changeConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) error {
 	a, err := readAlteration(state.Ref{Name: stmt.Consumer, Consumer: true}, stmt, stmt.Action)
 	if err != nil {
@@ -153,16 +152,7 @@ func changeConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) err
 		}
 		return err
 	}
-	var reader *pgerror.Error
-	if a.Rename != "" {
-		if reader, err = leaderWarning(ctx, s, state.Ref{Name: a.Name, Consumer: true}); err != nil {
-			return err
-		}
-	}
 	d, err := s.Cluster().Catalog.Statements.AlterStream(ctx, a)
-	if err == nil && reader != nil {
-		s.Hazards().Warn(hazard.ClaimedName, reader)
-	}
 	if err == nil && a.Place != nil {
 		noticeMove(ctx, s, d, *a.Place)
 	}

@@ -164,18 +164,25 @@ func ReassignOwned(ctx context.Context, s Session, stmt *sql.ReassignOwned) erro
 func DropOwned(ctx context.Context, s Session, stmt *sql.DropOwned) error {
 	var streams []rights.Stream
 	var roles []string
+	leaders := newEviction(s, false)
+	leaders.hint = dropByName
+	defer leaders.end(ctx)
 	err := changeRights(ctx, s, true, func(e *rights.Edit) (err error) {
 		roles = roleNames(e, stmt.Roles)
-		if streams, err = e.DropOwned(roles); err != nil || stmt.Cascade {
+		if streams, err = e.DropOwned(roles); err != nil {
 			return err
 		}
-		return s.Cluster().Catalog.Snapshot().MayDropTogether(streams)
+		known := s.Cluster().Catalog.Snapshot()
+		if err := known.MayDropTogether(streams); err != nil && !stmt.Cascade {
+			return err
+		}
+		return leaders.clear(ctx, withConsumers(known, streams))
 	})
 	for _, stream := range slices.Backward(streams) { // the consumers first
 		if err != nil {
 			break
 		}
-		err = warnUnheard(s, s.Cluster().Catalog.Statements.DropExactly(ctx, stream, stmt.Cascade))
+		err = leaders.judge(s.Cluster().Catalog.Statements.DropExactly(ctx, stream, stmt.Cascade))
 	}
 	if err != nil {
 		return err

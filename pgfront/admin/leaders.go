@@ -2,66 +2,123 @@ package admin
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgerrcode"
 
+	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/engine/status"
+	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/cluster"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
-// leaderWarning returns the warning for a statement that takes the name of a stream or a consumer away, or nil if no
-// other session holds it. It must be called before the change: a dropped stream has no replicas to ask. A strict
-// session gets a refusal instead.
-func leaderWarning(ctx context.Context, s Session, ref state.Ref) (warning *pgerror.Error, refusal error) {
-	view := s.Cluster()
-	limited, cancel := context.WithTimeout(ctx, warningTimeout)
-	defer cancel()
-	d, ok, err := view.Catalog.FindFresh(limited, ref)
-	if err != nil { // the change waits longer for the catalog
-		d, ok = view.Catalog.Snapshot().Find(ref)
-	}
-	if !ok || d.Sequenced() || s.Holds(d.ID) || s.MustOwn(d) != nil {
-		return nil, nil
-	}
-	replicas := view.Engine.Status.FirstMajority(ctx, d.ID, d.Config)
-	w, ok := view.Engine.Status.WriterOf(ctx, d.ID, d.Config, replicas)
-	if !ok {
-		return fencedWarning(s, d, status.Of(replicas).FencedLease())
-	}
-	who, node := quote.Line(w.Name), cluster.NodeName(view.Catalog.Snapshot(), w.Node)
-	if s.Hazards().Strict() {
-		return nil, s.Hazards().Refuse(hazard.ClaimedName,
-			pgerror.Newf(pgerrcode.Warning, "%s \"%s\" is claimed by another session", cluster.Noun(d), ref.Name).
-				WithDetail("\"%s\" on node %s could go on for %v, beside the leader of the next one with this name.", who, node, w.Lease).
-				WithHint("Stop that program first, or take over with CLAIM … FORCE.").WithFact("lease_ms", w.Lease.Milliseconds()))
-	}
-	if ref.Consumer {
-		return pgerror.Newf(pgerrcode.Warning, "consumer \"%s\" had a reader, which may still process entries", ref.Name).
-			WithDetail("Reader \"%s\" on node %s has a lease of %v.", who, node, w.Lease).
-			WithHint("Wait for that long before another consumer gets this name, or both may have a reader.").
-			WithFact("lease_ms", w.Lease.Milliseconds()), nil
-	}
-	return pgerror.Newf(pgerrcode.Warning, "stream \"%s\" had a writer, which may still act as its leader", ref.Name).
-		WithDetail("Writer \"%s\" on node %s has a lease of %v.", who, node, w.Lease).
-		WithHint("Wait for that long before another stream gets this name, or both may have a leader. "+
-			"The new stream's terms begin at 1.").WithFact("lease_ms", w.Lease.Milliseconds()), nil
+// eviction is the part of DROP and RENAME that concerns the leaders of other sessions. It refuses the statement while
+// a lease runs, or with FORCE waits until the lease has ended. No new lease begins until end is called.
+type eviction struct {
+	session Session
+	vacancy *catalog.Vacancy
+	force   bool
+	hint    func(state.Desc) string // how to go on although that stream or consumer is claimed
+	inDoubt bool                    // the last change may yet be committed
 }
 
-// fencedWarning is leaderWarning for a stream whose last leader was fenced, and has that much of its lease left.
-func fencedWarning(s Session, d state.Desc, left time.Duration) (warning *pgerror.Error, refusal error) {
-	if left == 0 {
-		return nil, nil
+func newEviction(s Session, force bool) *eviction {
+	return &eviction{
+		session: s, vacancy: s.Cluster().Catalog.Statements.NewVacancy(force), force: force,
+		hint: func(state.Desc) string { return "add FORCE at the end of the statement" },
 	}
-	left = left.Truncate(time.Millisecond) + time.Millisecond
-	warning = pgerror.Newf(pgerrcode.Warning, "the former leader of %s \"%s\" may still act", cluster.Noun(d), d.Name).
-		WithDetail("The replicas have promised a newer term, but its lease may run for another %v.", left).WithFact("lease_ms", left.Milliseconds())
-	if s.Hazards().Strict() {
-		return nil, s.Hazards().Refuse(hazard.ClaimedName, warning.WithHint("Wait for that long, and try again."))
-	}
-	return warning.WithHint("Wait for that long before another %s gets this name, or both may have a leader.", cluster.Noun(d)), nil
 }
+
+// victims returns what a statement takes the names from, given the stream or consumer that it names. It fails if the
+// statement is going to fail, so that FORCE fences no leader in vain.
+type victims func(state.Desc) ([]state.Desc, error)
+
+// guard clears the victims of a name, and returns the guard for the catalog's change. That guard has more to do only if
+// the name has moved meanwhile. To leave it all the work would count the wait against the catalog's timeout.
+func (e *eviction) guard(ctx context.Context, name state.Ref, find victims) (catalog.Guard, error) {
+	guard := func(d state.Desc) error {
+		list, err := find(d)
+		if err != nil {
+			return err
+		}
+		return e.clear(ctx, list)
+	}
+	d, exists, err := e.session.Cluster().Catalog.FindFresh(ctx, name)
+	if err != nil || !exists {
+		return guard, err
+	}
+	list, err := find(d)
+	if err != nil {
+		return guard, nil // the change reports it, without revealing a hidden stream
+	}
+	return guard, e.clear(ctx, list)
+}
+
+// clear returns once no other session can be the leader of any listed stream or consumer.
+func (e *eviction) clear(ctx context.Context, list []state.Desc) error {
+	list = slices.DeleteFunc(list, func(d state.Desc) bool { return e.session.Holds(ctx, d.ID) })
+	if e.force {
+		var end func()
+		ctx, end = e.session.WaitForLease(ctx)
+		defer end()
+	}
+	err := e.vacancy.Clear(ctx, list)
+	if occupied, ok := errors.AsType[*catalog.OccupiedError](err); ok {
+		return e.explain(occupied)
+	}
+	if told, ok := errors.AsType[*pgerror.Error](context.Cause(ctx)); ok && err != nil {
+		return told
+	}
+	return err
+}
+
+func (e *eviction) explain(occupied *catalog.OccupiedError) error {
+	d, held := occupied.Desc, occupied.Held
+	what, visible := fmt.Sprintf("%s \"%s\"", cluster.Noun(d), quote.Line(d.Name)), d.Consumer == nil || e.session.Sees(&d)
+	if !visible {
+		what = "a consumer of another role"
+		d, _ = e.session.Cluster().Catalog.Snapshot().StreamByID(d.Consumer.Stream) // for the hint
+	}
+	if held == nil {
+		return pgerror.Newf(pgerrcode.CannotConnectNow, "cannot tell whether %s is claimed", what).
+			WithDetail("No majority of its replicas has answered, or they are being recovered. Nothing was changed.").
+			WithHint("Look at walle.replicas, and try again. If the replicas are lost, %s.", e.hint(d))
+	}
+	detail := fmt.Sprintf("Its lease runs for another %v unless it is renewed.", held.Remaining.Round(time.Millisecond))
+	if held.Node != 0 && visible {
+		who := "A session"
+		if held.Holder != "" {
+			who = fmt.Sprintf("\"%s\"", quote.Line(held.Holder))
+		}
+		node := cluster.NodeName(e.session.Cluster().Catalog.Snapshot(), held.Node)
+		detail = fmt.Sprintf("%s has claimed it on node %s. %s", who, node, detail)
+	}
+	return pgerror.Newf(pgerrcode.ObjectInUse, "%s is claimed", what).
+		WithDetail("%s", strings.TrimSpace(detail+" "+held.Detail)).
+		WithHint("Stop that program, and try again when its lease has ended. To fence it and wait for that, %s.", e.hint(d)).
+		WithFact("lease_ms", held.Remaining.Milliseconds())
+}
+
+// judge takes the outcome of a change of the catalog, and returns that of the statement.
+//
+// The sequencer of a shared stream is not evicted. If its node has not heard of the change, it may acknowledge rows that
+// the next stream with this name lacks, so only FORCE accepts that as a success.
+func (e *eviction) judge(outcome error) error {
+	e.inDoubt = engine.KindOf(outcome) == engine.KindUnknown
+	unheard, ok := errors.AsType[*catalog.UnheardError](outcome)
+	if !ok || e.force {
+		return warnUnheard(e.session, outcome)
+	}
+	return pgerror.Newf(pgerrcode.TransactionResolutionUnknown, "the change of \"%s\" may not be in force yet", quote.Line(unheard.Stream)).
+		WithDetail("The catalog has the change, but %s, so some sessions may still use the old name.", whyUnheard(unheard)).
+		WithHint("Do not use the old name again until walle.nodes shows all nodes alive, or you have stopped the others.")
+}
+
+// end lets other sessions claim again.
+func (e *eviction) end(ctx context.Context) { e.vacancy.End(ctx, e.inDoubt) }

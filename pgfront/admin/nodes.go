@@ -176,7 +176,7 @@ func checkLoss(ctx context.Context, v *cluster.View, snapshot *state.Snapshot, n
 	return &engine.Error{Op: "drop", Kind: engine.KindNodeInUse, Name: n.Name,
 		Detail: fmt.Sprintf("Without it, other nodes lack a majority or entries of: %s.", someNames(lost)),
 		Hint: "Start the other nodes, and wait until walle.replicas shows nothing missing there. If they all run, move the replicas: ALTER NODE … DRAIN. " +
-			"If entries are lost for good: ALTER STREAM … RECOVER FROM the nodes that have a replica, or DROP STREAM if none has. " +
+			"If entries are lost for good: ALTER STREAM … RECOVER FROM the nodes that have a replica, or DROP STREAM … FORCE if none has. " +
 			"If a backup has the stream, first restore it under another name: after the DROP, a prune can remove it there." +
 			hintArchived(snapshot, lost)}
 }

@@ -40,8 +40,10 @@ type Session interface {
 	MustOwn(state.Desc) error
 	// MayCreate returns the owner of a new stream, or an error if the role may not create one.
 	MayCreate() (owner rights.OID, err error)
-	// Holds reports whether the session has claimed a stream.
-	Holds(replication.StreamID) bool
+	// Holds reports whether the session has claimed a stream, and its lease keeps other sessions away for a while.
+	Holds(context.Context, replication.StreamID) bool
+	// WaitForLease returns the context of a wait for another session's lease, to which lock_timeout applies.
+	WaitForLease(context.Context) (_ context.Context, end func())
 	// WillDrop keeps the client from being told that it has lost its claim of a stream that it drops itself.
 	WillDrop(state.Ref)
 

@@ -101,12 +101,10 @@ func ReadCreateOption(req *state.CreateRequest, stmt sql.Statement, opt sql.Opti
 	return err
 }
 
-// readAlteration reads the SET, RESET or RENAME of a stream or a consumer.
+// readAlteration reads the SET, RESET or CONFIRM of a stream or a consumer.
 func readAlteration(name state.Ref, stmt sql.Statement, action sql.AlterAction) (alteration, error) {
 	a := alteration{Name: name.Name, Consumer: name.Consumer}
 	switch action := action.(type) {
-	case sql.RenameStream:
-		a.Rename = action.To
 	case sql.ConfirmConsumer:
 		a.Confirm = true
 	case sql.SetOptions:

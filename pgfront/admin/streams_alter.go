@@ -11,7 +11,6 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/cluster"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
 )
@@ -36,6 +35,8 @@ func AlterStream(ctx context.Context, s Session, stmt *sql.AlterStream) error {
 		err = addColumns(ctx, s, name, action.Columns)
 	case sql.AlterColumns:
 		err = alterColumnsAndChecks(ctx, s, stmt, action.Actions)
+	case sql.RenameStream:
+		err = renameStream(ctx, s, name, action)
 	case sql.RenameColumn:
 		err = renameColumn(ctx, s, name, action)
 	default:
@@ -59,7 +60,7 @@ func isNoStream(err error) bool {
 	return engine.KindOf(err) == engine.KindNoStream || ok && told.Code == pgerrcode.UndefinedTable
 }
 
-// changeStream carries out ALTER STREAM with SET, RESET or RENAME.
+// changeStream carries out ALTER STREAM with SET or RESET.
 func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterStream) error {
 	a, err := readAlteration(state.Ref{Name: name}, stmt, stmt.Action)
 	if err != nil {
@@ -71,20 +72,9 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 			a.Lease = state.LeaseShared
 		}
 	}
-	var leader *pgerror.Error
-	switch {
-	case a.Rename != "":
-		if err := checkNotIndexName(ctx, s, a.Rename); err != nil {
-			return err
-		}
-		if leader, err = leaderWarning(ctx, s, state.Ref{Name: name}); err != nil {
-			return err
-		}
-		a.Guard = func(d state.Desc) error { return mayRename(s, d) }
-	case sets:
+	a.Guard = s.MustOwn
+	if sets {
 		a.Guard = func(d state.Desc) error { return cmp.Or(s.MustOwn(d), checkSetOptions(d, a)) }
-	default:
-		a.Guard = s.MustOwn
 	}
 	if err := checkRetention(ctx, s, name, a.Options); err != nil {
 		return err
@@ -94,10 +84,7 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 	if err == nil {
 		reportOptions(ctx, s, d, set, a, expired)
 	}
-	if err = warnUnheard(s, err); err == nil && leader != nil {
-		s.Hazards().Warn(hazard.ClaimedName, leader)
-	}
-	return err
+	return warnUnheard(s, err)
 }
 
 // checkSetOptions returns an error if new options do not fit the others of a stream or a consumer.
@@ -121,15 +108,6 @@ func reportOptions(ctx context.Context, s Session, d state.Desc, set sql.SetOpti
 	if a.Place != nil && d.Consumer == nil {
 		noticeDependent(s, d, a.Independent)
 	}
-}
-
-// mayRename returns an error unless the session may give another name to a stream.
-func mayRename(s Session, d state.Desc) error {
-	err := s.MustOwn(d)
-	if err == nil {
-		_, err = s.MayCreate()
-	}
-	return err
 }
 
 // noticeMove says what a statement about the members of a stream has begun.

@@ -4,42 +4,43 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/quote"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
 // DropStream runs DROP STREAM.
 func DropStream(ctx context.Context, s Session, stmt *sql.DropStream) error {
+	leaders := newEviction(s, stmt.Force)
+	defer leaders.end(ctx)
+	return dropStream(ctx, s, stmt, leaders)
+}
+
+func dropStream(ctx context.Context, s Session, stmt *sql.DropStream, leaders *eviction) error {
 	name, err := s.StreamName(stmt, stmt.Stream)
 	if err != nil {
 		return skipMissingRelation(s, stmt.IfExists, stmt.Stream.Name, err)
 	}
 	var was state.Desc
 	req := catalog.DropRequest{Ref: state.Ref{Name: name}, IfExists: stmt.IfExists, Cascade: stmt.Cascade}
-	req.Guard = func(d state.Desc) error {
-		if d.Consumer == nil {
-			was = d
-		}
-		return s.MustOwn(d)
-	}
-	leader, err := leaderWarning(ctx, s, req.Ref)
+	req.Guard, err = leaders.guard(ctx, req.Ref, func(d state.Desc) ([]state.Desc, error) {
+		was = d
+		return dropVictims(s, stmt.Cascade)(d)
+	})
 	if err != nil {
 		return err
 	}
 	s.WillDrop(req.Ref)
 	dropped, err := s.Cluster().Catalog.Statements.Drop(ctx, req)
-	if err = warnUnheard(s, err); err != nil {
+	if err = leaders.judge(err); err != nil {
 		return err
-	}
-	if dropped && leader != nil {
-		s.Hazards().Warn(hazard.ClaimedName, leader)
 	}
 	if dropped {
 		NoticeArchivedDeleted(s, was, was.Extent().Last.ID+1)
@@ -52,16 +53,45 @@ func DropStream(ctx context.Context, s Session, stmt *sql.DropStream) error {
 	return nil
 }
 
+// dropVictims finds the victims of a DROP: the stream or consumer itself, and with cascade a stream's consumers.
+func dropVictims(s Session, cascade bool) victims {
+	return func(d state.Desc) ([]state.Desc, error) {
+		if err := s.MustOwn(d); err != nil {
+			return nil, err
+		}
+		known := s.Cluster().Catalog.Snapshot()
+		if !cascade {
+			return []state.Desc{d}, known.MayDropTogether([]rights.Stream{d.ForRights()})
+		}
+		return slices.AppendSeq([]state.Desc{d}, known.ConsumersOf(d.ID)), nil
+	}
+}
+
+// withConsumers describes the listed streams and consumers, and the consumers of those streams.
+func withConsumers(known *state.Snapshot, list []rights.Stream) (all []state.Desc) {
+	for _, listed := range list {
+		if d, exists := known.StreamByID(listed.ID); exists {
+			all = slices.AppendSeq(append(all, d), known.ConsumersOf(d.ID))
+		}
+	}
+	return all
+}
+
+// dropByName is the hint of an eviction whose statement has no FORCE.
+func dropByName(d state.Desc) string {
+	if d.Consumer != nil {
+		return fmt.Sprintf("first use DROP CONSUMER %s FORCE", quote.Name(d.Name))
+	}
+	return fmt.Sprintf("first use DROP STREAM %s CASCADE FORCE", quote.Name(d.Name))
+}
+
 // warnUnheard turns an error into a warning if the change is made, and only its writer may not know.
 func warnUnheard(s Session, err error) error {
 	unheard, ok := errors.AsType[*catalog.UnheardError](err)
 	if !ok {
 		return err
 	}
-	who := "its replicas do not say whether a session has claimed it"
-	if unheard.Node != "" {
-		who = fmt.Sprintf("node \"%s\" cannot be reached", unheard.Node)
-	}
+	who := whyUnheard(unheard)
 	if unheard.Consumer {
 		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "the reader of consumer \"%s\" may not know of the change yet",
 			quote.Line(unheard.Stream)).WithDetail("The change is made, but %s. Its ACKs may still be answered.", who))
@@ -73,4 +103,11 @@ func warnUnheard(s Session, err error) error {
 		Detail:  fmt.Sprintf("The change is made, but %s. Until that node learns of it, entries may be read or appended under the old name.", who),
 	})
 	return nil
+}
+
+func whyUnheard(unheard *catalog.UnheardError) string {
+	if unheard.Node == "" {
+		return "its replicas do not say whether a session has claimed it"
+	}
+	return fmt.Sprintf("node \"%s\" cannot be reached", unheard.Node)
 }

@@ -56,6 +56,7 @@ func limitedFor(s Session, stmt *sql.AlterStream) Session {
 func DropTable(ctx context.Context, s Session, stmt *sql.DropTable, refusal error) error {
 	s = tablesOnly{s, "DROP"}
 	var found []sql.Name
+	var consumers []state.Desc
 	for _, name := range stmt.Tables {
 		d, err := s.FindStream(ctx, stmt, name, 0)
 		switch {
@@ -73,15 +74,19 @@ func DropTable(ctx context.Context, s Session, stmt *sql.DropTable, refusal erro
 		if !slices.ContainsFunc(found, func(n sql.Name) bool { return n.Name == name.Name }) {
 			found = append(found, name)
 		}
-		for range s.Cluster().Catalog.Snapshot().ConsumersOf(d.ID) {
-			if !stmt.Cascade {
-				return pgerror.Newf(pgerrcode.DependentObjectsStillExist, "cannot drop table \"%s\" because consumers depend on it", d.Name).
-					WithHint("Use DROP TABLE … CASCADE to drop them too.")
-			}
+		consumers = slices.AppendSeq(consumers, s.Cluster().Catalog.Snapshot().ConsumersOf(d.ID))
+		if len(consumers) > 0 && !stmt.Cascade {
+			return pgerror.Newf(pgerrcode.DependentObjectsStillExist, "cannot drop table \"%s\" because consumers depend on it", d.Name).
+				WithHint("Use DROP TABLE … CASCADE to drop them too.")
 		}
 	}
+	leaders := newEviction(s, stmt.Force)
+	defer leaders.end(ctx)
+	if err := leaders.clear(ctx, consumers); err != nil {
+		return err
+	}
 	for _, name := range found {
-		if err := DropStream(ctx, s, &sql.DropStream{Source: stmt.Source, Stream: name, IfExists: true, Cascade: stmt.Cascade}); err != nil {
+		if err := dropStream(ctx, s, &sql.DropStream{Source: stmt.Source, Stream: name, IfExists: true, Cascade: stmt.Cascade}, leaders); err != nil {
 			return err
 		}
 	}

@@ -80,11 +80,12 @@ type GrantConsumer struct {
 	Roles    []Role
 }
 
-// DropConsumer is DROP CONSUMER [IF EXISTS] c.
+// DropConsumer is DROP CONSUMER [IF EXISTS] c [FORCE].
 type DropConsumer struct {
 	Source
 	Consumer string
 	IfExists bool
+	Force    bool
 }
 
 // AckConsumer is ACK CONSUMER c TO n.
@@ -141,7 +142,7 @@ func (s *GrantConsumer) Parse(p *Parser) {
 
 func (s *DropConsumer) Parse(p *Parser) {
 	s.IfExists = p.Maybe("if", "exists")
-	s.Consumer = p.Identifier()
+	s.Consumer, s.Force = p.Identifier(), p.Maybe("force")
 }
 
 func (s *AckConsumer) Parse(p *Parser) {

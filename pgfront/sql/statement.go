@@ -92,12 +92,13 @@ type CreateStream struct {
 	Options     []Option
 }
 
-// DropStream is DROP STREAM [IF EXISTS] s [CASCADE | RESTRICT].
+// DropStream is DROP STREAM [IF EXISTS] s [CASCADE | RESTRICT] [FORCE].
 type DropStream struct {
 	Source
 	Stream   Name
 	IfExists bool
 	Cascade  bool
+	Force    bool
 }
 
 // AlterStream is ALTER STREAM [IF EXISTS] s followed by one action.

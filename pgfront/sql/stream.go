@@ -34,6 +34,7 @@ func (s *DropStream) Parse(p *Parser) {
 	if s.Cascade = p.Maybe("cascade"); !s.Cascade {
 		p.Maybe("restrict")
 	}
+	s.Force = p.Maybe("force")
 }
 
 func (s *CreateStream) Parse(p *Parser) {
@@ -68,8 +69,11 @@ type (
 	SetOptions struct{ Options []Option }
 	// ResetOptions is RESET (name, …). The options have no values.
 	ResetOptions struct{ Options []Option }
-	// RenameStream is RENAME TO t, of a cluster too.
-	RenameStream struct{ To string }
+	// RenameStream is RENAME TO t [FORCE]. A cluster has it too, without FORCE.
+	RenameStream struct {
+		To    string
+		Force bool
+	}
 	// CancelMove is CANCEL: it takes back a change of the members.
 	CancelMove struct{}
 	// RecoverStream is RECOVER FROM n1, …: the stream goes on with these replicas alone.
@@ -142,7 +146,7 @@ func (p *Parser) alterAction() AlterAction {
 	case p.Maybe("reset"):
 		return ResetOptions{Options: p.OptionNames()}
 	case p.Maybe("rename", "to"):
-		return RenameStream{To: p.Identifier()}
+		return RenameStream{To: p.Identifier(), Force: p.Maybe("force")}
 	case p.Maybe("owner", "to"):
 		return SetOwner{To: p.role()}
 	}

@@ -8,12 +8,13 @@ import (
 )
 
 type (
-	// DropTable is DROP TABLE [IF EXISTS] t, … [CASCADE | RESTRICT].
+	// DropTable is DROP TABLE [IF EXISTS] t, … [CASCADE | RESTRICT] [FORCE].
 	DropTable struct {
 		Source
 		Tables   []Name
 		IfExists bool
 		Cascade  bool
+		Force    bool
 	}
 	// CreateSchema is CREATE SCHEMA IF NOT EXISTS public, with which tools begin.
 	CreateSchema struct{ Source }
@@ -49,6 +50,7 @@ func (s *DropTable) Parse(p *Parser) {
 	if s.Cascade = p.Maybe("cascade"); !s.Cascade {
 		p.Maybe("restrict")
 	}
+	s.Force = p.Maybe("force")
 }
 
 const hintTableAs = "Use CREATE TABLE with a list of columns, and then INSERT … SELECT."

@@ -44,6 +44,8 @@ func (m *measurement) measureConsumers(ctx context.Context) error {
 	}
 	m.tell("memory of all nodes", "%.1f kB a consumer", float64(usageOf(m.cluster).since(before).memory)/1e3/float64(m.consumers))
 	c.run("SELECT * FROM walle.consumers", 1, func(int) string { return "SELECT * FROM walle.consumers" })
+	c.each("", sessions, "RELEASE CONSUMER few%d")
+	c.each("RELEASE CONSUMER", m.consumers, "RELEASE CONSUMER c%d")
 	c.run("DROP STREAM … CASCADE", 1, func(int) string { return "DROP STREAM s CASCADE" })
 	return c.err
 }

@@ -65,12 +65,17 @@ class Cancel(Scene):
         await self.aio.lead(self.name, lead, stop=stop)
         self.assertTrue(self.cleaned)
 
+    def drop_under(self, claim):
+        """Drop the stream without waiting for the lease, which needs the claim's token."""
+        token = claim._lease._candidate.token
+        self.sql(f"CLAIM STREAM @ WITH (token = '{token}', attempt = 1000, lease = '60s'); DROP STREAM @")
+
     async def test_clean_up_after_a_failed_append(self):
         self.sql("CREATE STREAM @ (n int)")
         stop = asyncio.Event()
 
         async def lead(claim):
-            self.sql("SET strict = off; DROP STREAM @")
+            self.drop_under(claim)
             try:
                 await claim.append({"n": 1})
             finally:
@@ -112,7 +117,8 @@ class Cancel(Scene):
         async def lead(claim):
             terms.append(claim.term)
             if len(terms) == 1:
-                self.sql("SET strict = off; DROP STREAM @", "CREATE STREAM @ (n int)")
+                self.drop_under(claim)
+                self.sql("CREATE STREAM @ (n int)")
                 async with asyncio.TaskGroup() as group:
                     group.create_task(claim.append({"n": 1}))
 

@@ -91,7 +91,8 @@ func (a *archiveSite) costOfAppends(ctx context.Context, archived bool, r *recor
 			return 0, err
 		}
 	}
-	if _, err := a.conn.Exec(ctx, "DROP STREAM "+stream); err != nil { // both kinds pay for freeing their space
+	terminate(w.conn)
+	if err := a.drop(ctx, a.conn, stream); err != nil { // both kinds pay for freeing their space
 		return 0, err
 	}
 	backoff.Sleep(ctx, time.Second)

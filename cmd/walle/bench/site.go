@@ -130,14 +130,30 @@ func (s *site) settle() {
 	ctx, cancel := context.WithTimeout(context.Background(), client.Timeout)
 	defer cancel()
 	for _, conn := range s.pipes {
-		_ = conn.SetDeadline(time.Now().Add(client.Timeout))
-		_, _ = conn.Write([]byte{'X', 0, 0, 0, 4}) // Terminate; a broken connection needs none
-		_ = conn.Close()
+		terminate(conn)
 	}
 	for _, conn := range s.open {
 		_ = conn.Close(ctx)
 	}
 	s.pipes, s.open = nil, nil
+}
+
+// terminate closes the session of a pipe cleanly. A connection that is broken or closed needs nothing more.
+func terminate(conn net.Conn) {
+	_ = conn.SetDeadline(time.Now().Add(client.Timeout))
+	_, _ = conn.Write([]byte{'X', 0, 0, 0, 4})
+	_ = conn.Close()
+}
+
+// drop drops a stream of this run. A session that has not ended cleanly leaves a lease, which only FORCE waits for. The
+// first try lacks that word, because release 0.10 does not know it.
+func (s *site) drop(ctx context.Context, conn *pgx.Conn, name string) error {
+	statement := "DROP STREAM IF EXISTS " + name + s.cascade
+	_, err := conn.Exec(ctx, statement)
+	if client.Code(err) == "55006" {
+		_, err = conn.Exec(ctx, statement+" FORCE")
+	}
+	return err
 }
 
 // dropTime limits the time for dropping the streams.
@@ -159,7 +175,7 @@ func (s *site) cleanUp(keep bool) error {
 	for node := range s.nodes {
 		conn, err := s.connect(ctx, node)
 		for len(s.made) > 0 && err == nil {
-			if _, err = conn.Exec(ctx, "DROP STREAM IF EXISTS "+s.made[0]+s.cascade); err == nil {
+			if err = s.drop(ctx, conn, s.made[0]); err == nil {
 				s.made = s.made[1:]
 			}
 		}

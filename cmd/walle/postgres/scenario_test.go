@@ -77,7 +77,7 @@ func TestOneServer_Slow(t *testing.T) {
 	past.stream += "past"
 	past.start().is("/primary").shows(values, "1")
 
-	d.admin("DROP STREAM $s", "CREATE STREAM $s")
+	d.admin("DROP STREAM $s FORCE", "CREATE STREAM $s")
 	b.refuses("may have commits that the stream has lost")
 	a.start().refuses("may have commits that the stream has lost")
 }

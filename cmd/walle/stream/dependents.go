@@ -44,7 +44,7 @@ func trimEffects(cmd *cobra.Command, conn *pgx.Conn, stream string, first, to in
 }
 
 // dropEffects continues the description of a drop, with what it does to the stream's readers and its writer.
-func dropEffects(cmd *cobra.Command, conn *pgx.Conn, stream string, cascade bool) (string, error) {
+func dropEffects(cmd *cobra.Command, conn *pgx.Conn, stream string, flags dropping) (string, error) {
 	list, err := findDependents(cmd, conn, stream)
 	if err != nil {
 		return "", err
@@ -58,8 +58,11 @@ func dropEffects(cmd *cobra.Command, conn *pgx.Conn, stream string, cascade bool
 		}
 	}
 	var effects string
-	if cascade { // otherwise the statement fails if there are any
+	if flags.cascade { // otherwise the statement fails if there are any
 		effects = clause(", and %s", consumers) + clause(", and make %s lost", slots)
+	}
+	if !flags.force { // the statement fails if there is a writer
+		return effects, nil
 	}
 	const query = "SELECT writer FROM walle.writers JOIN walle.streams ON name = stream WHERE stream = $1 AND name = $1 AND writers <> 'any'"
 	var writer string

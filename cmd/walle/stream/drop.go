@@ -13,7 +13,7 @@ import (
 
 // dropping is the flags of walle stream drop.
 type dropping struct {
-	ifExists, cascade bool
+	ifExists, cascade, force bool
 }
 
 func dropCommand(cluster *client.Flags) *cobra.Command {
@@ -29,6 +29,7 @@ func dropCommand(cluster *client.Flags) *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&d.ifExists, "if-exists", false, "succeed if there is no such stream")
 	cmd.Flags().BoolVar(&d.cascade, "cascade", false, "also drop the stream's consumers")
+	cmd.Flags().BoolVar(&d.force, "force", false, "fence its writer and its consumers' readers, and wait for their leases")
 	output.RegisterYes(cmd)
 	return cmd
 }
@@ -58,12 +59,18 @@ func (d *dropping) drop(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 	if d.cascade {
 		statement += " CASCADE"
 	}
-	effects := func() (string, error) { return dropEffects(cmd, conn, name, d.cascade) }
+	if d.force {
+		statement += " FORCE"
+	}
+	effects := func() (string, error) { return dropEffects(cmd, conn, name, *d) }
 	if err := e.confirm(cmd, conn, deed, effects); err != nil {
 		return err
 	}
-	if _, err = conn.Exec(cmd.Context(), statement); client.Code(err) == "2BP01" {
+	switch _, err = conn.Exec(cmd.Context(), statement); client.Code(err) {
+	case "2BP01":
 		return fmt.Errorf("the stream has consumers, which --cascade drops too: %w", err)
+	case "55006":
+		return fmt.Errorf("the stream is in use, and only --force ends another program's claim: %w", err)
 	}
 	return err
 }

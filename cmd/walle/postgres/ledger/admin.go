@@ -59,9 +59,24 @@ func quotaLeft(ctx context.Context, conn *pgx.Conn, stream string) (left int64, 
 }
 
 // SetAside renames the two streams, and creates empty ones with the same placement and local limits. It returns the new
-// name of the former ledger. After an interruption, it can be called again.
+// name of the former ledger, or "" if that is empty and stays. After an interruption, it can be called again.
+//
+// Its session holds the ledger's claim meanwhile. IsHeld recognizes the error if a server has that claim.
 func (a Admin) SetAside(ctx context.Context) (aside string, err error) {
 	err = a.Session(ctx, func(conn *pgx.Conn) error {
+		var tail int64
+		claim := conn.QueryRow(ctx, "CLAIM STREAM "+quote.Delimited(a.Name)+" NOWAIT")
+		if err := claim.Scan(nil, nil, nil, &tail, nil, nil); err != nil {
+			return err
+		}
+		if tail == 0 {
+			_, err := conn.Exec(ctx, "RELEASE STREAM "+quote.Delimited(a.Name))
+			return err
+		}
+		// The last server may have been uploading a backup.
+		if _, err := conn.Exec(ctx, "CLAIM STREAM "+quote.Delimited(a.Name+backupSuffix)+" FORCE"); err != nil {
+			return err
+		}
 		var suffix string
 		if err := conn.QueryRow(ctx, "SELECT '_old_' || stream_id FROM walle.streams WHERE name = $1", a.Name).Scan(&suffix); err != nil {
 			return err

@@ -70,22 +70,14 @@ func UseDirectory(ctx context.Context, c *client.Client, in *instance.Instance, 
 	return aside, s.found(ctx, w)
 }
 
-// setAside renames the streams. It holds the claim meanwhile, so that they are never taken away from a running
-// primary.
+// setAside renames the streams, unless they have a running primary.
 func setAside(ctx context.Context, c *client.Client, cfg Config) (string, error) {
 	if err := ledger.New(c, cfg.Stream, client.Position{}).Prepare(ctx); err != nil && !errors.Is(err, client.ErrTrimmed) {
 		return "", err
 	}
-	claim, err := c.Campaign(ctx, cfg.Stream, client.Options{NoWait: true})
+	aside, err := cfg.Admin.SetAside(ctx)
 	if ledger.IsHeld(err) {
 		return "", fmt.Errorf("the stream has a primary: stop walle postgres on all machines first: %w", err)
 	}
-	if err != nil {
-		return "", err
-	}
-	defer claim.Resign(ctx)
-	if claim.Tail() == 0 {
-		return "", nil
-	}
-	return cfg.Admin.SetAside(ctx)
+	return aside, err
 }

@@ -9,43 +9,46 @@ import (
 	"github.com/walle-log/walle/engine/enginetest"
 )
 
-// Of a CLAIM and a statement that takes the stream's name, exactly one may succeed, however they overlap.
-func TestClaimRacesWithDrop(t *testing.T) {
-	for _, statement := range []string{"DROP STREAM %s", "ALTER STREAM %s RENAME TO %[1]s_old"} {
-		enginetest.Run(t, func(t *testing.T) {
-			s := serve(t, 3)
-			const trip = 2 * time.Millisecond
-			s.nodes.Separate(trip)
-			leader, operator := s.connect(0), s.connect(1)
-			winners := make(map[bool]bool)
-			for i := range 40 {
-				name, headStart := fmt.Sprint("s", i), time.Duration(i-10)*trip/4
-				exec(t, operator, "CREATE STREAM "+name)
-				time.Sleep(time.Second)
-				var claimed, taken error
-				var both sync.WaitGroup
-				both.Go(func() {
-					time.Sleep(headStart)
-					_, claimed = leader.Exec(t.Context(), "CLAIM STREAM "+name+" WITH (renew = 'client')")
-				})
-				both.Go(func() {
-					time.Sleep(-headStart)
-					_, taken = operator.Exec(t.Context(), fmt.Sprintf(statement, name))
-				})
-				both.Wait()
-				what := fmt.Sprintf("%s, %v before CLAIM", fmt.Sprintf(statement, name), headStart)
-				if winners[taken == nil] = true; taken == nil {
-					wantError(t, what, claimed, "42P01")
-				} else {
-					wantError(t, what, taken, "55006")
-					exec(t, leader, "INSERT INTO "+name+" VALUES ('x')")
-				}
+func TestClaimRacesWithDrop(t *testing.T) { raceWithClaim(t, "DROP STREAM %s") }
+
+func TestClaimRacesWithRename(t *testing.T) { raceWithClaim(t, "ALTER STREAM %s RENAME TO %[1]s_old") }
+
+// raceWithClaim demands that exactly one of a CLAIM and a statement that takes the stream's name succeeds, however they
+// overlap.
+func raceWithClaim(t *testing.T, statement string) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 3)
+		const trip = 2 * time.Millisecond
+		s.nodes.Separate(trip)
+		leader, operator := s.connect(0), s.connect(1)
+		winners := make(map[bool]bool)
+		for i := range 40 {
+			name, headStart := fmt.Sprint("s", i), time.Duration(i-10)*trip/4
+			exec(t, operator, "CREATE STREAM "+name)
+			time.Sleep(time.Second)
+			var claimed, taken error
+			var both sync.WaitGroup
+			both.Go(func() {
+				time.Sleep(headStart)
+				_, claimed = leader.Exec(t.Context(), "CLAIM STREAM "+name+" WITH (renew = 'client')")
+			})
+			both.Go(func() {
+				time.Sleep(-headStart)
+				_, taken = operator.Exec(t.Context(), fmt.Sprintf(statement, name))
+			})
+			both.Wait()
+			what := fmt.Sprintf("%s, %v before CLAIM", fmt.Sprintf(statement, name), headStart)
+			if winners[taken == nil] = true; taken == nil {
+				wantError(t, what, claimed, "42P01")
+			} else {
+				wantError(t, what, taken, "55006")
+				exec(t, leader, "INSERT INTO "+name+" VALUES ('x')")
 			}
-			if len(winners) != 2 {
-				t.Errorf("%s: one side has always won", statement)
-			}
-		})
-	}
+		}
+		if len(winners) != 2 {
+			t.Errorf("%s: one side has always won", statement)
+		}
+	})
 }
 
 // A stream whose members do not answer may have a leader. Only FORCE drops it, and not before a lease has passed.

@@ -94,7 +94,7 @@ func TestLongLeaseWithoutMember(t *testing.T) {
 		exec(t, conn, "ALTER CLUSTER walle SET (catalog_replicas = 3)", "CREATE STREAM s WITH (lease = '1s')") // the first waits for the version
 		s.nodes.Nodes[2].Stop()
 		var valid int64
-		if err := conn.QueryRow(t.Context(), "CLAIM STREAM s WITH (lease = '1h')").Scan(nil, nil, nil, nil, nil, &valid); err != nil {
+		if err := conn.QueryRow(t.Context(), "CLAIM STREAM s WITH (lease = '1h', renew = 'client')").Scan(nil, nil, nil, nil, nil, &valid); err != nil {
 			t.Fatal(err)
 		}
 		if d, _ := s.catalogs[0].Snapshot().Stream("s"); valid < time.Minute.Milliseconds() || d.LeaseBound() != time.Hour {

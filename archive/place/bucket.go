@@ -75,17 +75,20 @@ func (b *bucket) findCredentials(ctx context.Context, e endpoint) error {
 	})
 }
 
-// connect makes the client, for the region that the store asks for, and checks that it can list the place.
+// connect makes the client, and checks that it can list the place.
 //
 // Stores that keep objects as files turn a//b into a/b in some requests and not in others, so b.prefix is clean.
 // The prefix as it was typed is used only if the store has keys with exactly that prefix.
 func (b *bucket) connect(ctx context.Context, e endpoint, typed string) error {
-	b.client = e.client(b.name)
-	_, err := b.firstKey(ctx, b.prefix)
-	if region := expectedRegion(err); region != "" && region != e.config.Region {
-		e.config.Region = region
-		b.client = e.client(b.name)
-		_, err = b.firstKey(ctx, b.prefix)
+	err := b.reach(ctx, e)
+	// The endpoint may be the bucket's own URL. But a store's host may also happen to begin with the name of a bucket.
+	if store, ok := e.withoutBucket(b.name); ok && err != nil {
+		first := b.client
+		if b.reach(ctx, store) == nil {
+			err = nil
+		} else {
+			b.client = first
+		}
 	}
 	if typed != b.prefix && b.answered.Load() {
 		key, err := b.firstKey(ctx, typed)
@@ -108,6 +111,18 @@ func (b *bucket) connect(ctx context.Context, e endpoint, typed string) error {
 	return fmt.Errorf("%w, at %s", err, e)
 }
 
+// reach makes a client for the region that the store asks for, and lists the place with it.
+func (b *bucket) reach(ctx context.Context, e endpoint) error {
+	b.client = e.client(b.name)
+	_, err := b.firstKey(ctx, b.prefix)
+	if region := expectedRegion(err); region != "" && region != e.config.Region {
+		e.config.Region = region
+		b.client = e.client(b.name)
+		_, err = b.firstKey(ctx, b.prefix)
+	}
+	return err
+}
+
 func (b *bucket) String() string { return "s3://" + b.name + "/" + b.prefix }
 
 func (b *bucket) Put(ctx context.Context, name string, data []byte) error {
@@ -121,12 +136,24 @@ type condition struct{ ifMatch, ifNoneMatch *string }
 // header is signed, so the body needs no second hash, which the SDK would compute without TLS.
 func (b *bucket) put(ctx context.Context, name string, data []byte, c condition) error {
 	sum := md5.Sum(data)
-	_, err := b.client.PutObject(ctx, &s3.PutObjectInput{
+	out, err := b.client.PutObject(ctx, &s3.PutObjectInput{
 		Bucket: &b.name, Key: aws.String(b.prefix + name), Body: bytes.NewReader(data),
 		IfMatch: c.ifMatch, IfNoneMatch: c.ifNoneMatch,
 		ContentMD5: aws.String(base64.StdEncoding.EncodeToString(sum[:])),
 	}, s3.WithAPIOptions(v4.SwapComputePayloadSHA256ForUnsignedPayloadMiddleware))
+	if err == nil && aws.ToString(out.ETag) == "" {
+		return b.readBack(ctx, name, data)
+	}
 	return err
+}
+
+// readBack checks a write whose answer has no ETag. The SDK takes any status 200 for a success, even a proxy's web page.
+func (b *bucket) readBack(ctx context.Context, name string, data []byte) error {
+	var d download
+	if err := b.fetch(ctx, name, &d); err != nil || !bytes.Equal(d.data.Bytes(), data) {
+		return errors.New("the answer is not a receipt of S3, and the file cannot be read back")
+	}
+	return nil
 }
 
 func (b *bucket) Remove(ctx context.Context, name string) error {

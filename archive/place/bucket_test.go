@@ -338,3 +338,39 @@ func TestLease(t *testing.T) {
 		})
 	}
 }
+
+// A write must not count as done because a proxy has answered it with a page of its own.
+func TestWebPageIsNoReceipt(t *testing.T) {
+	simulate(t, "", func(t *testing.T, s *store) {
+		p := s.place(t)
+		must(t, p.Put(t.Context(), "file", []byte("old")))
+		var swallowed atomic.Bool
+		s.follow(func(w http.ResponseWriter, r *http.Request) bool {
+			return r.Method == "PUT" && !swallowed.Swap(true) && refuse(w, r, 200, "", "Down for maintenance")
+		})
+		must(t, p.Put(t.Context(), "file", []byte("new")))
+		if data, err := p.Get(t.Context(), "file"); string(data) != "new" {
+			t.Fatalf("the file has %q: %v", data, err)
+		}
+	})
+}
+
+// A host that begins with the bucket's name may be that of the bucket, or that of the store.
+func TestBucketInHost(t *testing.T) {
+	for name, ownsHost := range map[string]bool{"the bucket's": true, "the store's": false} {
+		simulate(t, name, func(t *testing.T, s *store) {
+			s.follow(func(w http.ResponseWriter, r *http.Request) bool {
+				if r.Host != "bkt.store.invalid" {
+					t.Errorf("a request for %s", r.Host)
+				}
+				if ownsHost {
+					r.URL.Path = "/bkt" + r.URL.Path
+				}
+				return false
+			})
+			p, err := s.open(t, "bkt/p", "http://bkt.store.invalid")
+			must(t, err)
+			conforms(t, p)
+		})
+	}
+}

@@ -26,6 +26,7 @@ type endpoint struct {
 	retryTimeout time.Duration // as in Options
 	config       aws.Config    // the region, the credentials and the HTTP client
 	url          *url.URL      // nil for Amazon's public hosts, of which the region selects one
+	bucketInHost bool          // requests name the bucket in front of the host of url, and not in the path
 }
 
 // defaultRegion is what stores without regions expect.
@@ -114,6 +115,16 @@ func (e endpoint) String() string {
 	return e.url.String()
 }
 
+// withoutBucket returns the store's endpoint, if e has the form https://BUCKET.HOST.
+func (e endpoint) withoutBucket(bucket string) (_ endpoint, ok bool) {
+	if e.url == nil {
+		return e, false
+	}
+	e.url, e.bucketInHost = new(*e.url), true
+	e.url.Host, ok = strings.CutPrefix(e.url.Host, bucket+".")
+	return e, ok
+}
+
 // client returns a client that makes one attempt for each call, and uses only what all stores understand.
 func (e endpoint) client(bucket string) *s3.Client {
 	return s3.NewFromConfig(e.config, func(o *s3.Options) {
@@ -124,7 +135,7 @@ func (e endpoint) client(bucket string) *s3.Client {
 				base.Path = ""
 			}
 			o.BaseEndpoint = aws.String(base.String())
-			o.UsePathStyle = !amazonHost.MatchString(base.Host) && !strings.HasSuffix(base.Host, ".aliyuncs.com")
+			o.UsePathStyle = !e.bucketInHost && !amazonHost.MatchString(base.Host) && !strings.HasSuffix(base.Host, ".aliyuncs.com")
 			o.EndpointOptions.UseFIPSEndpoint = aws.FIPSEndpointStateDisabled
 			o.EndpointOptions.UseDualStackEndpoint = aws.DualStackEndpointStateDisabled
 		}

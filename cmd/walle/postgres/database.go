@@ -89,7 +89,7 @@ func (d database) server(ctx context.Context, name string) (roster.Server, error
 func (d database) askPrimary(ctx context.Context, action roster.Action) error {
 	primary, err := d.server(ctx, "")
 	if err == nil {
-		_, err = d.roster.Ask(ctx, primary, action)
+		_, err = d.roster.Ask(ctx, primary, roster.Request{Action: action})
 	}
 	return err
 }

@@ -84,3 +84,30 @@ func TestMaintenance_Slow(t *testing.T) {
 	a.appendTo("pg_hba.conf", "nonsense")
 	d.declines("pg_hba.conf would keep PostgreSQL from starting", "restart")
 }
+
+// No command may empty unlogged tables unasked. A subscription must wait for the stream, and must not run in a restored
+// copy. Nor must the archiver.
+func TestHiddenLosses_Slow(t *testing.T) {
+	longtest.Slow(t)
+	d := newDatabase(t)
+	a := d.primary()
+	b := d.standby("b")
+	a.sql("CREATE UNLOGGED TABLE cache AS SELECT 7 AS n")
+	d.declines("--empty-unlogged", "restart")
+	d.declines("--empty-unlogged", "switch")
+	a.shows("TABLE cache", "7")
+	d.does("restart", "--name", b.name)
+	d.does("restart", "--empty-unlogged")
+	a.shows("SELECT count(*) FROM cache", "0")
+
+	const subscription = "SELECT subsynccommit || ' ' || subenabled FROM pg_subscription"
+	a.sql("CREATE SUBSCRIPTION feed CONNECTION 'host=127.0.0.1 port=1 password=x' PUBLICATION p WITH (connect = false)",
+		"ALTER SUBSCRIPTION feed ENABLE", "ALTER SYSTEM SET archive_mode = on")
+	a.shows(subscription, "on true")
+	d.does("backup")
+	restored := d.machine("copy")
+	d.does("restore", "--data", restored.data)
+	defer restored.plain()()
+	restored.shows(subscription, "on false")
+	restored.shows("SHOW archive_mode", "off")
+}

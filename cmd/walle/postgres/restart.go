@@ -13,6 +13,7 @@ import (
 
 func restartCommand() *cobra.Command {
 	var name string
+	var emptyUnlogged bool
 	var timeout time.Duration
 	cmd := remote(&cobra.Command{
 		Use:   "restart [flags] STREAM",
@@ -23,7 +24,7 @@ returns when the server is back.`,
 	}, func(ctx context.Context, d database) error {
 		ctx, cancel := context.WithTimeoutCause(ctx, timeout, errors.New("the server is not back yet: see walle postgres list"))
 		defer cancel()
-		s, err := restart(ctx, d, name)
+		s, err := restart(ctx, d, name, emptyUnlogged)
 		if err != nil {
 			return err
 		}
@@ -31,10 +32,11 @@ returns when the server is back.`,
 	})
 	cmd.Flags().StringVar(&name, "name", "", "the server's `name` (default: the primary)")
 	cmd.Flags().DurationVar(&timeout, "timeout", 3*time.Minute, "how long to wait for the server")
+	cmd.Flags().BoolVar(&emptyUnlogged, "empty-unlogged", false, "accept that this empties unlogged tables")
 	return cmd
 }
 
-func restart(ctx context.Context, d database, name string) (now roster.Server, err error) {
+func restart(ctx context.Context, d database, name string, emptyUnlogged bool) (now roster.Server, err error) {
 	before, err := d.server(ctx, name)
 	if err != nil {
 		return now, err
@@ -42,7 +44,7 @@ func restart(ctx context.Context, d database, name string) (now roster.Server, e
 	if !before.Running() {
 		return now, fmt.Errorf("%q is %s: start walle postgres on its machine", name, before.Role)
 	}
-	sent, err := d.roster.Ask(ctx, before, roster.Restart)
+	sent, err := d.roster.Ask(ctx, before, roster.Request{Action: roster.Restart, EmptyUnlogged: emptyUnlogged})
 	if err != nil {
 		return now, err
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/walle-log/walle/cmd/walle/output"
 	"github.com/walle-log/walle/cmd/walle/postgres/ledger"
 	"github.com/walle-log/walle/cmd/walle/postgres/supervisor"
-	"github.com/walle-log/walle/engine/clock"
 )
 
 func restoreCommand() *cobra.Command {
@@ -45,9 +44,6 @@ a new stream.`,
 			}
 			defer c.Close()
 			l := ledger.New(c, args[0], walle.Position{})
-			if err := warnOfFutureDates(cmd, l, args[0], t); err != nil {
-				return err
-			}
 			supplied, err := supervisor.Restore(cmd.Context(), in, l, t)
 			if err != nil {
 				return err
@@ -56,7 +52,7 @@ a new stream.`,
 				output.Warner(cmd)("the backup lacks " + strings.Join(supplied, ", ") +
 					": the copy has defaults instead, and admits only local users under their own names")
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "Restored the database into %s.\n", in.Data)
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "Restored the database into %s, with its subscriptions and archiving turned off.\n", in.Data)
 			return err
 		},
 	}
@@ -64,19 +60,6 @@ a new stream.`,
 	cmd.Flags().StringVar(&until, "until", "", "the `time`, with its zone (default: now)")
 	cluster.Register(cmd.Flags())
 	return cmd
-}
-
-// warnOfFutureDates says so if a restore to a time may lack commits, because their entries got the date of a wrong clock.
-func warnOfFutureDates(cmd *cobra.Command, l *ledger.Ledger, stream string, until time.Time) error {
-	if until.IsZero() {
-		return nil
-	}
-	last, err := l.LastTime(cmd.Context())
-	if err == nil && clock.IsFuture(last, time.Now()) {
-		output.Warner(cmd)(fmt.Sprintf("stream %q has entries that are dated in the future (%s), because clocks were wrong: "+
-			"--until leaves out all commits since that fault", stream, last.Format(time.RFC3339)))
-	}
-	return err
 }
 
 // parseUntil accepts RFC 3339 and PostgreSQL's output. It requires a zone, since a guess could be hours off.

@@ -16,6 +16,7 @@ import (
 
 func switchCommand() *cobra.Command {
 	var to string
+	var emptyUnlogged bool
 	var timeout time.Duration
 	cmd := remote(&cobra.Command{
 		Use:   "switch [flags] STREAM",
@@ -27,7 +28,7 @@ new primary accepts commits.`,
 		ctx, cancel := context.WithTimeoutCause(ctx, timeout,
 			errors.New("the switch is not complete, but may still happen: see walle postgres list"))
 		defer cancel()
-		primary, err := switchOver(ctx, d, to)
+		primary, err := switchOver(ctx, d, to, emptyUnlogged)
 		if err != nil {
 			return err
 		}
@@ -35,10 +36,11 @@ new primary accepts commits.`,
 	})
 	cmd.Flags().StringVar(&to, "to", "", "the `name` of the new primary (default: by priority, and then by lag)")
 	cmd.Flags().DurationVar(&timeout, "timeout", 3*time.Minute, "how long to wait for the new primary")
+	cmd.Flags().BoolVar(&emptyUnlogged, "empty-unlogged", false, "accept that this empties unlogged tables")
 	return cmd
 }
 
-func switchOver(ctx context.Context, d database, to string) (roster.Server, error) {
+func switchOver(ctx context.Context, d database, to string, emptyUnlogged bool) (roster.Server, error) {
 	servers, err := d.servers(ctx)
 	if err != nil {
 		return roster.Server{}, err
@@ -48,7 +50,7 @@ func switchOver(ctx context.Context, d database, to string) (roster.Server, erro
 		return primary, err
 	}
 	if successor.CheckRevision() == nil { // its last report may be out of date, for better or worse
-		if _, err := d.roster.Ask(ctx, successor, roster.Check); err != nil {
+		if _, err := d.roster.Ask(ctx, successor, roster.Request{Action: roster.Check, EmptyUnlogged: emptyUnlogged}); err != nil {
 			return primary, fmt.Errorf("the standby could not take over: %w", err)
 		}
 	}

@@ -19,9 +19,6 @@ SELECT format('%s for role %s in database %s: these commits can be lost', settin
        unnest(setconfig) AS setting
  WHERE setting ~* '^synchronous_commit=(off|local|false|no|0)$'
 UNION ALL
-SELECT format('synchronous_commit=%s for subscription %I: a failover can lose its rows', subsynccommit, subname)
-  FROM pg_subscription WHERE subsynccommit ~* '^(off|local|false|no|0)$'
-UNION ALL
 SELECT format('%s in %s is ignored: walle postgres has to set it', name, sourcefile)
   FROM pg_file_settings WHERE lower(name) = ANY (string_to_array($1, ',')) AND setting <> current_setting(name, true)
 UNION ALL

@@ -4,12 +4,14 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/walle-log/walle/client"
 	"github.com/walle-log/walle/cmd/walle/postgres/decide"
+	"github.com/walle-log/walle/engine/clock"
 )
 
 // Ledger reads the streams of one database. It remembers the newest entry that it has read or written, and fails with
@@ -149,12 +151,6 @@ func (l *Ledger) search(ctx context.Context, last entry, reached func(entry) boo
 	return found, nil
 }
 
-// LastTime returns the time of the last entry.
-func (l *Ledger) LastTime(ctx context.Context) (time.Time, error) {
-	_, last, err := l.load(ctx)
-	return last.stored.Time, err
-}
-
 // Until returns a view of the ledger that ends with the last entry appended by time t, and the backups from which that
 // view can be restored. The zero time stands for now.
 func (l *Ledger) Until(ctx context.Context, t time.Time) (*Ledger, []decide.Backup, error) {
@@ -176,5 +172,15 @@ func (l *Ledger) Until(ctx context.Context, t time.Time) (*Ledger, []decide.Back
 		return nil, nil, err
 	}
 	view.until = client.Position{Stream: next.stored.Stream, Entry: next.stored.Entry - 1}
+	if clock.IsFuture(next.stored.Time, time.Now()) { // its true time is not known, and may be before t
+		included, err := l.get(ctx, view.until.Entry)
+		if err != nil {
+			return nil, nil, err
+		}
+		if t.After(included.stored.Time) {
+			return nil, nil, fmt.Errorf("the commits after %s are dated in the future, because clocks were wrong: "+
+				"give that time or an earlier one to --until, or leave it out", included.stored.Time.UTC().Format(time.RFC3339Nano))
+		}
+	}
 	return view, backups, nil
 }

@@ -26,6 +26,8 @@ type Request struct {
 	ID     string `json:"id"`
 	Server string `json:"server"`
 	Action Action `json:"action"`
+	// EmptyUnlogged accepts that a Restart of the primary, or the switch after a Check, empties unlogged tables.
+	EmptyUnlogged bool `json:"empty_unlogged,omitempty"`
 }
 
 // Answer is the outcome of the request with the same ID.
@@ -43,8 +45,8 @@ func (s Server) CheckRevision() error {
 }
 
 // Ask sends a request, and waits for its answer for as long as the server keeps reporting from the same run of PostgreSQL.
-// It returns the position of the request.
-func (r Roster) Ask(ctx context.Context, s Server, action Action) (client.Position, error) {
+// It fills in the request's ID and Server, and returns its position.
+func (r Roster) Ask(ctx context.Context, s Server, request Request) (client.Position, error) {
 	if err := s.CheckRevision(); err != nil {
 		return client.Position{}, err
 	}
@@ -52,7 +54,7 @@ func (r Roster) Ask(ctx context.Context, s Server, action Action) (client.Positi
 	defer cancel(nil)
 	silence := time.AfterFunc(2*Stale, func() { cancel(fmt.Errorf("%q does not answer", s.Name)) })
 	defer silence.Stop()
-	request := Request{ID: rand.Text(), Server: s.Name, Action: action}
+	request.ID, request.Server = rand.Text(), s.Name
 	sent, err := r.Send(ctx, Message{Switch: &Switch{}, Request: &request})
 	if err != nil {
 		return sent, err

@@ -45,7 +45,7 @@ func TestLostRequest_Slow(t *testing.T) {
 	must(err)
 
 	asked, stop := beside(ctx, func(ctx context.Context) error {
-		_, err := r.Ask(ctx, servers[0], roster.Pause)
+		_, err := r.Ask(ctx, servers[0], roster.Request{Action: roster.Pause})
 		return err
 	})
 	defer stop()

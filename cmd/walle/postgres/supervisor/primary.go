@@ -73,6 +73,7 @@ func (p *primary) takeOver(replayed wal.Position) error {
 	p.run.spawn(p.shipper.ship)
 	p.run.spawn(p.shipper.keepConfirming)
 	p.run.spawn(p.watchShipping)
+	p.run.spawn(func() error { return p.watchSubscriptions(p.run) })
 	return p.member.seal()
 }
 
@@ -134,7 +135,7 @@ func (p *primary) serveWrites(ctx context.Context) (successor string, err error)
 				backups.request(request)
 				continue
 			}
-			err := p.act(ctx, request.Action)
+			err := p.act(ctx, request)
 			p.status.answer(request, err)
 			if err == nil && request.Action == roster.Restart {
 				return p.Name, nil
@@ -143,13 +144,16 @@ func (p *primary) serveWrites(ctx context.Context) (successor string, err error)
 	}
 }
 
-func (p *primary) act(ctx context.Context, action roster.Action) error {
-	switch action {
+func (p *primary) act(ctx context.Context, request roster.Request) error {
+	switch request.Action {
 	case roster.Pause:
 		return p.writer.Pin(p.Name)
 	case roster.Resume:
 		return p.writer.Pin("")
 	case roster.Restart:
+		if err := p.checkUnlogged(request); err != nil {
+			return err
+		}
 		return p.checkRestart(ctx, p.run)
 	}
 	return errors.New("it is the primary")

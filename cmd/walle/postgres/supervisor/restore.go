@@ -42,6 +42,9 @@ func Restore(ctx context.Context, in *instance.Instance, l *ledger.Ledger, until
 	if err := replay(ctx, in.Draft(), past, state); err != nil {
 		return nil, err
 	}
+	if err := in.Draft().Detach(ctx); err != nil {
+		return nil, err
+	}
 	_, err = in.Install(ctx)
 	return supplied, err
 }

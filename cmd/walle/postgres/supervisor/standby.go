@@ -150,7 +150,9 @@ func (b *standby) answer(ctx context.Context) error {
 			err := errors.New("it is not the primary")
 			switch request.Action {
 			case roster.Check:
-				err = b.checkReadiness(ctx)
+				if err = b.checkReadiness(ctx); err == nil { // by then it has replayed the creation of a table
+					err = b.checkUnlogged(request)
+				}
 			case roster.Restart:
 				err = b.checkRestart(ctx, b.run)
 			}

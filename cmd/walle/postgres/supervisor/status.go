@@ -21,6 +21,7 @@ const (
 	aboutStream
 	aboutSettings
 	aboutTables
+	aboutSubscriptions
 	aboutBackups
 	aboutUpload
 	aboutRoom

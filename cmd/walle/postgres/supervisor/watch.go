@@ -127,6 +127,31 @@ func (s *supervisor) watchSettings(r *run) error {
 	})
 }
 
+// watchSubscriptions keeps the subscriptions of a primary from confirming rows that the stream lacks.
+func (s *supervisor) watchSubscriptions(r *run) error {
+	defer s.status.warn(aboutSubscriptions)
+	return poll(r.ctx, time.Second, func() (bool, error) {
+		ctx, cancel := context.WithTimeout(r.ctx, minSilence)
+		defer cancel()
+		done, err := r.SynchronizeSubscriptions(ctx)
+		for _, statement := range done {
+			s.Log.Info("altered a subscription, so that a failover keeps its rows", "statement", statement)
+		}
+		if err == nil || errors.Is(err, instance.ErrAsynchronous) { // other watchers report a server that does not answer
+			s.status.warnOf(aboutSubscriptions, err)
+		}
+		return false, nil
+	})
+}
+
+// checkUnlogged refuses a restart or a switch that would empty tables, unless the operator has accepted that.
+func (s *supervisor) checkUnlogged(request roster.Request) error {
+	if s.EmptyUnlogged || request.EmptyUnlogged || !s.in.HasUnlogged() {
+		return nil
+	}
+	return errors.New("that would empty the unlogged tables: change them with ALTER TABLE … SET LOGGED, or pass --empty-unlogged")
+}
+
 // watchTables warns of unlogged tables. Plain PostgreSQL keeps their rows over a clean restart, but a standby does not (P3).
 func (s *supervisor) watchTables(r *run) error {
 	return poll(r.ctx, time.Minute, func() (bool, error) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"strings"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/internal/usertext"
 	"github.com/walle-log/walle/pgfront/password"
 )
 
@@ -30,10 +32,10 @@ func readPassword(file string) (secret string, err error) {
 
 // passwordIn returns the only line of a file. Editors, and shells of Windows, add what is not part of it.
 func passwordIn(text []byte) (string, error) {
-	if bytes.HasPrefix(text, []byte("\xff\xfe")) || bytes.HasPrefix(text, []byte("\xfe\xff")) {
-		return "", errors.New("is written in UTF-16: save it in UTF-8")
+	text, err := io.ReadAll(usertext.NewReader(bytes.NewReader(text)))
+	if err != nil {
+		return "", err
 	}
-	text = bytes.TrimPrefix(text, []byte("\xef\xbb\xbf"))
 	text = bytes.TrimSuffix(bytes.TrimSuffix(text, []byte("\n")), []byte("\r"))
 	switch {
 	case len(text) == 0:

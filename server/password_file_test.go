@@ -21,7 +21,7 @@ func TestPasswordIn(t *testing.T) {
 		{"\n", "", "has no password"},
 		{"secret\n\n", "", "more than one line"},
 		{"a\r\nb\r\n", "", "more than one line"},
-		{"\xff\xfes\x00e\x00", "", "UTF-16"},
+		{"\xff\xfes\x00e\x00\r\x00\n\x00", "se", ""},
 		{"a\x00b", "", "zero byte"},
 	} {
 		got, err := passwordIn([]byte(test.text))

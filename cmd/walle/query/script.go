@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5/pgconn"
-	encodings "golang.org/x/text/encoding/unicode"
 
+	"github.com/walle-log/walle/internal/usertext"
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
@@ -72,21 +72,16 @@ func ReadScript(name string, file io.Reader) (statements []Statement, err error)
 }
 
 func readText(file io.Reader) (string, error) {
-	data, err := io.ReadAll(io.LimitReader(file, scriptMax+1))
+	data, err := io.ReadAll(io.LimitReader(usertext.NewReader(file), scriptMax+1))
 	switch {
-	case err != nil, len(data) < 2:
+	case err != nil:
 	case len(data) > scriptMax:
 		err = errors.New("the file has more than 64 MiB; use walle load for data, or psql: walle sql -- -f FILE")
-	case bytes.HasPrefix(data, []byte{0xff, 0xfe}), data[1] == 0:
-		data, err = encodings.UTF16(encodings.LittleEndian, encodings.UseBOM).NewDecoder().Bytes(data)
-	case bytes.HasPrefix(data, []byte{0xfe, 0xff}), data[0] == 0:
-		data, err = encodings.UTF16(encodings.BigEndian, encodings.UseBOM).NewDecoder().Bytes(data)
+	case bytes.IndexByte(data, 0) >= 0:
+		err = errors.New("the file is not text in UTF-8, or in UTF-16 with a byte order mark; unpack it, or save it as UTF-8")
 	}
-	if err == nil && bytes.IndexByte(data, 0) >= 0 {
-		err = errors.New("the file is not text in UTF-8 or UTF-16; unpack it, or save it as plain text")
-	}
-	const byteOrderMark, endOfFileInDOS = "\ufeff", "\x1a"
-	return strings.TrimSuffix(strings.TrimLeft(string(data), byteOrderMark), endOfFileInDOS), err
+	const endOfFileInDOS = "\x1a"
+	return strings.TrimSuffix(string(data), endOfFileInDOS), err
 }
 
 // checkToken refuses what the server would misread. To SQL, every character beyond ASCII is a letter, so a no-break

@@ -15,10 +15,8 @@ func TestReadScript(t *testing.T) {
 	files := []string{script, "\ufeff" + script, script + ";\n-- end\n\x1a", strings.ReplaceAll(script, "\n", "\r\n"),
 		strings.ReplaceAll(script, "\n", "\r"), strings.ReplaceAll(script, "é", "\xe9")}
 	for _, order := range []unicode.Endianness{unicode.LittleEndian, unicode.BigEndian} {
-		for _, mark := range []unicode.BOMPolicy{unicode.UseBOM, unicode.IgnoreBOM} {
-			file, _ := unicode.UTF16(order, mark).NewEncoder().String(script)
-			files = append(files, file)
-		}
+		file, _ := unicode.UTF16(order, unicode.UseBOM).NewEncoder().String(script)
+		files = append(files, file)
 	}
 	for _, file := range files {
 		list, err := ReadScript("f", strings.NewReader(file))

@@ -6,6 +6,8 @@
 //  2. The producer dies in the middle of a line, which closes the pipe.
 //  3. One thread of walle reads the end of the input, while another one has yet to handle the signal.
 //
+// A service manager signals one process after the other, so the signal may even be sent after the end of the input.
+//
 // The command would store the cut-off line. So a command that stores its input reads it through Reader.
 package interrupt
 
@@ -39,19 +41,42 @@ func Context() (ctx context.Context, stop func()) {
 	return ctx, stop
 }
 
+// signalLag is how long after the death of a pipe's writer this process may get the same signal.
+const signalLag = 100 * time.Millisecond
+
 // Reader returns a reader that ends with Err instead of io.EOF if ctx has ended, or if a signal that ends ctx was sent
-// before the end of the input.
-func Reader(ctx context.Context, from io.Reader) io.Reader { return reader{ctx, from} }
+// before the end of the input. If a pipe ends within a line, the reader also waits a moment for such a signal.
+func Reader(ctx context.Context, from io.Reader) io.Reader { return &reader{ctx: ctx, from: from} }
 
 type reader struct {
-	ctx  context.Context
-	from io.Reader
+	ctx     context.Context
+	from    io.Reader
+	midLine bool // the last byte so far is no line feed
 }
 
-func (r reader) Read(p []byte) (int, error) {
+func isPipe(r io.Reader) bool {
+	file, ok := r.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := file.Stat()
+	return err == nil && info.Mode()&(os.ModeNamedPipe|os.ModeSocket) != 0
+}
+
+func (r *reader) Read(p []byte) (int, error) {
 	n, err := r.from.Read(p)
+	if n > 0 {
+		r.midLine = p[n-1] != '\n'
+	}
 	if err != io.EOF {
 		return n, err
+	}
+	if r.midLine && isPipe(r.from) {
+		r.midLine = false
+		select {
+		case <-r.ctx.Done():
+		case <-time.After(signalLag):
+		}
 	}
 	if received, ok := r.ctx.Value(receivedKey{}).(chan os.Signal); ok {
 		awaitDelivery()

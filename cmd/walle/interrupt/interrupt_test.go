@@ -1,11 +1,13 @@
 package interrupt
 
 import (
+	"context"
 	"io"
 	"os"
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 )
 
 // killed is the end of a pipe whose writer has died of a signal that this process gets too.
@@ -38,5 +40,26 @@ func TestEnd(t *testing.T) {
 	defer stop()
 	if text, err := io.ReadAll(Reader(ctx, strings.NewReader("one\ntwo"))); string(text) != "one\ntwo" || err != nil {
 		t.Fatalf("read %q, %v", text, err)
+	}
+}
+
+// A service manager may signal the writer of a pipe first. The line that the writer has left must not pass for whole.
+func TestSignalAfterEnd(t *testing.T) {
+	for input, want := range map[string]error{"one\ntw": Err, "one\n": nil} {
+		from, to, err := os.Pipe()
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer from.Close()
+		if _, err := to.WriteString(input); err != nil || to.Close() != nil {
+			t.Fatal(err)
+		}
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), signalLag/2)
+			defer cancel()
+			if _, err := io.ReadAll(Reader(ctx, from)); err != want {
+				t.Errorf("%q ends with %v", input, err)
+			}
+		})
 	}
 }

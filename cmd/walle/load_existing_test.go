@@ -41,12 +41,11 @@ func TestLoadBehindCounter_Slow(t *testing.T) {
 		return launch(t, append([]string{"load", "--dsn", n.dsn(), "paid", inputFile(t, "paid.csv", text)}, flags...)...)
 	}
 	const setval = "SELECT setval(pg_get_serial_sequence('paid', 'id'), max(id)) FROM paid"
-	history := "id,data,receipt\n"
 	var want []string
 	for i := 1; i <= 20; i++ {
-		history, want = history+fmt.Sprintf("%d,old%[1]d,%[1]d\n", i), append(want, fmt.Sprint("old", i))
+		execute(t, conn, fmt.Sprintf("INSERT INTO paid VALUES (%d, 'old%[1]d', %[1]d)", i))
+		want = append(want, fmt.Sprint("old", i))
 	}
-	load(history).wantExit(exitOK, setval)
 
 	const today = "data,receipt\na,101\nold1,102\nb,2\nc,\nd,101\ne,103\n"
 	load("data\nnew\n").wantExit(exitRefused, "setval")
@@ -55,4 +54,26 @@ func TestLoadBehindCounter_Slow(t *testing.T) {
 	execute(t, conn, setval)
 	load(today, "--skip-existing").wantExit(exitOK, "3 rows were appended to stream paid, and 3 keys")
 	wantLines(t, conn, "paid", append(want, "a", "c", "e"))
+}
+
+// The counter must continue after the numbers that a load gives, and never move back. A role that may not move it must
+// append nothing.
+func TestLoadMovesCounter_Slow(t *testing.T) {
+	longtest.Slow(t)
+	t.Parallel()
+	n := nodes(t, 1)[0]
+	n.wantServing(n.launch(t, n.alone()...))
+	conn := n.dial(t)
+	execute(t, conn, "CREATE TABLE paid (id serial PRIMARY KEY, data text)", "CREATE ROLE clerk", "GRANT INSERT ON paid TO clerk")
+	load := func(role, text string) *process {
+		return launch(t, "load", "--dsn", n.sql+"?role="+role, "paid", inputFile(t, "paid.csv", text))
+	}
+	load("clerk", "id,data\n300,a\n").wantExit(exitRefused, "42501", "SELECT setval(pg_get_serial_sequence('paid', 'id'), 300)")
+	load("none", "id,data\n300,a\n-5,b\n").wantExit(exitOK)
+	load("clerk", "id,data\n7,c\n").wantExit(exitOK)
+	var id int
+	if err := conn.QueryRow(t.Context(), "INSERT INTO paid (data) VALUES ('d') RETURNING id").Scan(&id); err != nil || id <= 300 {
+		t.Errorf("the counter draws %d, %v", id, err)
+	}
+	wantLines(t, conn, "paid", []string{"a", "b", "c", "d"})
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -164,15 +163,11 @@ func TestRowsSurviveEveryCopy_Slow(t *testing.T) {
 		if len(types) > 1 {
 			c.wantCopy(stream, columns, plain, "append")
 			c.wantCopy(stream, columns, plain, "load")
-		} else if !strings.Contains(said, "which a plain line cannot show") {
+		} else if !strings.Contains(said, "error: the value of entry") {
 			t.Errorf("tail of (%s) says %q", columns, said)
 		}
 	}
 
-	// In CSV it would get an apostrophe, of which walle load warns.
-	for i := range all {
-		all[i] = slices.DeleteFunc(all[i], func(value string) bool { return value == "-Infinity" })
-	}
 	stream, columns := c.fill(all...)
 	c.wantCopy(stream, columns, export(stream, "csv"), "load", "--ignore-unknown")
 
@@ -184,6 +179,16 @@ func TestRowsSurviveEveryCopy_Slow(t *testing.T) {
 			t.Errorf("lines of %s: %q, and %q", typ, plain, said)
 		}
 		c.wantCopy(stream, "v "+typ, lines, "load", "--format", "lines")
+		c.wantCopy(stream, "v "+typ, "\ufeff"+lines, "append")
+		c.run("", "append", stream, "x\ny")
+		if plain, said := c.run("", "tail", "--raw", stream); plain != lines+"x\ny\n" || said != "" {
+			t.Errorf("raw values of %s: %q, and %q", typ, plain, said)
+		}
+
+		marked := c.create("v " + typ)
+		c.run("", "append", marked, "\ufeffa")
+		plain, _ := c.run("", "tail", marked)
+		c.wantCopy(marked, "v "+typ, plain, "append")
 	}
 	testAppendDoubts(c)
 }
@@ -194,13 +199,13 @@ func testAppendDoubts(c *copier) {
 	for _, test := range []struct{ columns, argument, flag, stored, says string }{
 		{"v text", "v=a", "", "a\n", ""},
 		{"v text", "v=a", "--format=lines", "v=a\n", ""},
-		{"data bytea", "data=a", "", "data=a\n", "is part of the entry"},
-		{"v text", `{"v":"a"}`, "", `{"v":"a"}` + "\n", "is appended whole"},
+		{"data bytea", "data=a", "", "", "--format lines if it is part of the entry"},
+		{"v text", `{"v":"a"}`, "", "", "may be a row or a value"},
 		{"v text", entry, "", "", "error: entry 1: this is an entry"},
 		{"v text", entry, "--format=lines", entry + "\n", ""},
-		{"w text", entry, "", entry + "\n", "are appended whole"},
+		{"w text", entry, "", "", "but with other columns"},
 		{"k int, v text", `{"v":"\ud83d"}`, "", "", "half a character"},
-		{"k int, v bytea", `v=\101`, "", `{"k":null,"v":"\\x41"}` + "\n", "its backslashes are read as in SQL"},
+		{"k int, v bytea", `v=\101`, "", `{"k":null,"v":"\\x41"}` + "\n", ""},
 	} {
 		stream := c.create(test.columns)
 		_, said := c.run("", append([]string{"append", stream, test.argument}, strings.Fields(test.flag)...)...)

@@ -36,8 +36,8 @@ func testTable(s shell) {
 	load("…error: …other rows give it…", "mixed.jsonl", `{"name":"x"}`+"\n"+`{"id":4}`+"\n")
 	load("…error: …counted…", "wrong.csv", "id,version\n5,0\n")
 	s.want("…5…", `{"name":"e","version":5}`, "append", "builds")
-	sql("…10a1 11b2 500c 3d 12e5, 5…", "SELECT string_agg(concat(id, name, version), ' ') || ', ' || count(DISTINCT token) FROM builds")
-	s.want(`{"id":12,"name":"e","token":"…","version":5}`, "", "tail", "builds", "-n", "1")
+	sql("…10a1 11b2 500c 3d 502e5, 5…", "SELECT string_agg(concat(id, name, version), ' ') || ', ' || count(DISTINCT token) FROM builds")
+	s.want(`{"id":502,"name":"e","token":"…","version":5}`, "", "tail", "builds", "-n", "1")
 	s.want("…id…name…token…version…", "", "stream", "show", "builds")
 
 	sql("CREATE TABLE", "CREATE TABLE steps (build text, n int) WITH (key = 'build')")
@@ -52,7 +52,7 @@ func testTable(s shell) {
 		s.want(create, "", "schema", "builds", "--no-owner")
 	}
 	restore()
-	sql("…trusted…", "INSERT INTO builds DEFAULT VALUES RETURNING CASE WHEN id BETWEEN 13 AND 20 THEN 'trusted' END")
+	sql("…trusted…", "INSERT INTO builds DEFAULT VALUES RETURNING CASE WHEN id BETWEEN 503 AND 510 THEN 'trusted' END")
 	sql("…900…", "SELECT setval('builds_id_seq', 900)")
 	restore()
 	sql("…901…", "INSERT INTO builds DEFAULT VALUES RETURNING id")

@@ -15,12 +15,10 @@ import (
 // decompressor opens compressed data.
 type decompressor func(*bufio.Reader) (io.ReadCloser, error)
 
-const gzipMagic = "\x1f\x8b"
-
 // decompressorOf returns the decompressor for data that begin with head, or nil.
 func decompressorOf(head []byte) decompressor {
 	switch {
-	case bytes.HasPrefix(head, []byte(gzipMagic)):
+	case bytes.HasPrefix(head, []byte("\x1f\x8b")):
 		return openGzip
 	case bytes.HasPrefix(head, []byte("\x28\xb5\x2f\xfd")),
 		len(head) >= 4 && head[0]&0xf0 == 0x50 && string(head[1:4]) == "\x2a\x4d\x18": // a skippable frame, as of pzstd
@@ -38,51 +36,11 @@ func openZstd(from *bufio.Reader) (io.ReadCloser, error) {
 }
 
 func openGzip(from *bufio.Reader) (io.ReadCloser, error) {
-	member, err := gzip.NewReader(from)
+	decoder, err := gzip.NewReader(from)
 	if err != nil {
 		return nil, errCompressed(err)
 	}
-	member.Multistream(false)
-	return explained{gzipMembers{member, from}}, nil
-}
-
-// gzipMembers reads concatenated gzip files. Like gzip -d, and unlike gzip.Reader, it accepts the zero bytes with
-// which tapes and block devices pad the last one.
-type gzipMembers struct {
-	*gzip.Reader
-	from *bufio.Reader
-}
-
-func (g gzipMembers) Read(p []byte) (int, error) {
-	for {
-		n, err := g.Reader.Read(p)
-		if n > 0 && err == io.EOF {
-			return n, nil
-		}
-		if err != io.EOF {
-			return n, err
-		}
-		if next, _ := g.from.Peek(len(gzipMagic)); string(next) != gzipMagic {
-			return 0, skipPadding(g.from)
-		}
-		if err := g.Reset(g.from); err != nil {
-			return 0, err
-		}
-		g.Multistream(false)
-	}
-}
-
-// skipPadding returns io.EOF if only zero bytes are left.
-func skipPadding(from *bufio.Reader) error {
-	for {
-		b, err := from.ReadByte()
-		if err != nil {
-			return err
-		}
-		if b != 0 {
-			return errors.New("other bytes follow their end")
-		}
-	}
+	return explained{decoder}, nil
 }
 
 // explained says what the errors of a decompressor mean.
@@ -97,8 +55,12 @@ func (e explained) Read(p []byte) (int, error) {
 }
 
 func errCompressed(err error) error {
-	if errors.Is(err, io.ErrUnexpectedEOF) {
+	switch {
+	case errors.Is(err, io.ErrUnexpectedEOF):
 		return errors.New("the compressed data are cut off")
+	case errors.Is(err, gzip.ErrHeader):
+		return errors.New("the compressed data are damaged, or other bytes follow them. If that is padding, " +
+			"decompress the file first: gzip -dc")
 	}
 	return fmt.Errorf("the compressed data are damaged: %w", err)
 }

@@ -16,15 +16,15 @@ func TestJSONArrays(t *testing.T) {
 	document := []table.Column{column("doc", datum.JSONBOID)}
 	wantReadings(t, []reading{
 		{twoTexts, flat, "", rows, ""},
-		{twoTexts, indented + "\n\ufeff" + flat, "", rows + rows, ""},
-		{twoTexts, inUTF16(binary.LittleEndian, indented), "--encoding WIN1252", rows, ""},
+		{twoTexts, indented + "\n" + flat, "", rows + rows, ""},
+		{twoTexts, inUTF16(binary.LittleEndian, "\ufeff"+indented), "--encoding WIN1252", rows, ""},
 		{twoTexts, strings.ReplaceAll(flat, "é", "\xe9"), "--encoding WIN1252", rows, ""},
 		{nil, `[{"n": 1}]`, "", "1\n", "n bigint"},
 		{twoTexts, "[ ]\n", "", "", ""},
 		{twoTexts, "[a],[b]\n1,2\n", "", "1|2\n", ""},
-		{twoTexts, flat[:len(flat)-1], "", "", "ends before its JSON array"},
-		{twoTexts, flat[:len(flat)-2], "", "", "ends before this JSON object"},
-		{twoTexts, "[{},\r\n{}\r\n{}]", "", "", "line 3: expected a comma"},
+		{twoTexts, flat[:len(flat)-1], "", "", "ends before its JSON does"},
+		{twoTexts, flat[:len(flat)-2], "", "", "ends before its JSON does"},
+		{twoTexts, "[{},\r\n{}\r\n{}]", "", "", "line 3: this is not valid JSON"},
 		{twoTexts, "[{},7]", "", "", "expected a JSON object"},
 		{twoTexts, "[{},\n{\"x\":1}]", "", "", `object 2, line 2, column "x"`},
 		{twoTexts, "{\n\"a\": 1\n}\n", "", "", "add --format json"},
@@ -60,7 +60,8 @@ func TestExportThatRunsBackwards(t *testing.T) {
 		wantReadings(t, []reading{
 			{oneText, export("3", "2"), "--ignore-unknown", "", "entry 2 follows entry 3, so the load would reverse"},
 			{nil, export("3", "2"), "", "", "--any-order"},
-			{oneText, export("2", "3", "1"), "--ignore-unknown", "2\n3\n1\n", "entry 1 follows entry 3"},
+			{oneText, export("2", "3", "1", "2"), "--ignore-unknown", "2\n3\n1\n2\n", "is left out"},
+			{oneText, export("1", "9", "8", "7"), "--ignore-unknown", "", "entry 7 follows entry 8"},
 		})
 		if rows, told := readTable(t, oneText, export("3", "2"), "--ignore-unknown", "--any-order"); rows != "3\n2\n" {
 			t.Errorf("with --any-order: %q, and %q", rows, told)
@@ -81,11 +82,11 @@ func TestTypesInPostgresCSV(t *testing.T) {
 func TestCodesOrNumbers(t *testing.T) {
 	const text = "a,b\n4.500,12.300.400\n"
 	wantReadings(t, []reading{
-		{nil, text, "", "", "Add --decimal point or --decimal comma"},
+		{nil, text, "", "", "Add --decimal point to keep it as text"},
 		{nil, strings.ReplaceAll(text, ",", "\t"), "", "", "Add --decimal"},
 		{nil, text, "--decimal point", "4.500|12.300.400\n", "b text"},
 		{nil, text, "--decimal comma", "4500|12300400\n", "b bigint"},
 		{nil, text + "1.5,7\n", "", "4.500|12.300.400\n1.5|7\n", "has several points"},
-		{nil, strings.ReplaceAll(text, ",", ";"), "", "4500|12300400\n", `of column "b"`},
+		{nil, strings.ReplaceAll(text, ",", ";"), "", "", "Add --decimal"},
 	})
 }

@@ -3,66 +3,55 @@ package load
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"regexp"
+
+	"github.com/walle-log/walle/cmd/walle/load/table"
+	"github.com/walle-log/walle/internal/usertext"
 )
 
 // readSize is how much is read at a time.
 const readSize = 256 << 10
 
-// byteOrderMark is written by some editors at the beginning of a file in UTF-8.
-const byteOrderMark = "\ufeff"
-
 // decoding says how an input becomes text.
 type decoding struct {
 	checked bool // the input was read to its end before. Otherwise compressed data are checked first
-	utf16   bool // UTF-16 is converted, and not refused. The text keeps or gets a mark, which overrides --encoding
+	columns bool // the text is for a stream with columns
 	say     func(string)
 }
 
 // decode returns the text of an input, whose format it detects by the first bytes. The caller must call release.
-func (d decoding) decode(from io.Reader) (text *bufio.Reader, release func(), err error) {
-	text, release = bufio.NewReaderSize(from, readSize), func() {}
-	head, err := firstBytes(text)
+func (d decoding) decode(from io.Reader) (source table.Source, release func(), err error) {
+	raw, release := bufio.NewReaderSize(from, readSize), func() {}
+	head, err := firstBytes(raw)
 	if err != nil {
-		return nil, nil, err
+		return source, nil, err
 	}
 	if open := decompressorOf(head); open != nil {
 		if !d.checked {
 			d.say("the input is compressed, so it is copied to a temporary file and checked first")
 			open = checkedFirst(open)
 		}
-		plain, err := open(text)
+		plain, err := open(raw)
 		if err != nil {
-			return nil, nil, err
+			return source, nil, err
 		}
-		text, release = bufio.NewReaderSize(plain, readSize), func() { plain.Close() }
+		raw, release = bufio.NewReaderSize(plain, readSize), func() { plain.Close() }
 	}
+	decoded := usertext.NewReader(raw)
+	text := bufio.NewReader(decoded)
 	head, err = firstBytes(text)
-	if order := utf16Order(head); err == nil && order != nil && d.utf16 {
-		converted := &utf16Reader{from: text, order: order}
-		if order.Uint16(head) != 0xfeff {
-			converted.text = []byte(byteOrderMark)
-		}
-		text = bufio.NewReaderSize(converted, readSize)
-		head, err = firstBytes(text)
-	}
-	if d.utf16 { // the error about a zero byte in a later line names its column
+	if d.columns { // the error about a zero byte in a later line names its column
 		head, _, _ = bytes.Cut(head, []byte("\n"))
 	}
-	if err == nil {
-		err = checkText(head)
-	}
-	if err != nil {
+	if err = cmp.Or(err, checkText(head)); err != nil {
 		release()
-		return nil, nil, err
+		return source, nil, err
 	}
-	if bytes.HasPrefix(head, []byte(byteOrderMark)) && !d.utf16 {
-		_, _ = text.Discard(len(byteOrderMark)) // it is buffered
-	}
-	return text, release, nil
+	return table.Source{Text: text, Unicode: decoded.Marked(), Say: d.say}, release, nil
 }
 
 // firstBytes returns what has arrived of an input: a pipe may have no more for a long time. It waits for enough to
@@ -87,8 +76,6 @@ var formats = []struct {
 	pattern *regexp.Regexp
 	name    string
 }{
-	{begins("(fffe0000|0000feff)"), "UTF-32. Convert it to UTF-8 first: iconv -f UTF-32 -t UTF-8"},
-	{begins("(fffe|feff)"), "UTF-16. Convert it to UTF-8 first: iconv -f UTF-16 -t UTF-8"},
 	{begins("fd377a585a00"), "compressed by xz. Decompress it first: xz -dc"},
 	{begins("425a683.314159265359"), "compressed by bzip2. Decompress it first: bzip2 -dc"},
 	{begins("04224d18"), "compressed by lz4. Decompress it first: lz4 -dc"},
@@ -98,8 +85,6 @@ var formats = []struct {
 	{begins("d0cf11e0"), "a spreadsheet or another Office document. Save it as CSV"},
 	{begins("5041523115"), "a Parquet file. Convert it to JSON Lines first"},
 	{begins(".{514}7573746172(00|20)(30|20)"), "a tar archive. Unpack it first, or load the output of tar -xOf"},
-	{begins("..00..00"), "UTF-16 without a byte order mark. Convert it to UTF-8 first: iconv -f UTF-16LE -t UTF-8"},
-	{begins("00..00"), "UTF-16 without a byte order mark. Convert it to UTF-8 first: iconv -f UTF-16BE -t UTF-8"},
 }
 
 func begins(pattern string) *regexp.Regexp { return regexp.MustCompile("^" + pattern) }
@@ -113,8 +98,8 @@ func checkText(head []byte) error {
 		}
 	}
 	if zero := bytes.IndexByte(head, 0); zero >= 0 {
-		return fmt.Errorf("the file is binary: byte %d is 0. If it does consist of lines, append it with "+
-			"COPY … (FORMAT lines)", zero+1)
+		return fmt.Errorf("byte %d is 0, so the file is binary, UTF-32, or UTF-16 without a byte order mark. Save it as "+
+			"UTF-8. Binary lines can be appended with COPY … (FORMAT lines)", zero+1)
 	}
 	return nil
 }

@@ -45,9 +45,11 @@ func TestQuotesAroundRows(t *testing.T) {
 		{twoTexts, tabs, "--no-quotes --keep-empty", "x|\"Til\ny|Low\nz|12\"\n", ""},
 		{twoTexts, tabs, "--quotes", "x|Til\ny\tLow\n\nz\t12\n", ""},
 		{twoTexts, "a,b\n1,\"Til\n2,12\"\n", "", "", "quotes join lines 2 to 3"},
-		{twoTexts, "a,b\n1,\"Main St\nRome, Italy\"\n", "", "1|Main St\nRome, Italy\n", "warning: quotes join"},
+		{twoTexts, "a,b\n1,\"Main St\nRome, Italy\"\n", "", "1|Main St\nRome, Italy\n", ""},
 		{twoTexts, "a\tb\n1\t\"one\ntwo\n\ufeffthree\"\n", "", "1|one\ntwo\n\ufeffthree\n", ""},
-		{twoTexts, "a\tb\n1\t\"Heroes\"\n2\t12\"\n", "", "1|Heroes\n2|12\"\n", "line 3 has a quote in a value"},
+		{twoTexts, "a\tb\n1\t\"Heroes\"\n2\t12\"\n", "", "", "line 3 has a quote within a value"},
+		{twoTexts, "a\tb\n1\t\"Heroes\"\n2\t12\"\n", "--quotes", "1|Heroes\n2|12\"\n", ""},
+		{twoTexts, "a,b\n\"x\",12\"\n2,\"y, z\"\n", "", "x|12\"\n2|y, z\n", ""},
 	})
 }
 
@@ -60,7 +62,7 @@ func TestTitleOrHeader(t *testing.T) {
 		{nil, names, "--delimiter ;", "Müller, Hans\nMeier, Anna\n", "name text"},
 		{nil, strings.ReplaceAll(names, "\n", "\n\n"), "", "", doubt},
 		{nil, "author\nHomer\nSappho\n\nAusten,Jane\nWoolf,Virginia\n", "", "", doubt},
-		{nil, "shop,town\na,Ulm\nb,Kiel,north,large\nc,Kiel,north,small\nd,Kiel,west,small\n", "", "", doubt},
+		{nil, "shop,town\na,Ulm\nb,Kiel,north,large\nc,Kiel,north,small\nd,Kiel,west,small\n", "", "", "--header-line"},
 		{nil, "Report\nname,n\nanna,1\n", "", "anna|1\n", "the header is in line 2"},
 		{nil, "Report\n\nname,city\nanna,Rome\n", "", "anna|Rome\n", "the header is in line 3"},
 		{nil, "Report,,\na,b,c\nx,y,z\n", "", "x|y|z\n", "the header is in line 2"},
@@ -81,9 +83,13 @@ func TestEmptyRows(t *testing.T) {
 // A delimiter within a value moves an empty last value beyond the header, where only its row's width shows it.
 func TestBlankExtraField(t *testing.T) {
 	wantReadings(t, []reading{
-		{twoTexts, "a,b\nx,\n1,234,\n", "", "x|∅\n1|234\n", "line 3 has a blank extra field, unlike line 2"},
-		{twoTexts, "a,b\n1,234,\n2,345,\nx,\n", "", "1|234\n2|345\nx|∅\n", "2 rows from line 2 on have"},
-		{twoTexts, "a,b,\nx,,\n1,234,,\n", "", "x|∅\n1|234\n", "line 3 has a blank extra field"},
+		{twoTexts, "a,b\nx,\n1,234,\n", "", "", "line 3: it has more fields than line 2"},
+		{twoTexts, "a,b\n1,234,\n2,345,\nx,\n", "", "", "line 2: it has more fields than line 4"},
+		{twoTexts, "a,b,\nx,,\n1,234,,\n", "", "", "line 3: it has more fields"},
+		{twoTexts, "a,b\nx,\n1,234,\n", "--quotes", "x|∅\n1|234\n", ""},
+		{twoTexts, "a,b\n1,234.50,\n", "", "", `"1,234.50" may be one number`},
+		{twoTexts, "a,b\n1,234.50,\n2,7,\n", "", "1|234.50\n2|7\n", ""},
+		{twoTexts, "a,b,\nx,y,\nz,w\n", "", "x|y\nz|w\n", ""},
 		{twoTexts, "a,b\nx,y,\nz,,\n", "", "x|y\nz|∅\n", ""},
 	})
 }
@@ -104,17 +110,21 @@ func TestNullWords(t *testing.T) {
 	})
 }
 
-// A guess that could as well have gone the other way must be named.
-func TestGuessesAreNamed(t *testing.T) {
+// A guess that could as well have gone the other way must be refused, or lose nothing.
+func TestGuesses(t *testing.T) {
 	id := []table.Column{column("id", datum.Int4OID)}
 	wantReadings(t, []reading{
-		{twoTexts, "anna,x|y\n", "--columns a,b", "anna,x|y\n", `separated by "|", but line 1 could also be split at ","`},
-		{twoTexts, "anna,x\ty\n", "--columns a,b --format csv", "anna|x\ty\n", `separated by ","`},
-		{twoTexts, "anna;1,5\n", "--columns a,b --format csv", "anna|1,5\n", `separated by ";"`},
+		{twoTexts, "anna,x|y\n", "--columns a,b", "", `separated by "|" or by ","`},
+		{twoTexts, "anna;1,5\nbo;2\n", "--columns a,b", "anna|1,5\nbo|2\n", ""},
+		{twoTexts, "anna,x;y\nbo,z\n", "--columns a,b", "anna|x;y\nbo|z\n", ""},
+		{twoTexts, "anna, x\ty\n", "--columns a,b", "anna, x|y\n", ""},
+		{twoTexts, "anna,x\ty\n", "--columns a,b --format csv", "anna|x\ty\n", ""},
+		{twoTexts, "anna;1,5\n", "--columns a,b --format csv", "", "--delimiter"},
 		{twoTexts, "anna;1\n", "--columns a,b", "anna|1\n", ""},
-		{nil, "k,v\nx,2024.1.2\n", "", "x|2024-01-02\n", "read as a date, not as a version"},
-		{nil, "k,v\nx,2024-01-31 09:00-10:00\n", "", "x|2024-01-31 19:00:00+00\n", "not as a span of time"},
-		{nil, "k,v\nx,f\ny,f\n", "", "x|f\ny|f\n", `"f" in line 2 is read as a boolean`},
+		{nil, "k,v\nx,2024.1.2\n", "", "x|2024.1.2\n", "may be a version"},
+		{nil, "k,v\nx,2024.01.02\n", "", "x|2024-01-02\n", "v date"},
+		{nil, "k,v\nx,2024-01-31 09:00-10:00\n", "", "x|2024-01-31 09:00-10:00\n", "may be a span of time"},
+		{nil, "k,v\nx,f\ny,f\n", "", "x|f\ny|f\n", `"f" in line 2 may be a letter`},
 		{nil, "k,v\nx,f\ny,t\n", "", "x|f\ny|t\n", "v boolean )"},
 		{twoTexts, `{"payload":{"a":1}}` + "\n", "--ignore-unknown", "∅|∅\n", `line 1: key "payload" has no column`},
 		{id, `{"_id":"64f","id":7}` + "\n", "--ignore-unknown", "7\n", `key "_id" has no column`},
@@ -125,13 +135,13 @@ func TestGuessesAreNamed(t *testing.T) {
 // The summary must name the fields whose values were left out, also those without a name.
 func TestLeftOutIsCounted(t *testing.T) {
 	var tally table.Tally
-	for _, text := range []string{"a,,c\n1,2,3\n4,,\n5,6,7,\n", `{"a":"8","c":9}` + "\n"} {
+	for _, text := range []string{"a,,c\n1,2,3\n4,,\n5,6,7\n", `{"a":"8","c":9}` + "\n"} {
 		source := table.Source{Text: strings.NewReader(text), Say: func(string) {}, Tally: &tally}
 		if err := table.NewConverter(oneText, table.Options{IgnoreUnknown: true}).Rows(source, func([]byte) bool { return true }); err != nil {
 			t.Fatal(err)
 		}
 	}
-	const want = `left out, for lack of a column: 2 values of field 2, 3 values of "c"; warning: 1 row has a blank extra field`
+	const want = `left out, for lack of a column: 2 values of field 2, 3 values of "c"`
 	if got := strings.Join(tally.Summary(), "; "); got != want {
 		t.Error(got)
 	}
@@ -165,7 +175,8 @@ func TestListsOrNumbers(t *testing.T) {
 		{nil, "k;v\na;4,17\n", "", "a|4.17\n", "is read with a decimal comma"},
 		{nil, "k,v\na,\"4,17\"\nb,\"4,05\"\n", "", "a|4.17\nb|4.05\n", "v numeric"},
 		{nil, "k;v\n1.250;3,10\n", "", "", "--decimal"},
-		{nil, "k;v\n1.250;3,10\n2;3,05\n", "", "1250|3.10\n2|3.05\n", `of column "v"`},
+		{nil, "k;v\n1.250;3,10\n2;3,05\n", "", "", "--decimal"},
+		{nil, "k;v\n1,250;3,10\n2;3,05\n", "", "1.250|3.10\n2|3.05\n", `of column "v"`},
 	})
 }
 
@@ -175,10 +186,11 @@ func TestEncodingOfUnicode(t *testing.T) {
 	wantReadings(t, []reading{
 		{oneText, "\ufeff" + text, flag, "Müller\n", ""},
 		{oneText, inUTF16(binary.LittleEndian, "\ufeff"+text), flag, "Müller\n", ""},
-		{oneText, inUTF16(binary.BigEndian, text), flag, "Müller\n", ""},
+		{oneText, inUTF16(binary.BigEndian, "\ufeff"+text), flag, "Müller\n", ""},
 		{oneText, "a\nM\xfcller\n\ufeffMüller\n", flag, "Müller\nMüller\n", ""},
 		{oneText, text, flag, "", "the file is in UTF-8, not in WIN1252"},
-		{oneText, text + "M\xfcller\n", flag, "MÃ¼ller\nMüller\n", "line 2 is valid UTF-8"},
+		{oneText, text + "M\xfcller\n", flag, "", "only a part of the file is in WIN1252"},
+		{oneText, "a\n\xc5\xb8\n" + strings.Repeat("\xe4\xe0\n", 10), "--encoding WIN1251", "Её\n" + strings.Repeat("да\n", 10), ""},
 		{oneText, "\ufeff", "", "", ""},
 	})
 }
@@ -195,11 +207,66 @@ func TestIntervalsAndNamedMonths(t *testing.T) {
 		{interval, "a\n1 500 hours\n", "", "", split},
 		{interval, "a\n\"1 day, 2:03:04\"\n", "", "1 day 02:03:04\n", ""},
 		{only(datum.ArrayType(datum.IntervalOID)), `{"a":["1,5 hours"]}` + "\n", "", "", split},
-		{date, "a\n15-Jan-24\n\"Feb 3, 24\"\n", "", "2024-01-15\n2024-02-03\n", "as a date in 2024"},
+		{date, "a\n15-Jan-24\n\"Feb 3, 24\"\n", "", "2024-01-15\n2024-02-03\n", ""},
 		{nil, "a\n15-Jan-24\n", "", "2024-01-15\n", "a date"},
-		{date, "a\n15-Jan-24\n", "--date-order ymd", "2015-01-24\n", "as a date in 2015"},
+		{date, "a\n15-Jan-24\n", "--date-order ymd", "2015-01-24\n", ""},
 		{date, "a\n15-Jan-24\n99-Jan-24\n", "", "2015-01-24\n1999-01-24\n", "is read year first"},
 		{date, "a\n15-Jan-24\n01/02/2024\n", "", "", "--date-order"},
+	})
+}
+
+// A year of two digits must not end up a century from where it was meant.
+func TestShortYears(t *testing.T) {
+	date, moment := []table.Column{column("a", datum.DateOID)}, []table.Column{column("a", datum.TimestampOID)}
+	const opened = "a\n7/1/69\n6/13/78\n2/29/04\n"
+	wantReadings(t, []reading{
+		{date, "a\n6/13/78\n3/20/30\n1/31/2069\n", "", "1978-06-13\n2030-03-20\n2069-01-31\n", ""},
+		{date, opened, "", "", `"7/1/69" may be in 1969 or in 2069`},
+		{nil, opened, "", "", "--years-from"},
+		{date, opened, "--years-from 1930 --date-order mdy", "1969-07-01\n1978-06-13\n2004-02-29\n", ""},
+		{date, opened, "--years-from 2000 --date-order mdy", "2069-07-01\n2078-06-13\n2004-02-29\n", ""},
+		{date, "a\n12.12.12\n13.11.13\n", "--years-from 1900 --date-order dmy", "1912-12-12\n1913-11-13\n", ""},
+		{moment, "a\n15-Jan-45 10:45\n", "--years-from 1930", "1945-01-15 10:45:00\n", ""},
+		{moment, "a\n15-Jan-69 10:45\n", "", "", "--years-from"},
+	})
+}
+
+// Neither a row of totals nor the first row of a file without a header may pass for something else.
+func TestRowsThatAreNone(t *testing.T) {
+	const totals, noHeader = "a,b\nx,1\ny,2\nTotal,3\n", "looks like a value"
+	wantReadings(t, []reading{
+		{nil, totals, "", "", "line 4: this may be a row of totals"},
+		{twoTexts, totals, "--totals skip", "x|1\ny|2\n", "line 4 is a row of totals"},
+		{twoTexts, totals, "--totals keep", "x|1\ny|2\nTotal|3\n", ""},
+		{nil, "a,b,c\n1,x,1\n,Sum:,$1\n", "", "", "row of totals"},
+		{twoTexts, "a,b\nTotal,France\n", "", "Total|France\n", ""},
+		{nil, "north,10-19,open\nsouth,20-29,open\nnorth,30-39,closed\n", "", "", noHeader},
+		{nil, "Anna,anna@example.com\nBo,bo@example.com\n", "", "", noHeader},
+		{nil, "name,type,note\nx,type,y\n", "", "x|type|y\n", "name text"},
+	})
+}
+
+// The first field of R and pandas has no name. It must not stop a load, and only row numbers may be left out.
+func TestRowNames(t *testing.T) {
+	wantReadings(t, []reading{
+		{twoTexts, ",a,b\n0,x,y\n1,z,w\n", "", "x|y\nz|w\n", ""},
+		{oneText, `"","a"` + "\n" + `"1","x"` + "\n" + `"2","z"` + "\n", "", "x\nz\n", ""},
+		{oneText, ",a\nMazda,x\n", "", "", "has no name in the header"},
+		{nil, ",a,b\nMazda,x,1\n", "", "Mazda|x|1\n", "row_name text"},
+		{nil, ",a,b\n,x,1\n", "", "x|1\n", "( a text"},
+	})
+}
+
+// The escapes of COPY's text format must not be kept unnoticed, and other backslashes must stay.
+func TestEscapes(t *testing.T) {
+	const copied = "a\tb\nC:\\\\x\t1\\n2\n"
+	wantReadings(t, []reading{
+		{twoTexts, copied, "", "", "Add --escapes copy"},
+		{twoTexts, copied + "\\N\t\n\"q\t\\\\N\n", "--escapes copy", "C:\\x|1\n2\n∅|\n\"q|\\N\n", ""},
+		{twoTexts, copied, "--escapes none", "C:\\\\x|1\\n2\n", ""},
+		{twoTexts, "a\tb\nC:\\new\tC:\\Users\n", "", "C:\\new|C:\\Users\n", ""},
+		{twoTexts, "a\tb\nC:\\Users\tx\n", "--escapes copy", "", "would not have written"},
+		{twoTexts, "a,b\nC:\\new,x\n", "", "C:\\new|x\n", ""},
 	})
 }
 
@@ -219,19 +286,19 @@ func TestLongNames(t *testing.T) {
 	wantReadings(t, []reading{{columns, header("[Speed]", "[Price]", "[Größe]") + "s,p,g\n", "", "p|g|s\n", ""}})
 }
 
-// A line must reach its column as it stands, and what may have been changed on its way must be reported.
+// A line must reach its column as it stands, and an export must give the values that were exported.
 func TestWholeLinesAndExports(t *testing.T) {
 	bytes, document := []table.Column{column("a", datum.ByteaOID)}, []table.Column{column("a", datum.JSONBOID)}
 	const lines, entry = "--format lines", `{"entry_id":1,"term":1,"appended_at":"2026-03-01T13:30:00Z","a":7}` + "\n"
 	wantReadings(t, []reading{
 		{bytes, "\\\\\n\\x41\n\n\xff\x00\n", lines, "\\x5c5c\n\\x5c783431\n\\x\n\\xff00\n", ""},
-		{oneText, "a\rb\r\n \n", lines, "a\rb\n \n", "has a carriage return that ends no line"},
+		{oneText, "a\rb\r\n \n", lines, "a\rb\n \n", ""},
 		{oneText, "a\rb\r", lines, "a\nb\n", ""},
-		{bytes, "a\n\\101\n", "", "\\x41\n", "its backslashes are read as in SQL"},
+		{bytes, "a\n\\101\n", "", "\\x41\n", ""},
 		{document, entry, "", "", "this is an entry as walle tail --json prints it"},
 		{document, entry, "--ignore-unknown", "7\n", "are read as rows"},
-		{oneText, `"entry_id","term","appended_at","a"` + "\n" + `1,1,"","'=1"` + "\n", "--ignore-unknown", "'=1\n",
-			"keeps its apostrophe"},
+		{oneText, `"entry_id","term","appended_at","a"` + "\n" + `1,1,"","'=1"` + "\n" + `2,1,"","''-1"` + "\n" +
+			`3,1,"","'x"` + "\n", "--ignore-unknown", "=1\n'-1\n'x\n", "is left out"},
 		{nil, "k,version\na,1\n", "--create --shared --key k", "a|1\n",
 			`version_ bigint -- field "version" ) WITH (key = 'k', writers = 'any')`},
 	})

@@ -1,7 +1,6 @@
 package load
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -27,6 +26,8 @@ type input struct {
 	kept *os.File         // a copy of a pipe, or of its beginning; or nil
 	rest *pipe            // what follows kept; nil if the pipe has ended
 	rows *table.Converter // nil for a stream of bytes
+
+	anyLines bool // see splitter
 }
 
 func findInputs(ctx context.Context, names []string) (inputs []input, err error) {
@@ -51,18 +52,22 @@ func findInputs(ctx context.Context, names []string) (inputs []input, err error)
 // A parser calls yield with each line or row of a text. It returns errStopped if that returns false.
 type parser func(text table.Source, yield func([]byte) bool) error
 
-func parseLines(text table.Source, yield func([]byte) bool) error {
-	return (&splitter{text: bufio.NewReaderSize(text.Text, readSize), say: text.Say, growing: text.Growing}).split(yield)
-}
-
 // repeatable reports whether the input, or its beginning, can be read more than once.
 func (in input) repeatable() bool { return in.info != nil || in.kept != nil }
+
+// stamp changes when a file is written. It is "" for a pipe.
+func (in input) stamp() string {
+	if in.info == nil || in.kept != nil {
+		return ""
+	}
+	return fmt.Sprint(in.info.Size(), " ", in.info.ModTime().UnixNano())
+}
 
 func (in input) parser() parser {
 	if in.rows != nil {
 		return in.rows.Rows
 	}
-	return parseLines
+	return splitter{anyLines: in.anyLines}.split
 }
 
 // reader reads the lines of inputs, or their rows for a stream with columns.
@@ -154,11 +159,12 @@ func (r *reader) readOne(in input, parse parser, yield func(line []byte) bool) e
 	} else if in.rest != nil {
 		from = io.MultiReader(from, in.rest)
 	}
-	how := decoding{checked: checked, utf16: r.columns, say: say}
+	how := decoding{checked: checked, columns: r.columns, say: say}
 	text, release, err := how.decode(counted{from, &r.bytes})
 	if err == nil {
 		defer release()
-		err = parse(table.Source{Text: text, Say: say, Growing: changed, Tally: &r.tally}, yield)
+		text.Growing, text.Tally = changed, &r.tally
+		err = parse(text, yield)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)

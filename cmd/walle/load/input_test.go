@@ -1,6 +1,7 @@
 package load
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -61,7 +62,7 @@ func readAll(inputs []input) (lines, told string) {
 	return lines, told
 }
 
-// Each file must be read correctly, with a warning where that is in doubt.
+// Each file must be read correctly.
 func TestFilesThatLoad(t *testing.T) {
 	const skippable = "\x50\x2a\x4d\x18\x04\x00\x00\x00size"
 	full := strings.Repeat("x", maxLine)
@@ -71,13 +72,12 @@ func TestFilesThatLoad(t *testing.T) {
 		{"byte order mark", "\ufeffa\n", "a|", ""},
 		{"longest line", full + "\r\nb\n", full + "|b|", ""},
 		{"gzip", gzipped("\ufeffa\nb") + gzipped("") + gzipped("c\n"), "a|bc|", ""},
-		{"padded gzip", gzipped("a\n") + strings.Repeat("\x00", 512), "a|", ""},
+		{"UTF-16", "\xff\xfea\x00\r\x00\n\x00", "a|", ""},
 		{"zstd", zstded("a\n") + zstded("b\n"), "a|b|", ""},
 		{"pzstd", skippable + zstded("a\n") + skippable + zstded("b\n"), "a|b|", ""},
-		{"no last ending", "{}\n{\"a\":1}", `{}|{"a":1}|`, "line 2, the last one, has no line ending"},
-		{"no JSON", "[12:00] up", "[12:00] up|", "has no line ending"},
-		{"indented JSON", "[\n 1\n]\n", "[| 1|]|", "jq -c"},
-		{"carriage return", "a\nb\r\r\n", "a|b\r|", "line 2 has a carriage return"},
+		{"no last ending", "{}\n{\"a\":1}", `{}|{"a":1}|`, ""},
+		{"no JSON", "[12:00] up", "[12:00] up|", ""},
+		{"carriage return", "a\nb\r\r\n", "a|b\r|", ""},
 		{"half a JSON line", "{}\n{\"a\":\"b", "{}|", "line 2: the last line is incomplete"},
 	} {
 		inputs := inputsOf(t, writeFile(t, filepath.Join(t.TempDir(), "f"), c.text))
@@ -98,12 +98,12 @@ func TestFilesThatAreRefused(t *testing.T) {
 	packed := zstded("one\ntwo\n")
 	for _, c := range []struct{ text, says string }{
 		{"a\rb\rc\r", "carriage return alone"},
-		{strings.Repeat("abc\r", 5<<20), "carriage return alone"},
+		{strings.Repeat("abc\r", 5<<20), "ends a line"},
 		{"\n" + strings.Repeat("x", maxLine+1) + "\n", "line 2: an entry cannot have more than 16 MiB"},
 		{strings.Repeat("x", maxLine+readSize+1), "line 1: an entry cannot"},
-		{"\xff\xfea\x00", "-f UTF-16 "},
-		{"a\x00\n\x00", "UTF-16LE"},
-		{"\x00a\x00\n", "UTF-16BE"},
+		{"[\n 1\n]\n", "jq -c"},
+		{`{"entry_id":1,"term":1,"appended_at":"2026-03-01T13:30:00Z","data":"a"}` + "\n", "--format lines"},
+		{"a\x00\n\x00", "UTF-16 without a byte order mark"},
 		{"\xff\xfe\x00\x00a\x00\x00\x00", "UTF-32"},
 		{"ab\x00", "byte 3 is 0"},
 		{"PK\x03\x04", "zip"},
@@ -111,7 +111,7 @@ func TestFilesThatAreRefused(t *testing.T) {
 		{gzipped("f" + strings.Repeat("\x00", 256) + "ustar\x0000"), "tar archive"},
 		{gzipped(gzipped("a\n")), "compressed twice"},
 		{damagedGzip, "damaged"},
-		{gzipped("a\n") + "\x00more", "other bytes follow"},
+		{gzipped("a\n") + strings.Repeat("\x00", 512), "other bytes follow"},
 		{damagedGzip[:20], "cut off"},
 		{gzipped("a\n") + damagedGzip[:5], "cut off"},
 		{packed[:len(packed)-1], "cut off"},
@@ -136,20 +136,20 @@ func TestCompressedPipe(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer release()
-	if got, err := io.ReadAll(text); string(got) != "a\n" || err != nil {
+	if got, err := io.ReadAll(text.Text); string(got) != "a\n" || err != nil {
 		t.Errorf("%q, %v", got, err)
 	}
 }
 
 // The first line of a pipe must not wait for a second one, which may take hours.
 func TestFirstLineOfPipe(t *testing.T) {
-	pipe := io.MultiReader(strings.NewReader("first\n"), iotest.ErrReader(errors.New("this read would block")))
+	pipe := io.MultiReader(strings.NewReader("1\n"), iotest.ErrReader(errors.New("this read would block")))
 	text, release, err := decoding{}.decode(pipe)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer release()
-	if line, err := text.ReadString('\n'); line != "first\n" || err != nil {
+	if line, err := bufio.NewReader(text.Text).ReadString('\n'); line != "1\n" || err != nil {
 		t.Fatalf("%q, %v", line, err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/walle-log/walle/cmd/walle/load/table"
 	"github.com/walle-log/walle/cmd/walle/row"
+	"github.com/walle-log/walle/internal/usertext"
 	"github.com/walle-log/walle/pgfront/copyformat"
 )
 
@@ -16,89 +17,66 @@ import (
 const maxLine = 16 << 20
 
 var (
-	errLongLine        = errors.New("an entry cannot have more than 16 MiB")
+	errLongLine        = errors.New(`an entry cannot have more than 16 MiB, and only "\n" or "\r\n" ends a line`)
 	errCarriageReturns = errors.New(`the lines end in a carriage return alone. Convert them first: tr '\r' '\n'`)
 	errUnfinished      = table.ErrUnfinished
 	errStopped         = table.ErrStopped
 )
 
-// splitter splits one text into lines, which end as in COPY … (FORMAT lines).
+// splitter splits a text into lines, which end as in COPY … (FORMAT lines).
 type splitter struct {
-	text    *bufio.Reader
-	say     func(text string)
-	growing func() bool // reports whether the file has changed since the command began
-
-	number int64  // of the current line
-	long   []byte // a line that is longer than the buffer of text
-	warned bool   // of a carriage return
+	anyLines bool // the user has said that each line is an entry, whatever it looks like
 }
 
-// split calls yield with each line. It returns errStopped if that returns false.
-func (s *splitter) split(yield func(line []byte) bool) error {
-	for s.number = 1; ; s.number++ {
-		line, ended, err := s.next()
-		if err == nil && !ended && len(line) == 0 {
-			return nil
-		}
-		if err == nil {
-			err = s.check(line, ended)
-		}
+// split is a parser.
+func (s splitter) split(source table.Source, yield func(line []byte) bool) error {
+	lines := usertext.NewLines(source.Text, maxLine)
+	for number := 1; ; number++ {
+		line, ended, err := lines.Next()
 		switch {
-		case err != nil:
-			return fmt.Errorf("line %d: %w", s.number, err)
-		case !yield(line):
-			return errStopped
-		case !ended:
+		case err == io.EOF:
 			return nil
+		case err == bufio.ErrTooLong:
+			err = errLongLine
+		case err == nil && number == 1:
+			err = s.checkFirst(line, ended)
+		}
+		if err == nil && !ended {
+			err = checkUnended(line, source.Growing())
+		}
+		if err != nil {
+			return fmt.Errorf("line %d: %w", number, err)
+		}
+		if !yield(line) {
+			return errStopped
 		}
 	}
 }
 
-// next returns the next line without its ending, or the beginning of one that is too long.
-func (s *splitter) next() (line []byte, ended bool, err error) {
-	line, err = s.text.ReadSlice('\n')
-	if err == bufio.ErrBufferFull {
-		for s.long = append(s.long[:0], line...); err == bufio.ErrBufferFull && len(s.long) <= maxLine+len("\r"); {
-			line, err = s.text.ReadSlice('\n')
-			s.long = append(s.long, line...)
-		}
-		line = s.long
-	}
-	switch err {
-	case nil:
-		return bytes.TrimSuffix(line[:len(line)-1], []byte("\r")), true, nil
-	case io.EOF, bufio.ErrBufferFull:
-		return line, false, nil
-	}
-	return nil, false, err
-}
-
-// check refuses a line that is surely not meant as one entry, and warns of one that may not be.
-func (s *splitter) check(line []byte, ended bool) error {
-	hasReturn := bytes.IndexByte(line, '\r') >= 0
+// checkFirst refuses a text whose lines are probably not meant as its entries.
+func (s splitter) checkFirst(line []byte, ended bool) error {
+	const anyway = "--format lines appends each line as it is"
 	switch {
-	case hasReturn && !ended && s.number == 1:
+	case !ended && bytes.IndexByte(line, '\r') >= 0:
 		return errCarriageReturns
-	case len(line) > maxLine:
-		return errLongLine
-	case s.number == 1 && (string(line) == "[" || string(line) == "{"):
-		s.say("warning: this looks like indented JSON, but each line becomes an entry. jq -c writes JSON Lines")
-	case s.number == 1 && row.IsEntry(string(line)):
-		s.say("warning: these are entries as walle tail --json prints them, and each is appended whole, with its id. " +
-			"walle append --format jsonl appends only their data")
-	case hasReturn && !s.warned:
-		s.warned = true
-		s.say(fmt.Sprintf("warning: line %d has a carriage return that ends no line. It stays in the entry", s.number))
+	case s.anyLines:
+	case string(line) == "[" || string(line) == "{":
+		return errors.New("this looks like indented JSON. jq -c writes each value on one line; " + anyway)
+	case row.IsEntry(string(line)):
+		return errors.New("this is an entry as walle tail --json prints it. walle append --format jsonl appends only " +
+			"its data; " + anyway)
 	}
+	return nil
+}
+
+// checkUnended refuses a last line that seems to be cut off.
+func checkUnended(line []byte, growing bool) error {
 	switch {
-	case ended:
-		return nil
-	case s.growing():
+	case growing:
 		return fmt.Errorf("%w: it has no line ending, and the file is still being written", errUnfinished)
 	case copyformat.IsCutOffJSON(line):
 		return fmt.Errorf("%w: it ends in the middle of a JSON value. To append it anyway, add a line ending",
 			errUnfinished)
 	}
-	s.say(fmt.Sprintf("warning: line %d, the last one, has no line ending. It is taken as complete", s.number))
 	return nil
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/walle-log/walle/cmd/walle/rowcheck"
 	"github.com/walle-log/walle/cmd/walle/terminal"
 	"github.com/walle-log/walle/internal/plural"
-	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
 
@@ -34,6 +33,9 @@ type preparation struct {
 
 	streamID int64 // of the stream for which the files were checked
 	keys     []uniqueKey
+
+	greatest int64 // of the numbers that the files give for the counter
+	counted  int64 // the counter is known to have passed this number
 }
 
 // prepare checks the files against the stream, and creates that if the flags ask for it. It returns the columns, or nil
@@ -81,6 +83,8 @@ func (p *preparation) prepare(ctx context.Context) ([]table.Column, error) {
 	}
 	if err == nil && p.dryRun {
 		err = p.count(ctx, columns != nil)
+	} else if err == nil {
+		err = p.advanceCounter(ctx, columns, p.greatest)
 	}
 	return columns, err
 }
@@ -162,7 +166,7 @@ func (p *preparation) keepPipes(ctx context.Context, columns []table.Column, who
 	return err
 }
 
-// quietPass returns a reader without warnings, which come when the lines are appended, and a function that moves the
+// quietPass returns a reader without notes, which come when the lines are appended, and a function that moves the
 // bar.
 func (p *preparation) quietPass(columns bool, what string) (*reader, func()) {
 	r := &reader{say: func(string) {}, columns: columns, partial: true}
@@ -206,24 +210,24 @@ func (p *preparation) givenColumns(ctx context.Context, columns []table.Column) 
 		return nil, fmt.Errorf("--skip-existing needs the key of %s in the input", p.stream)
 	}
 	for _, c := range all {
-		switch given := slices.ContainsFunc(columns, func(g table.Column) bool { return g.Number == c.Number }); {
-		case !given:
+		if !slices.ContainsFunc(columns, func(g table.Column) bool { return g.Number == c.Number }) {
 			p.table.Omitted = append(p.table.Omitted, c.Name)
-		case c.Counter:
-			p.say(fmt.Sprintf("the rows give %q, so its counter does not move. Before it draws a number again, run: "+
-				"SELECT setval(pg_get_serial_sequence(%s, %s), max(%s)) FROM %s", c.Name,
-				datum.QuoteLiteral(quote.Name(p.stream)), datum.QuoteLiteral(c.Name), quote.Name(c.Name), quote.Name(p.stream)))
 		}
 	}
 	return columns, nil
 }
 
 func (p *preparation) check(ctx context.Context, columns []table.Column) error {
-	for i := 0; columns != nil && i < len(p.inputs); i++ {
-		p.inputs[i].rows = table.NewConverter(columns, p.table.Options)
+	for i := range p.inputs {
+		if columns != nil {
+			p.inputs[i].rows = table.NewConverter(columns, p.table.Options)
+		}
+		p.inputs[i].anyLines = p.table.Format == table.Lines
 	}
 	r, progress := p.quietPass(columns != nil, "checking")
-	return r.check(ctx, p.inputs, progress)
+	err := r.check(ctx, p.inputs, progress)
+	p.greatest = r.tally.Counter
+	return err
 }
 
 // checkConstraints tests the rows against the stream's CHECK constraints.
@@ -272,7 +276,7 @@ func (p *preparation) create(ctx context.Context, statement string) error {
 	})
 }
 
-// count ends a dry run with the warnings that a load would give.
+// count ends a dry run with the notes that a load would give.
 func (p *preparation) count(ctx context.Context, columns bool) error {
 	var n int64
 	r := &reader{say: p.say, columns: columns}

@@ -25,7 +25,7 @@ type tableFlags struct {
 
 	skipExisting bool
 
-	format, encoding, delimiter, names, decimal, dateOrder string
+	format, encoding, delimiter, names, decimal, dateOrder, totals, escapes string
 }
 
 func (t *tableFlags) register(all *pflag.FlagSet) {
@@ -33,11 +33,11 @@ func (t *tableFlags) register(all *pflag.FlagSet) {
 	f.BoolVar(&t.create, "create", false, "create the stream if it does not exist, with a column for each field")
 	f.StringVar(&t.key, "key", "", "the `column` that --create makes the stream's key")
 	f.BoolVar(&t.shared, "shared", false, "let --create make a shared stream, to which any number of sessions can append")
-	f.StringVar(&t.format, "format", "", "csv, tsv, json, jsonl, or lines for a stream with one column (default: detected)")
+	f.StringVar(&t.format, "format", "", "csv, tsv, json, jsonl, or lines if each line is a value (default: detected)")
 	f.StringVar(&t.encoding, "encoding", "", "`name` of the files' encoding, such as WIN1252 (default: UTF-8 or UTF-16)")
 	f.StringVar(&t.delimiter, "delimiter", "", "the `character` between fields (default: detected)")
 	f.BoolVar(&t.NoQuotes, "no-quotes", false, "read quotes as part of the values")
-	f.BoolVar(&t.Quotes, "quotes", false, "trust the quotes, even around lines that look like rows")
+	f.BoolVar(&t.Quotes, "quotes", false, "trust that every value has the quotes that it needs, and no others")
 	f.BoolVar(&t.KeepEmpty, "keep-empty", false, "append a row of nulls for a line whose fields are all empty")
 	f.IntVar(&t.HeaderLine, "header-line", 0, "the `number` of the line that names the fields (default: detected)")
 	f.StringVar(&t.names, "columns", "", "`names` of the fields, separated by commas, if the files have no header")
@@ -48,14 +48,17 @@ func (t *tableFlags) register(all *pflag.FlagSet) {
 	f.StringVar(&t.decimal, "decimal", "", "the decimal `separator`: point or comma (default: detected)")
 	f.StringVar(&t.dateOrder, "date-order", "",
 		"the `order` of day, month and year: dmy, mdy or ymd (default: detected)")
+	f.IntVar(&t.YearsFrom, "years-from", 0, "the earliest `year` that two digits stand for, such as 1930")
+	f.StringVar(&t.totals, "totals", "", "`what` to do with rows of totals: skip or keep")
+	f.StringVar(&t.escapes, "escapes", "", "the `kind` of escapes: copy for the text format of COPY, or none")
 	t.set = f
 	all.AddFlagSet(f)
 }
 
-// given returns one of the flags that the user has given, or "".
+// given returns one of the flags that the user has given and that need columns, or "".
 func (t *tableFlags) given() (name string) {
 	t.set.VisitAll(func(f *pflag.Flag) {
-		if f.Changed {
+		if f.Changed && !(f.Name == "format" && t.Format == table.Lines) {
 			name = cmp.Or(name, "--"+f.Name)
 		}
 	})
@@ -71,6 +74,8 @@ func (t *tableFlags) read() error {
 			"point": table.DecimalPoint, "comma": table.DecimalComma}),
 		choose(&t.DateOrder, "--date-order", t.dateOrder, map[string]table.Notations{
 			"dmy": table.DayFirst, "mdy": table.MonthFirst, "ymd": table.YearFirst}),
+		choose(&t.Totals, "--totals", t.totals, map[string]table.Totals{"skip": table.SkipTotals, "keep": table.KeepTotals}),
+		choose(&t.Escapes, "--escapes", t.escapes, map[string]table.Escapes{"copy": table.CopyEscapes, "none": table.NoEscapes}),
 		t.readDelimiter(), t.readNames())
 	t.CSV = strings.EqualFold(t.format, "csv")
 	if t.encoding != "" {
@@ -81,6 +86,8 @@ func (t *tableFlags) read() error {
 	switch {
 	case t.set.Changed("header-line") && t.HeaderLine < 1:
 		return errors.New("--header-line: the first line is 1")
+	case t.set.Changed("years-from") && (t.YearsFrom < 1000 || t.YearsFrom > 9900):
+		return errors.New("--years-from: give a year of four digits")
 	case t.key != "" && !t.create:
 		return errors.New("--key needs --create")
 	case t.shared && !t.create:

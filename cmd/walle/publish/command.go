@@ -88,7 +88,7 @@ func (o options) run(cmd *cobra.Command, name string, entries []string) (receipt
 		return receipt{}, err
 	}
 	defer w.Close()
-	w.target.input = reading{format: o.format, warn: output.Warner(cmd), warned: make(map[string]bool)}
+	w.target.inputFormat = o.format
 	in := interrupt.Reader(ctx, cmd.InOrStdin())
 	var rows []row
 	switch {

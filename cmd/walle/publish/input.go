@@ -10,6 +10,7 @@ import (
 	"io"
 
 	"github.com/walle-log/walle/cmd/walle/interrupt"
+	"github.com/walle-log/walle/internal/usertext"
 )
 
 const (
@@ -51,9 +52,9 @@ func (t *target) readWhole(ctx context.Context, in io.Reader) ([]row, error) {
 
 // appendLines appends lines until the input ends. Its error says how far it has come.
 func (w *writer) appendLines(ctx context.Context, in io.Reader) error {
-	r := bufio.NewReaderSize(in, bufferSize)
+	r := newBatcher(in)
 	for next := 1; ; { // the number of the first line that is not appended
-		lines, readErr := interruptible(ctx, func() ([][]byte, error) { return readBatch(r, maxValues/len(w.target.declared)) })
+		lines, readErr := interruptible(ctx, func() ([][]byte, error) { return r.next(maxValues / len(w.target.declared)) })
 		rows, parsed, parseErr := w.target.parseLines(lines)
 		if len(rows) > 0 {
 			if err := w.insert(ctx, rows); err != nil {
@@ -96,35 +97,36 @@ func (t *target) parseLines(lines [][]byte) (rows []row, parsed int, err error) 
 	return rows, len(lines), nil
 }
 
-// readBatch waits for a line, and adds those that have arrived with it. It may return both lines and an error.
-func readBatch(r *bufio.Reader, limit int) (lines [][]byte, err error) {
-	for {
-		line, err := readLine(r)
-		if line != nil {
-			lines = append(lines, line)
+// batcher reads the lines of an input in batches.
+type batcher struct {
+	input *bufio.Reader // before it is decoded, which happens in small parts
+	lines *usertext.Lines
+}
+
+func newBatcher(in io.Reader) batcher {
+	input := bufio.NewReaderSize(in, bufferSize)
+	return batcher{input, usertext.NewLines(usertext.NewReader(input), maxEntry)}
+}
+
+// next waits for a line, and adds those that have arrived with it. It may return both lines and an error.
+func (b batcher) next(limit int) (lines [][]byte, err error) {
+	for size := 0; ; {
+		line, _, err := b.lines.Next()
+		if err == bufio.ErrTooLong {
+			err = errTooLarge
 		}
-		buffered, _ := r.Peek(r.Buffered())
-		if err != nil || len(lines) >= limit || len(line) > bufferSize || bytes.IndexByte(buffered, '\n') < 0 {
+		if err != nil {
 			return lines, err
+		}
+		lines, size = append(lines, bytes.Clone(line)), size+len(line)
+		if len(lines) >= limit || size > bufferSize || !b.ready() {
+			return lines, nil
 		}
 	}
 }
 
-// readLine returns a line without its ending, or nil. The last line needs no ending, and comes with io.EOF.
-func readLine(r *bufio.Reader) (line []byte, err error) {
-	for err = bufio.ErrBufferFull; err == bufio.ErrBufferFull && len(line) <= maxEntry+len("\r"); {
-		var part []byte
-		part, err = r.ReadSlice('\n')
-		line = append(line, part...)
-	}
-	if err == nil {
-		line = bytes.TrimSuffix(line[:len(line)-1], []byte("\r"))
-	}
-	switch {
-	case len(line) > maxEntry:
-		return nil, errTooLarge
-	case err != nil && err != io.EOF:
-		return nil, err
-	}
-	return line, err
+// ready reports whether another line has arrived.
+func (b batcher) ready() bool {
+	buffered, _ := b.input.Peek(b.input.Buffered())
+	return b.lines.Ready() || bytes.IndexByte(buffered, '\n') >= 0
 }

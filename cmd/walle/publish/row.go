@@ -21,22 +21,8 @@ const (
 	formatJSON  = "jsonl"
 )
 
-// reading says how the input is read.
-type reading struct {
-	format string // "" if the stream's columns decide
-	warn   func(text string)
-	warned map[string]bool
-}
-
-func (r *reading) warnOnce(text string) {
-	if !r.warned[text] {
-		r.warned[text] = true
-		r.warn("warning: " + text)
-	}
-}
-
 // takesObjects reports whether an entry is given as a JSON object, and not as the value itself.
-func (t *target) takesObjects() bool { return len(t.declared) > 1 || t.input.format == formatJSON }
+func (t *target) takesObjects() bool { return len(t.declared) > 1 || t.inputFormat == formatJSON }
 
 // takesBytes reports whether the stream's only column is a bytea. Its values are sent as they are: in text,
 // backslashes would be escapes.
@@ -47,6 +33,10 @@ func (t *target) isBytea(column string) bool { return t.types[column] == pgtype.
 // parseArguments makes a row of each argument, or one row of all if they have the form COLUMN=VALUE.
 func (t *target) parseArguments(args []string) (rows []row, err error) {
 	if t.beginsAssignments(args[0]) {
+		if t.holdsBytes() {
+			return nil, errors.New(`the stream holds bytes, and an argument is the entry itself. Leave out "data=", or ` +
+				"add --format lines if it is part of the entry")
+		}
 		r, err := t.parseAssignments(args)
 		return []row{r}, err
 	}
@@ -62,17 +52,12 @@ func (t *target) parseArguments(args []string) (rows []row, err error) {
 
 func (t *target) beginsAssignments(first string) bool {
 	switch {
-	case t.input.format != "":
+	case t.inputFormat != "":
 		return false
 	case len(t.declared) > 1:
 		return !strings.HasPrefix(strings.TrimSpace(first), "{")
-	case !strings.HasPrefix(first, t.declared[0]+"="):
-		return false
-	case t.holdsBytes():
-		t.input.warnOnce(`the stream holds bytes, so "data=" is part of the entry`)
-		return false
 	}
-	return true
+	return strings.HasPrefix(first, t.declared[0]+"=")
 }
 
 // holdsBytes reports whether the stream was created without columns.
@@ -101,23 +86,14 @@ func (t *target) set(r row, column string, value []byte) error {
 	if _, repeated := r[column]; repeated {
 		return fmt.Errorf("column %q is given twice", column)
 	}
-	if t.isBytea(column) && !t.takesBytes() {
-		t.warnOfEscapes(column, string(value))
-	}
 	r[column] = value
 	return nil
-}
-
-func (t *target) warnOfEscapes(column, text string) {
-	if warning := form.EscapeWarning(datum.ByteaOID, text); warning != "" {
-		t.input.warnOnce(fmt.Sprintf("column %q: %s", column, warning))
-	}
 }
 
 // parseEntry parses an argument or a line. The row keeps the text.
 func (t *target) parseEntry(text []byte) (row, error) {
 	switch {
-	case t.input.format == formatLines && len(t.declared) > 1:
+	case t.inputFormat == formatLines && len(t.declared) > 1:
 		return nil, errors.New("--format lines needs a stream with a single column; " + t.listColumns())
 	case !t.takesObjects():
 		return row{t.declared[0]: text}, t.checkValue(text)
@@ -149,7 +125,6 @@ func (t *target) valueOf(m form.Member) ([]byte, error) {
 		return nil, err
 	}
 	if t.takesBytes() && t.isBytea(m.Name) {
-		t.warnOfEscapes(m.Name, text)
 		text, err = datum.ParseBytea(text)
 	}
 	return []byte(text), err
@@ -157,7 +132,7 @@ func (t *target) valueOf(m form.Member) ([]byte, error) {
 
 // checkValue looks at the value for a stream's only column, which may have been meant as a whole row.
 func (t *target) checkValue(value []byte) error {
-	if t.input.format != "" || len(value) == 0 || value[0] != '{' {
+	if t.inputFormat != "" || len(value) == 0 || value[0] != '{' {
 		return nil
 	}
 	text, column := string(value), t.declared[0]
@@ -171,10 +146,10 @@ func (t *target) checkValue(value []byte) error {
 	case isRow && isEntry:
 		return errors.New("this is an entry as walle tail --json prints it. " + choice)
 	case isRow:
-		t.input.warnOnce(fmt.Sprintf("an object with only the key %q is appended whole. %s", column, choice))
+		return fmt.Errorf("an object with only the key %q may be a row or a value. %s", column, choice)
 	case isEntry:
-		t.input.warnOnce("entries of walle tail --json are appended whole, with their ids. Add --format lines if " +
-			"that is intended")
+		return errors.New("this is an entry as walle tail --json prints it, but with other columns. --format lines " +
+			"appends the whole text")
 	}
 	return nil
 }

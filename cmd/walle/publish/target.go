@@ -20,7 +20,8 @@ type target struct {
 	declared []string          // the columns besides entry_id, term and appended_at, in their order
 	types    map[string]uint32 // of these
 	current  []string          // like declared, but read again after a column was renamed
-	input    reading
+
+	inputFormat string // --format; "" if the columns decide
 
 	unversioned bool // it is a table in which a column version would be a declared one
 }

@@ -48,16 +48,17 @@ func readableBytea(hex []byte) []byte {
 // one from null.
 func appendCSVText(to, text []byte) []byte {
 	to = append(to, '"')
-	if IsFormula(string(text)) {
+	if NeedsApostrophe(string(text)) {
 		to = append(to, '\'')
 	}
 	to = append(to, bytes.ReplaceAll(text, []byte(`"`), []byte(`""`))...)
 	return append(to, '"')
 }
 
-// IsFormula reports whether a spreadsheet would run a text.
-func IsFormula(text string) bool {
-	visible := strings.TrimLeftFunc(text, func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsGraphic(r) })
+// NeedsApostrophe reports whether a spreadsheet would run a text. A formula that has apostrophes already gets one more,
+// so that a reader can always remove the first.
+func NeedsApostrophe(text string) bool {
+	visible := strings.TrimLeftFunc(strings.TrimLeft(text, "'"), func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsGraphic(r) })
 	first, _ := utf8.DecodeRuneInString(visible)
 	return strings.ContainsRune("=+-@＝＋－＠", first)
 }

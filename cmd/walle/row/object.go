@@ -4,13 +4,15 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"regexp"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -42,14 +44,10 @@ func IsEntry(line string) bool {
 
 // ParseObject reads an object or an entry. isBytea reports whether the reader has a column of that type by a name.
 func ParseObject(line string, isBytea func(column string) bool) (o Object, err error) {
-	text := skipSpace(line)
-	switch {
-	case !utf8.ValidString(text): // package json would replace the bytes silently
+	if !utf8.ValidString(line) {
 		return o, errors.New("the text is not UTF-8")
-	case !strings.HasPrefix(text, "{") || !json.Valid([]byte(text)):
-		return o, ErrNoObject
 	}
-	if o.Members, err = splitObject(text); err == nil {
+	if o.Members, err = splitObject(line); err == nil {
 		o.Members, err = takeExact(o.Members)
 	}
 	if err != nil || !IsEntry(line) {
@@ -67,64 +65,75 @@ func (o Object) HasOnly(column string) bool {
 	return len(o.Members) == 1 && o.Members[0].Name == column
 }
 
-// splitObject returns the members of a valid object.
+// NewDecoder returns a decoder that accepts all that PostgreSQL's type json does.
+func NewDecoder(from io.Reader) *jsontext.Decoder { return jsontext.NewDecoder(from, lenient...) }
+
+var lenient = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)}
+
+// textDecoder reads JSON from a string. It is reused, since a load needs one for each row.
+type textDecoder struct {
+	jsontext.Decoder
+	buffer bytes.Buffer
+	text   string
+}
+
+var textDecoders = sync.Pool{New: func() any { return new(textDecoder) }}
+
+func (d *textDecoder) reset(text string) {
+	d.text = text
+	d.buffer.Reset()
+	d.buffer.WriteString(text)
+	d.Reset(&d.buffer, lenient...)
+}
+
+// value returns the next name or value, as a part of the text.
+func (d *textDecoder) value() (string, error) {
+	value, err := d.ReadValue()
+	if err != nil {
+		return "", err
+	}
+	end := int(d.InputOffset())
+	return d.text[end-len(value) : end], nil
+}
+
+// splitObject returns the members of an object, or ErrNoObject.
 func splitObject(text string) (members []Member, err error) {
-	for text = skipSpace(text[1:]); text[0] != '}'; text = skipSpace(strings.TrimPrefix(text, ",")) {
-		var key string
+	d := textDecoders.Get().(*textDecoder)
+	defer textDecoders.Put(d)
+	d.reset(text)
+	if begin, err := d.ReadToken(); err != nil || begin.Kind() != '{' {
+		return nil, ErrNoObject
+	}
+	for d.PeekKind() == '"' {
 		var m Member
-		key, text = cutValue(text)
-		m.JSON, text = cutValue(skipSpace(text[len(":"):]))
+		key, err := d.value()
+		if err == nil {
+			m.JSON, err = d.value()
+		}
+		if err != nil {
+			return nil, ErrNoObject
+		}
 		if m.Name, err = unquote(key); err != nil {
 			return nil, err
 		}
 		members = append(members, m)
 	}
+	if _, err := d.ReadToken(); err != nil || strings.Trim(text[d.InputOffset():], " \t\r\n") != "" {
+		return nil, ErrNoObject
+	}
 	return members, nil
 }
 
-// cutValue returns the value with which a part of valid JSON begins, and what follows it and its spaces.
-func cutValue(text string) (value, rest string) {
-	end := 0
-	if !strings.ContainsRune(`"[{`, rune(text[0])) {
-		end = strings.IndexAny(text, ",]} \t\r\n")
-	}
-	for depth := 0; end == 0 || depth > 0; end++ {
-		switch text[end] {
-		case '[', '{':
-			depth++
-		case ']', '}':
-			depth--
-		case '"':
-			for end++; text[end] != '"'; end++ {
-				if text[end] == '\\' {
-					end++
-				}
-			}
-		}
-	}
-	return text[:end], skipSpace(text[end:])
-}
-
-func skipSpace(text string) string {
-	for text != "" && (text[0] == ' ' || text[0] == '\t' || text[0] == '\r' || text[0] == '\n') {
-		text = text[1:]
-	}
-	return text
-}
-
 // unquote returns the text of a valid string.
-func unquote(quoted string) (text string, err error) {
+func unquote(quoted string) (string, error) {
 	if !strings.Contains(quoted, `\`) {
 		return quoted[1 : len(quoted)-1], nil
 	}
-	if err := json.Unmarshal([]byte(quoted), &text); err != nil || !strings.ContainsRune(text, utf8.RuneError) {
-		return text, err
-	}
-	// Package json replaces half a character silently. PostgreSQL's parser refuses it, and also a zero byte.
-	if _, err := datum.ParseRawJSON(strings.ReplaceAll(quoted, `\u0000`, `\u0001`)); err != nil {
+	text, err := jsontext.AppendUnquote(nil, quoted)
+	if err != nil {
 		return "", errors.New(`a string has half a character: an escape from \ud800 to \udfff without its partner`)
 	}
-	return text, nil
+	return string(text), nil
 }
 
 // takeExact removes the member with the exact values, and gives them to the members that it names.
@@ -203,35 +212,40 @@ func (m Member) agreesWithExact(oid uint32) bool {
 var elementEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
 // arrayLiteral writes a valid array as SQL does. An inner array is a dimension, unless the elements are JSON.
-func arrayLiteral(text string, ofJSON bool) (_ string, err error) {
-	var b strings.Builder
-	for ; text != ""; text = skipSpace(text) {
-		if i := strings.IndexByte("[],", text[0]); i > 0 || i == 0 && (!ofJSON || b.Len() == 0) {
-			b.WriteByte("{},"[i])
-			text = text[1:]
-			continue
-		}
-		var element string
-		switch element, text = cutValue(text); {
-		case element == "null":
-			b.WriteString("NULL")
-			continue
-		case element[0] == '"' && !ofJSON:
-			if element, err = unquote(element); err != nil {
-				return "", err
-			}
-		}
-		b.WriteString(`"` + elementEscapes.Replace(element) + `"`)
-	}
-	return b.String(), nil
+func arrayLiteral(text string, ofJSON bool) (string, error) {
+	d := textDecoders.Get().(*textDecoder)
+	defer textDecoders.Put(d)
+	d.reset(text)
+	literal, err := d.appendArray(nil, ofJSON)
+	return string(literal), err
 }
 
-// EscapeWarning returns a warning if a text for a type is a bytea in PostgreSQL's escape format that does not stand
-// for its own bytes. Otherwise it returns "".
-func EscapeWarning(t datum.OID, text string) string {
-	if t != datum.ByteaOID || !strings.Contains(text, `\`) || strings.HasPrefix(text, `\x`) {
-		return ""
+func (d *textDecoder) appendArray(to []byte, ofJSON bool) (_ []byte, err error) {
+	_, err = d.ReadToken()
+	to = append(to, '{')
+	for first := true; err == nil && d.PeekKind() != ']'; first = false {
+		if !first {
+			to = append(to, ',')
+		}
+		if d.PeekKind() == '[' && !ofJSON {
+			to, err = d.appendArray(to, ofJSON)
+		} else {
+			to, err = d.appendElement(to, ofJSON)
+		}
 	}
-	return `its backslashes are read as in SQL, where \\ is one backslash and \101 is A. For exact bytes, write \x ` +
-		`and hexadecimal digits`
+	if err == nil {
+		_, err = d.ReadToken()
+	}
+	return append(to, '}'), err
+}
+
+func (d *textDecoder) appendElement(to []byte, ofJSON bool) ([]byte, error) {
+	element, err := d.value()
+	switch {
+	case element == "null":
+		return append(to, "NULL"...), nil
+	case strings.HasPrefix(element, `"`) && !ofJSON:
+		element, err = unquote(element)
+	}
+	return append(to, `"`+elementEscapes.Replace(element)+`"`...), err
 }

@@ -21,6 +21,7 @@ func TestForms(t *testing.T) {
 	}{
 		{pgtype.TextOID, "", `""`, `""`, ""},
 		{pgtype.TextOID, "a;=1,\"b\"\n", "\"a;=1,\"\"b\"\"\n\"", `"a;=1,\"b\"\n"`, ""},
+		{pgtype.TextOID, "'=1", `"''=1"`, `"'=1"`, ""},
 		{pgtype.TextOID, "=1+1", `"'=1+1"`, `"=1+1"`, ""},
 		{pgtype.TextOID, "\t @SUM(A1)", "\"'\t @SUM(A1)\"", `"\t @SUM(A1)"`, ""},
 		{pgtype.TextOID, "-1", `"'-1"`, `"-1"`, ""},

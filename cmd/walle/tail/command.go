@@ -23,6 +23,7 @@ type options struct {
 	since   stream.Moment
 	where   string
 	follow  bool
+	raw     bool
 }
 
 // Command returns the command walle tail.
@@ -37,8 +38,9 @@ repeats an entry.
 
 A terminal gets a table. A pipe gets each entry at once, on a line that "walle
 append" can read: its bytes, the value of its only column, or a JSON object of
-its columns. --json adds each entry's id, term and time, and is also safe for
-entries that contain line breaks.`,
+its columns. The command fails at a value that a plain line cannot hold, such as
+one with a line break. --json holds every value, and adds each entry's id, term
+and time.`,
 		Example: `  walle tail orders
   walle tail -f --since 15m --where 'amount > 100' orders
   walle tail --all --where "data LIKE '%timeout%'" log | wc -l
@@ -54,8 +56,10 @@ entries that contain line breaks.`,
 	f.Var(&o.since, "since", `only entries appended since this time: 15m, 7d, or "2026-03-01 14:30"`)
 	f.StringVar(&o.where, "where", "", "only entries that match this `condition` in SQL")
 	f.BoolVarP(&o.follow, "follow", "f", false, "wait for new entries, until you press Ctrl-C")
-	cmd.MarkFlagsMutuallyExclusive("entries", "from", "all")
+	f.BoolVar(&o.raw, "raw", false, "print the only column as it is, even if it is null or has line breaks")
 	output.Register(f)
+	cmd.MarkFlagsMutuallyExclusive("entries", "from", "all")
+	cmd.MarkFlagsMutuallyExclusive("raw", "json")
 	output.RegisterFull(f)
 	o.cluster.Register(f)
 	return cmd
@@ -70,7 +74,7 @@ func (o options) run(cmd *cobra.Command, name string) error {
 	case given("since") && !given("entries"):
 		o.all = true
 	}
-	d := &display{printer: output.New(cmd), warn: output.Warner(cmd)}
+	d := &display{printer: output.New(cmd), raw: o.raw}
 	r := &reader{options: o, name: name, show: d.show}
 	err := d.printer.WhileRead(cmd.Context(), func(ctx context.Context) error {
 		return o.cluster.Resume(ctx, client.Resumption{

@@ -11,6 +11,7 @@ import (
 
 	"github.com/walle-log/walle/cmd/walle/output"
 	"github.com/walle-log/walle/cmd/walle/row"
+	"github.com/walle-log/walle/pgfront/copyformat"
 )
 
 // The first columns of every stream.
@@ -22,8 +23,8 @@ const (
 // display prints entries.
 type display struct {
 	printer output.Printer
-	warn    func(text string)
-	warned  bool                      // of a value that a line cannot hold
+	raw     bool                      // values are printed even if a line cannot hold them
+	begun   bool                      // a plain line has been printed
 	table   *output.Table             // only on a terminal
 	fields  []pgconn.FieldDescription // of the table
 }
@@ -43,21 +44,22 @@ func (d *display) show(entry output.Record) error {
 	case len(declared.Fields) > 1:
 		line = declared.AppendObject(nil)
 	default:
-		line = d.plainLine(entry.Values[idColumn], declared)
+		return d.showPlain(entry.Values[idColumn], declared)
 	}
 	_, err := d.printer.Out.Write(line)
 	return err
 }
 
-// plainLine returns the line for the only column of an entry. It warns of the first value that a line cannot hold.
-func (d *display) plainLine(id []byte, declared row.Row) []byte {
+// showPlain prints the only column of an entry, as COPY … (FORMAT lines) does.
+func (d *display) showPlain(id []byte, declared row.Row) error {
 	value, obstacle := declared.Line()
-	if obstacle != "" && !d.warned {
-		d.warned = true
-		d.warn(fmt.Sprintf("warning: the value of entry %s %s, which a plain line cannot show. Later entries may be "+
-			"affected too. --json prints exact values", id, obstacle))
+	if obstacle != "" && !d.raw {
+		return fmt.Errorf("the value of entry %s %s, which a plain line cannot show. --json prints every value "+
+			"exactly, and --raw prints it anyway", id, obstacle)
 	}
-	return append(slices.Clip(value), '\n')
+	_, err := d.printer.Out.Write(copyformat.AppendLine(nil, value, !d.begun && !d.raw))
+	d.begun = true
+	return err
 }
 
 func (d *display) addRow(entry, declared output.Record) error {

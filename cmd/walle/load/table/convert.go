@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
+	"time"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/borrowed"
@@ -22,6 +22,7 @@ type Converter struct {
 	options   Options
 	notations []notation // by column, as Survey has found them
 	bareNulls bool       // likewise: see file
+	surveyed  bool       // Survey has seen the whole file, and no doubt is left
 }
 
 func NewConverter(columns []Column, o Options) *Converter {
@@ -45,13 +46,14 @@ func (c *Converter) Survey(source Source, yield func([]byte) bool) (undecided bo
 	p.surveying = true
 	err = p.run(source, yield)
 	if err == nil {
-		err = p.file.lines.checkEncoding()
+		err = p.file.checkDoubts()
 	}
+	c.surveyed = err == nil
 	c.notations, c.bareNulls = nil, p.file != nil && p.file.bareNulls
 	for _, t := range p.columns {
 		c.notations = append(c.notations, t.notation)
 	}
-	return p.undecided || c.bareNulls && p.file.told&quotedNulls != 0, err
+	return p.undecided || c.bareNulls && p.file.toldQuotedNull, err
 }
 
 // ErrStopped means that the consumer needs no more rows.
@@ -71,7 +73,10 @@ type pass struct {
 	omitted    *names // Options.Omitted
 	bareNulls  bool
 	local, utc calendar
+	farYear    int   // the first year that is too far ahead for two digits
+	farDay     int64 // its first day
 	surveying  bool
+	surveyed   bool
 	undecided  bool // a survey has met a value that it could not read yet
 
 	file     *file
@@ -89,21 +94,21 @@ type target struct {
 	verbatim bool      // spaces around a value are part of it, and a value may be empty
 	notation notation
 
-	field                      string // the name of its field in the last record that had one
-	seenIn                     int    // the number of that record
-	exactIn                    int    // of the last record with a field that has exactly its name
-	toldNotation, toldRounding bool
-	toldCentury, toldSpelling  bool
-	toldEscapes                bool
-	dayBeforeYear              bool // see namedMonth
+	field         string // the name of its field in the last record that had one
+	seenIn        int    // the number of that record
+	exactIn       int    // of the last record with a field that has exactly its name
+	toldNotation  bool
+	dayBeforeYear bool // see namedMonth
 }
 
 func (t *target) integer() bool { return datum.IsInteger(t.Type) }
 
 func (c *Converter) newPass() *pass {
 	o := c.options
-	p := &pass{options: o, names: newNames(), omitted: newNames(), bareNulls: c.bareNulls,
+	p := &pass{options: o, names: newNames(), omitted: newNames(), bareNulls: c.bareNulls, surveyed: c.surveyed,
 		local: newCalendar(o.Zone), utc: newCalendar(nil), values: make([][]byte, len(c.columns)), buf: make([]byte, 0, 1024)}
+	p.farYear = time.Now().Year() + yearsAhead + 1
+	p.farDay = datum.DayNumber(p.farYear, 1, 1)
 	for i, column := range c.columns {
 		t := target{Column: column, element: datum.ElemType(column.Type)}
 		switch typ := column.Type; {
@@ -140,6 +145,9 @@ func (p *pass) run(source Source, yield func(row []byte) bool) error {
 			if err != nil && p.file.elements != nil { // the whole file may be one line
 				err = fmt.Errorf("object %d, %w", p.record, err)
 			}
+		}
+		if err == nil && !p.surveying && !p.surveyed { // a row of a pipe cannot wait for later ones
+			err = p.file.checkDoubts()
 		}
 		if err != nil {
 			return err
@@ -243,10 +251,9 @@ func (p *pass) columnOf(field string, i int) (int, error) {
 	if t.seenIn == p.record {
 		return i, errSameColumn(p.line, t.field, field, t.Name)
 	}
-	if t.field != field && t.field != "" && !t.toldSpelling && !strings.EqualFold(t.field, field) {
-		t.toldSpelling = true
-		p.file.say(fmt.Sprintf("warning: line %d, column %q: it gets the values of both %q and %q",
-			p.line, t.Name, t.field, field))
+	if t.field != field && t.field != "" && affixes(t.field) != affixes(field) {
+		return i, cellError(p.line, t.Name, fmt.Errorf("it would get the values of both %q and %q. Rename one of the keys, "+
+			"or give each a column with exactly its name", t.field, field))
 	}
 	t.field, t.seenIn = field, p.record
 	return i, nil
@@ -318,6 +325,9 @@ func (p *pass) convertCell(column *target, from cell) ([]byte, error) {
 	}
 	value := slices.Clip(buf[len(p.buf):])
 	p.buf = buf
+	if column.Counter {
+		p.file.tally.noteCounter(value)
+	}
 	if column.Key && len(value) > state.KeyMax {
 		return nil, fmt.Errorf("a key cannot have more than %d bytes", state.KeyMax)
 	}

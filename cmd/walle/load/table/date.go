@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -121,20 +120,6 @@ func lostPart(utc *datum.Codec, t datum.OID, text string, kept int64) string {
 		return "a time zone"
 	}
 	return ""
-}
-
-// shortYear returns the year of a date whose text has only its last two digits.
-func shortYear(c *datum.Codec, text string) (year int, ok bool) {
-	if yearFirst(text) {
-		return 0, false
-	}
-	days, err := c.ParseDate(text)
-	if err != nil {
-		return 0, false
-	}
-	year, _, _ = datum.DateOf(days)
-	digits := strconv.Itoa(year)
-	return year, year >= 1970 && year < 2070 && !strings.Contains(text, digits) && strings.Contains(text, digits[2:])
 }
 
 // dateShape matches the texts for which a new column gets a type of date or time. Versions such as 1.2.10 are none.

@@ -26,6 +26,7 @@ type Designer struct {
 	columns  []*sketch
 	crowded  map[string]bool // the nameKeys of fields that differ only beyond the length of a name
 	commas   bool            // a file separates its fields by commas
+	european bool            // a file separates its fields by semicolons, as is usual with decimal commas
 	records  int             // so far
 }
 
@@ -43,7 +44,7 @@ type sketch struct {
 	noList   bool      // a separator shows that the values are numbers
 	dotted   string    // the first number that may be a code such as 12.300.400, with its line
 	commas   bool      // one of the numbers has a comma
-	doubt    string    // how the first value is read, while all of them may mean something else: see addDoubt
+	doubt    string    // what else all values so far may be: see addDoubt
 	values   int
 
 	// PostgreSQL's COPY writes booleans and JSON as texts. These say whether all values are such texts.
@@ -71,6 +72,7 @@ func (d *Designer) Add(source Source, yield func([]byte) bool) error {
 		f.header = []string{"line"}
 	}
 	d.commas = d.commas || f.Format == Delimited && f.Delimiter == ','
+	d.european = d.european || f.Format == Delimited && f.Delimiter == ';'
 	err = d.addRecord(f.headerRecord())
 	for err == nil {
 		var r record
@@ -173,8 +175,8 @@ func (d *Designer) addValue(s *sketch, c cell, line int) {
 }
 
 var (
-	versionShape = regexp.MustCompile(`^\d{4}\.\d\d?\.\d\d?$`)
-	slotShape    = regexp.MustCompile(`[ T]\d\d?:\d\d ?-\d\d:\d\d$`)
+	versionShape = regexp.MustCompile(`^\d{4}(\.(0|[1-9]\d?)){2}$`)
+	slotShape    = regexp.MustCompile(` \d\d?:\d\d ?-\d\d:\d\d$`)
 )
 
 // addDoubt notes whether all values so far are as likely to be versions, slots of time or letters as what their type
@@ -187,17 +189,17 @@ func (s *sketch) addDoubt(text string, line int) {
 	var reading string
 	switch {
 	case text == "f":
-		reading = "a boolean"
+		reading = "a letter"
 	case versionShape.MatchString(text):
-		reading = "a date, not as a version"
+		reading = "a version"
 	case slotShape.MatchString(text):
-		reading = "a time with its offset from UTC, not as a span of time"
+		reading = "a span of time"
 	default:
 		s.doubt = ""
 		return
 	}
 	if s.values == 1 {
-		s.doubt = fmt.Sprintf("%s in line %d is read as %s", shown(text), line, reading)
+		s.doubt = fmt.Sprintf("%s in line %d may be %s", shown(text), line, reading)
 	}
 }
 
@@ -300,6 +302,10 @@ func hasPoints(s *sketch) bool {
 	return s.typ == datum.NumericOID && s.noList && s.possible == DecimalPoint
 }
 
+func hasCommas(s *sketch) bool {
+	return s.typ == datum.NumericOID && s.commas && s.possible == DecimalComma
+}
+
 // Columns returns the columns for the files so far. key names one of them, or is "". A versioned stream has a column
 // version of its own.
 func (d *Designer) Columns(key string, versioned bool) (columns []Choice, err error) {
@@ -323,6 +329,8 @@ func (d *Designer) Columns(key string, versioned bool) (columns []Choice, err er
 		switch {
 		case s.typ == 0:
 			c.Type, remarks = datum.TextOID, append(remarks, "no values")
+		case s.doubt != "":
+			c.Type, remarks = datum.TextOID, append(remarks, "text, because "+s.doubt)
 		case !s.noBoolean && !c.Key:
 			c.Type = datum.BoolOID
 		case !s.noJSON && s.nested && !c.Key:
@@ -334,16 +342,14 @@ func (d *Designer) Columns(key string, versioned bool) (columns []Choice, err er
 			remarks = append(remarks, "text, because "+s.list+" may be a list. With --decimal it is a number")
 		case s.typ == datum.NumericOID && s.possible != 0 && s.possible&s.inexact == 0:
 			c.Type = datum.Int8OID
-			if s.dotted != "" && d.options.Decimal == 0 {
-				remarks = append(remarks, s.dotted+" is read as a number. With --decimal point it is text")
+			if s.dotted != "" && d.options.Decimal == 0 && !d.european && !slices.ContainsFunc(d.columns, hasCommas) {
+				return nil, fmt.Errorf("column %q: %s may be a code or a number. Add --decimal point to keep it as text, "+
+					"or --decimal comma", c.Name, s.dotted)
 			}
 		case s.typ == datum.NumericOID && s.list != "" && !s.noList && s.possible == DecimalComma:
 			remarks = append(remarks, s.list+" is read with a decimal comma")
 		case s.typ == datum.TextOID && s.typed:
 			remarks = append(remarks, "text, because "+s.reason)
-		}
-		if s.doubt != "" && c.Type != datum.TextOID {
-			remarks = append(remarks, s.doubt)
 		}
 		c.Remark = strings.Join(remarks, "; ")
 		columns = append(columns, c)

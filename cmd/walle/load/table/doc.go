@@ -8,10 +8,12 @@
 //	elements.go                     a JSON array → lines
 //	file.go, header.go, json.go     lines → records: values with the names that the file gives them
 //	quotes.go, title.go, width.go   doubts about which lines are rows, and where their fields end
+//	totals.go, escapes.go           doubts about rows of sums, and about backslashes
 //	order.go                        exports that run backwards
 //	tally.go                        what has become of each line
 //	fields.go                       records → the generated columns that a load gives
 //	design.go                       records → the columns of a new stream
 //	convert.go, value.go            records → rows in PostgreSQL's binary form
 //	notation.go                     which way a file writes its numbers and dates
+//	century.go                      years of two digits
 package table

@@ -3,9 +3,14 @@ package table
 import (
 	"bufio"
 	"bytes"
-	"encoding/json"
+	"cmp"
+	"errors"
 	"io"
 	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/walle-log/walle/cmd/walle/row"
 )
 
 const jsonSpace = " \t\r\n"
@@ -20,7 +25,6 @@ func beginsArray(text *bufio.Reader) (array, indented bool) {
 			return seen == "[]", indented
 		}
 		switch c := head[n-1]; {
-		case strings.HasPrefix(byteOrderMark, string(head[:min(n, len(byteOrderMark)+1)])):
 		case strings.IndexByte(jsonSpace, c) >= 0:
 			indented = indented || (seen == "[" || seen == "[{") && (c == '\n' || c == '\r')
 		default:
@@ -35,27 +39,42 @@ func beginsArray(text *bufio.Reader) (array, indented bool) {
 // elementReader cuts JSON into the elements of its outermost arrays, and any objects beside those. It holds one element
 // at a time, and returns it as a line of JSON Lines, with the number of the line in which it begins.
 type elementReader struct {
-	text   *bufio.Reader
-	decode func(data []byte, line int) ([]byte, error)
-	breaks int  // line endings so far
-	last   byte // that was read
-	place  place
-	buf    []byte
+	decoder *jsontext.Decoder
+	decode  func(data []byte) ([]byte, error)
+	text    io.Reader
+	unseen  bytes.Buffer // what the decoder has read from the offset seen on
+	seen    int64
+	breaks  int // line endings before seen
 
 	peeked bool // next and err are valid
 	next   line
 	err    error
 }
 
-// place is where the reader is between two elements.
-type place int
+func newElementReader(text io.Reader, decode func([]byte) ([]byte, error)) *elementReader {
+	r := &elementReader{text: text, decode: decode}
+	r.decoder = row.NewDecoder(r)
+	return r
+}
 
-const (
-	outside place = iota
-	afterBracket
-	afterComma
-	afterElement
-)
+var errLargeElement = errors.New("this JSON object has more than 64 MiB")
+
+// Read is for the decoder, which has no limit of its own.
+func (r *elementReader) Read(p []byte) (int, error) {
+	if r.unseen.Len() > maxRecord {
+		return 0, errLargeElement
+	}
+	n, err := r.text.Read(p[:min(len(p), 64<<10)])
+	r.unseen.Write(p[:n])
+	return n, err
+}
+
+// lineAt returns the number of the line at an offset, which must not be before that of the previous call.
+func (r *elementReader) lineAt(offset int64) int {
+	r.breaks += bytes.Count(r.unseen.Next(int(max(offset-r.seen, 0))), []byte("\n"))
+	r.seen = max(offset, r.seen)
+	return r.breaks + 1
+}
 
 // peek returns the next element until discard is called, or io.EOF.
 func (r *elementReader) peek() (line, error) {
@@ -68,88 +87,43 @@ func (r *elementReader) peek() (line, error) {
 
 func (r *elementReader) discard() { r.peeked = false }
 
-func (r *elementReader) readByte() (byte, error) {
-	c, err := r.text.ReadByte()
-	if c == '\r' || c == '\n' && r.last != '\r' {
-		r.breaks++
-	}
-	r.last = c
-	return c, err
-}
-
 func (r *elementReader) read() (line, error) {
-	for {
-		switch c, err := r.readByte(); {
-		case err == io.EOF && r.place != outside:
-			return line{}, lineError(r.breaks+1, "the file ends before its JSON array does")
-		case err != nil:
-			return line{}, err
-		case strings.IndexByte(jsonSpace, c) >= 0, r.place == outside && r.skipMark():
-		case c == '[' && r.place == outside:
-			r.place = afterBracket
-		case c == ']' && (r.place == afterBracket || r.place == afterElement):
-			r.place = outside
-		case c == ',' && r.place == afterElement:
-			r.place = afterComma
-		case r.place == afterElement:
-			return line{}, lineError(r.breaks+1, "expected a comma or the end of the JSON array, but found %q", []byte{c})
-		case c != '{':
-			return line{}, lineError(r.breaks+1, "expected a JSON object, but found %q", []byte{c})
-		default:
-			if r.place != outside {
-				r.place = afterElement
-			}
-			return r.readObject()
+	d := r.decoder
+	for kind := d.PeekKind(); kind == ']' || kind == '[' && d.StackDepth() == 0; kind = d.PeekKind() {
+		if _, err := d.ReadToken(); err != nil {
+			return line{}, r.explain(err)
 		}
 	}
-}
-
-// skipMark passes over a byte order mark, if the last byte has begun one.
-func (r *elementReader) skipMark() bool {
-	if r.last != byteOrderMark[0] {
-		return false
+	value, err := d.ReadValue()
+	if err != nil {
+		return line{}, r.explain(err)
 	}
-	if rest, _ := r.text.Peek(2); string(rest) != byteOrderMark[1:] {
-		return false
+	number := r.lineAt(d.InputOffset() - int64(len(value)))
+	r.lineAt(d.InputOffset())
+	if value.Kind() != '{' {
+		return line{}, lineError(number, "expected a JSON object, but found %s", shown(string(value)))
 	}
-	_, _ = r.text.Discard(2)                  // it is buffered
-	_, _ = r.decode([]byte(byteOrderMark), 1) // the rest needs no conversion
-	return true
-}
-
-// readObject reads up to the brace that matches the last byte. Whoever parses the object finds any other mistake in it.
-func (r *elementReader) readObject() (line, error) {
-	number := r.breaks + 1
-	r.buf = append(r.buf[:0], '{')
-	for depth, quoted, escaped := 1, false, false; depth > 0; {
-		c, err := r.readByte()
-		switch {
-		case err == io.EOF:
-			return line{}, lineError(number, "the file ends before this JSON object does")
-		case err != nil:
-			return line{}, err
-		case len(r.buf) == maxRecord:
-			return line{}, lineError(number, "this JSON object has more than 64 MiB")
-		case escaped:
-			escaped = false
-		case c == '"':
-			quoted = !quoted
-		case quoted:
-			escaped = c == '\\'
-		case c == '{':
-			depth++
-		case c == '}':
-			depth--
-		}
-		r.buf = append(r.buf, c)
-	}
-	data, err := r.decode(r.buf, number)
+	data, err := r.decode(value)
 	if err != nil {
 		return line{}, lineError(number, "%w", plain(err))
 	}
-	var compact bytes.Buffer // the file's indentation is no part of a nested value
-	if json.Compact(&compact, data) == nil {
-		data = compact.Bytes()
+	compact := jsontext.Value(bytes.Clone(data)) // the file's indentation is no part of a nested value
+	if err := compact.Compact(); err != nil {
+		return line{}, lineError(number, "%w", err)
 	}
-	return line{number: number, text: string(data)}, nil
+	return line{number: number, text: string(compact)}, nil
+}
+
+// explain gives an error of the decoder its line.
+func (r *elementReader) explain(err error) error {
+	switch syntax, ok := errors.AsType[*jsontext.SyntacticError](err); {
+	case errors.Is(err, errLargeElement):
+		return lineError(r.breaks+1, "%w", errLargeElement)
+	case !ok:
+		return cmp.Or(errors.Unwrap(err), err) // io.EOF, or an error of the text
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return lineError(r.lineAt(syntax.ByteOffset), "the file ends before its JSON does")
+	default:
+		return lineError(r.lineAt(syntax.ByteOffset), "this is not valid JSON: %w", syntax.Err)
+	}
 }

@@ -124,10 +124,10 @@ func (f *Fields) Choose(say func(text string)) (given []Column, _ Objects, _ err
 		say("the objects are read as rows, with a key for each column. " + whole)
 		return given, AsRows, nil
 	}
-	say(fmt.Sprintf("each document is appended whole to column %q", column.Name))
 	if named != nil {
-		say(fmt.Sprintf("warning: these keys stay in the documents, and do not go to their columns: %s. --ignore-unknown "+
-			"reads rows instead, and leaves all other keys out", strings.Join(named, ", ")))
+		return nil, 0, fmt.Errorf("the objects may be rows or documents, since only these keys name columns: %s. "+
+			"--ignore-unknown reads rows, and leaves all other keys out; %s", strings.Join(named, ", "), whole)
 	}
+	say(fmt.Sprintf("each document is appended whole to column %q", column.Name))
 	return []Column{column}, AsDocuments, nil
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -37,10 +38,10 @@ type file struct {
 	elements *elementReader // takes the place of lines for the format JSON, which is then read as JSONLines
 	say      func(text string)
 	tally    *Tally
-	told     doubt
 	cells    []cell // of the last record
 	isBytea  func(column string) bool
 	whole    wholeLines
+	rows     int // that next has returned
 
 	header    []string // the names of a delimited file's fields; "" if a field has none
 	keys      []string // the nameKey of each, up to width
@@ -54,33 +55,12 @@ type file struct {
 
 	bareNulls bool // a word of Options.Null stands without quotes somewhere
 
-	narrowest narrowest
-	toldWide  int
+	toldEmpty, toldQuotedNull bool // such a note has been given
 
-	quotedIn, bareQuoteIn int // the first line with a quoted field, and with a quote in another field
-
-	entries   int    // records so far that are exported entries
-	lastEntry uint64 // the id of the last one
-}
-
-// doubt is a set of warnings, each of which is given once for a file.
-type doubt uint8
-
-const (
-	emptyRows doubt = 1 << iota
-	joinedRows
-	mixedQuotes
-	guardedFormulas
-	innerReturns
-	fallingEntries
-	quotedNulls
-)
-
-// once reports whether a warning is yet to be given, and notes it.
-func (f *file) once(d doubt) bool {
-	first := f.told&d == 0
-	f.told |= d
-	return first
+	widths   widths
+	quoting  quoting
+	escaping escaping
+	order    order
 }
 
 // open reads a source up to its first row. columns is nil if the stream is yet to be created. documents says that its
@@ -88,6 +68,9 @@ func (f *file) once(d doubt) bool {
 func open(source Source, o Options, columns *names, documents bool) (*file, error) {
 	buffered := bufio.NewReader(source.Text)
 	source.Text = buffered
+	if o.Escapes == CopyEscapes {
+		o.Delimiter, o.NoQuotes, o.KeepEmpty = cmp.Or(o.Delimiter, '\t'), true, true
+	}
 	if o.Format == Detect && (o.Delimiter != 0 || o.HeaderLine > 0 || o.Names != nil) {
 		o.Format = Delimited
 	}
@@ -97,7 +80,7 @@ func open(source Source, o Options, columns *names, documents bool) (*file, erro
 	f := &file{Options: o, lines: newLineReader(source, o.Encoding), say: source.Say,
 		tally: cmp.Or(source.Tally, new(Tally)), isBytea: func(string) bool { return false }}
 	if o.Format == JSON {
-		f.Format, f.elements = JSONLines, &elementReader{text: buffered, decode: f.lines.decode}
+		f.Format, f.elements = JSONLines, newElementReader(buffered, f.lines.decode)
 	}
 	first, err := f.firstText()
 	if err == io.EOF {
@@ -166,10 +149,15 @@ func (f *file) next() (r record, err error) {
 			}
 		}
 		if r.line > 0 {
-			f.tally.Rows, f.tally.Line = f.tally.Rows+1, r.line
+			f.rows, f.tally.Rows, f.tally.Line = f.rows+1, f.tally.Rows+1, r.line
 			return r, f.checkOrder(r)
 		}
 	}
+}
+
+// checkDoubts refuses a file that has two readings, given the records so far. Later records may settle such a doubt.
+func (f *file) checkDoubts() error {
+	return cmp.Or(f.lines.checkEncoding(), f.widths.doubt(), f.quoting.doubt(), f.escaping.doubt())
 }
 
 func checkText(text string) error {
@@ -201,6 +189,8 @@ func (f *file) nextDelimited() (record, error) {
 	case filled(r.cells) == 0 && f.skipsEmpty(r):
 		f.tally.Empty++
 		return record{}, nil
+	case f.Totals != KeepTotals && isTotals(r.cells):
+		return record{}, f.skipTotals(r)
 	case len(r.cells) < f.width:
 		return r, cellError(r.line, f.header[len(r.cells)],
 			fmt.Errorf("the row ends before it: it has %d of %d fields", len(r.cells), f.width))
@@ -213,14 +203,9 @@ func (f *file) nextDelimited() (record, error) {
 		return r, lineError(r.line, "this repeats the header with its fields in another order. "+
 			"Put the lines from here on into a file of their own")
 	}
-	if totals.MatchString(r.cells[0].text) {
-		f.say(fmt.Sprintf("warning: line %d may be a row of totals. It is appended like the others", r.line))
-	}
+	misfit := f.checkWidth(r)
 	named, err := f.nameCells(r)
-	if err == nil {
-		f.checkWidth(r)
-	}
-	return named, err
+	return named, cmp.Or(err, misfit)
 }
 
 // skipsEmpty reports whether a record of blank fields is skipped. A spreadsheet saves an empty row as COPY writes a row
@@ -231,14 +216,13 @@ func (f *file) skipsEmpty(r record) bool {
 	case len(r.cells) < f.width:
 	case f.KeepEmpty, quoted && (f.width == 1 || !f.allQuoted):
 		return false
-	case f.once(emptyRows):
-		f.say(fmt.Sprintf("warning: line %d has only empty fields, and is skipped like all such lines. --keep-empty "+
+	case !f.toldEmpty:
+		f.toldEmpty = true
+		f.say(fmt.Sprintf("line %d has only empty fields, and is skipped like all such lines. --keep-empty "+
 			"appends them as rows of nulls", r.line))
 	}
 	return true
 }
-
-var totals = regexp.MustCompile(`(?i)^((grand |sub)?totals?|sum|summe|gesamt):?$`)
 
 // repeatsHeader reports whether a row has the header's names in some spelling, and whether it has them in their order.
 func (f *file) repeatsHeader(cells []cell) (repeats, inOrder bool) {
@@ -278,7 +262,7 @@ func (f *file) nameCells(r record) (record, error) {
 			if isBlank(c.text) {
 				continue
 			}
-			if f.IgnoreUnknown && i < len(f.header) {
+			if f.IgnoreUnknown && i < len(f.header) || i == 0 && f.isRowNumber(c) {
 				f.tally.leaveOut(fmt.Sprint("field ", i+1))
 				continue
 			}
@@ -288,18 +272,41 @@ func (f *file) nameCells(r record) (record, error) {
 		if f.padded && !c.quoted {
 			c.text = strings.TrimPrefix(c.text, " ")
 		}
-		if !c.quoted && c.text == `\N` && f.Null == nil {
-			return r, cellError(r.line, c.name, errors.New(`\N may stand for null. If so, add --null '\N'; `+
-				`if it is text, add --null ''`))
-		}
-		c.null = c.text == "" && (!c.quoted || emptyIsNull) || f.isNullWord(c, r.line, emptyIsNull)
-		if f.exported && strings.HasPrefix(c.text, "'") && row.IsFormula(c.text[1:]) && f.once(guardedFormulas) {
-			f.say(fmt.Sprintf("warning: line %d, column %q: %s keeps its apostrophe, which the console's export may "+
-				"have added. An export as JSON Lines has the exact values", r.line, c.name, shown(c.text)))
+		if err := f.readCell(&c, r.line, emptyIsNull); err != nil {
+			return r, cellError(r.line, c.name, err)
 		}
 		named = append(named, c)
 	}
 	return record{r.line, named}, nil
+}
+
+// readCell undoes what the file's writer has done to a value.
+func (f *file) readCell(c *cell, line int, emptyIsNull bool) (err error) {
+	switch {
+	case f.Escapes == CopyEscapes:
+		c.null = c.text == `\N` || f.isNullWord(*c, line, false)
+		if !c.null {
+			c.text, err = unescape(c.text)
+		}
+		return err
+	case !c.quoted && c.text == `\N` && f.Null == nil:
+		return errors.New(`\N may stand for null. If COPY wrote the file as text, add --escapes copy. Otherwise add ` +
+			`--null '\N', or --null '' if it is text`)
+	}
+	c.null = c.text == "" && (!c.quoted || emptyIsNull) || f.isNullWord(*c, line, emptyIsNull)
+	if f.Delimiter == '\t' && f.Escapes == DetectEscapes {
+		f.escaping.add(*c, line)
+	}
+	if f.exported && strings.HasPrefix(c.text, "'") && row.NeedsApostrophe(c.text) {
+		c.text = c.text[1:]
+	}
+	return nil
+}
+
+// isRowNumber reports whether a cell only counts the rows, from 0 as pandas does or from 1 as R does.
+func (f *file) isRowNumber(c cell) bool {
+	n, err := strconv.Atoi(c.text)
+	return err == nil && (n == f.rows || n == f.rows+1)
 }
 
 // isNullWord reports whether a cell is one of the words of --null. In quotes it is text, unless the file quotes every
@@ -313,7 +320,8 @@ func (f *file) isNullWord(c cell, line int, allQuoted bool) bool {
 		return true
 	case !allQuoted || f.bareNulls:
 		return false
-	case f.once(quotedNulls):
+	case !f.toldQuotedNull:
+		f.toldQuotedNull = true
 		f.say(fmt.Sprintf("line %d, column %q: %s is null despite its quotes, since every field has them", line, c.name, shown(c.text)))
 	}
 	return true

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -65,8 +66,7 @@ func (f *file) readHeader(columns *names) (err error) {
 		f.tally.Headers++
 		f.tally.Joined += int64(h.lines - 1)
 	}
-	f.Quotes = f.Quotes || h.lines > 0 && allQuoted(h.cells)
-	return f.takeNames(h.record)
+	return f.takeNames(h.record, columns)
 }
 
 // readSeparatorLine reads a first line such as sep=; which Excel understands. It returns how many lines that is.
@@ -79,13 +79,15 @@ func (f *file) readSeparatorLine() int {
 	return 0
 }
 
-func (f *file) takeNames(header record) error {
+func (f *file) takeNames(header record, columns *names) error {
 	f.padded, f.allQuoted = isPadded(header.cells), allQuoted(header.cells)
 	for _, c := range header.cells {
 		f.header = append(f.header, strings.TrimSpace(c.text))
 	}
 	if f.Names != nil {
 		f.header = f.Names
+	} else if f.hasRowNames(columns) {
+		f.header[0] = rowNames
 	}
 	for i, name := range f.header {
 		if err := checkText(name); err != nil {
@@ -109,6 +111,21 @@ func (f *file) takeNames(header record) error {
 	}
 	f.exported = f.allQuoted && len(f.header) > 3 && slices.Equal(f.header[:3], systemColumns[:3])
 	return nil
+}
+
+// rowNames is the column for a first field without a name, in which R and pandas write the names of the rows.
+const rowNames = "row_name"
+
+// hasRowNames reports whether the first field goes to the column rowNames. columns is nil for a new stream.
+func (f *file) hasRowNames(columns *names) bool {
+	switch {
+	case f.header[0] != "" || len(f.header) == 1 || slices.Contains(f.header, rowNames):
+		return false
+	case columns != nil:
+		return columns.has(rowNames)
+	}
+	first, _, err := f.split(0, f.Delimiter, nil)
+	return err == nil && !f.IgnoreUnknown && !isBlank(first.cells[0].text)
 }
 
 // headerRecord returns a record with a null for each field that has a name.
@@ -158,14 +175,45 @@ func (f *file) firstRow(after int) (candidate, error) {
 		}
 	}
 	first, err := f.best(after, func(cells []cell) int { return -max(len(cells)-len(f.Names), len(f.Names)-len(cells)) })
-	for _, other := range f.delimiters() {
-		if r, _, _ := f.split(after, other, nil); other != first.delimiter && len(first.cells) > 1 && len(r.cells) >= len(first.cells) {
-			f.say(fmt.Sprintf("warning: the fields are taken to be separated by %q, but line %d could also be split at %q. "+
-				"--delimiter decides", string(first.delimiter), r.line, string(other)))
-			break
+	if err != nil || len(first.cells) == 1 {
+		return first, err
+	}
+	return f.settleDelimiter(first)
+}
+
+// settleDelimiter returns the first row for the only delimiter that gives all rows of a sample its number of fields. It
+// reads ahead only if the first row leaves a doubt.
+func (f *file) settleDelimiter(first candidate) (candidate, error) {
+	var rivals []candidate
+	for _, d := range f.delimiters() {
+		r, lines, _ := f.split(first.after, d, nil)
+		if len(r.cells) == len(first.cells) && !(f.CSV && (d == '\t' || d == '|')) {
+			rivals = append(rivals, candidate{r, d, first.after, lines})
 		}
 	}
-	return first, err
+	if len(rivals) < 2 || first.delimiter == '\t' { // a value has no tabs by chance
+		return first, nil
+	}
+	switch rivals = slices.DeleteFunc(rivals, f.isRagged); len(rivals) {
+	case 0:
+		return first, nil
+	case 1:
+		return rivals[0], nil
+	}
+	return first, lineError(first.line, "its fields may be separated by %q or by %q. Name one with --delimiter",
+		string(rivals[0].delimiter), string(rivals[1].delimiter))
+}
+
+// isRagged reports whether one of the next records has another number of fields than the first.
+func (f *file) isRagged(first candidate) bool {
+	for after := first.after + first.lines; after < headerSearch; {
+		r, lines, err := f.split(after, first.delimiter, nil)
+		if err != nil || filled(r.cells) > 0 && len(r.cells) != len(first.cells) {
+			return err != io.EOF
+		}
+		after += lines
+	}
+	return false
 }
 
 // headerByNames returns the first record that names two columns, or else the first that names one. It reads no further
@@ -213,7 +261,7 @@ func (f *file) headerByShape(skip int) (candidate, error) {
 			return c, lineError(c.line, "%s may be a title or the header. Name the header's line with --header-line",
 				shown(c.cells[0].text))
 		}
-		if i := slices.IndexFunc(c.cells, isValue); i >= 0 {
+		if i := firstValue(c, sample[i+1:]); i >= 0 {
 			return c, lineError(c.line, "field %d, %s, looks like a value, not like the name of a column. Name the "+
 				"header's line with --header-line, or the fields of a file without one with --columns",
 				i+1, shown(c.cells[i].text))
@@ -226,6 +274,38 @@ func (f *file) headerByShape(skip int) (candidate, error) {
 	}
 	_, _, err := f.split(skip, ',', nil)
 	return candidate{}, cmp.Or(f.lines.failure(), err, errors.New("the file has no header"))
+}
+
+// recordShape matches values that are no numbers or dates, but name no column either.
+var recordShape = regexp.MustCompile(`(?i)^([^@\s]+@[^@\s]+\.[a-z]+|https?://\S+|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|true|false)$`)
+
+// firstValue returns the index of a field which shows that a record is a row and not the header, or -1. Besides numbers
+// and dates, these are texts that recur in their column, and addresses or the like above others of their kind.
+func firstValue(header candidate, rest []candidate) int {
+	if i := slices.IndexFunc(header.cells, isValue); i >= 0 {
+		return i
+	}
+	same := func(a, b cell) bool { return a.text == b.text }
+	recurs := make([]int, len(header.cells))
+	for _, r := range rest {
+		if len(r.cells) != len(header.cells) || slices.EqualFunc(r.cells, header.cells, same) { // as in joined files
+			continue
+		}
+		for i, c := range header.cells {
+			if recordShape.MatchString(c.text) && recordShape.MatchString(r.cells[i].text) {
+				return i
+			}
+			if !isBlank(c.text) && same(c, r.cells[i]) {
+				recurs[i]++
+			}
+		}
+	}
+	first := slices.IndexFunc(recurs, func(n int) bool { return n > 0 })
+	recurring := slices.DeleteFunc(recurs, func(n int) bool { return n == 0 })
+	if len(recurring) == 1 && recurring[0] == 1 && len(header.cells) > 2 { // one value may equal a name by chance
+		return -1
+	}
+	return first
 }
 
 // secondHeader returns the line of the record after first, if that looks like a header too: it has only words, and

@@ -40,14 +40,17 @@ type lineReader struct {
 	kept  int    // how many
 	last  cursor // the line that peek has returned last, from which the next one is quickly found
 
-	// Of the lines that were converted from the encoding and are not ASCII:
-	validUTF8, otherBytes bool
+	// These count the lines that were converted from the encoding and are not ASCII.
+	validUTF8, otherBytes int
 }
 
 // cursor is the place of a line in lineReader.ahead. The index -1 is before the first one.
 type cursor struct{ index, begin, end int }
 
 func newLineReader(source Source, encoding *datum.Encoding) *lineReader {
+	if source.Unicode {
+		encoding = nil
+	}
 	r := &lineReader{source: source, encoding: encoding, scanner: bufio.NewScanner(source.Text), last: cursor{index: -1}}
 	r.scanner.Buffer(make([]byte, 64<<10), maxRecord)
 	r.scanner.Split(r.cutLine)
@@ -133,12 +136,10 @@ func (r *lineReader) readLine() error {
 		}
 		return cmp.Or(r.scanner.Err(), io.EOF)
 	}
-	data, err := r.decode(r.scanner.Bytes(), number)
+	data, err := r.decode(r.scanner.Bytes())
 	switch {
 	case err != nil:
 		return lineError(number, "%w", plain(err))
-	case len(data) == 0: // the file has only a mark
-		return nil
 	case data[len(data)-1] != '\n' && data[len(data)-1] != '\r':
 		if err := r.checkUnended(number); err != nil {
 			return err
@@ -150,31 +151,33 @@ func (r *lineReader) readLine() error {
 	return nil
 }
 
-// decode converts a line to UTF-8. A byte order mark shows that the rest of the file needs no conversion.
-func (r *lineReader) decode(data []byte, number int) ([]byte, error) {
-	if unmarked, marked := bytes.CutPrefix(data, []byte(byteOrderMark)); marked {
+// decode converts a line to UTF-8. Where files were joined, a byte order mark shows that the rest needs no conversion.
+func (r *lineReader) decode(data []byte) ([]byte, error) {
+	if r.encoding != nil && bytes.HasPrefix(data, []byte(byteOrderMark)) {
 		r.encoding = nil
-		if number == 1 {
-			data = unmarked
-		}
 	}
 	switch {
 	case r.encoding == nil:
 		return data, nil
 	case !r.encoding.Converts():
 	case !utf8.Valid(data):
-		r.otherBytes = true
-	case utf8.RuneCount(data) < len(data) && !r.validUTF8 && !r.otherBytes:
-		r.validUTF8 = true
-		r.source.Say(fmt.Sprintf("warning: line %d is valid UTF-8, but is read as %s", number, r.encoding.Name))
+		r.otherBytes++
+	case utf8.RuneCount(data) < len(data):
+		r.validUTF8++
 	}
 	return r.encoding.Decode(data)
 }
 
-// checkEncoding is for the end of the file. In an encoding of single bytes, a text is hardly valid UTF-8 by chance.
+// checkEncoding refuses lines that are valid UTF-8 too often for chance. In an encoding of single bytes that is rare,
+// but a few Chinese or Korean characters can be.
 func (r *lineReader) checkEncoding() error {
-	if r.encoding == nil || r.encoding.MaxBytes() > 1 || !r.validUTF8 || r.otherBytes {
+	switch {
+	case r.encoding == nil, 10*r.validUTF8 <= r.otherBytes:
 		return nil
+	case r.encoding.MaxBytes() > 1 && r.validUTF8 < max(5, r.otherBytes):
+		return nil
+	case r.otherBytes > 0:
+		return fmt.Errorf("only a part of the file is in %s, and another is in UTF-8. Load the parts separately", r.encoding.Name)
 	}
 	return fmt.Errorf("the file is in UTF-8, not in %s. Load it without --encoding", r.encoding.Name)
 }
@@ -187,6 +190,5 @@ func (r *lineReader) checkUnended(number int) error {
 	case r.source.Growing():
 		return lineError(number, "%w: it has no line ending, and the file is still being written", ErrUnfinished)
 	}
-	r.source.Say(fmt.Sprintf("warning: line %d, the last one, has no line ending. It is taken as complete", number))
 	return nil
 }

@@ -92,6 +92,14 @@ func nameKey(name string) string {
 	return cmp.Or(strings.ReplaceAll(columnName(name), "_", ""), name)
 }
 
+// affixes returns the signs before and after a field's name. They tell "_id" from "id", whereas "userId" is only
+// another spelling of "user_id".
+func affixes(field string) [2]string {
+	field = strings.TrimSpace(field)
+	isSign := func(r rune) bool { return !unicode.In(r, unicode.Letter, unicode.Number, unicode.Mark) }
+	return [2]string{strings.TrimSuffix(field, strings.TrimLeftFunc(field, isSign)), field[len(strings.TrimRightFunc(field, isSign)):]}
+}
+
 // systemColumns are the names that a declared column cannot have.
 var systemColumns = []string{"entry_id", "term", "appended_at", "tableoid", "xmin", "xmax", "cmin", "cmax", "ctid"}
 

@@ -117,7 +117,8 @@ func (p *pass) mayBeNoNumber(text string) bool {
 }
 
 // assume decides the notation of a column whose own values do not. The other columns decide if they are unanimous,
-// but none whose own notation is a guess.
+// but none whose own notation is a guess. Nor do they make thousands of what may be a fraction: files with decimal
+// commas in their prices often have points in their coordinates.
 // Failing that, a point is decimal in JSON and in files that separate fields by commas, unless the column has integers
 // or such a guess says otherwise.
 func (p *pass) assume(column *target, text string, r readings) bool {
@@ -139,7 +140,8 @@ func (p *pass) assume(column *target, text string, r readings) bool {
 	if common == n.kind.all && n.kind == numbers && pointIsUsual && !doubted && !column.integer() {
 		common, reason = DecimalPoint, "as is usual in this format. --decimal comma changes that"
 	}
-	if !r.agree(common) {
+	pointAsThousands := n.kind == numbers && common == DecimalComma && strings.Contains(text, ".") && !column.integer()
+	if !r.agree(common) || pointAsThousands {
 		return false
 	}
 	n.possible, n.reason, n.assumed = common, reason, true

@@ -29,6 +29,24 @@ const (
 	AsDocuments // each is a value of the column
 )
 
+// Totals says what becomes of a row that looks like the sum of others.
+type Totals int
+
+const (
+	RefuseTotals Totals = iota
+	SkipTotals
+	KeepTotals
+)
+
+// Escapes says what a backslash means in a delimited file.
+type Escapes int
+
+const (
+	DetectEscapes Escapes = iota
+	NoEscapes
+	CopyEscapes // the file is in the text format of COPY
+)
+
 // Options say what is not to be detected. Error messages refer to them by the flags of walle load.
 type Options struct {
 	Format        Format
@@ -47,14 +65,18 @@ type Options struct {
 	AnyOrder      bool     // exported entries need not be in their order
 	Decimal       Notations
 	DateOrder     Notations
-	Designed      bool           // the columns were chosen from the files, so their types are guesses
+	Designed      bool // the columns were chosen from the files, so their types are guesses
+	YearsFrom     int  // the first of the hundred years that two digits stand for; 0 if it is not known
+	Totals        Totals
+	Escapes       Escapes
 	Zone          *time.Location // of times that name none; nil: UTC
 }
 
 // Source is one pass over a file.
 type Source struct {
 	Text    io.Reader
-	Say     func(text string) // shows a note or a warning
+	Unicode bool              // the file began with a byte order mark, so Options.Encoding does not apply
+	Say     func(text string) // shows a note
 	Growing func() bool       // reports whether the file is still being written
 	Tally   *Tally            // is increased; may be nil
 }

@@ -1,13 +1,19 @@
 package table
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 )
 
+// order describes the records so far that are exported entries.
+type order struct {
+	last   uint64 // the id of the last one
+	begins bool   // it is the first one, or its id has fallen
+	any    bool
+}
+
 // checkOrder looks at the ids of entries that were exported from a stream. Appended newest first, they would reverse
-// every history, which cannot be undone. An id that falls later on may only begin the entries of another stream.
+// every history, which cannot be undone. A single fall may only begin the entries of another stream.
 func (f *file) checkOrder(r record) error {
 	named := func(name string) int { return slices.IndexFunc(r.cells, func(c cell) bool { return c.name == name }) }
 	at := named("entry_id")
@@ -22,17 +28,12 @@ func (f *file) checkOrder(r record) error {
 	if err != nil {
 		return nil // it is no id of an entry
 	}
-	previous := f.lastEntry
-	f.lastEntry = id
-	f.entries++
-	switch {
-	case id >= previous:
-	case f.entries == 2:
+	previous := f.order
+	falls := id < previous.last
+	f.order = order{last: id, begins: falls || !previous.any, any: true}
+	if falls && previous.begins {
 		return lineError(r.line, "entry %d follows entry %d, so the load would reverse their order. Export the entries "+
-			"oldest first, or add --any-order to append them as they stand", id, previous)
-	case f.once(fallingEntries):
-		f.say(fmt.Sprintf("warning: line %d: entry %d follows entry %d. They are appended in the file's order",
-			r.line, id, previous))
+			"oldest first, or add --any-order to append them as they stand", id, previous.last)
 	}
 	return nil
 }

@@ -1,7 +1,7 @@
 package table
 
 import (
-	"fmt"
+	"cmp"
 	"slices"
 	"strings"
 )
@@ -9,7 +9,7 @@ import (
 // checkQuotes looks for signs that a file does not quote its values, so that a quote is a character like any other.
 // The record and its lines are the next ones.
 func (f *file) checkQuotes(r record, lines int) error {
-	if f.Quotes || f.NoQuotes {
+	if f.Quotes || f.NoQuotes || f.allQuoted {
 		return nil
 	}
 	if lines > 1 && f.width > 1 {
@@ -18,21 +18,38 @@ func (f *file) checkQuotes(r record, lines int) error {
 		}
 	}
 	for _, c := range r.cells {
-		if c.quoted && f.quotedIn == 0 {
-			f.quotedIn = r.line
-		} else if !c.quoted && f.bareQuoteIn == 0 && strings.Contains(c.text, `"`) {
-			f.bareQuoteIn = r.line
-		}
-	}
-	if f.quotedIn > 0 && f.bareQuoteIn > 0 && f.once(mixedQuotes) {
-		f.say(fmt.Sprintf("warning: the quotes around a value in line %d are removed, but line %d has a quote in a "+
-			"value without any. %s", f.quotedIn, f.bareQuoteIn, hintQuotes))
+		f.quoting.add(c, r.line, f.Delimiter)
 	}
 	return nil
 }
 
+// quoting is what the values of a file show about its quotes.
+type quoting struct {
+	quotedIn, bareIn int  // the first line with a quoted value, and with a quote in a value that is not quoted
+	needed           bool // some value would fall apart without its quotes, or has a quote written twice
+}
+
+func (q *quoting) add(c cell, line int, delimiter byte) {
+	switch {
+	case q.needed:
+	case c.quoted:
+		q.quotedIn = cmp.Or(q.quotedIn, line)
+		q.needed = strings.IndexByte(c.text, delimiter) >= 0 || strings.ContainsAny(c.text, "\"\r\n")
+	case q.bareIn == 0 && strings.Contains(c.text, `"`):
+		q.bareIn = line
+	}
+}
+
+func (q *quoting) doubt() error {
+	if q.needed || q.quotedIn == 0 || q.bareIn == 0 {
+		return nil
+	}
+	return lineError(q.quotedIn, "the quotes around a value may be part of it, since line %d has a quote within a "+
+		"value. --quotes removes them, and --no-quotes keeps them", q.bareIn)
+}
+
 // checkJoined refuses a record whose lines are also rows. An address of two lines may have just the right number of
-// commas by chance, so that alone is only worth a warning. A value has no tabs by chance, and no column of numbers.
+// commas by chance, so that alone is no reason. A value has no tabs by chance, and no column of numbers.
 func (f *file) checkJoined(r record, lines int) error {
 	filledLines, complete := 0, 0
 	numeric := slices.Repeat([]bool{true}, f.width) // by field: each complete line has a number or a date there
@@ -50,16 +67,9 @@ func (f *file) checkJoined(r record, lines int) error {
 			numeric[field] = numeric[field] && isValue(cell{text: text})
 		}
 	}
-	if complete < 2 || 4*complete < 3*filledLines {
+	if complete < 2 || 4*complete < 3*filledLines || f.Delimiter != '\t' && !slices.Contains(numeric, true) {
 		return nil
 	}
-	doubt := fmt.Sprintf("quotes join lines %d to %d into one row, but %d of them have all fields of a row. %s; "+
+	return lineError(r.line, "quotes join lines %d to %d into one row, but %d of them have all fields of a row. %s; "+
 		"if it does, add --quotes", r.line, r.line+lines-1, complete, hintQuotes)
-	if f.Delimiter == '\t' || slices.Contains(numeric, true) {
-		return lineError(r.line, "%s", doubt)
-	}
-	if f.once(joinedRows) {
-		f.say("warning: " + doubt)
-	}
-	return nil
 }

@@ -13,13 +13,17 @@ type Tally struct {
 	Headers int64 // the first one of each file
 	Above   int64 // lines above a header
 	Repeats int64 // later headers
+	Totals  int64
 	Empty   int64
 	Joined  int64 // lines that continue a quoted value
 
 	Line    int   // at which the last row begins, in its file
-	Wide    int64 // rows with a blank extra field
+	Counter int64 // the greatest number that a row gives for a counter
 	leftOut []leftOut
 }
+
+// maxTold limits the fields that are named.
+const maxTold = 20
 
 // leftOut counts the values of a field without a column. The last of over maxTold stands for all further fields.
 type leftOut struct {
@@ -45,7 +49,16 @@ func (t *Tally) leaveOut(field string) (first bool) {
 	return false
 }
 
-// Summary returns a sentence for each kind of thing that was skipped, dropped or doubted.
+// noteCounter takes an integer of any size in binary form.
+func (t *Tally) noteCounter(value []byte) {
+	n := int64(int8(value[0]))
+	for _, b := range value[1:] {
+		n = n<<8 | int64(b)
+	}
+	t.Counter = max(t.Counter, n)
+}
+
+// Summary returns a sentence for each kind of thing that was skipped or left out.
 func (t Tally) Summary() (sentences []string) {
 	if lines := t.String(); lines != "" {
 		sentences = append(sentences, lines)
@@ -57,15 +70,12 @@ func (t Tally) Summary() (sentences []string) {
 	if fields != nil {
 		sentences = append(sentences, "left out, for lack of a column: "+strings.Join(fields, ", "))
 	}
-	if t.Wide > 0 {
-		sentences = append(sentences, "warning: "+plural.Count(t.Wide, "row has", "rows have")+" a blank extra field")
-	}
 	return sentences
 }
 
 // String says what has become of the lines. It is "" if there were only rows of one line, and their headers.
 func (t Tally) String() string {
-	others := t.Above + t.Repeats + t.Empty + t.Joined
+	others := t.Above + t.Repeats + t.Totals + t.Empty + t.Joined
 	if others == 0 {
 		return ""
 	}
@@ -79,6 +89,7 @@ func (t Tally) String() string {
 		{t.Joined, "line joined to the previous one by quotes", "lines joined to the previous ones by quotes"},
 		{t.Above, "skipped line above a header", "skipped lines above a header"},
 		{t.Repeats, "skipped repeat of a header", "skipped repeats of a header"},
+		{t.Totals, "skipped row of totals", "skipped rows of totals"},
 		{t.Empty, "skipped empty line", "skipped empty lines"},
 	} {
 		if part.n > 0 {

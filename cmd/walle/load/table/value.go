@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/walle-log/walle/cmd/walle/row"
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
 
@@ -16,7 +15,7 @@ func (p *pass) appendValue(buf []byte, column *target, from cell) ([]byte, error
 	}
 	v, err := p.value(column, from)
 	if err == nil && column.Typmod >= 0 {
-		v, err = p.fit(column, v)
+		v, err = datum.Fit(v, column.Type, column.Typmod, false)
 	}
 	if err != nil {
 		return nil, plain(err)
@@ -40,10 +39,6 @@ func (p *pass) value(column *target, from cell) (datum.Value, error) {
 		return p.timeOfDay(column, text)
 	case datum.IntervalOID:
 		return p.interval(column, text)
-	}
-	if warning := row.EscapeWarning(column.Type, text); warning != "" && !column.toldEscapes {
-		column.toldEscapes = true
-		p.file.say(fmt.Sprintf("warning: line %d, column %q: %s", p.line, column.Name, warning))
 	}
 	return p.local[0].ParseText(column.Type, text)
 }
@@ -104,6 +99,9 @@ func (p *pass) timeOfDay(column *target, written string) (datum.Value, error) {
 
 // parseWhole reads dates or times, and refuses to drop what the column's type cannot hold, as PostgreSQL would.
 func (p *pass) parseWhole(column *target, order int, text string) (datum.Value, error) {
+	if p.options.YearsFrom != 0 && datum.IsMoment(column.Type) {
+		text = withCentury(p.utc[order], text, p.options.YearsFrom)
+	}
 	v, err := p.local[order].ParseText(column.Type, text)
 	if err != nil {
 		return v, err
@@ -123,31 +121,14 @@ func (p *pass) parseWhole(column *target, order int, text string) (datum.Value, 
 	return v, err
 }
 
-// checkWhole returns an error if v is less than what its text says. It warns when it first supplies a century.
+// checkWhole returns an error if v is less than what its text says, or has a century that the text does not show.
 func (p *pass) checkWhole(column *target, order int, text string, v datum.Value) error {
 	t := cmp.Or(column.element, column.Type)
 	if part := lostPart(p.utc[order], t, text, v.Micros()); part != "" {
 		return fmt.Errorf("%s has %s that type %s would lose", shown(text), part, datum.TypeName(t))
 	}
-	if t == datum.TimeOID || column.toldCentury {
+	if t == datum.TimeOID {
 		return nil
 	}
-	if year, ok := shortYear(p.utc[order], text); ok {
-		column.toldCentury = true
-		p.file.say(fmt.Sprintf("warning: line %d, column %q: %s is read as a date in %d. Years of two digits are "+
-			"taken to be from 1970 to 2069", p.line, column.Name, shown(text), year))
-	}
-	return nil
-}
-
-// fit applies a type's length or precision, and warns when it first rounds a number.
-func (p *pass) fit(column *target, v datum.Value) (datum.Value, error) {
-	fitted, err := datum.Fit(v, column.Type, column.Typmod, false)
-	if err == nil && column.Type == datum.NumericOID && !column.toldRounding &&
-		datum.CompareNumeric(v.Numeric(), fitted.Numeric()) != 0 {
-		column.toldRounding = true
-		p.file.say(fmt.Sprintf("warning: line %d, column %q: %s is rounded to %s. Later values may be rounded too",
-			p.line, column.Name, datum.FormatNumeric(v.Numeric()), datum.FormatNumeric(fitted.Numeric())))
-	}
-	return fitted, err
+	return p.checkCentury(order, t, text, v)
 }

@@ -1,7 +1,6 @@
 package table
 
 import (
-	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -31,9 +30,6 @@ func (f *file) nextVerbatim() (record, error) {
 	first, lines := l.number, 1
 	var value strings.Builder
 	for value.WriteString(l.mark + l.text); l.ending == "\r" && f.whole.returnIsData && value.Len() <= maxRow; lines++ {
-		if f.once(innerReturns) {
-			f.say(fmt.Sprintf("warning: line %d has a carriage return that ends no line. It stays in the value", first))
-		}
 		value.WriteString(l.ending)
 		if l, err = f.lines.peek(lines); err == io.EOF {
 			break

@@ -1,43 +1,55 @@
 package table
 
-import "fmt"
+import (
+	"regexp"
+	"strings"
+)
 
-// maxTold limits the notes of one kind for a file. The tally counts all cases.
-const maxTold = 20
+// A delimiter in a value without quotes moves the later values to the next columns. If the last value is empty, only a
+// blank extra field shows that. Some programs end every row with a delimiter, so such a field alone is no mistake.
 
-// narrowest describes the rows of a delimited file that have the fewest fields so far.
-type narrowest struct {
-	fields, firstLine int
-	rows              int64
+// widths describes the rows of a delimited file so far.
+type widths struct {
+	line, extra int   // the first row, and its fields beyond those of the header
+	split       error // all rows have an extra field, and what may be the halves of a number
 }
 
-// checkWidth warns of a row that has more fields than others, although these are blank. A delimiter in one of its
-// values would have moved the later values to the next columns, and an empty last one beyond them.
-func (f *file) checkWidth(r record) {
-	switch n := &f.narrowest; {
-	case n.rows > 0 && len(r.cells) > n.fields:
-		f.warnOfWidth(r.line, 1, n.firstLine)
-	case n.rows > 0 && len(r.cells) == n.fields:
-		n.rows++
-	default:
-		if n.rows > 0 {
-			f.warnOfWidth(n.firstLine, n.rows, r.line)
+func (w *widths) doubt() error { return w.split }
+
+const hintUnquoted = "A value that contains %q needs quotes. If all such values have them, add --quotes"
+
+// checkWidth refuses rows that differ in their number of extra fields.
+func (f *file) checkWidth(r record) error {
+	w, extra := &f.widths, max(len(r.cells)-len(f.header), 0)
+	switch {
+	case f.Quotes:
+	case w.line == 0:
+		w.line, w.extra = r.line, extra
+		if number := f.splitNumber(r.cells); extra > 0 && number != "" {
+			w.split = lineError(r.line, "it has more fields than the header, and %s may be one number. "+hintUnquoted,
+				shown(number), string(f.Delimiter))
 		}
-		*n = narrowest{len(r.cells), r.line, 1}
+	case extra != w.extra:
+		wide, narrow := r.line, w.line
+		if extra < w.extra {
+			wide, narrow = narrow, wide
+		}
+		return lineError(wide, "it has more fields than line %d, so its values may be in the wrong columns. "+hintUnquoted,
+			narrow, string(f.Delimiter))
+	case w.split != nil && f.splitNumber(r.cells) == "":
+		w.split = nil
 	}
+	return nil
 }
 
-// warnOfWidth is for so many rows from a line on, which have more fields than the other line.
-func (f *file) warnOfWidth(line int, rows int64, other int) {
-	f.tally.Wide += rows
-	f.toldWide++
-	if f.toldWide > maxTold {
-		return
+var thousands = regexp.MustCompile(`^\D?[1-9]\d{0,2},\d{3}(\.\d+)?$`)
+
+// splitNumber returns two neighbouring cells that together look like 1,234.50, or "".
+func (f *file) splitNumber(cells []cell) string {
+	for i := 1; i < len(cells) && f.Delimiter == ','; i++ {
+		if both := strings.TrimSpace(cells[i-1].text) + "," + cells[i].text; thousands.MatchString(both) {
+			return both
+		}
 	}
-	which := fmt.Sprintf("line %d has", line)
-	if rows > 1 {
-		which = fmt.Sprintf("%d rows from line %d on have", rows, line)
-	}
-	f.say(fmt.Sprintf("warning: %s a blank extra field, unlike line %d. If a value contains %q and lacks quotes, the "+
-		"later values are in the wrong columns", which, other, string(f.Delimiter)))
+	return ""
 }

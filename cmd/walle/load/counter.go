@@ -1,0 +1,38 @@
+package load
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/cmd/walle/load/table"
+	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/pgfront/query/datum"
+)
+
+// advanceCounter makes sure that the table's counter never draws a number up to greatest, which a row gives itself. It
+// looks at the counter by drawing a number, which needs only the right INSERT. Moving it needs the table's owner.
+func (p *preparation) advanceCounter(ctx context.Context, columns []table.Column, greatest int64) error {
+	if greatest <= p.counted || p.dryRun {
+		return nil
+	}
+	column := columns[slices.IndexFunc(columns, func(c table.Column) bool { return c.Counter })]
+	sequence := fmt.Sprintf("pg_get_serial_sequence(%s, %s)", datum.QuoteLiteral(quote.Name(p.stream)), datum.QuoteLiteral(column.Name))
+	move := fmt.Sprintf("SELECT setval(%s, %d)", sequence, greatest)
+	err := p.connected(ctx, func(conn *pgx.Conn) error {
+		var drawn int64
+		if err := conn.QueryRow(ctx, "SELECT nextval("+sequence+")").Scan(&drawn); err != nil || drawn >= greatest {
+			return err
+		}
+		_, err := conn.Exec(ctx, move)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("the rows give %q up to %d, so its counter has to move past that: %w\nThe table's owner can run: %s",
+			column.Name, greatest, err, move)
+	}
+	p.counted = greatest
+	return nil
+}

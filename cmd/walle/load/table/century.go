@@ -1,0 +1,69 @@
+package table
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/walle-log/walle/pgfront/query/datum"
+)
+
+// PostgreSQL reads a year of two digits as one from 1970 to 2069. That is taken as meant up to yearsAhead after the
+// current year. A later one is as likely to be a year of birth, a century earlier.
+const yearsAhead = 10
+
+// shortYear returns the year of a date whose text has only its last two digits.
+func shortYear(c *datum.Codec, text string) (year int, ok bool) {
+	if yearFirst(text) {
+		return 0, false
+	}
+	days, err := c.ParseDate(text)
+	if err != nil {
+		return 0, false
+	}
+	year, _, _ = datum.DateOf(days)
+	digits := strconv.Itoa(year)
+	return year, year >= 1970 && year < 2070 && !strings.Contains(text, digits) && strings.Contains(text, digits[2:])
+}
+
+// yearSince returns the first year from first on that has the same last two digits as year.
+func yearSince(first, year int) int { return first + ((year-first)%100+100)%100 }
+
+// checkCentury refuses a short year that may not be the one in v, which is the text as type t.
+func (p *pass) checkCentury(order int, t datum.OID, text string, v datum.Value) error {
+	days, first := v.Int(), p.options.YearsFrom
+	if t != datum.DateOID {
+		days /= datum.MicrosPerDay
+	}
+	if first == 0 && days < p.farDay { // spares nearly all values a second parse
+		return nil
+	}
+	switch year, short := shortYear(p.utc[order], text); {
+	case !short, first != 0 && yearSince(first, year) == year:
+		return nil
+	case first != 0:
+		return fmt.Errorf("%s needs a year of four digits: --years-from does not apply to it", shown(text))
+	default:
+		return fmt.Errorf("%s may be in %d or in %d. Name the earliest year that two digits stand for: --years-from %d, "+
+			"or --years-from 1970", shown(text), year-100, year, p.farYear-100)
+	}
+}
+
+var digitRun = regexp.MustCompile(`\d+`)
+
+// withCentury writes a short year in full, as one of the hundred years from first on.
+func withCentury(c *datum.Codec, text string, first int) string {
+	year, short := shortYear(c, text)
+	if !short {
+		return text
+	}
+	days, _ := c.ParseDate(text)
+	for _, at := range digitRun.FindAllStringIndex(text, 4) {
+		with := func(year int) string { return text[:at[0]] + strconv.Itoa(year) + text[at[1]:] }
+		if same, err := c.ParseDate(with(year)); err == nil && same == days { // so these digits are the year
+			return with(yearSince(first, year))
+		}
+	}
+	return text
+}

@@ -42,5 +42,43 @@ func TestLoadResumesFromRow_Slow(t *testing.T) {
 	p.wantExit(exitRefused, "interrupted")
 	execute(t, conn, "RELEASE STREAM s")
 	follow(p).wantExit(exitOK, "2 rows are in stream s")
+	load("--from-row", "2").wantExit(exitOK, "has appended nothing")
+	load("--from-row", "3").wantExit(exitRefused, "--restart --from-row 3 appends them again")
 	wantLines(t, conn, "s", []string{"a", "b", "c"})
+}
+
+// The same command must append each row of a file once: when it has ended, when the file has grown, and when another
+// file has taken its name.
+func TestLoadRemembersItsEnd_Slow(t *testing.T) {
+	longtest.Slow(t)
+	t.Parallel()
+	n := nodes(t, 1)[0]
+	n.wantServing(n.launch(t, n.alone()...))
+	conn := n.dial(t)
+	execute(t, conn, "CREATE TABLE t (data text, n int)", "CREATE STREAM other (data text, n int)")
+	file := inputFile(t, "t.csv", "")
+	load := func(stream, rows string, flags ...string) *process {
+		if rows != "" {
+			if err := os.WriteFile(file, []byte("data,n\n"+rows), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		return launch(t, append([]string{"load", "--dsn", n.dsn(), stream, file}, flags...)...)
+	}
+	load("t", "a,1\nb,2\n").wantExit(exitOK)
+	load("other", "").wantExit(exitOK)
+	load("t", "").wantExit(exitOK, "has appended nothing")
+	load("t", "a,1\nb,2\nc,3\n").wantExit(exitOK, "3 rows are in stream t")
+	load("t", "a,1\nB,2\nc,3\n").wantExit(exitRefused, "--restart")
+	load("t", "d,4\n").wantExit(exitOK, "1 row is in stream t")
+	execute(t, conn, "ALTER TABLE t ALTER n TYPE bigint")
+	load("t", "").wantExit(exitRefused, "only the stream's columns have")
+	load("t", "", "--restart").wantExit(exitOK)
+	wantLines(t, conn, "t", []string{"a", "b", "c", "d", "d"})
+	wantLines(t, conn, "other", []string{"a", "b"})
+
+	execute(t, conn, "TRIM STREAM t TO 6")
+	load("t", "").wantExit(exitRefused, "trimmed or emptied", "--restart --from-row 1 appends them again")
+	load("t", "", "--restart", "--from-row", "1").wantExit(exitOK)
+	wantLines(t, conn, "t", []string{"d"})
 }

@@ -80,12 +80,10 @@ func TestLoad_Slow(t *testing.T) {
 	load := []string{"load", "--dsn", n.dsn(), "My events"}
 	launch(t, append(load, files...)...).wantExit(exitOK, "15 lines are in stream My events")
 	wantLines(t, conn, `"My events"`, slices.Repeat(lines, 3))
-	if _, err := os.Stat(files[0] + ".load"); err == nil {
-		t.Error("the mark of a load that has ended is left")
-	}
+	launch(t, append(load, files...)...).wantExit(exitOK, "has appended nothing", "15 lines are in stream")
 
 	for _, c := range []struct{ name, text, says string }{
-		{"utf16", "\xff\xfea\x00", "utf16: the file is UTF-16"},
+		{"utf16", "a\x00b\x00", "utf16: byte 2 is 0"},
 		{"long", "\n" + strings.Repeat("x", 16<<20+1), "long: line 2: an entry cannot have more than 16 MiB"},
 		{"cut", zipped.String()[:zipped.Len()-9], "the compressed data are cut off"},
 	} {
@@ -310,10 +308,15 @@ func TestLoadShared_Slow(t *testing.T) {
 	mark, _ := os.ReadFile(pipe + ".load")
 	forgetAnswer(t, pipe+".load", 3)
 	load("c,1").wantExit(exitRefused, "cannot tell whether rows 1 to 3", "--from-row 4 leaves them out")
-	if err := os.WriteFile(pipe+".load", mark, 0o600); err != nil {
-		t.Fatal(err)
+	restoreMark := func() {
+		if err := os.WriteFile(pipe+".load", mark, 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
+	restoreMark()
 	forgetAnswer(t, pipe+".load", 1)
+	load("c,1").wantExit(exitRefused, "cannot tell whether rows 1 to 3", "have the same values")
+	restoreMark()
 	load("c,x").wantExit(exitRefused, "continues after row 3")
 	load("c,1").wantExit(exitOK, "continues after row 3", "4 rows are in stream s")
 	want("s", "a1 a2 a3 b1 b2 c1")

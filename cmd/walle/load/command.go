@@ -50,11 +50,11 @@ Files may be compressed by gzip or zstd; - is the standard input. The command
 checks the files first. It then claims the stream, and waits for it if another
 program has it. A shared stream needs no claim.
 
-If the command is interrupted or killed, run it again: it continues where it
-stopped, and each line is in the stream once. The progress is kept in FILE.load,
-next to the first file, until all lines are in the stream. After that, the same
-command appends all lines again. Leave out --restart, --from-line and --from-row
-when you continue. If a node stops, the command continues with another one.
+If the command is interrupted or killed, or you do not know whether it has ended,
+run it again: it continues where it stopped, and each line is in the stream once.
+Of a file that has grown, it appends the new lines. The progress is kept in
+FILE.load, next to the first file. Leave out --restart when you continue. If a
+node stops, the command continues with another one.
 
 The exit code is 0 if all lines are in the stream, otherwise 1.`,
 		Example: `  walle load orders events.jsonl
@@ -84,13 +84,13 @@ The exit code is 0 if all lines are in the stream, otherwise 1.`,
 	f := cmd.Flags()
 	o.cluster.Register(f)
 	f.StringVar(&o.resume, "resume", "", "`file` for the progress (default: FILE.load; none for a pipe of the shell)")
-	f.BoolVar(&o.restart, "restart", false, "append all lines, even if an earlier run has appended some")
+	f.BoolVar(&o.restart, "restart", false, "append the lines even if an earlier run has appended them")
 	f.Int64Var(&o.fromLine, "from-line", 0,
-		"append the lines from this `number` on, counted through all files, whatever an earlier run has appended")
+		"append the lines from this `number` on, counted through all files")
 	f.Int64Var(&o.fromRow, "from-row", 0, "like --from-line, for a stream with columns: the `number` of a row")
 	f.BoolVar(&o.dryRun, "dry-run", false, "check the files and show what --create would choose, but change nothing")
 	o.table.register(f)
-	cmd.MarkFlagsMutuallyExclusive("restart", "from-line", "from-row")
+	cmd.MarkFlagsMutuallyExclusive("from-line", "from-row")
 	cmd.MarkFlagsMutuallyExclusive("skip-existing", "from-row")
 	return cmd
 }
@@ -117,7 +117,7 @@ func (o *options) run(cmd *cobra.Command, stream string, names []string) error {
 	}
 	defer unlock()
 	defer closeKept(s.inputs)
-	if err := s.declare(stream, say); err != nil {
+	if err := s.declare(stream); err != nil {
 		return err
 	}
 
@@ -134,12 +134,13 @@ func (o *options) run(cmd *cobra.Command, stream string, names []string) error {
 	show := showProgress(cmd, bar, r, s.inputs)
 	cluster := newSQLSession(cfg, stream, say)
 	defer cluster.Close()
+	s.feed = startFeed(batchSize(columns), func(yield func([]byte) bool) error { return r.read(s.inputs, yield) })
 	l := &loader{
 		appender: &cluster.Appender,
 		connect:  func(ctx context.Context) (session, claim, error) { return cluster.open(ctx, columns) },
 		begin:    s.mark,
 		store:    s.file.write,
-		feed:     startFeed(batchSize(columns), func(yield func([]byte) bool) error { return r.read(s.inputs, yield) }),
+		feed:     s.feed,
 		say:      say,
 	}
 	if s.file != "" {
@@ -154,7 +155,7 @@ func (o *options) run(cmd *cobra.Command, stream string, names []string) error {
 		}
 		r.account()
 		bar.Clear()
-		return f.finish(cmd.OutOrStdout(), s)
+		return errors.Join(f.finish(cmd.OutOrStdout(), s), p.advanceCounter(cmd.Context(), columns, r.tally.Counter))
 	}
 	err = l.run(cmd.Context())
 	if hasUniqueKey(columns) && client.Code(err) == codeOtherData && !isGeneratedKey(err, p.keys, columns) {
@@ -164,11 +165,12 @@ func (o *options) run(cmd *cobra.Command, stream string, names []string) error {
 	}
 	r.account()
 	bar.Clear()
-	// The mark goes last. A run that is killed before it has reported success must not make the next one start anew.
-	if _, err := fmt.Fprintln(cmd.OutOrStdout(), l.mark.summary()); err != nil {
-		return err
+	if !l.sent && l.mark.appended() > 0 {
+		say("an earlier run has appended all of this input, so this one has appended nothing. --restart appends it again")
 	}
-	return s.file.remove()
+	err = s.end(l.mark)
+	_, printErr := fmt.Fprintln(cmd.OutOrStdout(), l.mark.summary())
+	return errors.Join(err, printErr, p.advanceCounter(cmd.Context(), columns, r.tally.Counter)) // a pipe was not checked first
 }
 
 // descriptor matches the names that a shell gives to its pipes, as for <(…). No file can be created beside them.
@@ -184,7 +186,7 @@ func (o *options) start(ctx context.Context, names []string) (s start, err error
 		s.file = markFile(names[0] + markSuffix)
 	}
 	if o.restart {
-		s.fromLine = 1
+		s.restart, s.fromLine = true, max(s.fromLine, 1)
 	}
 	s.inputs, err = findInputs(ctx, names)
 	return s, err

@@ -12,6 +12,9 @@
 // not read terms compares the data instead. The next session also checks that the earlier batches are still there: a
 // recovery after the loss of a majority can drop acknowledged entries.
 //
+// The mark stays when the load has ended, so that the same command appends no line twice. start.go decides whether a
+// run continues an earlier load.
+//
 // Start with loader.run. reconcile.go has the reasoning of a new session. A feed reads ahead of the loader, through
 // input.go (files and compression), pipe.go and lines.go.
 //

@@ -149,9 +149,13 @@ func (f *filler) finish(out io.Writer, s start) error {
 	_, err := fmt.Fprintf(out, "%s appended to stream %s, and %s\n", plural.Count(f.appended, "row was", "rows were"),
 		f.claim.Name, plural.Count(f.rows-f.appended, "key was there already", "keys were there already"))
 	m, _ := s.file.read() // a file that is no mark stays
-	isOwn := m != nil && (m.belongsTo(f.claim) || m.unbegun())
-	if err == nil && isOwn && slices.Equal(m.Inputs, s.newMark(f.claim, 0).Inputs) {
+	isOwn := m != nil && !m.Ended && (m.belongsTo(f.claim) || m.unbegun())
+	switch {
+	case err != nil || !isOwn || !slices.Equal(m.Inputs, s.names()):
+		return err
+	case len(m.Others) == 0:
 		return s.file.remove()
 	}
-	return err
+	m.Others[0].Others = m.Others[1:]
+	return s.file.write(m.Others[0])
 }

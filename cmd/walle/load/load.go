@@ -33,6 +33,7 @@ type loader struct {
 	// and does not report their number.
 	reconciled bool
 	saved      bool // a mark of this load has been stored
+	sent       bool // this run has tried to append lines
 }
 
 // run returns nil once all lines of the feed are in the stream.
@@ -64,6 +65,7 @@ func (l *loader) useSession(ctx context.Context) (err error) {
 	for {
 		lines, err := l.feed.peek(ctx, 1)
 		if errors.Is(err, io.EOF) {
+			l.mark.Ended = true
 			return nil
 		}
 		if err == nil {
@@ -90,6 +92,7 @@ func (l *loader) append(ctx context.Context, lines [][]byte) error {
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(graceTime, cancel) })()
 	defer l.session.wait()
 	m := l.mark
+	l.sent = true
 	term, err := l.session.stage(late, m.Entry+1, lines)
 	if err != nil {
 		return err
@@ -99,7 +102,7 @@ func (l *loader) append(ctx context.Context, lines [][]byte) error {
 	}
 	after := l.passed.with(lines)
 	m.Pending = &pending{run: run{Line: m.Lines + 1, Entry: m.Entry + 1, Lines: int64(len(lines)), Term: term}, Digest: after.sum()}
-	m.Pending.Columns, m.Pending.Writer = l.claim.columns, l.appender.Writer
+	m.Pending.Columns, m.Pending.Writer, m.Ended = l.claim.columns, l.appender.Writer, false
 	if err := l.save(); err != nil {
 		m.Pending = nil
 		return err
@@ -125,6 +128,9 @@ func (l *loader) save() error {
 
 // pass removes the next lines from the feed. after is the digest that includes them.
 func (l *loader) pass(lines [][]byte, after digest) {
+	if missing := l.mark.headLines() - l.passed.lines; missing > 0 {
+		l.mark.Head = l.passed.with(lines[:min(missing, int64(len(lines)))]).sum()
+	}
 	l.passed, l.last = after, lines[len(lines)-1]
 	l.feed.discard(len(lines))
 }

@@ -248,6 +248,22 @@ func TestInputChanged(t *testing.T) {
 	}
 }
 
+// A load that has ended must append only new lines, and must not pass over lines that the user may have removed.
+func TestAfterEnd(t *testing.T) {
+	w := &world{canRead: true}
+	again := func(lines ...string) error {
+		w.stored, _ = json.Marshal(w.loader.mark)
+		return w.load(0, lines...)
+	}
+	w.want(t, w.load(0, "a", "b", "c"), "", "abc")
+	w.want(t, again("a", "b", "c"), "", "abc")
+	w.want(t, again("a", "B", "c", "d"), "--restart appends all of this input; --from-line 4", "abc")
+	w.trimmed = 2
+	w.want(t, again("a", "b", "c", "d"), "", "abcd")
+	w.trimmed = 4
+	w.want(t, again("a", "b", "c", "d"), "--restart --from-line 1 appends them again; --from-line 5", "abcd")
+}
+
 func TestFromLine(t *testing.T) {
 	w := &world{}
 	w.want(t, w.load(8, sixLines...), "the input has only 6 lines", "")

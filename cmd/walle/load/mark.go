@@ -1,6 +1,8 @@
 package load
 
 import (
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/walle-log/walle/cmd/walle/appender"
@@ -26,6 +28,13 @@ type mark struct {
 	// Term is that of the last claim that found the lines in the stream.
 	Term    replication.Term `json:"term"`
 	Pending *pending         `json:"pending,omitempty"`
+
+	// Ended says that Lines were the whole input. The same name may then be given to another file: see isReplaced.
+	Ended bool   `json:"ended,omitempty"`
+	Head  uint64 `json:"head,omitempty"`  // the digest of the first headLines, or of all Lines if they are fewer
+	Stamp string `json:"stamp,omitempty"` // of the first file, when the load ended
+	// Others are loads of the file that have ended, each into another stream, the newest first.
+	Others []*mark `json:"others,omitempty"`
 }
 
 // run is a sequence of lines in consecutive entries of one term.
@@ -63,6 +72,46 @@ func (m *mark) reach() int64 {
 		return m.Lines + m.Pending.Lines
 	}
 	return m.Lines
+}
+
+// headLines is how many lines tell one input from another: up to the first that was appended, since a line that is left
+// out may be a header. They have to fit into memory.
+func (m *mark) headLines() int64 { return min(m.Skipped+1, 1000) }
+
+// maxOthers limits mark.Others, for a file that is loaded into a new stream again and again.
+const maxOthers = 100
+
+// ended returns the loads in a file of marks that have ended. m may be nil.
+func (m *mark) ended() []*mark {
+	if m == nil {
+		return nil
+	}
+	others := slices.Clone(m.Others[:min(len(m.Others), maxOthers)])
+	if !m.Ended {
+		return others
+	}
+	own := *m
+	own.Others = nil
+	return slices.Insert(others, 0, &own)
+}
+
+// find returns the load into the claimed stream from a file of marks, or nil. m may be nil.
+func (m *mark) find(c claim) *mark {
+	if m == nil || m.belongsTo(c) {
+		return m
+	}
+	if i := slices.IndexFunc(m.Others, func(o *mark) bool { return o.belongsTo(c) }); i >= 0 {
+		return m.Others[i]
+	}
+	return nil
+}
+
+// flagsToBegin returns the flags with which a run begins at a line, whatever this load has appended.
+func (m *mark) flagsToBegin(line int64) string {
+	if line <= m.reach() {
+		return fmt.Sprintf("--restart --from-%s %d", m.unit(), line)
+	}
+	return fmt.Sprintf("--from-%s %d", m.unit(), line)
 }
 
 // unit is what the load counts, for messages.

@@ -25,8 +25,8 @@ func (l *loader) errUndecidable(first, last int64, reason string) error {
 		last = l.mark.reach()
 	}
 	return conflict("cannot tell whether %ss %d to %d of the input are in stream %s: %s.\n"+
-		"--from-%[1]s %[2]d appends them, perhaps a second time; --from-%[1]s %[6]d leaves them out",
-		l.mark.unit(), first, last, cmp.Or(l.claim.Name, l.mark.Stream), reason, last+1)
+		"%s appends them, perhaps a second time; %s leaves them out", l.mark.unit(), first, last,
+		cmp.Or(l.claim.Name, l.mark.Stream), reason, l.mark.flagsToBegin(first), l.mark.flagsToBegin(last+1))
 }
 
 const columnsChanged = "their append got no answer, and the stream's columns have changed since"
@@ -38,7 +38,11 @@ func (l *loader) errChanged() error {
 	case p != nil && l.claim.hasOtherColumns(p.Columns):
 		return conflict("%s:\n%v", either, l.errUndecidable(p.Line, p.Line+p.Lines-1, columnsChanged))
 	case p == nil && l.claim.hasOtherColumns(m.Columns):
-		return conflict("%s, --from-row %d continues the load", either, m.Lines+1)
+		return conflict("%s, --from-row %d continues the load. Otherwise --restart appends all rows", either, m.Lines+1)
+	case m.Ended:
+		return conflict("the input begins like one that an earlier run has appended to stream %s, but its first %s are "+
+			"not the same.\n--restart appends all of this input; %s only what follows them", l.claim.Name,
+			plural.Count(m.Lines, m.unit(), m.unit()+"s"), m.flagsToBegin(m.Lines+1))
 	}
 	return conflict("the input has changed: it does not begin with the lines that an earlier run has read from %q.\n"+
 		"If those files have other names now, give these. --restart appends all lines of this input", l.mark.Inputs)
@@ -58,6 +62,9 @@ func (l *loader) reconcile(ctx context.Context) error {
 		return err
 	}
 	err := l.checkAppended(ctx)
+	if err == nil {
+		err = l.checkEmptied(ctx)
+	}
 	switch {
 	case err != nil:
 	case m.legacy():
@@ -69,7 +76,7 @@ func (l *loader) reconcile(ctx context.Context) error {
 		return err
 	}
 	m.Stream, m.StreamID, m.Entry, m.Term = l.claim.Name, l.claim.ID, l.claim.Tail, l.claim.Term
-	if !l.reconciled && m.Lines > 0 {
+	if !l.reconciled && m.Lines > 0 && !m.Ended {
 		l.say(fmt.Sprintf("the load continues after %s %d", m.unit(), m.Lines))
 		l.saved = m.appended() > 0
 	}
@@ -139,6 +146,23 @@ func (l *loader) checkAppended(ctx context.Context) error {
 	return undecidable(rolledBack)
 }
 
+// checkEmptied refuses to continue a load that has ended, if all its entries are gone. The user may have emptied the
+// stream in order to load it again, or a retention has done its work.
+func (l *loader) checkEmptied(ctx context.Context) error {
+	m := l.mark
+	if !m.Ended || len(m.Runs) == 0 || !l.claim.CanRead {
+		return nil
+	}
+	last := m.Runs[len(m.Runs)-1].span()
+	last.First = last.Last
+	if _, trimmed, err := l.session.Count(ctx, last); err != nil || trimmed == 0 {
+		return err
+	}
+	return conflict("an earlier run has appended %ss %d to %d of the input, and stream %s has been trimmed or emptied "+
+		"since.\n%s appends them again; %s leaves them out", m.unit(), m.Skipped+1, m.Lines, l.claim.Name,
+		m.flagsToBegin(m.Skipped+1), m.flagsToBegin(m.Lines+1))
+}
+
 // checkSurvivors is checkAppended after a recovery, which keeps a prefix of the stream. Other writers may have
 // appended and trimmed since. An entry that has its old term proves that all entries before it have survived.
 func (l *loader) checkSurvivors(ctx context.Context) error {
@@ -173,7 +197,7 @@ func (l *loader) checkSurvivors(ctx context.Context) error {
 			"a recovery may have dropped them, and their entries cannot be checked any more")
 	case survived < m.Lines:
 		return conflict("a recovery has dropped %ss %d to %d of the input from stream %s.\n"+
-			"--from-%[1]s %[2]d appends them again, and continues", m.unit(), survived+1, m.Lines, l.claim.Name)
+			"%s appends them again, and continues", m.unit(), survived+1, m.Lines, l.claim.Name, m.flagsToBegin(survived+1))
 	}
 	return nil
 }

@@ -3,7 +3,7 @@ package load
 import (
 	"context"
 	"errors"
-	"fmt"
+	"io"
 	"slices"
 
 	"github.com/walle-log/walle/cmd/walle/appender"
@@ -16,8 +16,10 @@ type start struct {
 	file     markFile
 	named    bool  // the user has chosen file
 	fromLine int64 // 0 continues an earlier run
+	restart  bool  // what earlier runs have appended does not count
 	columns  bool  // the stream has some
 	streamID int64 // of the stream for which the inputs were checked
+	feed     *feed // of the inputs, of which no line has been taken yet
 }
 
 // loaded returns how many of the first lines this run is likely to pass over.
@@ -25,7 +27,7 @@ func (s start) loaded() int64 {
 	if s.fromLine > 0 {
 		return s.fromLine - 1
 	}
-	if m, _ := s.file.read(); m != nil { // start.mark reports what is wrong with the file
+	if m, _ := s.file.read(); m != nil && !m.Ended { // start.mark reports what is wrong with the file
 		return m.Lines
 	}
 	return 0
@@ -35,17 +37,16 @@ func (s start) loaded() int64 {
 //
 // A user continues a load by leaving --from-line out. Without a mark, the next run would then append the lines that
 // this run was to pass over. So the mark says at once where this run begins.
-func (s start) declare(stream string, say func(string)) error {
+func (s start) declare(stream string) error {
+	isOwn := func(m *mark) bool { return m.Stream == stream }
 	switch m, err := s.file.read(); {
 	case err != nil: // start.mark reports it
-	case m != nil && !m.unbegun():
-		if first := max(s.fromLine, m.Skipped+1); s.fromLine > 0 && m.Stream == stream && first <= m.reach() {
-			say(fmt.Sprintf("WARNING: an earlier run may have appended %ss %d to %d, and this run appends them again",
-				m.unit(), first, m.reach()))
-		}
+	case m != nil && !m.unbegun() && !m.Ended, slices.ContainsFunc(m.ended(), isOwn):
 	case s.fromLine > 1:
-		return s.file.write(s.newMark(claim{Stream: appender.Stream{Name: stream}}, s.fromLine-1))
-	case m != nil && s.fromLine == 0:
+		declared := s.newMark(claim{Stream: appender.Stream{Name: stream}}, s.fromLine-1)
+		declared.Others = m.ended()
+		return s.file.write(declared)
+	case m != nil && m.unbegun() && s.fromLine == 0:
 		return conflict("an earlier run was to begin with %s %d, and has appended nothing.\n"+
 			"--from-%[1]s %[2]d continues that load; --restart appends all lines", m.unit(), m.Skipped+1)
 	}
@@ -58,49 +59,111 @@ func (s start) mark(ctx context.Context, c claim) (*mark, error) {
 		return nil, conflict("the name %s has passed to another stream since the command began. Nothing was appended",
 			c.Name)
 	}
-	if s.fromLine > 0 {
-		return s.newMark(c, s.fromLine-1), s.file.checkReplaceable()
+	stored, err := s.file.read()
+	if err != nil && s.restart {
+		err = s.file.checkReplaceable()
 	}
-	m, err := s.file.read()
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
-	case m == nil:
-		return s.newMark(c, 0), s.checkOtherMarks(ctx, c)
-	case m.Stream != c.Name && !m.belongsTo(c):
+	}
+	m, err := s.earlier(ctx, c, stored)
+	if err != nil {
+		return nil, err
+	}
+	if m == nil {
+		m = s.newMark(c, max(s.fromLine-1, 0))
+	}
+	m.Others = slices.DeleteFunc(stored.ended(), func(o *mark) bool { return o.belongsTo(c) })
+	return m, nil
+}
+
+// earlier returns the load that this run continues, or nil if it begins a new one. stored may be nil.
+func (s start) earlier(ctx context.Context, c claim, stored *mark) (*mark, error) {
+	m := stored.find(c)
+	switch interrupted := stored != nil && !stored.Ended && !stored.unbegun(); {
+	case s.restart:
+		return nil, nil
+	case interrupted && m != stored && s.fromLine == 0 && stored.Stream == c.Name:
+		return stored, nil // reconcile says that the stream has been replaced
+	case interrupted && m != stored && s.fromLine == 0:
 		return nil, conflict("%s belongs to another load that is not complete: of %q into stream %s.\n"+
-			"Finish that load, or name another file with --resume", s.file, m.Inputs, m.Stream)
+			"Finish that load, or name another file with --resume", s.file, stored.Inputs, stored.Stream)
+	case m == nil && s.fromLine == 0:
+		return nil, s.checkOtherMarks(ctx, c)
+	case m == nil, s.fromLine > m.reach():
+		return nil, nil
+	}
+	switch replaced, err := s.isReplaced(ctx, m); {
+	case replaced || err != nil:
+		return nil, err
+	case s.fromLine > 0 && s.fromLine != m.Skipped+1:
+		return nil, conflict("an earlier run may have appended %ss %d to %d of the input to stream %s.\n"+
+			"Without --from-%[1]s the load continues after them; %[5]s appends them again",
+			m.unit(), m.Skipped+1, m.reach(), c.Name, m.flagsToBegin(s.fromLine))
 	}
 	return m, nil
+}
+
+// isReplaced reports whether a load has ended and the input is another one now, as when an export is written to the
+// same file each day. A file that has not been touched is the same input, even if other flags or columns make other
+// rows of it.
+func (s start) isReplaced(ctx context.Context, m *mark) (bool, error) {
+	switch {
+	case !m.Ended, m.Lines > 0 && m.Stamp != "" && m.Stamp == s.inputs[0].stamp():
+		return false, nil
+	case m.Lines == 0:
+		return true, nil
+	}
+	same, err := s.hasHead(ctx, m)
+	return !same, err
+}
+
+// hasHead reports whether the input has the first lines of a load that has ended.
+func (s start) hasHead(ctx context.Context, m *mark) (bool, error) {
+	n := min(m.headLines(), m.Lines)
+	lines, err := s.feed.peek(ctx, int(n))
+	if errors.Is(err, io.EOF) {
+		return false, nil
+	}
+	return err == nil && newDigest().with(lines[:n]).sum() == m.Head, err
+}
+
+// end records that a load has ended.
+func (s start) end(m *mark) error {
+	m.Inputs, m.Stamp = s.names(), s.inputs[0].stamp()
+	return s.file.write(m)
+}
+
+func (s start) names() (names []string) {
+	for _, in := range s.inputs {
+		names = append(names, absolute(in.name))
+	}
+	return names
 }
 
 func (s start) newMark(c claim, skipped int64) *mark {
 	m := &mark{Stream: c.Name, StreamID: c.ID, Created: c.Created, Term: c.Term, Rows: s.columns}
 	m.Lines, m.Skipped = skipped, skipped
-	for _, in := range s.inputs {
-		m.Inputs = append(m.Inputs, absolute(in.name))
-	}
+	m.Inputs = s.names()
 	return m
 }
 
-// checkOtherMarks returns an error if an incomplete load with another first file may have appended some of the input
+// checkOtherMarks returns an error if a load with another first file may have appended some of the input
 // to the stream: a log was rotated, or a pattern matches one more file. A new load would append those lines again.
 func (s start) checkOtherMarks(ctx context.Context, c claim) error {
 	if s.named || slices.ContainsFunc(s.inputs, func(in input) bool { return in.info == nil }) {
 		return nil
 	}
 	for _, file := range marksBeside(s.inputs) {
-		m, _ := file.read() // it may be any file, or another user's
-		if m == nil || !m.belongsTo(c) {
-			continue
-		}
-		if m.legacy() && m.Lines == 0 || s.beginsLike(ctx, m) { // the first says nothing about its lines
-			return conflict("an incomplete load of %q may have appended the first lines of this input.\n"+
+		stored, _ := file.read() // it may be any file, or another user's
+		switch m := stored.find(c); {
+		case m == nil, m.Ended && m.appended() == 0:
+		case m.legacy() && m.Lines == 0, s.beginsLike(ctx, m): // the first says nothing about its lines
+			return conflict("an earlier load of %q may have appended the first lines of this input.\n"+
 				"--resume %s continues that load; --restart appends all lines", m.Inputs, quote.Word(string(file)))
-		}
-		if slices.ContainsFunc(s.inputs, func(in input) bool { return slices.Contains(m.Inputs, absolute(in.name)) }) {
-			return conflict("%s belongs to an incomplete load of some of these files: %q.\n"+
-				"Finish that load first, or append all lines with --restart", file, m.Inputs)
+		case slices.ContainsFunc(s.names(), func(name string) bool { return slices.Contains(m.Inputs, name) }):
+			return conflict("%s belongs to an earlier load of some of these files: %q.\n"+
+				"Begin with its files to continue it, or append all lines with --restart", file, m.Inputs)
 		}
 	}
 	return ctx.Err()
@@ -108,6 +171,11 @@ func (s start) checkOtherMarks(ctx context.Context, c claim) error {
 
 // beginsLike reports whether the input begins with the lines of a mark.
 func (s start) beginsLike(ctx context.Context, m *mark) bool {
+	if m.Ended { // a directory may have thousands of such marks
+		if same, _ := s.hasHead(ctx, m); !same {
+			return false
+		}
+	}
 	lines, sum := m.Lines, m.Digest
 	if lines == 0 && m.Pending != nil {
 		lines, sum = m.Pending.Lines, m.Pending.Digest

@@ -37,7 +37,7 @@ func TestStart(t *testing.T) {
 		{options{}, "other", stream, "after line 0"},
 		{options{}, "log.1", another, "after line 0"},
 		{options{}, "log.1 log", stream, "--resume log.load continues that load"},
-		{options{}, "other log", stream, "an incomplete load of some of these files"},
+		{options{}, "other log", stream, "an earlier load of some of these files"},
 		{options{}, "log", another, "belongs to another load"},
 		{options{resume: "other", restart: true}, "log", stream, "other is not the progress of a load"},
 	} {
@@ -57,7 +57,7 @@ func TestStart(t *testing.T) {
 	}
 }
 
-// The run after a kill must not append what the killed run was to pass over, nor silently what that run has appended.
+// The run after a kill must not append what the killed run was to pass over.
 func TestDeclare(t *testing.T) {
 	t.Chdir(t.TempDir())
 	writeFile(t, "log", "a\nb\nc\n")
@@ -68,7 +68,7 @@ func TestDeclare(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := "silence"
-		if err := s.declare("s", func(text string) { got = text }); err != nil {
+		if err := s.declare("s"); err != nil {
 			got = err.Error()
 		}
 		if !strings.Contains(got, want) {
@@ -79,13 +79,62 @@ func TestDeclare(t *testing.T) {
 	declare(options{}, "--from-line 2 continues")
 	declare(options{fromLine: 3}, "silence")
 	declare(options{}, "--from-line 3 continues")
-	m := &mark{Stream: "s", Created: created, Skipped: 1, Lines: 2, Pending: &pending{run: run{Line: 3, Lines: 1}}}
-	if err := markFile("log.load").write(m); err != nil {
-		t.Fatal(err)
+}
+
+// A run must continue a load that has ended, unless its input is another one or the user asks for the lines again.
+func TestStartAfterEnd(t *testing.T) {
+	t.Chdir(t.TempDir())
+	stream := claim{Stream: appender.Stream{Name: "s", ID: 7, Created: created, Term: 1}}
+	recreated := stream
+	recreated.ID = 8
+	begin := func(o options, file string, c claim) (start, *mark, error) {
+		s, err := o.start(t.Context(), []string{file})
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.streamID = c.ID
+		s.feed = startFeed(9, func(yield func([]byte) bool) error { return new(reader).read(s.inputs, yield) })
+		m, err := s.mark(t.Context(), c)
+		return s, m, err
 	}
-	declare(options{fromLine: 2}, "may have appended lines 2 to 3")
-	declare(options{fromLine: 4}, "silence")
-	declare(options{}, "silence")
+	for _, c := range []claim{stream, {Stream: appender.Stream{Name: "other", ID: 9, Created: created, Term: 1}}} {
+		s, m, err := begin(options{fromLine: 2}, writeFile(t, "log", "name\na\nb\n"), c)
+		if err != nil {
+			t.Fatal(err)
+		}
+		head := newDigest().with([][]byte{[]byte("name"), []byte("a")})
+		m.Ended, m.Lines, m.Head, m.Digest = true, 3, head.sum(), head.with([][]byte{[]byte("b")}).sum()
+		if err := s.end(m); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, c := range []struct {
+		o          options
+		file, text string
+		c          claim
+		want       string
+	}{
+		{options{}, "log", "name\na\nb\nc\n", stream, "after line 3"},
+		{options{fromLine: 2}, "log", "name\na\nb\n", stream, "after line 3"},
+		{options{fromLine: 3}, "log", "name\na\nb\n", stream, "--restart --from-line 3 appends them again"},
+		{options{fromLine: 3, restart: true}, "log", "name\na\nb\n", stream, "after line 2"},
+		{options{fromLine: 5}, "log", "name\na\nb\nc\nd\n", stream, "after line 4"},
+		{options{restart: true}, "log", "name\na\nb\n", stream, "after line 0"},
+		{options{}, "log", "name\na\nb\n", recreated, "after line 0"},
+		{options{fromLine: 2}, "log", "name\nnew\n", stream, "after line 1"},
+		{options{}, "log", "", stream, "after line 0"},
+		{options{}, "log.1", "name\na\nb\nc\n", stream, "--resume log.load continues"},
+		{options{}, "next", "name\nnew\n", stream, "after line 0"},
+	} {
+		_, m, err := begin(c.o, writeFile(t, c.file, c.text), c.c)
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = fmt.Sprint("after line ", m.Lines)
+		}
+		if !strings.Contains(got, c.want) {
+			t.Errorf("%s with %q, from line %d: %s, want %s", c.file, c.text, c.o.fromLine, got, c.want)
+		}
+	}
 }
 
 // No hint may append a batch that got no answer without saying that it may come twice.

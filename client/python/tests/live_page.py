@@ -23,7 +23,7 @@ async def events(request):
     async def lines():
         visitors.add(id(request))
         try:
-            async for entry in client.follow(stream, after, key=request.query_params.get("key")):
+            async for entry in client.follow(stream, after, **request.query_params):
                 yield f"id: {entry.position.encode()}\ndata: {entry.row['n']}\n\n"
         finally:
             visitors.remove(id(request))

@@ -17,6 +17,7 @@ TYPES = """bool int2 int4 int8 float4 float8 numeric numeric(10,2) text varchar(
     text[] int8[] numeric[] bytea[] timestamptz[] jsonb[]"""
 NAIVE = datetime.fromisoformat("2030-01-02 03:04:05.678901")
 AWARE = NAIVE.replace(tzinfo=timezone(timedelta(hours=2)))
+NO_TEXT = dict.fromkeys(["text", "varchar(3)", "char(3)", "name", "text[]"])
 
 # A value; the same in SQL; the same in JSON; and the SQL for particular columns. None means that it is refused.
 VALUES = [
@@ -35,14 +36,14 @@ VALUES = [
     (r"\x41", r"'\x41'", r'"\\x41"', {"bytea": r"'\\x41'"}),
     ("a\0", None, r'"a\u0000"', {"bytea": r"'\x6100'"}),
     ("\ud800", None, r'"\ud800"', {}),
-    (b"\0\xff", r"'\x00ff'::bytea", None, {}),
-    (bytearray(b"a"), "'a'::bytea", None, {}),
-    (memoryview(array("h", [0x101, 0x202])), r"'\x01010202'::bytea", None, {}),
-    (memoryview(b"abcd")[::2], "'ac'::bytea", None, {}),
+    (b"\0\xff", r"'\x00ff'::bytea", None, NO_TEXT),
+    (bytearray(b"a"), "'a'::bytea", None, NO_TEXT),
+    (memoryview(array("h", [0x101, 0x202])), r"'\x01010202'::bytea", None, NO_TEXT),
+    (memoryview(b"abcd")[::2], "'ac'::bytea", None, NO_TEXT),
     (date.min, "'0001-01-01'::date", None, {}),
     (time.max, "'23:59:59.999999'::time", None, {}),
     (time(1, tzinfo=UTC), None, None, {}),
-    (NAIVE, "'2030-01-02 03:04:05.678901'::timestamp", None, {}),
+    (NAIVE, "'2030-01-02 03:04:05.678901'::timestamp", None, {"timestamptz": None, "timestamptz(3)": None}),
     (AWARE, "'2030-01-02 01:04:05.678901Z'::timestamptz", None, {}),
     (timedelta(days=-1, microseconds=1), "'-1 day +1 microsecond'::interval", None, {}),
     (UUID(int=1), "'00000000-0000-0000-0000-000000000001'::uuid", None, {}),
@@ -68,7 +69,7 @@ VALUES = [
             "jsonb[]": r"ARRAY[to_jsonb(text '\x41')]",
         },
     ),
-    ([b"\0"], r"ARRAY['\x00'::bytea]", None, {}),
+    ([b"\0"], r"ARRAY['\x00'::bytea]", None, NO_TEXT),
     ([AWARE], "ARRAY['2030-01-02 01:04:05.678901Z'::timestamptz]", None, {}),
     *(
         (value, None, None, {})
@@ -115,12 +116,20 @@ class Values(Scene):
             return False
         return True
 
-    def test_time_without_zone_warns_once(self):
-        self.create("at timestamptz, local timestamp, zoned timestamptz, many timestamptz[]")
-        with self.assertLogs("walle") as logs:
-            for _ in range(2):
-                self.client.publish(self.name, {"at": NAIVE, "local": NAIVE, "zoned": AWARE, "many": [NAIVE]})
-        self.assertEqual([record.args[0] for record in logs.records], ["at", "many"])
+    def test_time_without_zone_is_refused(self):
+        self.create("at timestamptz, many timestamptz[]", key="at")
+        for column, value in {"at": NAIVE, "many": [NAIVE]}.items():
+            with self.assertRaisesRegex(ValueError, f"column '{column}' has no time zone"):
+                self.client.publish(self.name, {"at": AWARE, column: value})
+        self.assertEqual(self.sql("TABLE @"), [])
+
+    def test_key_that_would_mean_another(self):
+        self.create("k text", key="k")
+        self.client.publish(self.name, {"k": "a"})
+        for key in None, b"a":
+            with self.assertRaises(TypeError):
+                next(self.client.follow(self.name, key=key, wait=False))
+        self.assertEqual([entry.row["k"] for entry in self.client.follow(self.name, key="a", wait=False)], ["a"])
 
     def test_list_of_times_and_texts(self):
         self.create("days date[], spans interval[]")

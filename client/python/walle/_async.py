@@ -11,7 +11,7 @@ from typing import Any, Self, TypeVar
 from ._client import Client
 from ._consume import Delivery
 from ._errors import NotLeader, UnknownOutcome
-from ._follow import STOP_CHECK, Follower
+from ._follow import ALL_KEYS, STOP_CHECK, Follower
 from ._lead import LEADING, Claim
 from ._lease import Lease, Stop, now
 from ._observe import Leader
@@ -138,7 +138,7 @@ class AsyncClient:
         stream: str,
         after: Position | None = None,
         *,
-        key: object = None,
+        key: object = ALL_KEYS,
         wait: bool = True,
         stop: Stop | None = None,
     ) -> AsyncGenerator[Entry, None]:

@@ -8,7 +8,7 @@ from typing import Any, Self
 from ._consume import Delivery, consume
 from ._errors import Closed
 from ._feed import Feeds
-from ._follow import STOP_CHECK, Follower
+from ._follow import ALL_KEYS, STOP_CHECK, Follower
 from ._handlers import Handlers
 from ._lead import Candidate, Claim, reign
 from ._lease import Predicate, Stop, now
@@ -79,14 +79,14 @@ class Client:
         stream: str,
         after: Position | None = None,
         *,
-        key: object = None,
+        key: object = ALL_KEYS,
         wait: bool = True,
         stop: Stop | None = None,
     ) -> Iterator[Entry]:
         """Yield the entries after a position, or from the oldest, once each and in order, or raise Trimmed or Diverged.
 
-        With a key, only the entries of that key. Without wait, it ends after the entries that were acknowledged when it
-        began; if it is stopped before that inside a leader's function, it raises Stopped.
+        With a key, only the entries of that key; None is a TypeError. Without wait, it ends after the entries that were
+        acknowledged when it began; if it is stopped before that inside a leader's function, it raises Stopped.
         """
         steps = self._steps(Follower(stream, after, key, wait), stop)
 

@@ -8,9 +8,10 @@ from ._lease import Predicate
 from ._reader import Entry, Position, Reader
 from ._values import copy_row
 
-__all__ = ["STOP_CHECK", "Entry", "Follower", "Position"]  # pickles of release 0.5 look for both types here
+__all__ = ["ALL_KEYS", "STOP_CHECK", "Entry", "Follower", "Position"]  # pickles of release 0.5 look for the types here
 
 STOP_CHECK = 0.5  # how often a waiting follower looks at its stop
+ALL_KEYS = object()  # the default key: None must not mean that, since a key that is missing by mistake is None
 
 
 class Follower:
@@ -20,7 +21,10 @@ class Follower:
         after = None if after is None else Position(*after)  # from JSON or a table, it is a list or a tuple
         if after and after.entry_id < 0:
             raise ValueError(f"a position cannot have the negative entry {after.entry_id}")
-        self.reader, self.wait, self.in_leader = Reader(name, after, key, wait), wait, LEADING.get()
+        if key is None:
+            raise TypeError("the key is None; to follow all entries, leave the key out")
+        self.reader = Reader(name, after, None if key is ALL_KEYS else key, wait)
+        self.wait, self.in_leader = wait, LEADING.get()
 
     def steps(
         self, feeds: Callable[[], Feeds], stopping: Predicate, closed: Predicate

@@ -11,7 +11,7 @@ from ._read_older import read_older
 from ._reader import Entry, Page, Position, Reader
 from ._session import Session
 from ._stream import literal
-from ._values import encode
+from ._values import check_meaning, encode
 
 
 def read(session: Session, readers: list[Reader], max_bytes: int, wait: int = 0) -> list[Page | None]:
@@ -51,6 +51,7 @@ def encode_keys(session: Session, readers: list[Reader]) -> None:
         if not page or not page.key_column:
             raise Error(f"stream {name!r} has no key: follow all entries, or create it WITH (key = 'column')")
         for reader in new:
+            check_meaning(reader.key, page.key_type, page.key_column)
             reader.parameter = encode(reader.key, page.key_type)
 
 

@@ -1,10 +1,9 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from functools import lru_cache
 
 from ._errors import Temporary
-from ._session import Session, log
-from ._values import encode, lacks_zone
+from ._session import Session
+from ._values import check_meaning, encode
 
 Row = Mapping[str, object]
 
@@ -58,17 +57,11 @@ class Stream:
         params = [encode(row[c], self.types.get(c)) for row in rows for c in columns if c in row]
         if not 0 < len(params) <= MAX_PARAMETERS:
             raise ValueError(f"an append needs from 1 to {MAX_PARAMETERS} values, not {len(params)}")
-        for column in columns:
-            if any(lacks_zone(row.get(column), self.types.get(column)) for row in rows):
-                warn_once_of_zone(self.name, column)
+        for row in rows:
+            for column, value in row.items():
+                check_meaning(value, self.types.get(column), column)
         values = "), (".join(", ".join("%s" if c in row else "DEFAULT" for c in columns) for row in rows)
         return f"INSERT INTO {quote(self.name)} ({', '.join(map(quote, columns))}) VALUES ({values})", params
-
-
-@lru_cache(1024)
-def warn_once_of_zone(stream: str, column: str) -> None:
-    advice = "so the session's TimeZone applies, by default UTC: give it a tzinfo, as in datetime.now(UTC)"
-    log.warning("a datetime for column %r of %r has no time zone, %s", column, stream, advice)
 
 
 def describe(session: Session, name: str) -> Stream:

@@ -14,7 +14,8 @@ from psycopg.types.json import Json, Jsonb
 
 BYTEA, INTERVAL, JSON, JSONB = 17, 1186, 114, 3802
 BYTEA_ARRAY, JSON_ARRAY, JSONB_ARRAY = 1001, 199, 3807
-TIMESTAMPTZ, TIMESTAMPTZ_ARRAY = 1184, 1185
+TIMES_WITH_ZONE = (1184, 1185)  # timestamptz, and its array
+TEXTS = (25, 1043, 1042, 19, 1009, 1015, 1014, 1003)  # text, varchar, char and name, and their arrays
 
 # json.dumps cannot write a Decimal, so that passes through it as a string with this prefix.
 MARK = str(uuid4())
@@ -79,10 +80,16 @@ def times_as_text(value: object) -> object:
     return value.isoformat() if isinstance(value, date | time) else value
 
 
-def lacks_zone(value: object, column_type: int | None) -> bool:
-    if column_type not in (TIMESTAMPTZ, TIMESTAMPTZ_ARRAY):
-        return False
-    return any(isinstance(element, datetime) and element.utcoffset() is None for element in elements(value))
+def check_meaning(value: object, column_type: int | None, column: str) -> None:
+    """Refuse a value that the column's cast would turn into another."""
+    if column_type in TIMES_WITH_ZONE and any(map(lacks_zone, elements(value))):
+        raise ValueError(f"a datetime for column {column!r} has no time zone: give it one, as in datetime.now(UTC)")
+    if column_type in TEXTS and any(isinstance(each, bytes | bytearray | memoryview) for each in elements(value)):
+        raise TypeError(f"column {column!r} would store bytes as hexadecimal digits: decode them first")
+
+
+def lacks_zone(value: object) -> bool:
+    return isinstance(value, datetime) and value.utcoffset() is None
 
 
 def elements(value: object) -> list[object]:

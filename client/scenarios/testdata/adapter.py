@@ -24,7 +24,9 @@ def report(error: Exception) -> None:
 
 def append(line: str, claim: walle.Claim | None = None) -> None:
     k, n, *flags = line.split()
-    row = {"k": k, "n": int(n)} | {"version": int(flag) for flag in flags if flag.isdigit()}
+    row = {"k": k, "n": int(n)}
+    for version in filter(str.isdigit, flags):
+        row["version"] = int(version)
     try:
         if claim:
             say("appended", claim.append(row))
@@ -99,7 +101,8 @@ def follow_silently(after: int) -> None:
 def follow(after: walle.Position | None, key: str | None = None) -> None:
     if second := os.getenv("SECOND_FOLLOWER"):
         threading.Thread(target=follow_silently, args=[int(second)], daemon=True).start()
-    for e in client.follow(name, after, key=key, stop=stop):
+    entries = client.follow(name, after, stop=stop) if key is None else client.follow(name, after, key=key, stop=stop)
+    for e in entries:
         say("entry", e.entry_id, e.row["k"], e.row["n"], e.position.term, e.position.stream)
 
 

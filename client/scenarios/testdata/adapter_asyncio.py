@@ -22,7 +22,9 @@ def report(error: Exception) -> None:
 async def append(lines: asyncio.StreamReader, claim: walle.AsyncClaim | None = None) -> None:
     async for line in lines:
         k, n, *flags = line.decode().split()
-        row = {"k": k, "n": int(n)} | {"version": int(flag) for flag in flags if flag.isdigit()}
+        row = {"k": k, "n": int(n)}
+        for version in filter(str.isdigit, flags):
+            row["version"] = int(version)
         try:
             if claim:
                 say("appended", await claim.append(row))

@@ -43,7 +43,8 @@ const CASES: [url: string, variables: Record<string, string>, want: RegExp, ssl?
   [`${secure}sslnegotiation=direct`, trusting, /^TLS$/],
   [`${secure}sslnegotiation=direct`, user, /PGSSLROOTCERT/],
   [`${secure}ssl=true`, trusting, /^TLS$/],
-  [`${withPassword}sslrootcert=certs/ca.crt`, { ...user, PGSSLKEY: "locked.key" }, /^TLS$/],
+  [`${withPassword}sslrootcert=certs/ca.crt`, { ...user, PGSSLKEY: "locked.key" }, /routines/],
+  [`${withPassword}sslrootcert=certs/ca.crt&sslcert=&sslkey=`, { ...user, PGSSLKEY: "locked.key" }, /^TLS$/],
   [`${secure}sslmode=no-verify&sslmode=verify-full`, user, /PGSSLROOTCERT/],
   [`${misnamed}sslrootcert=certs/ca.crt`, { ...user, PGSSLMODE: "verify-ca" }, /does not match/],
   [secure, user, /PGSSLROOTCERT/],
@@ -63,17 +64,31 @@ const CASES: [url: string, variables: Record<string, string>, want: RegExp, ssl?
   [`${plain}ssl=true&sslmode=prefer`, {}, /does not support SSL/],
   [`${plain}sslmode=prefer`, {}, /does not support SSL/, true],
   [`${plain}sslmode=disable&sslmode=require`, {}, /does not support SSL/],
+  [`${plain}channel_binding=require`, {}, /^TypeError: channel_binding=require is not supported: remove it$/],
+  [plain, { PGCHANNELBINDING: "require" }, /^TypeError: .* with channel_binding=disable in the URL$/],
+  [`${plain}channel_binding=disable&gssencmode=disable`, { PGCHANNELBINDING: "require" }, /^plain$/],
+  [secure, { ...trusting, PGSSLCRL: "revoked" }, /^TypeError: PGSSLCRL=revoked .* with sslcrl= in the URL$/],
+  [`${secure}sslcrl=`, { ...trusting, PGSSLCRL: "revoked" }, /^TLS$/],
+  [plain, { PGREQUIRESSL: "1" }, /^TypeError: PGREQUIRESSL=1/],
+  [plain, { PGSSLMODE: "verify_full" }, /^TypeError: PGSSLMODE=verify_full is not one of/],
+  [`${plain}sslmode=required`, {}, /^TypeError: sslmode=required is not one of/],
+  [`${plain}passfile=pgpass`, {}, /^TypeError: passfile/],
 ];
+
+async function encryptionOf(url: string, ssl?: boolean): Promise<string> {
+  const client = new Client(url, { ssl });
+  try {
+    const [row] = await client.query("SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()");
+    return row.ssl ? "TLS" : "plain";
+  } finally {
+    client.close();
+  }
+}
+
 for (const [url, variables, want, ssl] of CASES) {
   Object.assign(process.env, variables);
-  const client = new Client(url, { ssl });
-  const got = await client.query("SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()")
-    .then(([row]) => (row.ssl ? "TLS" : "plain"), String);
+  const got = await encryptionOf(url, ssl).catch(String);
   match(got, want, `${url} with ${JSON.stringify(variables)}: ${got}`);
-  client.close();
   for (const name of Object.keys(variables)) delete process.env[name];
 }
-const warnings: string[] = [];
-new Client(`${plain}channel_binding=require&gssencmode=disable`, { warn: (text) => warnings.push(text) }).close();
-match(warnings.join("\n"), /^walle: channel_binding=require is not supported.*$/);
 await Promise.all(nodes.map((node) => node.close()));

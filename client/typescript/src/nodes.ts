@@ -4,7 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { Unavailable } from "./errors.js";
 import { now } from "./lease.js";
 import type { Address } from "./probe.js";
-import { Endpoint, ignoredSettings } from "./tls.js";
+import { checkSettings, Endpoint } from "./tls.js";
 import type { ClientOptions } from "./types.js";
 
 const DEMO = "postgres://app@127.0.0.1:7432,127.0.0.1:7442,127.0.0.1:7452/walle";
@@ -46,12 +46,10 @@ export class Nodes {
   preferred = 0;
 
   constructor(url: string, readonly options: ClientOptions) {
-    this.endpoints = split(url).map((each) => new Endpoint(each, options.ssl, (message) => this.warn(message)));
-    this.addresses = split(url).map(addressOf);
-    if (new URL(split(url)[0]!).searchParams.has("passfile")) this.warn("passfile is ignored: set PGPASSFILE instead");
-    for (const setting of ignoredSettings(split(url)[0]!)) {
-      this.warn(`${setting} is not supported, and is ignored. To authenticate the node, use sslmode=verify-full`);
-    }
+    const urls = split(url);
+    checkSettings(urls[0]!);
+    this.endpoints = urls.map((each) => new Endpoint(each, options.ssl));
+    this.addresses = urls.map(addressOf);
   }
 
   avoid(node: number): void {

@@ -10,8 +10,8 @@ const FILES = { sslrootcert: "ca", sslcert: "cert", sslkey: "key" };
 const PARAMETERS = ["sslmode", ...Object.keys(FILES)];
 const MODES = ["disable", "prefer", "require", "verify-ca", "verify-full", "no-verify"];
 
-/** libpq's protective settings that have no effect here: the variable, and the values that demand nothing. */
-const IGNORED: Record<string, [variable: string, ...harmless: string[]]> = {
+/** libpq's settings that this package cannot keep to: the variable, and the values that demand nothing. */
+const UNSUPPORTED: Record<string, [variable: string, ...harmless: string[]]> = {
   channel_binding: ["PGCHANNELBINDING", "disable", "prefer"],
   require_auth: ["PGREQUIREAUTH"],
   gssencmode: ["PGGSSENCMODE", "disable", "prefer"],
@@ -26,16 +26,21 @@ const IGNORED: Record<string, [variable: string, ...harmless: string[]]> = {
   service: ["PGSERVICE"],
 };
 
-/** Lists the settings of a URL and of the environment that libpq would enforce, and this package does not. */
-export function ignoredSettings(url: string): string[] {
+/** Throws if a URL or the environment has a setting that libpq would enforce or refuse, and the driver would ignore. */
+export function checkSettings(url: string): void {
   const given = new Map(new URL(url).searchParams);
-  const ignored = Object.entries(IGNORED).flatMap(([parameter, [variable, ...harmless]]) => {
-    const [name, value] = given.has(parameter) ? [parameter, given.get(parameter)] : [variable, process.env[variable]];
-    return value && !harmless.includes(value) ? [`${name}=${value}`] : [];
-  });
-  const mode = process.env.PGSSLMODE;
-  if (mode && !given.get("sslmode") && ![...MODES, "allow"].includes(mode)) ignored.push(`PGSSLMODE=${mode}`);
-  return ignored;
+  for (const [parameter, [variable, ...harmless]] of Object.entries(UNSUPPORTED)) {
+    const inURL = given.has(parameter);
+    const value = inURL ? given.get(parameter) : process.env[variable];
+    if (!value || harmless.includes(value)) continue;
+    const advice = inURL ? "remove it" : `unset it, or override it with ${parameter}=${harmless[0] ?? ""} in the URL`;
+    throw new TypeError(`${inURL ? parameter : variable}=${value} is not supported: ${advice}`);
+  }
+  if (given.get("passfile")) throw new TypeError("passfile is not supported: remove it, and set PGPASSFILE");
+  const [name, mode] = given.get("sslmode") ? ["sslmode", given.get("sslmode")] : ["PGSSLMODE", process.env.PGSSLMODE];
+  if (mode && ![...MODES, "allow"].includes(mode)) {
+    throw new TypeError(`${name}=${mode} is not one of ${MODES.join(", ")}`);
+  }
 }
 
 /** Reports whether the two sides have not agreed on TLS, which another attempt would not change. */
@@ -50,9 +55,8 @@ export class Endpoint {
   readonly #option: SSL;
   readonly #mode?: string;
   readonly #optional: boolean; // a node without TLS will do
-  #warned = false;
 
-  constructor(url: string, option: SSL, readonly warn: (message: string) => void) {
+  constructor(url: string, option: SSL) {
     const given = (this.#parameters = new Map(new URL(url).searchParams));
     this.direct = given.get("sslnegotiation") === "direct";
     if (this.direct) url = url.replace(/(?<=[?&])sslnegotiation=[^&]*/g, ""); // with it, the driver discards `ssl`
@@ -81,10 +85,8 @@ export class Endpoint {
 
   async #encrypt(connect: Connect): Promise<void> {
     try {
-      await connect(this.#url, this.#settings(process.env));
+      await connect(this.#url, this.#settings());
     } catch (error) {
-      if (!isTLSFailure(error)) throw error;
-      if (await this.#connectsWithoutVariables(connect)) return;
       if (/unable to (verify|get)|self.signed/.test(String(error))) {
         (error as Error).message += ": name the cluster's ca.crt in sslrootcert or PGSSLROOTCERT";
       }
@@ -92,25 +94,12 @@ export class Endpoint {
     }
   }
 
-  /** Release 0.5 ignored PGSSLROOTCERT and its like, so a program may have set them only for its PostgreSQL. */
-  async #connectsWithoutVariables(connect: Connect): Promise<boolean> {
-    const { PGSSLROOTCERT, PGSSLCERT, PGSSLKEY } = process.env;
-    if (!this.#mode || !(PGSSLROOTCERT || PGSSLCERT || PGSSLKEY)) return false;
-    try {
-      await connect(this.#url, this.#settings({}));
-    } catch {
-      return false;
-    }
-    if (!this.#warned) this.warn("PGSSLROOTCERT, PGSSLCERT and PGSSLKEY are ignored, because they do not fit the node");
-    return (this.#warned = true);
-  }
-
-  /** Reads the files for each connection, since certificates are renewed. */
-  #settings(environment: NodeJS.ProcessEnv): SSL {
+  /** Reads the files for each connection, since certificates are renewed. An empty parameter overrides its variable. */
+  #settings(): SSL {
     if (typeof this.#option === "object") return this.#option;
     const files: Record<string, Buffer | string> = {};
     for (const [parameter, field] of Object.entries(FILES)) {
-      const path = this.#parameters.get(parameter) || environment[`PG${parameter.toUpperCase()}`];
+      const path = this.#parameters.get(parameter) ?? process.env[`PG${parameter.toUpperCase()}`];
       if (path && path !== "system") files[field] = readFileSync(path);
     }
     const passphrase = this.#parameters.get("sslpassword");

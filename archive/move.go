@@ -97,9 +97,8 @@ const noteTimeout = 10 * time.Second
 
 // Departure is what an operator has decided about the location that the cluster leaves.
 type Departure struct {
-	Force     bool             // its objects are not moved, so it may be gone
-	NeedsNote bool             // the cluster stays if it cannot leave a note there
-	OnNoNote  func(*NoteError) // called if the cluster leaves none; may be nil
+	Force    bool             // its objects are not moved, and it need not take a note, so it may be gone
+	OnNoNote func(*NoteError) // called if the cluster leaves it without a note; may be nil
 }
 
 // NoteError says that the location which the cluster would leave takes no note.
@@ -143,7 +142,8 @@ func (s *Service) checkDeparture(ctx context.Context, a *state.Archive, how Depa
 }
 
 // writeAtFormer calls write if the cluster may change the location that it leaves. Without a note, that location looks
-// complete to a recovery from earlier snapshots. With NeedsNote, a failure is a *NoteError.
+// complete to a recovery from earlier snapshots, so a failure is a *NoteError, unless the move is forced. A foreign
+// location needs no note either: its history goes on in the cluster that owns it, and a copy has to be able to leave it.
 func (s *Service) writeAtFormer(ctx context.Context, from state.Location, how Departure, write func(context.Context, Root) error) error {
 	o := s.Ownership
 	limited, cancel := context.WithTimeout(ctx, noteTimeout)
@@ -162,12 +162,14 @@ func (s *Service) writeAtFormer(ctx context.Context, from state.Location, how De
 	}
 	switch {
 	case err == nil:
-	case how.NeedsNote && ctx.Err() != nil:
+		return nil
+	case how.Force || errors.Is(err, ErrForeign):
+		if how.OnNoNote != nil {
+			how.OnNoNote(&NoteError{from, err})
+		}
+		return nil
+	case ctx.Err() != nil:
 		return s.unusable(ctx, s.cfg.Self, err)
-	case how.NeedsNote:
-		return &NoteError{from, err}
-	case how.OnNoNote != nil:
-		how.OnNoNote(&NoteError{from, err})
 	}
-	return nil
+	return &NoteError{from, err}
 }

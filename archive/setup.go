@@ -51,7 +51,7 @@ func (s *Service) Set(ctx context.Context, to state.Location, how Departure) err
 			return err
 		}
 	}
-	if how.NeedsNote && departs(snapshot, to) {
+	if !force && departs(snapshot, to) {
 		if err := s.checkDeparture(ctx, a, how); err != nil {
 			return err
 		}
@@ -160,7 +160,7 @@ func (s *Service) Reset(ctx context.Context, how Departure) error {
 		return err
 	}
 	a.Timelines = s.cfg.Catalog.Snapshot().Archive().Timelines // the check may have waited for a new one
-	how.NeedsNote = false                                      // it is too late to refuse
+	how.Force = true                                           // it is too late to refuse
 	return s.noteDeparture(ctx, &a, state.Location{}, how)
 }
 

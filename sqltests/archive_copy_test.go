@@ -33,8 +33,6 @@ func TestArchiveOfCopy_Slow(t *testing.T) {
 	})
 	waitFor(t, conn, "foreign", ownership)
 	waitFor(t, conn, "degraded", "SELECT status FROM walle.health WHERE problem = 'archive_foreign'")
-	mustExec(t, conn, "SET strict = on")
-	wantTold(t, conn, "ALTER CLUSTER SET (archive = '"+t.TempDir()+"')", "^WA003 .*unnoted_move")
 	mustExec(t, conn, "ADOPT ARCHIVE")
 	wantColumn(t, conn, ownership, "owned")
 

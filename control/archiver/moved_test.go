@@ -81,7 +81,7 @@ func TestRecoveryAfterUnnotedMove(t *testing.T) {
 	})
 }
 
-// A location that takes no note is not left by a strict session.
+// A location that takes no note is left only with FORCE.
 func TestMoveNeedsNote(t *testing.T) {
 	run(t, 1, func(t *testing.T, f *fixture) {
 		service, to := f.Archives[0], state.Location{URL: "second"}
@@ -92,13 +92,14 @@ func TestMoveNeedsNote(t *testing.T) {
 			}
 		}
 		f.store.Full.Store(true)
-		wantRefusal(service.Reset(f.Ctx, archive.Departure{NeedsNote: true}), 1)
-		wantRefusal(service.Set(f.Ctx, to, archive.Departure{NeedsNote: true}), 1)
-		wantRefusal(service.Set(f.Ctx, to, archive.Departure{Force: true, NeedsNote: true}), 1)
+		wantRefusal(service.Reset(f.Ctx, archive.Departure{}), 1)
+		wantRefusal(service.Set(f.Ctx, to, archive.Departure{}), 1)
 		f.store.Full.Store(false)
 		f.evict(10)
 		f.Store("second").BeforePut(func(string, []byte) { f.store.Full.Store(true) }) // during the statement
-		wantRefusal(service.Set(f.Ctx, to, archive.Departure{NeedsNote: true}), 2)
+		wantRefusal(service.Set(f.Ctx, to, archive.Departure{}), 2)
+		f.Store("second").BeforePut(func(string, []byte) {})
+		f.store.Full.Store(false)
 		f.must(service.Set(f.Ctx, to, archive.Departure{}))
 		f.moveTo("second")
 		f.wantFrom(1)

@@ -16,7 +16,6 @@ import (
 
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
 )
@@ -29,8 +28,6 @@ func isArchiveOption(opt sql.Option) bool {
 type archiveChange struct {
 	location    *state.Location
 	deleteAfter *time.Duration
-
-	deleteAfterOption sql.Option // as it was written
 }
 
 // alterArchive runs ALTER CLUSTER with the options of the archive.
@@ -53,11 +50,7 @@ func alterArchive(ctx context.Context, s Session, stmt *AlterClusterStmt) error 
 	if change.deleteAfter == nil {
 		return nil
 	}
-	if err := s.Cluster().Archive.SetDeleteAfter(ctx, *change.deleteAfter); err != nil {
-		return err
-	}
-	noticeAge(s, change.deleteAfterOption, *change.deleteAfter)
-	return nil
+	return s.Cluster().Archive.SetDeleteAfter(ctx, *change.deleteAfter)
 }
 
 func relocateArchive(ctx context.Context, s Session, to state.Location, force bool) error {
@@ -65,16 +58,14 @@ func relocateArchive(ctx context.Context, s Session, to state.Location, force bo
 	if err != nil {
 		return err
 	}
-	how := archive.Departure{Force: force, NeedsNote: s.Hazards().Strict(),
-		OnNoNote: func(cause *archive.NoteError) { s.Hazards().Warn(hazard.UnnotedMove, unnotedMove(cause)) }}
+	how := archive.Departure{Force: force, OnNoNote: func(cause *archive.NoteError) { warnUnnoted(s, cause) }}
 	if to.URL == "" {
 		err = s.Cluster().Archive.Reset(ctx, how)
 	} else {
 		err = s.Cluster().Archive.Set(ctx, to, how)
 	}
 	if cause, ok := errors.AsType[*archive.NoteError](err); ok {
-		return s.Hazards().Refuse(hazard.UnnotedMove, unnotedMove(cause).
-			WithHint("Unless that location belongs to another cluster, let the nodes write there, and repeat the statement."))
+		return errUnnoted(cause, to)
 	}
 	if err != nil {
 		return explainSetup(to, err)
@@ -124,7 +115,7 @@ func readArchiveChange(stmt *AlterClusterStmt) (change archiveChange, err error)
 		case !isArchiveOption(opt):
 			err = sql.OptionError(stmt, opt, fmt.Sprintf("unrecognized option \"%s\" of the archive", opt.Name))
 		case opt.Name == "archive_delete_after":
-			change.deleteAfter, change.deleteAfterOption = new(time.Duration), opt
+			change.deleteAfter = new(time.Duration)
 			if sets {
 				*change.deleteAfter, err = deleteAfterOption(stmt, opt)
 			}
@@ -205,8 +196,8 @@ func checkAddress(stmt sql.Statement, opt sql.Option) error {
 
 func deleteAfterOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
 	age, err := ageOption(stmt, opt)
-	if err != nil || age <= 0 || lacksUnit(opt.Value) {
-		return 0, sql.InvalidValue(stmt, opt, "Give a time above zero with its unit, such as '1d' or '12h'.")
+	if err != nil || age <= 0 {
+		return 0, sql.InvalidValue(stmt, opt, "Give a time above zero with its unit, such as '1d', '12h' or '30min', but not m.")
 	}
 	return age, nil
 }

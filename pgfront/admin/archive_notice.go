@@ -44,11 +44,27 @@ func noticeRelocation(s Session, before *state.Archive, to state.Location, force
 }
 
 // unnotedMove says that the previous location does not lead to the next one.
-func unnotedMove(cause *archive.NoteError) *pgerror.Error {
-	return pgerror.Newf(pgerrcode.Warning, "\"%s\" takes no note of the move", cause.At.URL).
+func unnotedMove(code string, cause *archive.NoteError) *pgerror.Error {
+	return pgerror.Newf(code, "\"%s\" takes no note of the move", cause.At.URL).
 		WithDetail("A restore from it, or a recovery from earlier snapshots, would miss all later entries, and issue their ids again. Cause: %s.",
-			strings.TrimSuffix(cause.Err.Error(), ".")).
-		WithHint("Restore only from the new location, and give it to walle recover with --archive for such snapshots.")
+			strings.TrimSuffix(cause.Err.Error(), "."))
+}
+
+// errUnnoted refuses such a move. to is zero for a RESET.
+func errUnnoted(cause *archive.NoteError, to state.Location) error {
+	hint := "Let the nodes write there, and repeat the statement. If you cannot, "
+	if to.URL == "" {
+		hint += "add FORCE."
+	} else {
+		hint += "copy its objects to the new location yourself, and add FORCE, which moves no objects."
+	}
+	return unnotedMove(pgerrcode.IOError, cause).WithHint("%s", hint)
+}
+
+// warnUnnoted is for such a move with FORCE, or away from another cluster's archive.
+func warnUnnoted(s Session, cause *archive.NoteError) {
+	s.Notice("WARNING", unnotedMove(pgerrcode.Warning, cause).
+		WithHint("Restore only from the new location, and give it to walle recover with --archive for such snapshots."))
 }
 
 // warnIfForeign says that nothing will be written to the current location.

@@ -72,7 +72,9 @@ func (stmt *AlterClusterStmt) Parse(p *sql.Parser) {
 	case p.Maybe("rename", "to"):
 		stmt.Action = sql.RenameStream{To: p.Identifier()}
 	case p.Maybe("reset"):
-		stmt.Action = sql.ResetOptions{Options: p.OptionNames()}
+		options := p.OptionNames()
+		stmt.Action = sql.ResetOptions{Options: options}
+		stmt.Force = slices.ContainsFunc(options, isLocation) && p.Maybe("force")
 	default:
 		p.Expect("set")
 		options := p.Options()

@@ -162,7 +162,7 @@ func timelineMutants() []mutant {
 		{name: "archive uploads past another history's object", dir: archiver, file: "upload.go", rests: "A7",
 			test: scene("TestLateUnrecordedObject"), old: "v.contestStrays(ctx, listed.Names)", new: "nil"},
 		{name: "archive moves without a note or a decision", dir: archive, file: "move.go", rests: "A6",
-			test: scene("TestMoveNeedsNote"), old: "case how.NeedsNote:", new: "case false:"},
+			test: scene("TestMoveNeedsNote"), old: "case how.Force || errors.Is(err, ErrForeign):", new: "case true:"},
 		{name: "archive of a foreign cluster has moved without a recovery asking", dir: archive, file: "survey.go", rests: "A6",
 			test: scene("TestRecoveryOfForeignClusterAsks"), old: "case s.mayHaveLeftUnnoted(ctx, found, end):", new: "case false:"},
 		{name: "archive at a deleted location counts for a recovery", dir: archive, file: "survey.go", rests: "A6",

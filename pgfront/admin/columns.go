@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,7 +13,6 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/quote"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -225,51 +223,9 @@ func addColumns(ctx context.Context, s Session, name string, defs []sql.ColumnDe
 
 // alterColumns adds or renames columns, if the session owns the stream.
 func alterColumns(ctx context.Context, s Session, req catalog.ColumnsRequest) error {
-	var risk *pgerror.Error
-	req.Guard = func(d state.Desc) error {
-		if err := s.MustOwn(d); err != nil {
-			return err
-		}
-		risk = errPassedName(s, d, req.Rename)
-		for _, c := range req.Add {
-			risk = cmp.Or(risk, errPassedName(s, d, state.ColumnRename{To: c.Name}))
-		}
-		return refuseChangedRetry(s, risk)
-	}
+	req.Guard = s.MustOwn
 	_, err := s.Cluster().Catalog.Statements.AlterColumns(ctx, req)
-	if err == nil && risk != nil {
-		s.Hazards().Warn(hazard.ChangedRetry, risk)
-	}
 	return err
-}
-
-// refuseChangedRetry returns an error if there is a risk, and the session is strict.
-func refuseChangedRetry(s Session, risk *pgerror.Error) error {
-	if risk == nil || !s.Hazards().Strict() {
-		return nil
-	}
-	return s.Hazards().Refuse(hazard.ChangedRetry, risk)
-}
-
-const hintChangedRetry = "Check that no writer has an append with an unknown outcome."
-
-// errPassedName returns a warning if a column is about to get a name that another has had, and otherwise nil. For a new
-// column, name.From is "". A shared stream refuses such a name.
-func errPassedName(s Session, d state.Desc, name state.ColumnRename) *pgerror.Error {
-	if name.To == "" || d.Shared || d.Schema == nil || d.Schema.Index(name.To) >= 0 {
-		return nil
-	}
-	own := d.Schema.Index(name.From) + 1
-	renamed := func(c state.NameChange) bool {
-		return c.ID == d.ID && c.From == name.To && c.Column > 0 && c.Column != own
-	}
-	dropped := func(c state.Column) bool { return c.Dropped && c.Name == name.To }
-	if !slices.ContainsFunc(s.Cluster().Catalog.Snapshot().NameChanges(), renamed) && !slices.ContainsFunc(d.Schema.Columns, dropped) {
-		return nil
-	}
-	return pgerror.Newf(pgerrcode.Warning, "the name \"%s\" has passed to another column of stream \"%s\"", name.To, d.Name).
-		WithDetail("A writer that repeats an earlier row with its entry_id gets 23505, although the row is in the stream.").
-		WithHint(hintChangedRetry)
 }
 
 func noticeColumnExists(stream, column string) *pgerror.Error {

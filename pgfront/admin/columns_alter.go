@@ -1,8 +1,6 @@
 package admin
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"slices"
 
@@ -33,22 +31,6 @@ func redefineColumns(ctx context.Context, s Session, name string, actions []sql.
 	return e.tightening.finish(ctx, s, changed)
 }
 
-// errMoved returns a warning if a change gives the position of a dropped column to another, and otherwise nil.
-func errMoved(stream string, before, after []state.Column) *pgerror.Error {
-	dropped := ""
-	for i, c := range after {
-		switch {
-		case !c.Dropped && dropped != "":
-			return pgerror.Newf(pgerrcode.Warning, "column \"%s\" of stream \"%s\" takes the position of \"%s\"", c.Name, stream, dropped).
-				WithDetail("Values go by position in the Go client, and in INSERT and COPY without a list of columns.").
-				WithHint("Stop the programs that write or read values by position, and adapt them.")
-		case c.Dropped && !before[i].Dropped:
-			dropped = cmp.Or(dropped, c.Name)
-		}
-	}
-	return nil
-}
-
 // columnsEdit applies the actions of one statement to a copy of a stream's columns.
 type columnsEdit struct {
 	session Session
@@ -60,19 +42,16 @@ type columnsEdit struct {
 	droppedKeys []state.FurtherKey
 	tightening  tightening
 
-	// These are for the client, once the change is made.
-	notices []*pgerror.Error
-	risk    *pgerror.Error // why a retry may differ from its entry, or nil
-	moved   *pgerror.Error // see errMoved
+	notices []*pgerror.Error // for the client, once the change is made
 }
 
 const hintOtherColumn = "Add another column, and drop this one."
 
-// applyAll changes schema. For a strict session, it refuses the hazards of the change.
+// applyAll changes schema. For a strict session, it refuses to drop a key for good.
 func (e *columnsEdit) applyAll(ctx context.Context, schema *state.Schema, actions []sql.ColumnAction) error {
 	actions = slices.Clone(actions)
 	slices.SortStableFunc(actions, func(a, b sql.ColumnAction) int { return a.Pass() - b.Pass() })
-	s, before := e.session, slices.Clone(schema.Columns)
+	s := e.session
 	e.schema = schema
 	for _, a := range actions {
 		if err := e.apply(ctx, a); err != nil {
@@ -85,14 +64,8 @@ func (e *columnsEdit) applyAll(ctx context.Context, schema *state.Schema, action
 	if err := rowrule.Verify(s.Planner(), e.stream, schema); err != nil {
 		return err
 	}
-	if err := refuseChangedRetry(s, e.risk); err != nil {
-		return err
-	}
 	if lost := e.errKeyLost(); lost != nil && s.Hazards().Strict() {
 		return s.Hazards().Refuse(hazard.DroppedKey, lost)
-	}
-	if e.moved = errMoved(e.stream, before, schema.Columns); e.moved != nil && s.Hazards().Strict() {
-		return s.Hazards().Refuse(hazard.MovedColumns, e.moved)
 	}
 	return nil
 }
@@ -102,14 +75,8 @@ func (e *columnsEdit) report() {
 	for _, notice := range e.notices {
 		e.session.Notice("NOTICE", notice)
 	}
-	if e.risk != nil {
-		e.session.Hazards().Warn(hazard.ChangedRetry, e.risk)
-	}
 	if lost := e.errKeyLost(); lost != nil {
 		e.session.Hazards().Warn(hazard.DroppedKey, lost)
-	}
-	if e.moved != nil {
-		e.session.Hazards().Warn(hazard.MovedColumns, e.moved)
 	}
 }
 
@@ -166,9 +133,6 @@ func (e *columnsEdit) add(ctx context.Context, def sql.ColumnDef) error {
 	if added[0].BecameNotNull() {
 		e.tightening.notNull = append(e.tightening.notNull, len(e.schema.Columns))
 	}
-	d, _ := e.session.Cluster().Catalog.Snapshot().Stream(e.stream)
-	d.Schema = e.schema
-	e.risk = cmp.Or(e.risk, errPassedName(e.session, d, state.ColumnRename{To: def.Name}))
 	e.schema.Columns = append(e.schema.Columns, added[0])
 	if hasZonedDefault(e.session, added[0], def) { // its first definition serves only the existing rows
 		return e.setDefault(ctx, len(e.schema.Columns)-1, sql.ColumnAction{ColumnDef: def})
@@ -228,10 +192,6 @@ func (e *columnsEdit) setDefault(ctx context.Context, i int, a sql.ColumnAction)
 			return err
 		}
 	}
-	if i+1 == e.schema.Key && c.Default != nil && !bytes.Equal(c.Default, next.Default) {
-		e.risk = pgerror.Newf(pgerrcode.Warning, "the key of stream \"%s\" loses its default", e.stream).
-			WithDetail("A retry that omits the key does not find its entry.").WithHint(hintChangedRetry)
-	}
 	c.Redefine(next.Current())
 	return e.checkDefaults()
 }
@@ -249,7 +209,7 @@ func (e *columnsEdit) setType(ctx context.Context, c *state.Column, a sql.Column
 	if err != nil {
 		return err
 	}
-	to, typmod, before := datum.OID(read[0].Type), read[0].Typmod, c.Current()
+	to, typmod := datum.OID(read[0].Type), read[0].Typmod
 	if a.Using != nil {
 		cast, castTypmod, err := e.session.Planner().Type(a.Using)
 		if err != nil {
@@ -265,14 +225,5 @@ func (e *columnsEdit) setType(ctx context.Context, c *state.Column, a sql.Column
 			WithDetail("Entries are never rewritten. A type can only become a larger integer, a longer varchar or text, " +
 				"or a numeric(p, s) or time with more digits.").WithHint(hintOtherColumn)
 	}
-	if err := rowcodec.Widen(c, to, typmod); err != nil {
-		return err
-	}
-	if rowcodec.RoundsLess(c, before) {
-		e.risk = pgerror.Newf(pgerrcode.Warning,
-			"column \"%s\" of stream \"%s\" rounds less with the new type", c.Name, e.stream).
-			WithDetail("If an earlier row had such digits, its retry differs from its entry.").
-			WithHint(hintChangedRetry)
-	}
-	return nil
+	return rowcodec.Widen(c, to, typmod)
 }

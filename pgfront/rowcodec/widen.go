@@ -80,19 +80,6 @@ func MayRound(t datum.OID) bool {
 	return false
 }
 
-// RoundsLess reports whether a widened column keeps digits that it has rounded away under a former definition.
-func RoundsLess(c *state.Column, former state.Definition) bool {
-	switch t := datum.OID(c.Type); cmp.Or(datum.ElemType(t), t) {
-	case datum.NumericOID:
-		_, before := datum.NumericTypmod(former.Typmod)
-		_, after := datum.NumericTypmod(c.Typmod)
-		return former.Typmod >= 0 && (c.Typmod < 0 || after > before)
-	case datum.TimeOID, datum.TimestampOID, datum.TimestamptzOID:
-		return former.Typmod >= 0 && former.Typmod < timeDigitsMax && c.Typmod != former.Typmod
-	}
-	return false
-}
-
 // AppendValue appends the stored form of a value of c, which is not null. It is the field of a key.
 func AppendValue(buf []byte, c *state.Column, v datum.Value) ([]byte, error) {
 	start := len(buf)

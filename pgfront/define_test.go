@@ -131,7 +131,7 @@ func TestDefineAtVersion8(t *testing.T) {
 func TestDefinitionsRoundTrip(t *testing.T) {
 	const roles = `CREATE ROLE anna; CREATE ROLE "Ben ""B"""; CREATE ROLE zoe`
 	const history = `
-		CREATE STREAM bytes WITH (members = '{n1}', lease = '1500ms', max_lease = '1min', retention_bytes = 1000001, metrics);
+		CREATE STREAM bytes WITH (members = '{n1}', lease = '1500ms', max_lease = '1min', retention_bytes = '1000001B', metrics);
 		CREATE STREAM "a; 'b'" ("select" varchar(9) UNIQUE, gone int, n int DEFAULT -5, x numeric(5,1) DEFAULT 1.25,
 			t text NOT NULL DEFAULT E'it''s\r\n\\', b bytea DEFAULT '\x00', on_ bool DEFAULT true, l int[] DEFAULT ARRAY[1, 2],
 			c char(3) DEFAULT 'a', i interval day DEFAULT '2 days', f float8 DEFAULT 0.1, at timestamptz(3) DEFAULT '2020-01-01')

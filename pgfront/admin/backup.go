@@ -75,11 +75,7 @@ func setMaxBackupAge(ctx context.Context, s Session, stmt *AlterClusterStmt) (er
 	if err := checkThisCluster(s, stmt, "max_backup_age"); err != nil {
 		return err
 	}
-	if err := changeLastBackup(ctx, s, &change); err != nil {
-		return err
-	}
-	noticeAge(s, options[0], change.MaxAge)
-	return nil
+	return changeLastBackup(ctx, s, &change)
 }
 
 func changeLastBackup(ctx context.Context, s Session, change state.Change) error {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/size"
+	"github.com/walle-log/walle/internal/units"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/settings"
@@ -60,23 +61,22 @@ func regionNames(stmt sql.Statement, opt sql.Option) ([]string, error) {
 // noLimit is how a limit of a stream is written that does not exist, as in PostgreSQL and Kafka.
 const noLimit = "-1"
 
-// ageOption reads how long entries are kept.
+// ageOption reads how long entries are kept. A mistaken unit would delete nearly all of them, so it has to be clear.
 func ageOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
 	if opt.Value == noLimit {
 		return state.NoLimit, nil
 	}
 	age, ok := parseDuration(opt.Value)
-	if !ok || age < time.Millisecond {
-		return 0, sql.InvalidValue(stmt, opt, "Give a time such as '7d', '12h' or '2 weeks', or -1 for no limit. Without a unit it is in milliseconds.")
-	}
-	if lacksUnit(opt.Value) && age < unitBelow { // days or seconds were meant, and nearly all entries would go
-		return 0, sql.InvalidValue(stmt, opt, fmt.Sprintf("Without a unit it is in milliseconds. Write '%sms' if you mean that, or a time such as '7d'.", strings.TrimSpace(opt.Value)))
+	switch {
+	case !ok || age < time.Millisecond:
+		return 0, sql.InvalidValue(stmt, opt, "Give a time such as '7d', '12h' or '2 weeks', or -1 for no limit.")
+	case lacksUnit(opt.Value):
+		return 0, sql.InvalidValue(stmt, opt, "Give the time a unit, as in '7d', '12h' or '500ms'. A number alone may be meant as milliseconds, seconds or days.")
+	case units.IsAmbiguous(opt.Value):
+		return 0, sql.InvalidValue(stmt, opt, "Write the unit out, as in '6min' or '6 months'. The unit m may be meant as minutes or months.")
 	}
 	return age, nil
 }
-
-// unitBelow is the age below which a number must have a unit.
-const unitBelow = time.Minute
 
 // leadingZeros matches the zeros that would make the number of a setting octal: '030d' means 30 days, not 24.
 var leadingZeros = regexp.MustCompile(`^(\s*[-+]?)0+([0-9])`)
@@ -91,7 +91,7 @@ func parseDuration(text string) (time.Duration, bool) {
 
 // lacksUnit reports whether a text is only a number.
 func lacksUnit(text string) bool {
-	_, isNumber := settings.ParseNumber(text, "")
+	_, isNumber := settings.ParseNumber(leadingZeros.ReplaceAllString(text, "$1$2"), "")
 	return isNumber
 }
 
@@ -109,14 +109,17 @@ func Duration(iv datum.Interval) (d time.Duration, ok bool) {
 	return time.Duration(ms * float64(time.Millisecond)), math.Abs(ms) < 1<<41
 }
 
-// bytesOption reads how much of a stream is kept: a size as for a setting, or with a unit such as GiB.
+// bytesOption reads how much of a stream is kept: a size with a unit, such as GB or GiB.
 func bytesOption(stmt sql.Statement, opt sql.Option) (int64, error) {
 	if opt.Value == noLimit {
 		return state.NoLimit, nil
 	}
 	n, ok := size.Parse(opt.Value)
 	if !ok {
-		return 0, sql.InvalidValue(stmt, opt, "Give a size such as '10GB' or '512MB', or -1 for no limit. Without a unit it is in bytes.")
+		return 0, sql.InvalidValue(stmt, opt, "Give a size such as '10GB' or '512MB', or -1 for no limit.")
+	}
+	if !strings.HasSuffix(strings.TrimSpace(opt.Value), "B") {
+		return 0, sql.InvalidValue(stmt, opt, "Give the size a unit, as in '10GB', '512MB' or '4096B'. A number alone may be meant as bytes, megabytes or gigabytes.")
 	}
 	return int64(n), nil
 }

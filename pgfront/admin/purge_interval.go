@@ -26,7 +26,7 @@ func setPurgeInterval(ctx context.Context, s Session, stmt *AlterClusterStmt) (e
 	if sets {
 		interval, err = deleteAfterOption(stmt, options[0])
 		if err != nil || interval < time.Second {
-			return sql.InvalidValue(stmt, options[0], "Give a time with its unit, such as '1d', and at least a second. RESET (purge_interval) turns purges off.")
+			return sql.InvalidValue(stmt, options[0], "Give a time with its unit, such as '1d' or '90min', and at least a second. RESET (purge_interval) turns purges off.")
 		}
 	}
 	if err := checkThisCluster(s, stmt, "purge_interval"); err != nil {

@@ -62,10 +62,10 @@ var options = []option{
 	{"key", fixed, keyText},
 	{"retries", alterable, func(s subject) string { return either(s.RowRetries == state.On, "'row'", "'group'") }},
 	{"retention", alterable, func(s subject) string { return durationText(s.Retention.Age, "-1") }},
-	{"retention_bytes", alterable, func(s subject) string { return sizeText(s.Retention.Bytes) }},
+	{"retention_bytes", alterable, func(s subject) string { return SizeLiteral(s.Retention.Bytes) }},
 	{"expiring_keys", alterable, func(s subject) string { return strconv.FormatBool(s.ExpiringKeys == state.On) }},
 	{"local_retention", alterable, func(s subject) string { return durationText(s.Local.Age, "-1") }},
-	{"local_bytes", alterable, func(s subject) string { return sizeText(s.Local.Bytes) }},
+	{"local_bytes", alterable, func(s subject) string { return SizeLiteral(s.Local.Bytes) }},
 	{"independent", alterable, func(s subject) string { return strconv.FormatBool(s.Independent == state.On) }},
 
 	{"readers", fixed, func(s subject) string { return either(s.hasWorkers(), "'any'", "'one'") }},
@@ -127,7 +127,8 @@ func columnOption(schema *state.Schema, position int) string {
 
 func countText(n int) string { return either(n > 0, strconv.Itoa(n), unset) }
 
-func sizeText(bytes int64) string {
+// SizeLiteral writes the value of an option for a size, with its unit and quotes, or -1 for no limit.
+func SizeLiteral(bytes int64) string {
 	return either(bytes > 0, "'"+new(size.Bytes(bytes)).String()+either(bytes%1024 == 0, "'", "B'"), "-1")
 }
 

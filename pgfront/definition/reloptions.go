@@ -20,6 +20,7 @@ func RelOptions(snapshot *state.Snapshot, d state.Desc) []string {
 }
 
 // releasedOptions are those that release 0.7 lists. Programs may parse them, so they keep their order and their units.
+// pg_dump puts them into CREATE TABLE, where a size needs its B.
 func releasedOptions(d state.Desc) (list []string) {
 	add := func(isSet bool, option string) {
 		if isSet {
@@ -33,8 +34,8 @@ func releasedOptions(d state.Desc) (list []string) {
 	add(d.Independent == state.On, "independent=true")
 	add(d.ExpiringKeys == state.On, "expiring_keys=true")
 	add(d.Retention.Age > 0, "retention="+d.Retention.Age.String())
-	add(d.Retention.Bytes > 0, "retention_bytes="+strconv.FormatInt(d.Retention.Bytes, 10))
+	add(d.Retention.Bytes > 0, "retention_bytes="+strconv.FormatInt(d.Retention.Bytes, 10)+"B")
 	add(d.Local.Age > 0, "local_retention="+d.Local.Age.String())
-	add(d.Local.Bytes > 0, "local_bytes="+strconv.FormatInt(d.Local.Bytes, 10))
+	add(d.Local.Bytes > 0, "local_bytes="+strconv.FormatInt(d.Local.Bytes, 10)+"B")
 	return list
 }

@@ -86,7 +86,7 @@ func (a *archiveSite) entriesIn(bytes int64) int64 { return max(1, bytes/max(1, 
 
 // limit sets the local_bytes of a stream.
 func (a *archiveSite) limit(ctx context.Context, stream string, bytes int64) error {
-	_, err := a.conn.Exec(ctx, fmt.Sprintf("ALTER STREAM %s SET (local_bytes = %d)", stream, bytes))
+	_, err := a.conn.Exec(ctx, fmt.Sprintf("ALTER STREAM %s SET (local_bytes = '%dB')", stream, bytes))
 	return err
 }
 

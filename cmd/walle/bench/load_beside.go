@@ -109,7 +109,7 @@ func archiveBacklog(ctx context.Context, s *site, p params) (work, error) {
 	_, err = f.conn.Exec(ctx, "ALTER CLUSTER SET (archive = $1)", pgx.QueryExecModeSimpleProtocol, dir)
 	return func(ctx context.Context, r *recorder) error {
 		began, before := time.Now(), bytesBelow(dir)
-		if _, err := f.conn.Exec(ctx, fmt.Sprintf("ALTER STREAM %s SET (local_bytes = %d)", f.stream, localBytes)); err != nil {
+		if _, err := f.conn.Exec(ctx, fmt.Sprintf("ALTER STREAM %s SET (local_bytes = '%dB')", f.stream, localBytes)); err != nil {
 			return err
 		}
 		<-ctx.Done()

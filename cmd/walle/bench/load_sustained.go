@@ -88,7 +88,7 @@ func (s *site) partitionWriter(ctx context.Context, p params, session, streams i
 	}
 	options := ""
 	if p.retention > 0 {
-		options = fmt.Sprintf("WITH (retention_bytes = %d)", int64(p.retention))
+		options = fmt.Sprintf("WITH (retention_bytes = '%dB')", int64(p.retention))
 	}
 	names := make([]string, streams)
 	for i := range names {

@@ -87,8 +87,8 @@ SIGHUP makes PostgreSQL reload its configuration.`,
 	f.BoolVar(&cfg.ShowUnconfirmed, "show-unconfirmed", false, "while WALLE is away, answer reads even with commits that a failover may undo")
 	f.DurationVar(&cfg.Lease, "lease", 5*time.Second, "how long the standbys wait for a silent primary")
 	f.Var((*period)(&cfg.BackupEvery), "backup-every", "the time between base backups")
-	f.Var((*period)(&cfg.Keep), "keep", "how far back a restore can go; older backups and WAL are trimmed")
-	f.Var((*period)(&cfg.KeepArchived), "keep-archived", "the same if the streams use the archive; 0 trims nothing")
+	f.Var(keepPeriod{(*period)(&cfg.Keep)}, "keep", "how far back a restore can go; older backups and WAL are trimmed")
+	f.Var(keepPeriod{(*period)(&cfg.KeepArchived)}, "keep-archived", "the same if the streams use the archive; 0 trims nothing")
 	f.BoolVar(&cfg.EmptyUnlogged, "empty-unlogged", false, "accept that every start empties unlogged tables")
 	cluster.Register(f)
 	cmd.AddCommand(listCommand(), switchCommand(), restartCommand(), pauseCommand(), resumeCommand(),

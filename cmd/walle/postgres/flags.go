@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/walle-log/walle/cmd/walle/postgres/instance"
+	"github.com/walle-log/walle/internal/units"
 )
 
 // instanceFlags describe the PostgreSQL on this machine.
@@ -96,7 +97,7 @@ const day = 24 * time.Hour
 type period time.Duration
 
 func (p *period) Set(text string) error {
-	d, err := time.ParseDuration(text)
+	d, err := time.ParseDuration(strings.Replace(text, "min", "m", 1))
 	if number, ok := strings.CutSuffix(text, "d"); ok {
 		var days uint64
 		days, err = strconv.ParseUint(number, 10, 16)
@@ -117,3 +118,13 @@ func (p *period) String() string {
 }
 
 func (*period) Type() string { return "duration" }
+
+// keepPeriod is a period after which backups are deleted, so its unit has to be clear.
+type keepPeriod struct{ *period }
+
+func (p keepPeriod) Set(text string) error {
+	if units.IsAmbiguous(text) {
+		return errors.New("m may be meant as minutes or months; write 6min, or days such as 180d")
+	}
+	return p.period.Set(text)
+}

@@ -95,7 +95,7 @@ func replaceStream(ctx context.Context, conn *pgx.Conn, name, aside string) erro
 	var options string
 	err := conn.QueryRow(ctx, `SELECT concat_ws(', ', 'replicas = ' || replication_factor,
 		       'regions = ' || quote_literal(nullif(regions::text, '{}')),
-		       'local_retention = ' || quote_literal(local_retention_ms || 'ms'), 'local_bytes = ' || local_bytes)
+		       'local_retention = ' || quote_literal(local_retention_ms || 'ms'), 'local_bytes = ' || quote_literal(local_bytes || 'B'))
 		  FROM walle.streams WHERE name = $1`, name).Scan(&options)
 	if err != nil {
 		return err

@@ -80,7 +80,7 @@ func (c *clerk) session(ctx context.Context) *pgx.Conn {
 func (c *clerk) create(ctx context.Context, name string) {
 	options := leaseOption
 	if c.run.ArchiveIn != "" && c.run.Version >= state.Version7 { // so that renames, trims and drops meet uploads
-		options += ", local_bytes = 1"
+		options += ", local_bytes = '1B'"
 	}
 	c.execute(ctx, history.Call{Act: history.Create, Name: name}, fmt.Sprintf("CREATE STREAM %s WITH (%s)", name, options))
 }

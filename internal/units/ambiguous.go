@@ -1,0 +1,14 @@
+// Package units has the rule for the unit of a period after which data is deleted. Statements and commands share it.
+package units
+
+import "regexp"
+
+var (
+	unitM = regexp.MustCompile(`(?i)[0-9.]\s*m($|[^a-z])`)
+	// clockTime is a period in which hours before the m, or seconds after it, show that it means minutes.
+	clockTime = regexp.MustCompile(`(?i)[0-9]\s*h\s*[0-9.]+\s*m|m\s*[0-9.]+\s*s|^\s*P`) // ISO 8601 has its own rule
+)
+
+// IsAmbiguous reports whether a period has the unit m or M, which people write for both minutes and months. It is not
+// ambiguous in 1h30m or 6m0s, as Go prints durations.
+func IsAmbiguous(text string) bool { return unitM.MatchString(text) && !clockTime.MatchString(text) }

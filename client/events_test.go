@@ -92,7 +92,7 @@ func TestPublishRefused(t *testing.T) {
 		t.Errorf("events that are partly a retry: %v", err)
 	}
 
-	f.exec("TRIM STREAM %s TO 2")
+	f.exec("ALTER STREAM %s SET (expiring_keys)", "TRIM STREAM %s TO 2")
 	_, err = c.Publish(f.ctx, f.stream, client.Event{Values: []any{"a", "other"}, Version: 1, Idempotent: true})
 	f.fails(err, client.ErrUnknown, "cannot be compared")
 	_, err = c.Publish(f.ctx, f.stream,

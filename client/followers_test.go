@@ -131,7 +131,7 @@ func TestChangesUnderKeyFollower(t *testing.T) {
 	f.fails(err, client.ErrDiverged, "term")
 	_, err = follow(nil, first)()
 	f.fails(err, nil, "cannot be a key")
-	f.exec("TRIM STREAM %s TO 4")
+	f.exec("ALTER STREAM %s SET (expiring_keys)", "TRIM STREAM %s TO 4")
 	f.until("the trim is seen", func() bool { _, err = follow("a", first)(); return err != nil })
 	f.fails(err, client.ErrTrimmed, "")
 	f.exec("DROP STREAM %s", "CREATE STREAM %s")
@@ -145,7 +145,7 @@ func TestChangesUnderKeyFollower(t *testing.T) {
 func TestErrorsStayWithTheirFollowers(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	f.exec("DROP STREAM %s", "CREATE STREAM %s (at_end int) WITH (writers = 'any', key = 'at_end')",
+	f.exec("DROP STREAM %s", "CREATE STREAM %s (at_end int) WITH (writers = 'any', key = 'at_end', expiring_keys)",
 		"INSERT INTO %s VALUES (1), (2), (3)", "TRIM STREAM %s TO 2")
 	c := f.client()
 	tail := f.wantNext(pull(f, c.Read(f.ctx, f.stream, client.Position{Entry: 2})), 3)

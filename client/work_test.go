@@ -144,7 +144,7 @@ func TestWorkEnds(t *testing.T) {
 		})
 	}
 	f.fails(work(-1), nil, "Handlers")
-	f.exec("TRIM STREAM %s TO 2")
+	f.exec("ALTER STREAM %s SET (expiring_keys)", "TRIM STREAM %s TO 2 FORCE")
 	f.fails(work(1), client.ErrTrimmed, "")
 	f.exec("DROP CONSUMER %s")
 	f.fails(work(1), nil, "42704")

@@ -7,6 +7,7 @@
 //	service.go   Service creates and restarts consumers, and tells where they stand
 //	reader.go    Reader is the holder of a claim, and acknowledges                       start here
 //	delivery.go  Delivery keeps a reader with queries of its own from passing over a trim
+//	hold.go      which entries a trim has to keep
 //	lost.go      which consumers a trim has made lost
 //
 // These rules hold, and server/sim checks them:

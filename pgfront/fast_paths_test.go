@@ -119,9 +119,9 @@ func newScanFixture(t *testing.T) *scanFixture {
 		f.served.open(n, foundersOf(nodes))
 	}
 	f.conn = f.served.connect(0)
-	f.await("SELECT min(cluster_version) >= 8 FROM walle.nodes")
+	f.await("SELECT min(cluster_version) >= 10 FROM walle.nodes")
 	exec(t, f.conn, `CREATE STREAM s (k int, gone text DEFAULT 'x', n smallint, kind text, amount numeric(6,1), ratio float8,
-		doc jsonb, padding text) WITH (key = 'k', writers = 'any', replicas = 2)`)
+		doc jsonb, padding text) WITH (key = 'k', writers = 'any', expiring_keys, replicas = 2)`)
 	f.insert(1, 1700)
 	exec(t, f.conn, "ALTER STREAM s DROP COLUMN gone", "ALTER STREAM s ALTER COLUMN n TYPE bigint",
 		"ALTER STREAM s ADD COLUMN late int DEFAULT 5", "ALTER STREAM s ALTER COLUMN late SET DEFAULT 2")

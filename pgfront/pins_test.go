@@ -17,7 +17,7 @@ func TestReadersOutlastGrace(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		s := serve(t, 2)
 		admin := s.connect(0)
-		exec(t, admin, "CREATE STREAM s (k int) WITH (writers = 'any', key = 'k', members = '{n1}')",
+		exec(t, admin, "CREATE STREAM s (k int) WITH (writers = 'any', key = 'k', expiring_keys, members = '{n1}')",
 			"INSERT INTO s VALUES (99), (99)", "TRIM STREAM s TO 3",
 			"INSERT INTO s SELECT g % 10 FROM generate_series(1, 5000) g")
 		var early string

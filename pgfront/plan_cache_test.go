@@ -63,7 +63,7 @@ func forSeeds(t *testing.T, seeds uint64, test func(*testing.T, *rand.Rand)) {
 }
 
 const createPlanned = "CREATE STREAM s (k int, v varchar(4), n numeric(6,2), j jsonb, at timestamptz, b bytea, " +
-	"i interval hour) WITH (writers = 'any', key = 'k')"
+	"i interval hour) WITH (writers = 'any', key = 'k', expiring_keys)"
 
 // literalsFor has the literals for each placeholder of repeatedStatements.
 var literalsFor = map[string][]string{

@@ -19,7 +19,7 @@ func TestDefinitionsApply(t *testing.T) {
 			REVOKE CONNECT ON DATABASE walle FROM public; ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO zoe;
 			CREATE STREAM theirs WITH (members = '{n2}'); CREATE CONSUMER hidden ON theirs; GRANT INSERT ON theirs TO shop;
 			CREATE INDEX ON theirs (data);
-			SET ROLE shop; CREATE STREAM own (k text) WITH (writers = 'any', key = 'k', retention = '9d', replicas = 2);
+			SET ROLE shop; CREATE STREAM own (k text) WITH (writers = 'any', key = 'k', expiring_keys, retention = '9d', replicas = 2);
 			CREATE CONSUMER jobs ON own WITH (readers = 'any'); GRANT USAGE ON CONSUMER jobs TO zoe;
 			GRANT SELECT ON own TO zoe WITH GRANT OPTION; SET ROLE zoe; GRANT SELECT ON own TO public; RESET ROLE`)
 		whole := schemaOf(t, conn)

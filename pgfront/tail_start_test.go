@@ -43,7 +43,7 @@ func execLater(t *testing.T, conn *pgx.Conn, statements ...string) (wait func())
 func tailScene(t *testing.T, options ...func(*pgx.ConnConfig)) (writer, reader *pgx.Conn) {
 	s := serve(t, 2)
 	writer, reader = s.connect(0), s.connect(1, options...)
-	exec(t, writer, "CREATE STREAM s (k int) WITH (writers = 'any', key = 'k', members = '{n1}')",
+	exec(t, writer, "CREATE STREAM s (k int) WITH (writers = 'any', key = 'k', expiring_keys, members = '{n1}')",
 		"INSERT INTO s VALUES (7), (7)", "CREATE TABLE done (id bigint)", "INSERT INTO done VALUES (1)")
 	exec(t, reader, "SET statement_timeout = '5s'")
 	return writer, reader

@@ -91,30 +91,33 @@ func trimStream(
 	if first < 1 {
 		return nil, &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: "a stream is trimmed to an entry_id of at least 1"}
 	}
-	if err := admin.CheckTrim(ctx, adminSession{s}, desc, replication.EntryID(first)); err != nil {
-		return nil, ended(ctx, err)
+	if err := admin.CheckTrim(ctx, adminSession{s}, desc, replication.EntryID(first), stmt.Force); err != nil {
+		return nil, explainTrim(ended(ctx, err), desc.Name, first)
 	}
 	before, _ := s.server.cfg.Engine.Known(desc.ID)
 	kept, err := s.server.cfg.Engine.Trim(ctx, engine.TrimRequest{Stream: desc.ID, Config: desc.Config, First: replication.EntryID(first)})
-	var failed *engine.Error
-	if errors.As(err, &failed) && failed.Kind == engine.KindInvalid {
-		return nil, &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: fmt.Sprintf("cannot trim stream \"%s\" to entry %d", desc.Name, first), Detail: failed.Detail,
-			Hint: cmp.Or(failed.Hint, "A stream can be trimmed at most to the entry after its last one.")}
+	if err != nil {
+		return nil, explainTrim(ended(ctx, err), desc.Name, first)
 	}
-	if err == nil && int64(kept) < first {
+	if int64(kept) < first {
 		adminSession{s}.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "stream \"%s\" is trimmed only to entry %d so far", desc.Name, kept).
 			WithDetail("A majority of its replicas cannot go further yet, because they lack entries.").
 			WithHint("Repeat the statement when walle.replicas shows no missing entries and no lag."))
 	}
-	if err == nil {
-		admin.NoticeArchivedDeleted(adminSession{s}, desc, replication.EntryID(first))
-		admin.WarnLostConsumers(ctx, adminSession{s}, desc, before.First, replication.EntryID(first))
-		awaitTrimmed(ctx, s, desc, min(kept, replication.EntryID(first)))
+	admin.NoticeArchivedDeleted(adminSession{s}, desc, replication.EntryID(first))
+	admin.WarnLostConsumers(ctx, adminSession{s}, desc, before.First, replication.EntryID(first))
+	awaitTrimmed(ctx, s, desc, min(kept, replication.EntryID(first)))
+	return &result{tag: stmt.Tag()}, nil
+}
+
+// explainTrim words the error for a bound that is out of range, and returns any other error as it is.
+func explainTrim(err error, stream string, first int64) error {
+	failed, ok := errors.AsType[*engine.Error](err)
+	if !ok || failed.Kind != engine.KindInvalid {
+		return err
 	}
-	if err == nil && replication.EntryID(first) > max(before.First, 1) {
-		admin.WarnTrimmedKeys(adminSession{s}, desc)
-	}
-	return &result{tag: stmt.Tag()}, ended(ctx, err)
+	return &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: fmt.Sprintf("cannot trim stream \"%s\" to entry %d", stream, first),
+		Detail: failed.Detail, Hint: cmp.Or(failed.Hint, "A stream can be trimmed at most to the entry after its last one.")}
 }
 
 // awaitTrimmed waits until default reads on every node begin at first or later, or else warns.

@@ -230,7 +230,7 @@ func (s subscriptions) mistakes() {
 		"DROP SUBSCRIPTION twin", "ALTER SUBSCRIPTION a DISABLE")
 
 	waitFor(s.T, s.walle, "idle", "SELECT state FROM walle.consumers WHERE name = 'a'")
-	mustExec(s, s.walle, "INSERT INTO a (data) VALUES ('2'), ('3')", "TRIM STREAM a TO 3")
+	mustExec(s, s.walle, "INSERT INTO a (data) VALUES ('2'), ('3')", "TRIM STREAM a TO 3 FORCE")
 	mustExec(s, s.pg, "ALTER SUBSCRIPTION a ENABLE")
 	s.logs(`slot "a"\s+DETAIL:[^\n]*trimmed[^\n]*\s+HINT:  To go on without them, run ALTER CONSUMER a RESTART`)
 	mustExec(s, s.walle, "ALTER CONSUMER a RESTART")

@@ -151,17 +151,3 @@ func TestFoundInAnyOrder(t *testing.T) {
 		}
 	}
 }
-
-// A reader that creates its consumer again must be warned after each kind of recovery, and not before.
-func TestMayHaveLostConsumers(t *testing.T) {
-	l := withQuota(t)
-	s, other := l.add(created("s")).Desc, l.add(created("other")).Desc
-	s = l.recoverFrom(s.ID, 3, 0)
-	if !l.fold.now.MayHaveLostConsumers(s) || l.fold.now.MayHaveLostConsumers(other) {
-		t.Error("the recovery of one stream does not count for exactly that one")
-	}
-	l.add(&ClusterRecovered{Survivor: 11, System: 5, Lost: []replication.NodeID{12, 13}, ComparesCopies: true})
-	if later := l.add(created("later")).Desc; !l.fold.now.MayHaveLostConsumers(later) {
-		t.Error("the recovery of the catalog does not count")
-	}
-}

@@ -32,13 +32,6 @@ func (s *Snapshot) Searching() (d Desc, ok bool) {
 	return d, s.Awaited(d) != nil
 }
 
-// MayHaveLostConsumers reports whether a stream was restored or recovered, or the catalog was. A consumer that is
-// missing may then have existed, and have had entries to read.
-func (s *Snapshot) MayHaveLostConsumers(d Desc) bool {
-	restored := d.Config.Number >= firstNumber(RestoreMargin)
-	return restored || d.Config.Recovered != 0 || s.system.Recovered != 0
-}
-
 // AwaitsRemaining returns a stream that waits for the end of the catalog's recovery, or else the catalog if that does.
 func (s *Snapshot) AwaitsRemaining() (Desc, bool) {
 	for _, d := range s.recovering.Values() {

@@ -349,7 +349,7 @@ var scenarios = map[string]func(*scene){
 		o.expect("error 42P01")
 	},
 	"work skips no trimmed job": func(s *scene) {
-		s.sql(shared, workers, "INSERT INTO @s VALUES ('a', 0), ('b', 0)", "TRIM STREAM @s TO 2")
+		s.sql(shared, workers, "INSERT INTO @s VALUES ('a', 0), ('b', 0)", "TRIM STREAM @s TO 2 FORCE")
 		s.start("work").expect("error Trimmed")
 	},
 }

@@ -46,7 +46,7 @@ func TestPurge_Slow(t *testing.T) {
 
 	c.start()
 	stopLoad := c.load("people", "('busy', 'Zoe', '"+keptData+"')")
-	execute(t, c.walle, "TRIM STREAM people TO 11", "DROP STREAM dropped", "VACUUM FULL")
+	execute(t, c.walle, "TRIM STREAM people TO 11 FORCE", "DROP STREAM dropped", "VACUUM FULL")
 	appended := stopLoad()
 	c.await(c.walle, "SELECT count(*) FROM people WHERE customer = 'busy'", fmt.Sprint(appended))
 	c.await(c.walle, "SELECT count(*), min(entry_id) FROM people WHERE name < 'C'", "2000,11")
@@ -94,7 +94,7 @@ func TestPurgeInsideFiles_Slow(t *testing.T) {
 func (c *erasure) fillWithMarkers() {
 	const insertMarkers = "INSERT INTO people SELECT '" + trimmedKey + "', '" + trimmedIndexed + "', '" + trimmedData + "' FROM generate_series(1, 5)"
 	execute(c.t, c.walle, "ALTER CLUSTER SET (archive = '"+c.archive+"', archive_delete_after = '1s')",
-		"CREATE STREAM people (customer text, name text, note text) WITH (key = 'customer', writers = 'any', local_retention = '1s')",
+		"CREATE STREAM people (customer text, name text, note text) WITH (key = 'customer', writers = 'any', expiring_keys, local_retention = '1s')",
 		"CREATE INDEX ON people (name)", "CREATE CONSUMER mailer ON people WITH (readers = 'any')",
 		"CREATE STREAM dropped (note text) WITH (writers = 'any')", "CREATE INDEX ON dropped (note)",
 		"INSERT INTO dropped SELECT '"+droppedData+"' FROM generate_series(1, 2000)", insertMarkers)

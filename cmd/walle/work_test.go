@@ -97,7 +97,7 @@ func testWorkControls(s shell) {
 	s.want("parked 0 received entries\nerror: too late for entry 3 (expired)", "", "consumer", "park", "runner", receipt)
 	s.want("parked 1 received entry", "", "consumer", "park", "runner", s.receipt("runner"), "--error", "no use")
 	s.want("…Unfinished 2\n…3 parked 1 … no use\n…", "", "consumer", "show", "runner")
-	s.want("…", "", "sql", "-c", "TRIM STREAM errands TO 5")
+	s.want("…", "", "sql", "-c", "TRIM STREAM errands TO 5 FORCE")
 	launch(s.T, "consumer", "retry", dsn, "runner", "--all").wantExit(0, "SKIP CONSUMER runner TRIMMED")
 	s.want("dropped…", "", "stream", "drop", "errands", "-y", "--cascade")
 }

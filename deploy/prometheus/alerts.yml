@@ -422,9 +422,9 @@ groups:
       - alert: WalleConsumerHolds
         expr: max by (job) (walle_needs_attention{problem="consumer_holds"}) > 0
         for: 2m
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
-          summary: A disk is filling up, and retention waits for a consumer or a replication slot.
+          summary: Entries are past their retention, which waits for a consumer or a replication slot.
           description: >-
             walle status names it. Start its reader or subscriber. To give its entries up, run
             ALTER CONSUMER … SET (hold = false).

@@ -25,8 +25,8 @@ type Expiry struct {
 	BySize bool      // retention_bytes may trim before that
 }
 
-// Consequence returns a sentence about what the expiry means for programs.
-func (x Expiry) Consequence() string {
+// consequence returns a sentence about what the expiry means for programs.
+func (x Expiry) consequence() string {
 	when := "from " + x.At.UTC().Format("2006-01-02 15:04 MST") + " on"
 	switch {
 	case x.Begun:
@@ -151,7 +151,7 @@ func (d *diagnosis) expiries() {
 		}
 		named[x.Stream] = true
 		d.add(Finding{Problem: KeysExpire,
-			Reason:   fmt.Sprintf("The retention of stream %q will cut the histories of its keys. %s", stream.Name, x.Consequence()),
+			Reason:   fmt.Sprintf("The retention of stream %q will cut the histories of its keys. %s", stream.Name, x.consequence()),
 			NextStep: "If keys may expire, run ALTER STREAM … SET (expiring_keys = true). Otherwise reset the retention."})
 	}
 }

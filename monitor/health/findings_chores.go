@@ -35,10 +35,16 @@ func (d *diagnosis) chores() {
 				"see docs/operations/recover-consumers.md."})
 	}
 	if g := d.choresOf(ConsumerHolds, d.nodes...); g.all > 0 {
-		d.add(Finding{Status: Degraded, Problem: ConsumerHolds,
-			Reason: "A disk is filling up, and retention waits for " + g.consumers() + ".",
-			NextStep: "Start the reader or the subscriber. To give its entries up, run ALTER CONSUMER … SET (hold = false). " +
-				"Scheduled entries are held until they are done or cancelled."})
+		f := Finding{Problem: ConsumerHolds,
+			Reason: "Entries are past their retention, and retention waits for " + g.consumers() + ".",
+			NextStep: "Start the reader or the subscriber, and retry or skip parked entries. To give its entries up, run " +
+				"ALTER CONSUMER … SET (hold = false). Scheduled entries are held until they are done or cancelled."}
+		for _, n := range d.nodes { // until a disk fills, the hold only does what it is for
+			if isFilling(n.report.Space) && d.choresOf(ConsumerHolds, n).all > 0 {
+				f.Status, f.Reason = Degraded, "A disk is filling up, and retention waits for "+g.consumers()+"."
+			}
+		}
+		d.add(f)
 	}
 	if g := d.choresOf(ConsumerFull, d.nodes...); g.all > 0 {
 		d.add(Finding{Status: Degraded, Problem: ConsumerFull,

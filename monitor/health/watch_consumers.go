@@ -1,7 +1,9 @@
 package health
 
 import (
+	"cmp"
 	"context"
+	"io"
 	"slices"
 	"time"
 
@@ -33,13 +35,16 @@ type position struct {
 	entry   replication.EntryID
 	problem Problem // "", ConsumerLost or ConsumerHolds
 	askedAt time.Time
+	// neededSince is no later than the date of the first entry that a holder needs. So its hold matters only once this
+	// time is past the retention.
+	neededSince time.Time
 }
 
 // suspect is a consumer that may have a problem.
 type suspect struct {
 	*position
 	log     state.Desc
-	mayHold bool // retention waits for it, and this node's disk is filling
+	mayHold bool // retention may be waiting for it
 }
 
 const (
@@ -86,7 +91,7 @@ func (w *consumerWatch) findParked(ctx context.Context, snapshot *state.Snapshot
 
 // suspects adds the problems that the catalog shows to found, and returns the consumers whose positions decide.
 func (w *consumerWatch) suspects(snapshot *state.Snapshot, self replication.NodeID, found chores) (list []suspect) {
-	known, filling := make(map[history]*position, len(w.known)), isFilling(w.cfg.Engine.Status.SpaceHere())
+	known := make(map[history]*position, len(w.known))
 	for d := range snapshot.Consumers() {
 		c := d.Consumer
 		stream, exists := snapshot.StreamByID(c.Stream)
@@ -104,7 +109,7 @@ func (w *consumerWatch) suspects(snapshot *state.Snapshot, self replication.Node
 			}
 			known[key] = p
 			b, _ := w.cfg.Engine.Known(stream.ID)
-			mayHold := filling && c.Hold && stream.Retention.Age > 0 && p.entry < b.Commit
+			mayHold := c.Hold && p.entry < b.Commit && w.isExpired(stream, p.neededSince)
 			_, lossAhead := stream.Lost().Among(p.entry+1, b.Commit)
 			if p.entry+1 < b.First || mayHold || lossAhead {
 				list = append(list, suspect{p, d, mayHold})
@@ -129,19 +134,33 @@ func (w *consumerWatch) read(ctx context.Context, s suspect) error {
 	switch {
 	case status.Lost, status.AtAbandoned():
 		s.problem = ConsumerLost
-	case s.mayHold && status.Lag > 0 && w.isExpired(ctx, status.Stream, status.Entry+1):
-		s.problem = ConsumerHolds
+	case s.mayHold && status.Lag == 0:
+		s.neededSince = w.cfg.Engine.TimeOfDay(s.askedAt)
+	case s.mayHold:
+		at, err := w.appendedAt(ctx, status.Stream, status.Entry+1)
+		if err != nil {
+			return err
+		}
+		if s.neededSince = at; w.isExpired(status.Stream, at) {
+			s.problem = ConsumerHolds
+		}
 	}
 	return nil
 }
 
-// isExpired reports whether an entry is known to be older than its stream's retention.
-func (w *consumerWatch) isExpired(ctx context.Context, stream state.Desc, id replication.EntryID) bool {
-	e := w.cfg.Engine
-	scan, err := e.Read(ctx, engine.ReadRequest{Stream: stream.ID, Config: stream.Config, From: id, To: id, NoData: true})
+// isExpired reports whether a time is past a stream's retention.
+func (w *consumerWatch) isExpired(stream state.Desc, at time.Time) bool {
+	return stream.Retention.Age > 0 && w.cfg.Engine.TimeOfDay(time.Now()).Sub(at) > stream.Retention.Age
+}
+
+func (w *consumerWatch) appendedAt(ctx context.Context, stream state.Desc, id replication.EntryID) (time.Time, error) {
+	scan, err := w.cfg.Engine.Read(ctx, engine.ReadRequest{Stream: stream.ID, Config: stream.Config, From: id, To: id, NoData: true})
 	if err != nil {
-		return false
+		return time.Time{}, err
 	}
 	defer scan.Close()
-	return scan.Next(ctx) && e.TimeOfDay(time.Now()).Sub(time.UnixMicro(scan.Entry().AppendedAt)) > stream.Retention.Age
+	if !scan.Next(ctx) {
+		return time.Time{}, cmp.Or(scan.Err(), io.EOF)
+	}
+	return time.UnixMicro(scan.Entry().AppendedAt), nil
 }

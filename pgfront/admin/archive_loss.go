@@ -13,7 +13,6 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/cluster"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/replication"
@@ -38,53 +37,18 @@ func abandonEntries(ctx context.Context, s Session, stmt *sql.AlterStream, actio
 		return err
 	}
 	lost := object.Span{First: replication.EntryID(first), Last: replication.EntryID(last)}
-	warning := errUnacknowledged(ctx, s, d, lost) // before workers pass over the entries
-	if warning != nil && s.Hazards().Strict() {
-		return s.Hazards().Refuse(hazard.LostConsumer, warning)
+	if !action.Force {
+		if held, _ := errHeld(ctx, s, d, max(d.Extent().First, 1), lost.Last+1); held != nil {
+			return held.WithHint("To give up the lost entries anyway, add FORCE. Workers then pass over them. "+
+				"A single reader or a slot stops there, until ALTER CONSUMER … RESTART FROM %d.", lost.Last+1)
+		}
 	}
 	if err := s.Cluster().Archive.Abandon(ctx, d, lost, action.Force); err != nil {
 		return d.Ref().Named(err)
 	}
 	s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "entries %d to %d of stream \"%s\" are abandoned", first, last, d.Name).
 		WithDetail("The entries before and after them stay. A read across them fails."))
-	if warning != nil {
-		s.Hazards().Warn(hazard.LostConsumer, warning)
-	}
 	return nil
-}
-
-// errUnacknowledged names the consumers that may not have had some lost entries; nil if there are none.
-func errUnacknowledged(ctx context.Context, s Session, d state.Desc, lost object.Span) *pgerror.Error {
-	ctx, cancel := context.WithTimeout(ctx, warningTimeout)
-	defer cancel()
-	behind, unknown := s.Cluster().Consumers().LostByTrim(ctx, d.ID, d.Extent().First, lost.Last+1)
-	if len(behind)+len(unknown) == 0 {
-		return nil
-	}
-	return pgerror.Newf(pgerrcode.Warning, "consumers of stream \"%s\" never get abandoned entries", d.Name).
-		WithDetail("The entries are not known to be acknowledged by %s.", listConsumers(append(behind, unknown...))).
-		WithHint("Workers pass over them. A single reader or a slot stops there, until ALTER CONSUMER … RESTART FROM %d.", lost.Last+1)
-}
-
-// checkRestartBehindLoss reports a hazard if a RESTART that is meant to pass abandoned entries would skip others too.
-func checkRestartBehindLoss(ctx context.Context, s Session, d state.Desc, from replication.EntryID) error {
-	stream, _ := s.Cluster().Catalog.Snapshot().StreamByID(d.Consumer.Stream)
-	lost, ok := stream.Lost().At(from - 1)
-	if !ok {
-		return nil
-	}
-	p, err := s.Cluster().Catalog.ProgressOf(ctx, d)
-	if err != nil {
-		return err
-	}
-	first, last := stream.Lost().FirstRun(max(p.Entry+1, stream.Extent().First), lost.Last)
-	if first > last {
-		return nil
-	}
-	return s.Hazards().Check(hazard.LostConsumer, pgerror.Newf(pgerrcode.Warning,
-		"consumer \"%s\" skips intact entries before the abandoned ones", d.Name).
-		WithDetail("It has not acknowledged the entries %d to %d.", first, last).
-		WithHint("To get them, run ALTER CONSUMER %s RESTART FROM %d, and read up to entry_id %d.", quote.Name(d.Name), first, last))
 }
 
 // NoticeArchivedDeleted names the archived entries that a statement has deleted: those of d below an entry.

@@ -10,7 +10,6 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/quote"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/replication"
 )
@@ -24,8 +23,8 @@ const (
 	consumersNamed = 10
 )
 
-// WarnLostConsumers warns of the consumers that a trim has made lost. It has removed the entries from first up to, but not
-// including, end.
+// WarnLostConsumers names the consumers that a trim has made lost, whose readers will get an error. The trim has removed
+// the entries from first up to, but not including, end.
 func WarnLostConsumers(ctx context.Context, s Session, stream state.Desc, first, end replication.EntryID) {
 	if first >= end {
 		return
@@ -34,14 +33,14 @@ func WarnLostConsumers(ctx context.Context, s Session, stream state.Desc, first,
 	defer cancel()
 	lost, unknown := s.Cluster().Consumers().LostByTrim(ctx, stream.ID, first, end)
 	if lost != nil {
-		s.Hazards().Warn(hazard.LostConsumer, pgerror.Newf(pgerrcode.Warning, "%s of stream \"%s\" %s lost",
+		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "%s of stream \"%s\" %s lost",
 			plural.Count(len(lost), "consumer", "consumers"), stream.Name, plural.Form(len(lost), "is", "are")).
 			WithDetail("The trim has removed entries that were not acknowledged by %s.", listConsumers(lost)).
 			WithHint("To go on without these entries, use ALTER CONSUMER … RESTART, or with workers SKIP CONSUMER … TRIMMED.").
 			WithFact("lost_consumers", len(lost)))
 	}
 	if unknown != nil {
-		s.Hazards().Warn(hazard.LostConsumer, pgerror.Newf(pgerrcode.Warning, "%s of stream \"%s\" may be lost",
+		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "%s of stream \"%s\" may be lost",
 			plural.Count(len(unknown), "consumer", "consumers"), stream.Name).
 			WithDetail("No position could be read in time for %s.", listConsumers(unknown)).
 			WithHint("walle.consumers shows which are lost."))

@@ -96,9 +96,6 @@ func RestartConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer, fr
 		err = mayRestart(s, d)
 	}
 	if err == nil {
-		err = checkRestartBehindLoss(ctx, s, d, from)
-	}
-	if err == nil {
 		d, err = s.Cluster().Consumers().Restart(ctx, d, from)
 	}
 	return d, skipMissing(s, stmt.Consumer, stmt.IfExists, warnUnheard(s, err))
@@ -140,9 +137,9 @@ func changeConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) err
 		return err
 	}
 	_, sets := stmt.Action.(sql.SetOptions)
-	if a.Lease != 0 && !sets {
+	if !sets && (a.Lease != 0 || a.Hold != 0) { // workers have other defaults
 		if d, _, _ := s.Cluster().Catalog.FindConsumer(ctx, a.Name); d.HasWorkers() { // AlterStream reports a failure
-			a.Lease = state.LeaseShared
+			resetForWorkers(&a)
 		}
 	}
 	a.Guard = func(d state.Desc) error {
@@ -157,6 +154,16 @@ func changeConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) err
 		noticeMove(ctx, s, d, *a.Place)
 	}
 	return warnUnheard(s, err)
+}
+
+// resetForWorkers replaces the defaults in a RESET with those of a consumer with workers.
+func resetForWorkers(a *alteration) {
+	if a.Lease != 0 {
+		a.Lease = state.LeaseShared
+	}
+	if a.Hold != 0 {
+		a.Hold = state.On
+	}
 }
 
 // mayAlterConsumer returns an error if the owner of a consumer cannot give it some options.

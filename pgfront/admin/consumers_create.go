@@ -15,7 +15,6 @@ import (
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/definition"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/replication"
@@ -92,14 +91,14 @@ func consumerCreation(ctx context.Context, s Session, stmt *sql.CreateConsumer, 
 	stated := req.CreateRequest
 	stated.Consumer = &state.Consumer{Stream: req.Stream.ID, Hold: req.Hold, Workers: req.Workers}
 	c := &creation{session: s, stmt: stmt, stated: definition.Stated{Request: stated, Options: stmt.Options}}
-	c.mayCreate = func() error { return cmp.Or(mayCreateConsumer(s, req), checkNewConsumer(ctx, s, stmt, req)) }
+	c.mayCreate = func() error { return cmp.Or(mayCreateConsumer(s, req), checkUnheld(ctx, s, stmt, req)) }
 	c.create = func() (state.Desc, bool, error) {
 		if err := c.mayCreate(); err != nil {
 			return state.Desc{}, false, err
 		}
 		d, created, err := createConsumer(ctx, s, req)
 		if created {
-			reportNewConsumer(s, stmt, req, d)
+			reportNewConsumer(s, req, d)
 		}
 		return d, created, err
 	}
@@ -123,7 +122,7 @@ func checkSameConsumer(s Session, stated state.CreateRequest, d, stream state.De
 }
 
 // reportNewConsumer tells the client what it should know of the consumer that it has created.
-func reportNewConsumer(s Session, stmt *sql.CreateConsumer, req consumer.CreateRequest, d state.Desc) {
+func reportNewConsumer(s Session, req consumer.CreateRequest, d state.Desc) {
 	if d.HasWorkers() && !req.Restored {
 		noticeRetries(s, d)
 	}
@@ -131,12 +130,6 @@ func reportNewConsumer(s Session, stmt *sql.CreateConsumer, req consumer.CreateR
 		noticeBacklog(s, d, req.Stream)
 	}
 	WarnFewMembers(s, d)
-	if !hasOption(stmt, "hold") {
-		warnUnheld(s, d, req.Stream.Retention)
-	}
-	if req.IfNotExists && req.From == consumer.End {
-		warnSkipped(s, d, req.Stream)
-	}
 }
 
 // noticeBacklog says with how many entries a new consumer begins, if there are any. Choosing its start has told this
@@ -173,7 +166,7 @@ func createConsumer(ctx context.Context, s Session, req consumer.CreateRequest) 
 func readConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, stream state.Desc) (req consumer.CreateRequest, err error) {
 	req.Stream, req.Name, req.IfNotExists, req.Owner = stream, stmt.Consumer, stmt.IfNotExists || stmt.OrAlter, s.Role()
 	req.Workers, err = readWorkers(stmt, stream)
-	req.Hold = hasOption(stmt, "due")
+	req.Hold = hasOption(stmt, "due") || (req.Workers != nil && mayHold(s, stream) == nil)
 	for _, opt := range stmt.Options {
 		err = cmp.Or(err, readConsumerOption(&req, stmt, opt))
 	}
@@ -191,26 +184,6 @@ func readConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, stre
 
 func hasOption(stmt *sql.CreateConsumer, name string) bool {
 	return slices.ContainsFunc(stmt.Options, func(o sql.Option) bool { return o.Name == name })
-}
-
-// warnSkipped tells which entries a new consumer skips. With IF NOT EXISTS it may replace one that has gone.
-func warnSkipped(s Session, d, stream state.Desc) {
-	known, _ := s.Cluster().Engine.Known(stream.ID)
-	first, last := max(known.First, 1), d.Consumer.Start.Entry
-	if first > last {
-		return
-	}
-	detail := "A program that runs this at every start skips entries again whenever its consumer was dropped."
-	if s.Cluster().Catalog.Snapshot().MayHaveLostConsumers(stream) {
-		detail = "A restore or a recovery may have lost an earlier consumer of this name."
-	}
-	s.Hazards().Warn(hazard.SkippedBacklog, &pgerror.Error{
-		Code:    pgerrcode.Warning,
-		Message: fmt.Sprintf("new consumer \"%s\" skips entries %d to %d of stream \"%s\"", d.Name, first, last, stream.Name),
-		Detail:  detail,
-		Hint: fmt.Sprintf("If its reader has not processed them all, "+
-			"run ALTER CONSUMER %s RESTART FROM the first one that it needs.", quote.Name(d.Name)),
-	})
 }
 
 // ErrAwaited is the error of CreateConsumer for a consumer that a restore has yet to create.
@@ -250,6 +223,20 @@ func readConsumerOption(req *consumer.CreateRequest, stmt sql.Statement, opt sql
 
 func errConsumerOption(stmt sql.Statement, opt sql.Option) error {
 	return sql.OptionError(stmt, opt, fmt.Sprintf("unrecognized option \"%s\" of a consumer", opt.Name))
+}
+
+// checkUnheld returns an error if a retention could delete the unfinished jobs of a new consumer, only because its creator
+// may not hold them. Such a role has to say hold = false.
+func checkUnheld(ctx context.Context, s Session, stmt *sql.CreateConsumer, req consumer.CreateRequest) error {
+	if req.Workers == nil || req.Hold || hasOption(stmt, "hold") || req.Stream.Retention.Age <= 0 {
+		return nil
+	}
+	if _, exists, err := s.Cluster().Catalog.Names.Find(ctx, state.Ref{Name: req.Name, Consumer: true}); exists || err != nil {
+		return err
+	}
+	return pgerror.Newf(pgerrcode.InsufficientPrivilege, "must be owner of stream \"%s\" to hold the jobs of a consumer", req.Stream.Name).
+		WithDetail("Without a hold, the stream's retention deletes even parked and unfinished jobs.").
+		WithHint("Let the stream's owner create the consumer. To do without a hold, add the option hold = false.")
 }
 
 // mayHold returns an error unless the session owns a stream. Otherwise any reader could fill the disks.

@@ -62,7 +62,7 @@ func (c *creation) createOrSkip(ctx context.Context, skipping *pgerror.Error) er
 	return nil
 }
 
-// warnIgnored names the differences that IF NOT EXISTS ignores. They are no hazard, so strict programs go on.
+// warnIgnored names the differences that IF NOT EXISTS ignores.
 func (c *creation) warnIgnored(d state.Desc, ignored definition.Differences) {
 	if len(ignored) == 0 {
 		return
@@ -130,12 +130,11 @@ type redefinition struct {
 	present       state.Desc
 	applied, kept definition.Differences
 
-	set     sql.SetOptions
 	options alteration
 	columns columnsEdit // its schema is nil if the columns stay
 }
 
-// plan compares the statement with d, and checks the changes for rights and hazards as ALTER does.
+// plan compares the statement with d, and checks the changes as ALTER does.
 func (c *creation) plan(ctx context.Context, d state.Desc) (*redefinition, error) {
 	if err := c.checkSame(d); err != nil {
 		return nil, err
@@ -180,9 +179,8 @@ func errImpossible(d state.Desc, differences definition.Differences) error {
 // readActions turns the applied differences into new options and columns.
 func (r *redefinition) readActions(ctx context.Context, stmt sql.Statement) (err error) {
 	s, d := r.session, r.present
-	var actions []sql.ColumnAction
-	actions, r.set = r.applied.Actions()
-	if r.options, err = readAlteration(d.Ref(), stmt, r.set); err != nil {
+	actions, set := r.applied.Actions()
+	if r.options, err = readAlteration(d.Ref(), stmt, set); err != nil {
 		return err
 	}
 	if d.Consumer != nil {
@@ -191,7 +189,7 @@ func (r *redefinition) readActions(ctx context.Context, stmt sql.Statement) (err
 	if actions != nil {
 		_, err = state.Redefined(d, func(schema *state.Schema) error { return r.columns.applyAll(ctx, schema, actions) })
 	}
-	return cmp.Or(explainColumns(d.Name, err), checkSetOptions(d, r.options), checkRetention(ctx, s, d.Name, r.options.Options))
+	return cmp.Or(explainColumns(d.Name, err), checkSetOptions(d, r.options), checkHistories(d, r.options.Options))
 }
 
 // apply makes the change, and tells the client what was done and what was not.
@@ -223,6 +221,6 @@ func (r *redefinition) commit(ctx context.Context) error {
 	s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "altered %s \"%s\"", cluster.Noun(d), d.Name).
 		WithDetail("%s", r.applied.Script()))
 	r.columns.report()
-	reportOptions(ctx, s, d, r.set, r.options, expiry{})
+	reportOptions(ctx, s, d, r.options, expiry{})
 	return nil
 }

@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
@@ -17,30 +16,6 @@ import (
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/replication"
 )
-
-// unclearMinutes matches a time with an m, which may be meant as months.
-var unclearMinutes = regexp.MustCompile(`(?i)^\s*[0-9.e+]+\s*m\s*$`)
-
-// noticeUnits says how the limits of a statement were read, if they are easily meant otherwise.
-func noticeUnits(s Session, options []sql.Option, o state.Options) {
-	ages := map[string]time.Duration{"retention": o.Retention.Age, "local_retention": o.Local.Age}
-	sizes := map[string]int64{"retention_bytes": o.Retention.Bytes, "local_bytes": o.Local.Bytes}
-	for _, opt := range options {
-		noticeAge(s, opt, ages[opt.Name])
-		if bytes := sizes[opt.Name]; bytes > 0 && lacksUnit(opt.Value) {
-			s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "%s '%s' means %s", opt.Name,
-				opt.Value, plural.Count(bytes, "byte", "bytes")).WithHint("Give the size a unit, as in '10GB'."))
-		}
-	}
-}
-
-// noticeAge is noticeUnits for one option, which was read as age.
-func noticeAge(s Session, opt sql.Option, age time.Duration) {
-	if age > 0 && (lacksUnit(opt.Value) || unclearMinutes.MatchString(opt.Value)) {
-		s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "%s '%s' means %s", opt.Name, opt.Value, ageText(age)).
-			WithHint("A number without a unit is in milliseconds, and m is minutes. Write the unit out, as in '7 days' or '6 months'."))
-	}
-}
 
 // ageText writes an age in the largest unit of which it has at least one.
 func ageText(age time.Duration) string {

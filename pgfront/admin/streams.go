@@ -46,13 +46,13 @@ func streamCreation(ctx context.Context, s Session, stmt *sql.CreateStream) (*cr
 	}
 	c := &creation{session: s, stmt: stmt, stated: definition.Stated{Request: req, Columns: stmt.Columns, Options: stmt.Options}}
 	c.mayCreate = func() error {
-		return cmp.Or(refusal, checkNotIndexName(ctx, s, name), checkSequenceName(s, req), checkKeyNames(s, req), checkNewStream(ctx, s, stmt, req))
+		return cmp.Or(refusal, checkNotIndexName(ctx, s, name), checkSequenceName(s, req), checkKeyNames(s, req), checkNewHistories(ctx, s, req))
 	}
 	c.create = func() (state.Desc, bool, error) {
 		if err := c.mayCreate(); err != nil {
 			return state.Desc{}, false, err
 		}
-		return createStream(ctx, s, stmt, req)
+		return createStream(ctx, s, req)
 	}
 	c.checkSame = func(d state.Desc) error {
 		if stmt.OrAlter && !s.Sees(&d) { // the role learns no more than from CREATE STREAM
@@ -67,7 +67,7 @@ func streamCreation(ctx context.Context, s Session, stmt *sql.CreateStream) (*cr
 }
 
 // createStream creates a stream, and tells the client what it should know of the new stream.
-func createStream(ctx context.Context, s Session, stmt *sql.CreateStream, req state.CreateRequest) (state.Desc, bool, error) {
+func createStream(ctx context.Context, s Session, req state.CreateRequest) (state.Desc, bool, error) {
 	d, created, err := s.Cluster().Catalog.Statements.CreateStream(ctx, req)
 	if err != nil || !created {
 		return d, false, explainColumns("", err)
@@ -76,9 +76,8 @@ func createStream(ctx context.Context, s Session, stmt *sql.CreateStream, req st
 	WarnFewMembers(s, d)
 	noticeDependent(s, d, req.Independent)
 	warnFullMember(ctx, s, d)
-	noticeUnits(s, stmt.Options, req.Options)
 	noticeLocalLimits(s, d, req.Options)
-	warnRetainedKeys(ctx, s, d, req.Options)
+	noticeUniqueKeys(s, d, req.Options)
 	if req.Replicas > 0 || req.Members != nil || req.Regions != nil {
 		noticeEven(s, "stream", len(d.Config.Members))
 	}

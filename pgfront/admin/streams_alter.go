@@ -62,11 +62,15 @@ func isNoStream(err error) bool {
 
 // changeStream carries out ALTER STREAM with SET or RESET.
 func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterStream) error {
-	a, err := readAlteration(state.Ref{Name: name}, stmt, stmt.Action)
+	action, restored, err := cutRestored(stmt)
 	if err != nil {
 		return err
 	}
-	set, sets := stmt.Action.(sql.SetOptions)
+	a, err := readAlteration(state.Ref{Name: name}, stmt, action)
+	if err != nil {
+		return err
+	}
+	_, sets := stmt.Action.(sql.SetOptions)
 	if !sets && a.Lease != 0 {
 		if d, _, _ := s.Cluster().Catalog.Stream(ctx, name); d.Shared { // AlterStream reports a name that is not found
 			a.Lease = state.LeaseShared
@@ -76,13 +80,13 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 	if sets {
 		a.Guard = func(d state.Desc) error { return cmp.Or(s.MustOwn(d), checkSetOptions(d, a)) }
 	}
-	if err := checkRetention(ctx, s, name, a.Options); err != nil {
-		return err
+	if mayAlter := a.Guard; !restored {
+		a.Guard = func(d state.Desc) error { return cmp.Or(mayAlter(d), checkHistories(d, a.Options)) }
 	}
 	expired := findExpiry(ctx, s, name, a.Retention)
 	d, err := s.Cluster().Catalog.Statements.AlterStream(ctx, a)
 	if err == nil {
-		reportOptions(ctx, s, d, set, a, expired)
+		reportOptions(ctx, s, d, a, expired)
 	}
 	return warnUnheard(s, err)
 }
@@ -94,14 +98,10 @@ func checkSetOptions(d state.Desc, a alteration) error {
 }
 
 // reportOptions tells the client what follows from the options that it has changed.
-func reportOptions(ctx context.Context, s Session, d state.Desc, set sql.SetOptions, a alteration, expired expiry) {
-	noticeUnits(s, set.Options, a.Options)
+func reportOptions(ctx context.Context, s Session, d state.Desc, a alteration, expired expiry) {
 	noticeLocalLimits(s, d, a.Options)
 	expired.notice(s, d.Name)
-	warnRetainedKeys(ctx, s, d, a.Options)
-	for c := range s.Cluster().Catalog.Snapshot().ConsumersOf(d.ID) {
-		warnUnheld(s, c, a.Retention)
-	}
+	noticeUniqueKeys(s, d, a.Options)
 	if a.Place != nil {
 		noticeMove(ctx, s, d, *a.Place)
 	}

@@ -50,7 +50,3 @@ func provideRoles(s Session, e *rights.Edit, roles []sql.Role) {
 		_ = e.CreateRole(name, rights.RoleOptions{Set: rights.Login}) // the statement reports a role that is still missing
 	}
 }
-
-// standsForExisting reports whether a CREATE would find its stream or consumer in production. A strict session is not
-// refused there, so in a test it is only warned.
-func standsForExisting(s Session, orAlter bool) bool { return orAlter && s.Cluster().ForTests }

@@ -1,14 +1,19 @@
 package admin
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/sql"
 )
+
+// A key that has lost all its entries begins again at version 1. So a stream whose keys have histories needs the option
+// expiring_keys for a trim or a new retention. A stream from a release without this rule keeps the retention that it has.
 
 // checkExpiringKeys returns an error if a statement gives the option expiring_keys to a stream on which it has no effect.
 // A table can get its key later, and keeps the option when it loses the key. Its printed definition has to run either way.
@@ -20,52 +25,61 @@ func checkExpiringKeys(given state.Switch, schema *state.Schema) error {
 		WithDetail("Other streams have neither versions nor unique keys.").WithHint("Leave the option out.")
 }
 
-// warnRetainedKeys tells the owner of a shared stream what the options that a statement has set mean for its keys.
-func warnRetainedKeys(ctx context.Context, s Session, d state.Desc, set state.Options) {
+// checkNewHistories returns an error if a request would create a stream whose retention cuts the histories of its keys.
+func checkNewHistories(ctx context.Context, s Session, req state.CreateRequest) error {
+	refusal := checkHistories(state.Desc{Name: req.Name, Schema: req.Schema}, req.Options)
+	if refusal == nil {
+		return nil
+	}
+	if _, exists, err := s.Cluster().Catalog.Names.Stream(ctx, req.Name); exists || err != nil {
+		return err
+	}
+	return refusal
+}
+
+// checkHistories returns an error if a change of options makes a retention cut the histories of a stream's keys.
+func checkHistories(d state.Desc, change state.Options) error {
+	next, limits := d, change.Retention
+	next.Retention = state.Retention{Age: cmp.Or(limits.Age, d.Retention.Age), Bytes: cmp.Or(limits.Bytes, d.Retention.Bytes)}
+	next.ExpiringKeys = cmp.Or(change.ExpiringKeys, d.ExpiringKeys)
+	if !next.CutsHistories() {
+		return nil
+	}
+	refusal := errVersionsReissued(pgerrcode.InvalidParameterValue, "a retention", d.Name)
 	switch {
-	case d.CutsHistories() && exposesKeys(set):
-		warning := errTrimmedKeys(d)
-		warning.Detail += " " + s.Cluster().Health.Expiries.Of(ctx, d).Consequence()
-		s.Hazards().Warn(hazard.ForgottenKeys, warning)
-	case d.Schema.HasUniqueKey() && d.ExpiringKeys != state.On && hasLimit(set.Retention): // the usual way to bound retries
-		s.Notice("NOTICE", errKeysForgotten(pgerrcode.SuccessfulCompletion, d.Name))
-	}
-}
-
-func hasLimit(r state.Retention) bool { return r.Age > 0 || r.Bytes > 0 }
-
-// exposesKeys reports whether a change of options may be what makes a stream cut the histories of its keys.
-func exposesKeys(change state.Options) bool {
-	return hasLimit(change.Retention) || change.ExpiringKeys == state.Off
-}
-
-// WarnTrimmedKeys warns that a shared stream with a key forgets the versions of the entries that it loses.
-func WarnTrimmedKeys(s Session, d state.Desc) {
-	if warning := errTrimmedKeys(d); warning != nil {
-		s.Hazards().Warn(hazard.ForgottenKeys, warning)
-	}
-}
-
-// errTrimmedKeys returns nil unless the stream has versions, and its owner has not accepted their loss.
-func errTrimmedKeys(d state.Desc) *pgerror.Error {
-	switch _, versioned := d.Schema.VersionIndex(); {
+	case limits.Age > 0 && limits.Age != d.Retention.Age, limits.Bytes > 0 && limits.Bytes != d.Retention.Bytes:
+		return refusal.WithHint("If no program needs the whole history of a key, also give the option expiring_keys = true.")
 	case d.ExpiringKeys == state.On:
-	case d.Schema.IsUnique(), !versioned && d.Schema.HasFurtherKeys():
-		return errKeysForgotten(pgerrcode.Warning, d.Name).
-			WithHint("Keep entries for longer than clients retry, and confirm that with the option expiring_keys = true.")
-	case versioned:
-		return pgerror.Newf(pgerrcode.Warning,
-			"trimming stream \"%s\" cuts the histories of its keys", d.Name).
-			WithDetail("A key loses its first entries. One that has lost all starts again at version 1, " +
-				"and ON CONFLICT no longer skips it.").
-			WithHint("If programs compute state from a key's entries, keep them all: set no retention, and do not trim. " +
-				"Otherwise give the stream the option expiring_keys = true.")
+		return refusal.WithHint("Reset retention and retention_bytes first.")
 	}
 	return nil
 }
 
-func errKeysForgotten(code, stream string) *pgerror.Error {
-	return pgerror.Newf(code, "a key of stream \"%s\" is unique only while its entry is kept", stream).
-		WithDetail("Once the entry is trimmed, a row with the same key is appended again.").
-		WithHint("Keep entries for longer than clients retry.")
+func errVersionsReissued(code, what, stream string) *pgerror.Error {
+	return pgerror.Newf(code, "%s of stream \"%s\" needs the option expiring_keys", what, stream).
+		WithDetail("Its keys have versions. A key that has lost all its entries starts again at version 1, " +
+			"and ON CONFLICT no longer skips its rows.")
 }
+
+// cutRestored takes the option restored out of an ALTER STREAM … SET. With that option, a restore or a recovery gives a
+// stream the retention that it has had before, which checkHistories might refuse.
+func cutRestored(stmt *sql.AlterStream) (rest sql.AlterAction, restored bool, err error) {
+	set, _ := stmt.Action.(sql.SetOptions)
+	i := slices.IndexFunc(set.Options, func(o sql.Option) bool { return o.Name == "restored" })
+	if i < 0 {
+		return stmt.Action, false, nil
+	}
+	restored, err = flagOption(stmt, set.Options[i])
+	return sql.SetOptions{Options: slices.Concat(set.Options[:i], set.Options[i+1:])}, restored, err
+}
+
+// noticeUniqueKeys tells the owner of a stream with a unique key what a new limit means for that key.
+func noticeUniqueKeys(s Session, d state.Desc, set state.Options) {
+	if d.Schema.HasUniqueKey() && d.ExpiringKeys != state.On && hasLimit(set.Retention) {
+		s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "a key of stream \"%s\" is unique only while its entry is kept", d.Name).
+			WithDetail("Once the entry is trimmed, a row with the same key is appended again.").
+			WithHint("Keep entries for longer than clients retry."))
+	}
+}
+
+func hasLimit(r state.Retention) bool { return r.Age > 0 || r.Bytes > 0 }

@@ -11,7 +11,6 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/quote"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
 )
@@ -104,23 +103,6 @@ func noticeRetries(s Session, d state.Desc) {
 		notice = notice.WithHint("To outlast an outage, use ALTER CONSUMER %s SET (retry_for = '1d').", quote.Name(d.Name))
 	}
 	s.Notice("NOTICE", notice)
-}
-
-// warnUnheld warns if retention may trim the parked entries of a consumer, which happens even if its workers keep up.
-func warnUnheld(s Session, d state.Desc, r state.Retention) {
-	if losesParked(d, r) {
-		s.Hazards().Warn(hazard.UnheldParked, errUnheld(d.Name))
-	}
-}
-
-func losesParked(d state.Desc, r state.Retention) bool {
-	return r.Age > 0 && d.HasWorkers() && !d.Consumer.Hold
-}
-
-func errUnheld(name string) *pgerror.Error {
-	return pgerror.Newf(pgerrcode.Warning, "retention does not wait for the parked entries of consumer \"%s\"", name).
-		WithDetail("Once one is trimmed, it cannot be retried, and neither can the trimmed entries behind it.").
-		WithHint("The stream's owner can use ALTER CONSUMER %s SET (hold = true).", quote.Name(name))
 }
 
 func attemptsOption(stmt sql.Statement, opt sql.Option) (int, error) {

@@ -129,7 +129,8 @@ func (s subject) settings() (list []Setting) {
 		_, keyed := s.columns.KeyIndex()
 		scheduled := s.workers().Due != 0
 		workers := &state.Workers{Ordered: keyed && !scheduled, Retries: state.DefaultRetries()}
-		plain.Consumer, list = &state.Consumer{Hold: scheduled, Workers: workers}, []Setting{{"readers", "'any'"}}
+		hold := scheduled || !s.Consumer.Hold // otherwise the default depends on the role, so hold is always listed
+		plain.Consumer, list = &state.Consumer{Hold: hold, Workers: workers}, []Setting{{"readers", "'any'"}}
 	}
 	for _, o := range options {
 		if value := o.value(s); value != o.value(plain) {

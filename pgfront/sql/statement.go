@@ -141,13 +141,14 @@ type ReleaseStream struct {
 	Stream Name
 }
 
-// TrimStream is TRIM STREAM s TO n: the entries below n go. BEFORE is followed
-// by an entry or by a time.
+// TrimStream is TRIM STREAM s TO n [FORCE]: the entries below n go. BEFORE is
+// followed by an entry or by a time.
 type TrimStream struct {
 	Source
 	Stream Name
 	Before bool
 	To     Value
+	Force  bool // also delete entries that a consumer holds
 }
 
 // TailStream is TAIL STREAM s [FROM n] [WHERE condition].

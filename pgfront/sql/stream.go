@@ -184,7 +184,8 @@ func (s *TrimStream) Parse(p *Parser) {
 	if s.Before = p.Maybe("before"); !s.Before {
 		p.Expect("to")
 	}
-	s.To = p.Value()
+	s.To = p.valueOf(p.Expression("force"))
+	s.Force = p.Maybe("force")
 }
 
 func (s *TailStream) Parse(p *Parser) {

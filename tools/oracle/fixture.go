@@ -21,7 +21,7 @@ type fixtureStream struct {
 
 const (
 	keyed  = " with (key = 'k')"
-	shared = " with (key = 'k', writers = 'any')"
+	shared = " with (key = 'k', writers = 'any', expiring_keys)"
 )
 
 var fixtureStreams = []fixtureStream{

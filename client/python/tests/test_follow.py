@@ -67,7 +67,7 @@ class Follow(Scene):
         await self.feed_waits(3)
         self.sql("INSERT INTO @ VALUES (2), (2)")
         await self.feed_waits(5)
-        self.sql("SET strict = off; TRIM STREAM @ TO 5", "INSERT INTO @ VALUES (1)")
+        self.sql("ALTER STREAM @ SET (expiring_keys)", "TRIM STREAM @ TO 5", "INSERT INTO @ VALUES (1)")
         self.assertEqual(await quiet, [1, 6])
         with self.assertRaises(walle.Trimmed):  # although the feed still has the entry
             await anext(self.aio.follow(self.name, walle.Position(3)))

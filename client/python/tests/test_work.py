@@ -116,7 +116,7 @@ class Work(Scene):
         self.client.consume(self.name, lambda entry: seen.append(entry.position), until_empty=True)
         self.assertEqual(seen, [entry.position for entry in self.client.follow(self.name, wait=False)])
         self.fill(2)
-        self.sql("SET strict = off; TRIM STREAM @ TO 302")
+        self.sql("TRIM STREAM @ TO 302")
         self.assertRaises(walle.Trimmed, self.client.consume, self.name, fail)
 
     def test_consume_repeats_after_a_lost_session(self):

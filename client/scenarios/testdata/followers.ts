@@ -27,7 +27,7 @@ async function take(follower: AsyncGenerator<Entry<Event>, void>, n: number): Pr
 }
 
 await admin.execute(`CREATE STREAM events (k int, doc jsonb DEFAULT '{"seen":0}', pad text)
-  WITH (writers = 'any', key = 'k')`);
+  WITH (writers = 'any', key = 'k', expiring_keys = true)`);
 throws(() => web.follow("events", { key: undefined }), TypeError);
 
 // Followers join while entries arrive, and while their sessions are cut.
@@ -58,7 +58,7 @@ await take(stuck, 1);
 await admin.execute("ALTER STREAM events RENAME COLUMN k TO customer");
 await admin.publish("events", { customer: 2 });
 for (const follower of [keyed[1], quick, slow]) deepEqual(await take(follower, 1), [tail + 1]);
-await admin.execute(`SET strict = off; TRIM STREAM events TO ${tail}`);
+await admin.execute(`TRIM STREAM events TO ${tail}`);
 await admin.publish("events", { customer: 1 });
 deepEqual(await quiet, [tail + 2]);
 await rejects(take(stuck, 3), Trimmed); // neither its page nor the feed has kept all those megabytes

@@ -6,9 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"github.com/walle-log/walle/archive/place"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/tools/longtest"
@@ -35,7 +32,7 @@ func TestConsumers(t *testing.T) {
 	n.fill("s", 5)
 	n.exec("DROP CONSUMER ahead")
 	n.exec(`ACK CONSUMER "it's" TO 14`,
-		"CREATE CONSUMER late ON s WITH (readers = 'any', timeout = '7s', max_attempts = 3, retry_delay = '2s')", "RECEIVE FROM late")
+		"CREATE CONSUMER late ON s WITH (readers = 'any', hold = false, timeout = '7s', max_attempts = 3, retry_delay = '2s')", "RECEIVE FROM late")
 	n.backup(dir)
 
 	const positions = "SELECT name, entry_id, state FROM walle.consumers"
@@ -191,34 +188,6 @@ func TestStreamsEndTogether(t *testing.T) {
 	n.wantStreams("input 1-3, results 1-3")
 }
 
-// TestFromEndAfterRestore fails if a reader that creates its consumer again is not told which entries it skips.
-func TestFromEndAfterRestore(t *testing.T) {
-	t.Parallel()
-	n, dir := startNode(t), t.TempDir()
-	n.fill("s", 10)
-	n.exec("TRIM STREAM s BEFORE 3")
-	n.backup(dir)
-	n.restore(dir, "--stream", "s", "--as", "r")
-	var warnings []string
-	config := n.conn.Config()
-	config.OnNotice = func(_ *pgconn.PgConn, notice *pgconn.Notice) {
-		if notice.Severity == "WARNING" && strings.Contains(notice.Message, "skips") {
-			warnings = append(warnings, notice.Message+": "+notice.Detail)
-		}
-	}
-	conn, err := pgx.ConnectConfig(t.Context(), config)
-	must(t, err)
-	defer conn.Close(t.Context())
-	for _, rest := range []string{"IF NOT EXISTS a ON s FROM END", "b ON r FROM END", "IF NOT EXISTS c ON r",
-		"IF NOT EXISTS d ON r FROM END", "IF NOT EXISTS d ON r FROM END"} {
-		_, err := conn.Exec(t.Context(), "CREATE CONSUMER "+rest)
-		must(t, err)
-	}
-	if len(warnings) != 2 || !strings.HasPrefix(warnings[1], `new consumer "d" skips entries 3 to 10 of stream "r": A restore`) {
-		t.Errorf("%q", warnings)
-	}
-}
-
 // TestRestoredNames_Slow fails if a reader can create its consumer before the restore does, or if a name that clients may
 // still use can come to mean something else after a restore.
 func TestRestoredNames_Slow(t *testing.T) {
@@ -256,7 +225,7 @@ func TestRestoredNames_Slow(t *testing.T) {
 func TestVersionsAcrossTrim(t *testing.T) {
 	t.Parallel()
 	n, dir := startNode(t), t.TempDir()
-	n.exec("CREATE STREAM e (k text) WITH (writers = 'any', key = 'k')", "INSERT INTO e VALUES ('a'), ('a'), ('b')")
+	n.exec("CREATE STREAM e (k text) WITH (writers = 'any', key = 'k', expiring_keys)", "INSERT INTO e VALUES ('a'), ('a'), ('b')")
 	n.backup(dir)
 	n.exec("TRIM STREAM e BEFORE 4", "INSERT INTO e VALUES ('c')")
 	harmless := now()

@@ -156,7 +156,7 @@ func (n erasing) swap() {
 		retention = "SELECT retention_ms FROM walle.streams WHERE name = 's'"
 		jobs      = "SELECT entry_id, state, attempts, coalesce(error, '-') FROM walle.deliveries WHERE consumer = 'w'"
 	)
-	n.exec("CREATE STREAM s (k text, v text) WITH (writers = 'any', key = 'k', retention = '1h')",
+	n.exec("CREATE STREAM s (k text, v text) WITH (writers = 'any', key = 'k', expiring_keys, retention = '1h')",
 		"INSERT INTO s VALUES ('a', 'secret'), ('b', 'kept'), ('a', 'secret')", "CREATE CONSUMER w ON s WITH (readers = 'any')")
 	n.exec("PARK CONSUMER w RECEIPTS '{" + n.query("RECEIVE delivery.receipt FROM w LIMIT 2 WAIT '1min'") + "}' ERROR 'secret'")
 	n.backup(n.dir)

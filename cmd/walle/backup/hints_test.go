@@ -33,7 +33,7 @@ func TestHintsKeepArchivedEntries_Slow(t *testing.T) {
 	longtest.Slow(t)
 	t.Parallel()
 	n, archived := startArchiving(t)
-	n.exec("CREATE STREAM s (k int) WITH (writers = 'any', key = 'k', local_retention = '1ms')")
+	n.exec("CREATE STREAM s (k int) WITH (writers = 'any', key = 'k', expiring_keys, local_retention = '1ms')")
 	for _, k := range []string{"1", "2", "3"} {
 		n.exec("INSERT INTO s VALUES (" + k + ")")
 		n.awaitEvicted()

@@ -59,7 +59,7 @@ func TestAbandonedEntries_Slow(t *testing.T) {
 			n.backup(dir, "--prune")
 		}
 	}
-	n.exec("CREATE STREAM s (k int) WITH (writers = 'any', key = 'k', local_retention = '1ms')", "INSERT INTO s VALUES (1), (2)")
+	n.exec("CREATE STREAM s (k int) WITH (writers = 'any', key = 'k', expiring_keys, local_retention = '1ms')", "INSERT INTO s VALUES (1), (2)")
 	n.awaitEvicted()
 	n.exec("ALTER STREAM s SET (local_retention = '1d')", "INSERT INTO s VALUES (3), (4)")
 	n.backup(part)
@@ -115,7 +115,7 @@ func TestAroundAbandonedEntries_Slow(t *testing.T) {
 	longtest.Slow(t)
 	t.Parallel()
 	n, archived := startArchiving(t)
-	n.exec("CREATE STREAM s (k int) WITH (writers = 'any', key = 'k', local_retention = '1ms')", "CREATE CONSUMER c ON s",
+	n.exec("CREATE STREAM s (k int) WITH (writers = 'any', key = 'k', expiring_keys, local_retention = '1ms')", "CREATE CONSUMER c ON s",
 		"SELECT pg_create_logical_replication_slot('s', 'test_decoding')")
 	for _, rows := range []string{"(1), (2)", "(3), (4)", "(5), (6)"} {
 		n.exec("INSERT INTO s VALUES " + rows)
@@ -148,7 +148,7 @@ func TestAroundAbandonedEntries_Slow(t *testing.T) {
 	n.want("SKIP CONSUMER w ENTRIES ARRAY[2, 3, 5]", "2, 5")
 	n.want("RECEIVE k FROM w LIMIT 9", "1, 6")
 
-	for i, flags := range n.hinted("TRIM STREAM s TO 7", "with (.*) NAME, .* with (.*) NAME") {
+	for i, flags := range n.hinted("TRIM STREAM s TO 7 FORCE", "with (.*) NAME, .* with (.*) NAME") {
 		name := fmt.Sprint("part", i)
 		n.restore(append([]string{archived}, strings.Fields(flags+" "+name)...)...)
 		n.wantReadable(name, []string{"12", "56"}[i])

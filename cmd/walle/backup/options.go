@@ -53,15 +53,12 @@ func (o consumer) request() state.CreateRequest {
 	return req
 }
 
-// settings returns all options of a consumer that differ from their defaults, and hold, whose absence can be a hazard.
+// settings returns all options of a consumer that differ from their defaults.
 func (o consumer) settings(columns *state.Schema) []definition.Setting {
 	list := definition.Settings(o.request(), columns)
 	for _, option := range o.Options {
 		name, value, _ := strings.Cut(option, "=")
 		list = append(list, definition.Setting{Name: pgx.Identifier{name}.Sanitize(), Value: literal(value)})
-	}
-	if !o.Hold {
-		list = append(list, definition.Setting{Name: "hold", Value: "false"})
 	}
 	return list
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -68,6 +69,9 @@ func (r *restore) retain(ctx context.Context, j *job, existed bool) (err error) 
 	if limits == nil || r.noRetention {
 		return nil
 	}
+	if (state.Desc{Schema: j.Schema, Options: j.Options()}).CutsHistories() { // as a new retention, it would be refused
+		limits = append(limits, "restored = true")
+	}
 	statement := fmt.Sprintf("ALTER STREAM %s SET (%s)", qualified(j.as), strings.Join(limits, ", "))
 	switch loss := j.loss(); {
 	case existed && j.limitsWait():
@@ -89,10 +93,7 @@ func (r *restore) retain(ctx context.Context, j *job, existed bool) (err error) 
 			"To keep them, drop it and restore it with --no-retention", j.as, loss))
 	}
 	if j.limitsWait() {
-		// The source had this retention. A strict role would get an error for any hazard that it has had all along.
-		if _, err = r.cluster.Exec(ctx, "SET strict = off"); err == nil || hasCode(err, undefinedObject) {
-			_, err = r.cluster.Exec(ctx, statement)
-		}
+		_, err = r.cluster.Exec(ctx, statement)
 	}
 	return err
 }

@@ -34,7 +34,7 @@ func TestRestoreFrom(t *testing.T) {
 func TestRestoreFromRepeatsNoVersion(t *testing.T) {
 	t.Parallel()
 	n, dir := startNode(t), t.TempDir()
-	n.exec("CREATE STREAM s (k int) WITH (writers = 'any', key = 'k')", "INSERT INTO s VALUES (1), (2)")
+	n.exec("CREATE STREAM s (k int) WITH (writers = 'any', key = 'k', expiring_keys)", "INSERT INTO s VALUES (1), (2)")
 	n.backup(dir)
 	n.exec("TRIM STREAM s TO 2", "INSERT INTO s VALUES (1)")
 	n.backup(dir)

@@ -135,7 +135,7 @@ func TestExistingRoles(t *testing.T) {
 		each.exec("CREATE ROLE writers", "CREATE ROLE shop", "ALTER ROLE walle SET client_encoding = 'LATIN1'", "ALTER ROLE walle SET strict = on")
 	}
 	old.exec("GRANT writers TO shop WITH ADMIN OPTION",
-		`CREATE STREAM "café" (k text) WITH (writers = 'any', key = 'k', retention = '1d')`, `CREATE CONSUMER c ON "café" WITH (hold = true)`)
+		`CREATE STREAM "café" (k text) WITH (writers = 'any', key = 'k', expiring_keys, retention = '1d')`, `CREATE CONSUMER c ON "café" WITH (hold = true)`)
 	old.backup(dir)
 	const grant = "GRANT writers TO shop WITH ADMIN OPTION"
 	wantSays(t, n.restore(dir), grant)

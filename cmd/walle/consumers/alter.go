@@ -20,7 +20,7 @@ func registerOptions(f *pflag.FlagSet) {
 	f.String("retry-for", "", "but not before it has been failing for this `duration`, such as 1d")
 	f.String("retry-delay", "", "the `duration` before an entry's second attempt; it then doubles (default: 1s)")
 	f.String("max-in-flight", "", "the `number` of entries that all workers together may have (default: no limit)")
-	f.Bool("hold", false, "make the stream's retention wait for this consumer")
+	f.Bool("hold", false, "keep the entries that it needs from retention and trims (default: true for workers)")
 	f.StringArray("with", nil, "any other option of the consumer, as `name=value`; can be repeated")
 }
 

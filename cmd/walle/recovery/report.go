@@ -69,12 +69,16 @@ func (r *recovery) printRetention() {
 	heading := "\nRetention is turned off, because it may have been raised since. These are the limits in this catalog.\n" +
 		"Check that each is still right before you set it again: one that is too low deletes entries at once.\n\n"
 	for d := range r.catalog.Streams() {
+		var restored string
+		if d.CutsHistories() { // a new retention would be refused
+			restored = ", restored = true"
+		}
 		if age := d.Retention.Age; age > 0 {
-			fmt.Fprintf(r.out, "%s  ALTER STREAM %s SET (retention = %s);\n", heading, quote.Delimited(d.Name), definition.DurationLiteral(age))
+			fmt.Fprintf(r.out, "%s  ALTER STREAM %s SET (retention = %s%s);\n", heading, quote.Delimited(d.Name), definition.DurationLiteral(age), restored)
 			heading = ""
 		}
 		if bytes := d.Retention.Bytes; bytes > 0 {
-			fmt.Fprintf(r.out, "%s  ALTER STREAM %s SET (retention_bytes = %d);\n", heading, quote.Delimited(d.Name), bytes)
+			fmt.Fprintf(r.out, "%s  ALTER STREAM %s SET (retention_bytes = %s%s);\n", heading, quote.Delimited(d.Name), definition.SizeLiteral(bytes), restored)
 			heading = ""
 		}
 	}

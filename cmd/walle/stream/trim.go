@@ -4,18 +4,22 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/spf13/cobra"
 
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/output"
 	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/internal/units"
 )
 
-// trimming is the flags of walle stream trim, of which one is set.
+// trimming is the flags of walle stream trim, of whose bounds one is set.
 type trimming struct {
 	to, keep int64
 	before   Moment
+	force    bool
 }
 
 func trimCommand(cluster *client.Flags) *cobra.Command {
@@ -31,6 +35,9 @@ asks first; without a terminal it needs --yes.`,
 			if t.keep < 0 || t.to < 1 && cmd.Flag("to").Changed {
 				return errors.New("--keep must be at least 0, and --to at least 1")
 			}
+			if units.IsAmbiguous(t.before.String()) {
+				return errors.New("--before: m may be meant as minutes or months; write 6min, or days such as 180d")
+			}
 			return OneName(cmd, args)
 		},
 		ValidArgsFunction: Complete,
@@ -40,6 +47,7 @@ asks first; without a terminal it needs --yes.`,
 	f.Int64Var(&t.to, "to", 0, "delete the entries below this `id`")
 	f.Int64Var(&t.keep, "keep", 0, "delete all but this `number` of entries")
 	f.Var(&t.before, "before", `delete the entries appended before this time: 7d, or "2026-03-01 14:30"`)
+	f.BoolVar(&t.force, "force", false, "also delete entries that a consumer holds")
 	cmd.MarkFlagsOneRequired("to", "keep", "before")
 	cmd.MarkFlagsMutuallyExclusive("to", "keep", "before")
 	output.RegisterYes(cmd)
@@ -69,11 +77,23 @@ func (t *trimming) run(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 	if err := e.confirm(cmd, conn, deed, effects); err != nil {
 		return err
 	}
-	if _, err := conn.Exec(cmd.Context(), fmt.Sprintf("TRIM STREAM %s TO %d", SQL(name), to)); err != nil {
-		return err
+	statement := fmt.Sprintf("TRIM STREAM %s TO %d", SQL(name), to)
+	if t.force {
+		statement += " FORCE"
+	}
+	if _, err := conn.Exec(cmd.Context(), statement); err != nil {
+		return explainHeld(err)
 	}
 	return output.New(cmd).Result(result,
 		fmt.Sprintf("trimmed %s from %s, which now begins at id %d", countEntries(count), quote.Word(name), to))
+}
+
+// explainHeld gives the error about a hold a hint in terms of this command.
+func explainHeld(err error) error {
+	if held, ok := errors.AsType[*pgconn.PgError](err); ok && held.Code == pgerrcode.ObjectInUse {
+		held.Hint = "Give --to at most that entry. To delete held entries anyway, add --force."
+	}
+	return err
 }
 
 // bound returns the first entry to keep. It is fixed before the question, so no more is deleted than the user has seen.

@@ -1,0 +1,72 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/replication"
+)
+
+// CheckTrim returns an error if a trim of the entries below end would let versions be issued again, or if it would
+// delete entries that a hold needs. force overrides only the holds.
+func CheckTrim(ctx context.Context, s Session, stream state.Desc, end replication.EntryID, force bool) error {
+	keepsVersions := stream.Schema.HasHistories() && stream.ExpiringKeys != state.On
+	mayBeHeld := !force && len(s.Cluster().Consumers().Holders(stream.ID)) > 0
+	if !keepsVersions && !mayBeHeld {
+		return nil
+	}
+	last, err := s.Cluster().Engine.ReadPoint(ctx, stream.ID, stream.Config)
+	if err != nil {
+		return stream.Ref().Named(err)
+	}
+	known, _ := s.Cluster().Engine.Known(stream.ID) // ReadPoint has asked a majority
+	first := max(known.First, 1)
+	switch {
+	case end <= first:
+		return nil
+	case end > last+1: // left to the engine, an append could make this bound valid, and the trim would be unchecked
+		return state.Invalid(fmt.Sprintf("The last committed entry is %d.", last), "")
+	case keepsVersions:
+		return errVersionsReissued(pgerrcode.ObjectNotInPrerequisiteState, "a trim", stream.Name).
+			WithHint("If no program needs the whole history of a key, first run ALTER STREAM %s SET (expiring_keys = true).",
+				quote.Name(stream.Name))
+	}
+	held, from := errHeld(ctx, s, stream, first, end)
+	switch {
+	case held == nil:
+		return nil
+	case from > first:
+		return held.WithHint("TRIM STREAM %s TO %d keeps them. To delete them anyway, add FORCE to the statement.", quote.Name(stream.Name), from)
+	}
+	return held.WithHint("Trim when they are acknowledged. To delete them anyway, add FORCE to the statement.")
+}
+
+// errHeld returns an error without a hint if a hold needs an entry below end, and the first such entry. first is the
+// first entry that the stream keeps.
+func errHeld(ctx context.Context, s Session, stream state.Desc, first, end replication.EntryID) (*pgerror.Error, replication.EntryID) {
+	holds := s.Cluster().Consumers().HoldsBelow(ctx, stream.ID, first, end)
+	if len(holds) == 0 {
+		return nil, 0
+	}
+	var behind, unknown []state.Desc
+	for _, h := range holds {
+		if h.Unknown {
+			unknown = append(unknown, h.Consumer)
+		} else {
+			behind = append(behind, h.Consumer)
+		}
+	}
+	from := holds[0].From
+	err := pgerror.Newf(pgerrcode.ObjectInUse, "the entries of stream \"%s\" are held from entry %d on", stream.Name, from)
+	if unknown != nil {
+		err = err.WithDetail("The position of %s cannot be read now, and such a hold keeps all entries.", listConsumers(unknown))
+	} else {
+		err = err.WithDetail("They are not acknowledged by %s, with hold = true.", listConsumers(behind))
+	}
+	return err.WithFact("held_from", from), from
+}

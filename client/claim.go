@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -135,10 +136,40 @@ func (c *Claim) resignSoon() error {
 	return c.Resign(context.Background())
 }
 
-// Trim removes the entries below first. It needs the privilege TRUNCATE.
+// Trim removes the entries below first, except those that a consumer with the option hold still needs. It needs the
+// privilege TRUNCATE.
 func (c *Claim) Trim(ctx context.Context, first int64) error {
+	_, err := c.trimUnheld(ctx, first)
+	return err
+}
+
+// trimUnheld is Trim, and returns the entry to which it has trimmed. A node refuses a trim past a hold, and says where
+// that begins.
+func (c *Claim) trimUnheld(ctx context.Context, first int64) (int64, error) {
 	ctx, cancel := either(ctx, c.ctx)
 	defer cancel()
+	for {
+		err := c.trimExactly(ctx, first)
+		held, ok := heldFrom(err)
+		if !ok || held >= first {
+			return first, err
+		}
+		first = held
+	}
+}
+
+// heldFrom returns the first held entry, if that is what an error is about.
+func heldFrom(err error) (int64, bool) {
+	pg, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok {
+		return 0, false
+	}
+	text, _ := fact(pg.DataTypeName, "held_from")
+	entry, err := strconv.ParseInt(text, 10, 64)
+	return entry, err == nil
+}
+
+func (c *Claim) trimExactly(ctx context.Context, first int64) error {
 	// Reading the stream makes the node refuse the statement if the name passes to another stream meanwhile.
 	sql := fmt.Sprintf("TRIM STREAM %[1]s TO (SELECT $1::bigint FROM (SELECT count(*) FROM %[1]s) AS guard, walle.streams "+
 		"WHERE name = $2 AND stream_id = $3::bigint)", c.stream.sql())

@@ -17,6 +17,8 @@ const (
 	inheritAfter = 5 * time.Second
 	// retryTrimAfter is the pause after a trim has failed.
 	retryTrimAfter = 30 * time.Second
+	// retryHeldAfter is the pause after a trim has stopped at a hold.
+	retryHeldAfter = 5 * time.Second
 	// defaultCatchUp is the default of Options.CatchUpBytes, in units of Options.SnapshotBytes.
 	defaultCatchUp = 16
 )
@@ -24,7 +26,7 @@ const (
 // trimmer decides how far a leader trims its log. It always trims up to a snapshot or a checkpoint.
 //
 // Its goal is usually the last but one. So a follower that lags a little does not have to start again, and a damaged
-// checkpoint has a substitute. Whoever sets the goal, only advance trims. It stops short for Options.KeepLog and for what
+// checkpoint has a substitute. Whoever sets the goal, only advance trims. It stops short for Options.KeepLog, holds, and what
 // other instances need (needs.go), and does nothing while the last checkpoint is in doubt. trimLater then makes up for
 // that, even if no command follows.
 type trimmer struct {
@@ -32,6 +34,7 @@ type trimmer struct {
 	full       chan struct{} // an append was refused for lack of space
 	unfinished chan struct{} // a trim has not reached the goal
 	withheld   atomic.Int64  // the entry up to which the last trim would have gone without the needs of others, or zero
+	held       atomic.Bool   // a consumer's hold has stopped the last trim
 	failure    lastError
 	obstacle   lastError // what has kept the last trim from its goal, while the log was full
 
@@ -134,6 +137,8 @@ func (t *trimmer) awaitChance(ctx context.Context) {
 	switch {
 	case t.failure.get() != nil:
 		sleep(ctx, retryTrimAfter)
+	case t.held.Load():
+		sleep(ctx, retryHeldAfter)
 	case t.withheld.Load() != 0:
 		for sleep(ctx, time.Second) && len(t.needsBefore(t.withheld.Load())) > 0 {
 		}
@@ -173,6 +178,7 @@ func (t *trimmer) advance(ctx context.Context, rule needsRule) error {
 		return err
 	}
 	t.withheld.Store(0)
+	t.held.Store(false)
 	switch r := t.replica; {
 	case oldest.Entry > r.first.Load() && r.machine.isLastInDoubt():
 		if t.shortage.lasts() {
@@ -182,7 +188,7 @@ func (t *trimmer) advance(ctx context.Context, rule needsRule) error {
 		return nil
 	case oldest.Entry < t.goal.Entry:
 		t.noteObstacle(ctx, errKeepLog)
-	default:
+	case t.obstacle.get() != errHeld: // only the trim can tell whether a hold has gone
 		t.noteObstacle(ctx, nil)
 	}
 	if rule == heedNeeds {
@@ -191,17 +197,27 @@ func (t *trimmer) advance(ctx context.Context, rule needsRule) error {
 		}
 	}
 	if oldest.Entry > t.replica.first.Load() {
-		if err := t.trim(ctx, oldest); err != nil {
+		first, err := t.claim.trimUnheld(ctx, oldest.Entry)
+		if err != nil {
 			return err
 		}
-		raise(&t.replica.first, oldest.Entry)
+		raise(&t.replica.first, first)
 		t.replica.trimmed.notify()
+		if first < oldest.Entry { // the checkpoints stay until a later trim gets there
+			t.held.Store(true)
+			t.noteObstacle(ctx, errHeld)
+			return nil
+		}
+	}
+	if t.obstacle.get() == errHeld {
+		t.noteObstacle(ctx, nil)
 	}
 	return t.release(ctx, oldest)
 }
 
 var (
 	errKeepLog = errors.New("the log is full, and Options.KeepLog keeps its commands: lower that, or add space")
+	errHeld    = errors.New("the log is full, and a consumer holds its commands: start its reader, or end its hold")
 	errInDoubt = errors.New("the log is full, and waits for a new checkpoint, since an instance has failed to fetch the last one")
 )
 

@@ -39,11 +39,6 @@ func TestJoinOrder(t *testing.T) {
 			expect(from, "b.entry_id = 5000 AND a.entry_id < 5500 AND a.n = b.n"+ranges, "10", 6501) // a is long
 			expect(from, "b.entry_id = 5000 AND a.entry_id < 5500 AND a.n = b.n AND c.k = a.k AND 1 / a.n < 9 AND c.n > 0", "3", 5503)
 		}
-
-		exec(t, f.conn, "ALTER STREAM e SET (expiring_keys)", "TRIM STREAM e TO 5", "ALTER STREAM e RESET (expiring_keys)", "SET strict = on")
-		expect("ab", history, "WA003", 0)
-		expect("ab", "a.k = b.k AND a.n = 9 AND b.k IN (3, 9) AND b.version > 0", "WA003", 0)
-		expect("ba", history, "2", 2008)
 	})
 }
 

@@ -35,6 +35,9 @@ func (b *batch) continues(rest []byte) bool {
 	return len(rest) > 0 && strings.IndexByte("PBE", rest[0]) >= 0
 }
 
+// isAtLastOfQuery reports whether the batch is a Query, and has no statement after the running one.
+func (b *batch) isAtLastOfQuery() bool { return b.following != nil && len(b.following) == 0 }
+
 // noteAppend notes that a statement has appended all rows so far.
 func (b *batch) noteAppend() { b.appends, b.complete = b.appends+1, true }
 

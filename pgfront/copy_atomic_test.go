@@ -3,6 +3,7 @@ package pgfront_test
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -62,85 +63,174 @@ func wantPrefix(t *testing.T, conn *pgx.Conn, stream string, last int) {
 	}
 }
 
-// A failed COPY must leave no row in a table if it fits a transaction, and otherwise only its first groups.
-func TestFailedCopyLeavesPrefix(t *testing.T) {
+// A COPY that is refused must leave no row, whatever its size, and its corrected input must then give each row once.
+func TestFailedCopyLeavesNothing(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		s := serve(t, 3)
-		conn := s.connect(0)
-		s.nodes.Separate(roundTrip) // so that later groups are ready before an answer arrives
+		conn := s.connect(1)
 		for _, c := range []struct {
-			create, input, code string
-			left                int
+			create, bad, code, detail string
+			rows                      int
 		}{
-			{"STREAM s (n int PRIMARY KEY) WITH (writers = 'any')", numberLines(1, 9000) + "5\n" + numberLines(9001, 25_000), "23505", 8192},
-			{"TABLE s (n int PRIMARY KEY)", numberLines(1, 9000) + "5\n", "23505", 0},
-			{"TABLE s (id serial, n int CHECK (n > 0))", numberLines(1, 9000) + "0\n", "23514", 0},
-			{"TABLE s (n int)", numberLines(1, 65_536) + "x\n", "22P02", 0},
-			{"TABLE s (n int)", numberLines(1, 65_537) + "x\n", "22P02", 65_536},
+			{"TABLE s (n int)", "x", "22P02", "", 3},
+			{"TABLE s (n int)", "x", "22P02", "", 65_536},
+			{"TABLE s (n int)", "x", "22P02", "", 65_537},
+			{"STREAM s (n int)", "x", "22P02", "", 70_000},
+			{"TABLE s (id serial, n int CHECK (n > 0))", "0", "23514", "", 70_000},
+			{"STREAM s (n int PRIMARY KEY) WITH (writers = 'any')", "5", "23505", "Key (n)=(5) is also in an earlier row", 9000},
+			{"TABLE s (n int PRIMARY KEY)", "5", "23505", "Key (n)=(5) is also in an earlier row", 70_000},
+			{"TABLE s (n int PRIMARY KEY)", "1", "23505", "Key (n)=(1) already exists", 70_000},
+			{"TABLE s (id serial PRIMARY KEY, n int UNIQUE)", "5", "23505", "Key (n)=(5)", 70_000},
+			{"TABLE s (id serial PRIMARY KEY, n int UNIQUE)", "1", "23505", "Key (n)=(1)", 70_000},
 		} {
 			exec(t, conn, "CREATE "+c.create)
-			wantError(t, c.create, beginCopy(t, conn, "s (n)", c.input)(""), c.code)
-			wantPrefix(t, conn, "s", c.left)
+			if c.create == "STREAM s (n int)" {
+				exec(t, conn, "CLAIM STREAM s")
+			}
+			exec(t, conn, "INSERT INTO s (n) VALUES (1)")
+			wantCopyError(t, beginCopy(t, conn, "s (n)", numberLines(2, c.rows))(c.bad+"\n"), c.code, c.detail)
+			wantPrefix(t, conn, "s", 1)
+			if err := beginCopy(t, conn, "s (n)", numberLines(2, c.rows))(""); err != nil {
+				t.Fatal(c.create, err)
+			}
+			wantPrefix(t, conn, "s", c.rows)
 			exec(t, conn, "DROP STREAM s")
 		}
 	})
 }
 
-// The rows of a COPY that stays open must appear after ten seconds, even if its client is silent, but not under strict.
-func TestOpenCopyAppends(t *testing.T) {
+func wantCopyError(t *testing.T, err error, code, detail string) *pgconn.PgError {
+	t.Helper()
+	told, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok || told.Code != code || !strings.Contains(told.Detail, detail) {
+		t.Fatalf("got %#v, want %s with %q", err, code, detail)
+	}
+	return told
+}
+
+// The versions of a large COPY must continue those of the stream, and each other, across its groups.
+func TestLargeCopyChecksVersions(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
-		s := serve(t, 1)
-		writer, reader := s.connect(0), s.connect(0)
-		for strict, early := range map[string]int{"off": 8192, "on": 0} {
-			exec(t, writer, "CREATE TABLE s (n int)", "SET strict = "+strict)
-			end := beginCopy(t, writer, "s", numberLines(1, 9000)+"90")
-			<-time.After(9 * time.Second)
-			wantPrefix(t, reader, "s", 0)
-			<-time.After(2 * time.Second)
-			wantPrefix(t, reader, "s", early)
-			if err := end("01\n"); err != nil {
+		conn := serve(t, 1).connect(0)
+		exec(t, conn, "CREATE STREAM s (k int, n int) WITH (writers = 'any', key = 'k')", "INSERT INTO s (k, n) VALUES (1, 1), (2, 2)")
+		var rows []byte
+		for n := 3; n <= 70_000; n++ {
+			rows = fmt.Appendf(rows, "%d\t%d\t%d\n", n%1000, n, (n+999)/1000)
+		}
+		copyRows := func(last string) error { return beginCopy(t, conn, "s (k, n, version)", string(rows))(last) }
+		told := wantCopyError(t, copyRows("1\t0\t70\n"), "23505", "Key (k, version)=(1, 70) is also in an earlier row. The current version is 1.")
+		if told.Where != "COPY s, row 69999" {
+			t.Errorf("the context is %q", told.Where)
+		}
+		wantCopyError(t, copyRows("1\t0\t72\n"), "22023", "(1, 72) is not the next version")
+		wantCopyError(t, copyRows("1000\t0\t2\n"), "22023", "(1000, 2) is not the next version")
+		wantPrefix(t, conn, "s", 2)
+		if err := copyRows("1\t70001\t\\N\n1\t70002\t72\n"); err != nil {
+			t.Fatal(err)
+		}
+		wantPrefix(t, conn, "s", 70_002)
+	})
+}
+
+// The ids of a large COPY must be counted across its spool.
+func TestLargeCopyChecksIDs(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		conn := serve(t, 1).connect(0)
+		exec(t, conn, "CREATE STREAM s (n int)", "CLAIM STREAM s")
+		var rows []byte
+		for n := 1; n <= 70_000; n++ {
+			rows = fmt.Appendf(rows, "%d\t%d\n", n, n)
+		}
+		wantCopyError(t, beginCopy(t, conn, "s (entry_id, n)", string(rows))("7\t0\n"), "23505", "")
+		wantCopyError(t, beginCopy(t, conn, "s (entry_id, n)", string(rows))("70002\t0\n"), "22023", "")
+		if err := beginCopy(t, conn, "s (entry_id, n)", string(rows))("70001\t70001\n"); err != nil {
+			t.Fatal(err)
+		}
+		wantPrefix(t, conn, "s", 70_001)
+	})
+}
+
+// Once a large COPY has begun to append, a cancellation must not stop it. A fault does, and the error counts the rows.
+func TestCopyThatHasBegun(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 3)
+		writer, other := s.connect(0), s.connect(0)
+		s.nodes.Separate(roundTrip)
+		interrupt := func(statement string) error {
+			exec(t, other, "DROP TABLE IF EXISTS s", "CREATE TABLE s (n int PRIMARY KEY)")
+			end, done := beginCopy(t, writer, "s", numberLines(1, 100_000)), make(chan error)
+			go func() { done <- end("") }()
+			for hasRows := false; !hasRows; <-time.After(roundTrip / 2) {
+				if err := other.QueryRow(t.Context(), "SELECT EXISTS (SELECT FROM s)").Scan(&hasRows); err != nil {
+					t.Fatal(err)
+				}
+			}
+			exec(t, other, statement)
+			return <-done
+		}
+		if err := interrupt("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query LIKE 'COPY%'"); err != nil {
+			t.Fatal(err)
+		}
+		wantPrefix(t, other, "s", 100_000)
+
+		told := wantCopyError(t, interrupt("INSERT INTO s VALUES (100000)"), "08007", "The first 98304 of the 100000 rows are in the stream")
+		if told.DataTypeName != "rows_appended=98304 rows_unknown=0" || !strings.Contains(told.Detail, "23505") {
+			t.Errorf("the error is %#v", told)
+		}
+		eventually(t, other, "98304 98304", "SELECT count(*) || ' ' || max(n) FROM s WHERE n < 100000")
+	})
+}
+
+// A COPY whose input takes ten leases must keep its claim beside a standby, and show no row before its end.
+func TestLongCopyKeepsClaim(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 3)
+		writer, standby, reader := s.connect(0), s.connect(1), s.connect(2)
+		exec(t, writer, "CREATE STREAM s (n int)", "CLAIM STREAM s WITH (lease = '1s', renew = 'client')")
+		claimed := make(chan error)
+		go func() {
+			_, err := standby.Exec(t.Context(), "CLAIM STREAM s")
+			claimed <- err
+		}()
+		end, front := beginCopy(t, writer, "s", numberLines(1, 1000)), writer.PgConn().Frontend()
+		for n := 1000; n < 101_000; n += 1000 {
+			<-time.After(100 * time.Millisecond)
+			front.Send(&pgproto3.CopyData{Data: []byte(numberLines(n+1, n+1000))})
+			if err := front.Flush(); err != nil {
 				t.Fatal(err)
 			}
-			wantPrefix(t, reader, "s", 9001)
-			exec(t, writer, "DROP TABLE s")
 		}
+		wantPrefix(t, reader, "s", 0)
+		if err := errors.Join(end(""), <-claimed); err != nil {
+			t.Fatal(err)
+		}
+		wantPrefix(t, reader, "s", 101_000)
 	})
 }
 
-// A large COPY must wait for the memory of its buffer, and still be atomic afterwards. A small one must not wait.
-func TestCopyWaitsForBuffer(t *testing.T) {
-	enginetest.Run(t, func(t *testing.T) {
-		s := serve(t, 1, func(c *pgfront.Config) { c.QueryMemory, c.MessageMemory = 1<<20, 1000<<10 })
-		first, second, small := s.connect(0), s.connect(0), s.connect(0)
-		exec(t, first, "CREATE TABLE a (n int)", "CREATE TABLE b (n int)", "SET strict = on")
-		endFirst := beginCopy(t, first, "a", numberLines(1, 20_000))
-		<-time.After(time.Second)
-		endSecond := beginCopy(t, second, "b", numberLines(4, 20_000))
-		if err := beginCopy(t, small, "b", numberLines(1, 3))(""); err != nil {
-			t.Fatal(err)
-		}
-		<-time.After(15 * time.Second)
-		eventually(t, small, "1", "SELECT count(*)::text FROM walle.sessions WHERE state = 'waiting for memory'")
-		if err := endFirst(""); err != nil {
-			t.Fatal(err)
-		}
-		wantError(t, "a bad last row", endSecond("x\n"), "22P02")
-		wantPrefix(t, small, "a", 20_000)
-		wantPrefix(t, small, "b", 3)
-	})
-}
-
-// Statements that stay open must take only the memory that they have filled.
+// Statements that stay open must keep no memory from others, even on a small node.
 func TestOpenCopiesLeaveRoom(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
-		s := serve(t, 1, func(c *pgfront.Config) { c.QueryMemory, c.MessageMemory = 1<<20, 8<<20 })
+		s := serve(t, 1, func(c *pgfront.Config) { c.QueryMemory, c.MessageMemory = 1<<20, 1000<<10 })
 		idle, busy := s.connect(0), s.connect(0)
-		exec(t, idle, "CREATE TABLE s (n int)", "SET strict = on")
+		exec(t, idle, "CREATE TABLE s (n int)")
 		end := beginCopy(t, idle, "s", numberLines(20_001, 40_000))
 		<-time.After(time.Second)
 		if err := errors.Join(beginCopy(t, busy, "s", numberLines(1, 20_000))(""), end("")); err != nil {
 			t.Fatal(err)
 		}
 		wantPrefix(t, busy, "s", 40_000)
+	})
+}
+
+// A COPY that exceeds the room for temporary files must append nothing, and name a way that works.
+func TestCopyBeyondTemporaryFiles(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		conn := serve(t, 1).connect(0)
+		exec(t, conn, "CREATE TABLE s (n int)", "SET temp_file_limit = '600kB'")
+		if told := wantCopyError(t, beginCopy(t, conn, "s", numberLines(1, 200_000))(""), "53400", ""); !strings.Contains(told.Hint, "walle load") {
+			t.Errorf("the hint is %q", told.Hint)
+		}
+		wantPrefix(t, conn, "s", 0)
 	})
 }

@@ -79,7 +79,7 @@ func (c *columnsIn) addValues(ctx context.Context, values []query.Value) error {
 	if err != nil {
 		return err
 	}
-	return c.add(ctx, payload)
+	return c.add(payload)
 }
 
 // read sets the values of some fields.

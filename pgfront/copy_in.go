@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/jackc/pgerrcode"
@@ -22,28 +21,23 @@ import (
 	"github.com/walle-log/walle/pgfront/wire"
 )
 
-// copyFrom appends what the client sends: within a transaction block to its
-// group, else in groups of its own.
+// copyFrom takes the rows that the client sends. copy_end.go says what becomes of them.
 func (p *copyPlan) copyFrom(ctx context.Context) error {
 	s := p.session
-	follows := !s.tx.group.empty()
-	if !s.tx.block {
-		if err := s.closeGroup(ctx, p.stmt); err != nil {
-			return err
-		}
+	if s.out.reply.hasGaps() { // the request for the rows would have to wait behind that result
+		return errResultHeld
 	}
-	if err := s.access.MayRun(&p.desc, rights.Insert, new(*rights.Actor)); err != nil {
+	in := &copyIn{session: s, plan: p, columns: p.inputColumns(), group: &s.tx.group}
+	if err := in.mayAppend(); err != nil {
 		return err
 	}
-	in := &copyIn{session: s, plan: p, columns: p.inputColumns(), group: &s.tx.group, follows: follows}
 	in.codec = p.codec()
 	in.decoder = copyformat.NewDecoder(p.options.Format, p.options.LineEncoding(s.encoding.client.Load()))
 	in.place.Relation = p.desc.Name
 	in.reader = copyformat.NewReader(p.options, in.columns, &in.place)
-	if !s.tx.block {
-		in.group = &in.own
-		in.buffer.open(p)
-		defer in.buffer.close()
+	if !s.tx.block && in.group.empty() {
+		in.spool = newCopySpool(s)
+		defer in.spool.close()
 	}
 	if err := in.openGroup(ctx); err != nil {
 		return err
@@ -94,26 +88,20 @@ type copyIn struct {
 	codec   *query.Codec
 	decoder copyformat.Decoder
 	reader  copyformat.Reader
-	group   *group // where rows go: own, or the transaction's
-	own     group
-	start   int  // rows that group had before
-	follows bool // earlier statements of the transaction have rows
-	buffer  copyBuffer
-	rest    []byte // what has arrived of a row
-	ended   bool   // the rows have: what follows is passed over
+	group   *group     // the transaction's
+	start   int        // rows that it had before
+	spool   *copySpool // nil if the rows have to fit that group
+	rest    []byte     // what has arrived of a row
+	ended   bool       // the rows have: what follows is passed over
 	steps   turn.Counter
 	place   copyformat.Place
 	columns []string                                         // of the input
 	block   []byte                                           // for payloads to come
 	use     func(ctx context.Context, fields [][]byte) error // takes a row: in.row, if rows are appended
+}
 
-	groups      int            // how many were started
-	running     sync.WaitGroup // groups in flight
-	mu          sync.Mutex     // guards what follows
-	durable     int64          // rows
-	unknown     int64          // rows that may be in the stream, or not
-	failed      error          // of the group that is first in the input, among those that failed
-	failedGroup int            // its number
+func (in *copyIn) mayAppend() error {
+	return in.session.access.MayRun(&in.plan.desc, rights.Insert, new(*rights.Actor))
 }
 
 // openGroup makes the group one for the stream of the COPY.
@@ -155,16 +143,8 @@ func (in *copyIn) receive(ctx context.Context) error {
 		if refills && !s.conn.HasInput() {
 			s.life.turns.Pause()
 		}
-		if refills {
-			if err := in.awaitInput(ctx); err != nil {
-				return err
-			}
-		}
 		kind, body, err := s.reader.Message()
 		if long, ok := errors.AsType[*wire.LongError](err); ok {
-			if err := in.buffer.reserve(ctx, s, &in.own, len(in.rest)+long.Length); err != nil {
-				return err
-			}
 			body, err = s.receiveLong(ctx, kind, long.Length)
 		}
 		if refused := new(refusal); errors.As(err, &refused) {
@@ -181,6 +161,9 @@ func (in *copyIn) receive(ctx context.Context) error {
 		case 'd':
 			if refills {
 				turn.Step(ctx)
+			}
+			if err := in.keepClaim(ctx); err != nil {
+				return err
 			}
 			if err := in.readRows(ctx, body, false); err != nil {
 				return err
@@ -201,30 +184,18 @@ func (in *copyIn) receive(ctx context.Context) error {
 	}
 }
 
-// awaitInput ends the atomicity of the COPY when its time is up, even if the client is silent. Until then it returns when
-// the next message can be read. It leaves errors of the connection to that read.
-func (in *copyIn) awaitInput(ctx context.Context) error {
-	if !in.buffer.mayEnd() {
+// keepClaim renews a lease that appends would have renewed, had they not to wait for the end of the input.
+func (in *copyIn) keepClaim(ctx context.Context) error {
+	if in.spool == nil || in.group.claim == nil || in.group.claim.Valid() > in.group.claim.Lease()/2 {
 		return nil
 	}
-	s := in.session
-	_ = s.life.setReadDeadline(in.buffer.until)
-	for ctx.Err() == nil && !s.reader.Ready() && s.reader.Fill() == nil {
-	}
-	_ = s.life.setReadDeadline(time.Time{})
-	if ctx.Err() == nil && in.buffer.expired() {
-		return in.endAtomicity(ctx)
-	}
-	return ctx.Err() // the deadline of a cancellation may just have been overwritten
+	return renewClaim(ctx, in.session, in.group.claim)
 }
 
 // readRows reads the rows of data, and of what was left of the data before.
 func (in *copyIn) readRows(ctx context.Context, data []byte, last bool) error {
 	if in.ended {
 		return nil
-	}
-	if err := in.buffer.reserve(ctx, in.session, &in.own, len(in.rest)+len(data)); err != nil {
-		return err
 	}
 	if err := in.session.reserved.holdInput(ctx, len(in.rest)+len(data)); err != nil {
 		return in.at(err)
@@ -311,7 +282,34 @@ func (in *copyIn) row(ctx context.Context, fields [][]byte) (err error) {
 			return err
 		}
 	}
-	return in.add(ctx, payload)
+	return in.add(payload)
+}
+
+// add adds an entry to the group. If the group has a chunk's worth of rows, they first go to the spool.
+func (in *copyIn) add(payload []byte) error {
+	g := in.group
+	if in.spool != nil && !g.empty() && (g.bytes+len(payload) > copyChunkBytes || len(g.payloads) == copyChunkRows) {
+		if err := in.spoolGroup(); err != nil {
+			return err
+		}
+	}
+	if err := in.session.addRow(g, payload); err != nil {
+		return err
+	}
+	g.noteGenerated(in.plan.given.identifier(nil))
+	return nil
+}
+
+// spoolGroup moves the group's rows to the spool. Its witness stays, since the first row of any chunk can be one.
+func (in *copyIn) spoolGroup() error {
+	g := in.group
+	if err := in.mayAppend(); err != nil {
+		return err
+	}
+	err := in.spool.write(g.payloads)
+	clear(g.payloads)
+	g.payloads, g.bytes, g.spooled = g.payloads[:0], 0, in.spool.rows
+	return err
 }
 
 func errMissingData(column string) error {
@@ -321,9 +319,9 @@ func errMissingData(column string) error {
 // checkID returns an error unless the next row gets this id.
 func (in *copyIn) checkID(ctx context.Context, id int64) error {
 	if id == int64(in.group.next()) {
+		in.group.promised = true
 		return in.session.pipeline.mayGiveID(in.group)
 	}
-	in.running.Wait() // else the error could not name the last entry
 	return in.session.wrongID(ctx, in.group, id)
 }
 

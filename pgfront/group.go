@@ -25,6 +25,7 @@ type group struct {
 	unchanged *replication.EntryID // see sequencer.Request; checkReads sets it
 	payloads  [][]byte
 	bytes     int
+	spooled   int                 // rows before payloads, which a running COPY has in its spool
 	inserts   usage.Inserts       // the statements that the rows count for
 	first     replication.EntryID // the id of the first row, as the claim expects it
 	// promised: the client was told of ids, or asked for them. The group must get
@@ -74,9 +75,11 @@ func (g *group) empty() bool { return len(g.payloads) == 0 }
 func (g *group) hasRowsOf(stream string) bool { return !g.empty() && g.desc().Name == stream }
 
 // next is the id that the next row will get.
-func (g *group) next() replication.EntryID { return g.first + replication.EntryID(len(g.payloads)) }
+func (g *group) next() replication.EntryID {
+	return g.first + replication.EntryID(g.spooled+len(g.payloads))
+}
 
-// Limits of a group. COPY outside of a transaction has none.
+// Limits of a group.
 const (
 	maxGroupBytes = 16 << 20
 	maxGroupRows  = 65536
@@ -128,7 +131,7 @@ func (g *group) add(payload []byte) error {
 		return &pgerror.Error{Code: pgerrcode.ProgramLimitExceeded, Message: "an entry cannot have more than 16 MiB", Detail: fmt.Sprintf("It has %d bytes.", len(payload))}
 	case g.bytes+len(payload) > maxGroupBytes, len(g.payloads) == maxGroupRows:
 		return &pgerror.Error{Code: pgerrcode.ProgramLimitExceeded, Message: "a transaction cannot append more than 16 MiB or 65536 entries",
-			Hint: "Use COPY outside of a transaction to append more: it is not atomic."}
+			Hint: "To append more, send a COPY by itself, outside of a transaction block."}
 	}
 	g.payloads = append(g.payloads, payload)
 	g.bytes += len(payload)

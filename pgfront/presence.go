@@ -44,7 +44,7 @@ func (p *presence) check(ctx context.Context) error {
 	if silence == settings.Unlimited {
 		silence = settings.DefaultAppendTimeout
 	}
-	if now.Sub(p.looked) < silence/4 && now.Sub(p.seen) < silence {
+	if s.shared.outlivesClient || now.Sub(p.looked) < silence/4 && now.Sub(p.seen) < silence {
 		return nil
 	}
 	peer, known := s.conn.Peer()

@@ -2,7 +2,6 @@ package pgfront_test
 
 import (
 	"context"
-	"errors"
 	"io"
 	"strings"
 	"testing"
@@ -233,18 +232,14 @@ func TestRevokeCopy(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	eventually(t, boss, "true", "SELECT (count(*) > 0)::text FROM s")
 	exec(t, boss, "REVOKE INSERT ON s FROM anna")
 	for {
 		if _, err := rows.Write(line); err != nil {
 			break
 		}
 	}
-	// The claim ends with the right, and a group that is in flight then has an unknown outcome.
-	err := <-ended
-	if told, _ := errors.AsType[*pgconn.PgError](err); told == nil || told.Code != "08007" {
-		wantError(t, "COPY", err, "42501")
-	}
+	wantError(t, "COPY", <-ended, "42501")
+	eventually(t, boss, "0", "SELECT count(*)::text FROM s")
 }
 
 // TestDropRole: a role that is dropped has no sessions any more.

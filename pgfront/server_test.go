@@ -24,6 +24,7 @@ import (
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/pgfront"
+	"github.com/walle-log/walle/pgfront/query/tempfile"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/sequencer"
 )
@@ -117,6 +118,7 @@ func (s *served) openArchive(c *catalog.Catalog, node *enginetest.Node) *archive
 func (s *served) listen(c *catalog.Catalog, jobs *control.Jobs, service *archive.Service, node *enginetest.Node) {
 	t := s.t
 	config := pgfront.Config{Catalog: c, Remote: jobs.Remote, Quotas: jobs.Quotas, Engine: node.Engine, Peers: node.Net, Node: node.Peer.Name, Version: "test", MaxConnections: 20, ReleaseTimeout: time.Second}
+	config.Temp = tempfile.NewSpace(t.TempDir(), func() (int64, error) { return 1 << 30, nil })
 	if os.Getenv("WALLE_TEST_LOG") != "" {
 		config.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}

@@ -11,7 +11,7 @@ func newStatementTable() statementTable {
 		// Appending
 		planned(planInsert, perObject, writes|queries),
 		planned(planRestore, perObject, ddl).when(isRestore),
-		planned(planCopy, perObject, writes|closesGroup|queries).when(isCopyFrom),
+		planned(planCopy, perObject, writes|queries).when(isCopyFrom),
 		planned(planClaim, perObject, audited|closesGroup),
 		planned(planRenew, perObject, none),
 		task(releaseStream, perObject, audited|closesGroup),

@@ -2,17 +2,17 @@ package main
 
 // bulkMutants make COPY and walle load store other rows than the user expects.
 func bulkMutants() []mutant {
-	const prefix, atomic = "a failed COPY leaves a prefix", "a COPY into a table is atomic while it fits"
-	failed, waits := test{"pgfront", "^TestFailedCopyLeavesPrefix$"}, test{"pgfront", "^TestCopyWaitsForBuffer$"}
+	const atomic = "only a fault leaves a part of a COPY"
+	failed, begun := test{"pgfront", "^TestFailedCopyLeavesNothing$"}, test{"pgfront", "^TestCopyThatHasBegun$"}
 	return []mutant{
-		{name: "bulk: COPY goes on after a duplicate key", dir: "pgfront", file: "copy_groups.go", rests: prefix, test: failed,
-			old: "p.desc.Schema.HasUniqueKey() || ", new: ""},
-		{name: "bulk: COPY into a table appends group by group", dir: "pgfront", file: "copy_buffer.go", rests: atomic, test: failed,
-			old: " || p.desc.Schema.IsTable()", new: ""},
-		{name: "bulk: the wait for memory ends a COPY's atomicity", dir: "pgfront", file: "copy_buffer.go", rests: atomic, test: waits,
-			old: "b.until = time.Now().Add(left)", new: "_ = left"},
-		{name: "bulk: a silent client's rows stay in the buffer", dir: "pgfront", file: "copy_in.go", rests: atomic,
-			test: test{"pgfront", "^TestOpenCopyAppends$"}, old: "setReadDeadline(in.buffer.until)", new: "setReadDeadline(time.Time{})"},
+		{name: "bulk: COPY does not compare its groups with each other", dir: "pgfront", file: "copy_keys.go", rests: atomic, test: failed,
+			old: "if conflict == nil {", new: "if conflict == nil || err == nil {"},
+		{name: "bulk: COPY does not compare its keys with the stream", dir: "pgfront", file: "copy_keys.go", rests: atomic, test: failed,
+			old: "if last != 0 {", new: "if last != 0 && false {"},
+		{name: "bulk: a cancellation stops a COPY that has begun to append", dir: "pgfront", file: "copy_groups.go", rests: atomic, test: begun,
+			old: "context.WithoutCancel(ctx)", new: "ctx"},
+		{name: "bulk: a long COPY lets its lease expire", dir: "pgfront", file: "copy_in.go", rests: "a COPY keeps its claim",
+			test: test{"pgfront", "^TestLongCopyKeepsClaim$"}, old: "return renewClaim(ctx, in.session, in.group.claim)", new: "return nil"},
 		{name: "bulk: a row with an unknown key is loaded as a document", dir: "cmd/walle/load/table", file: "fields.go",
 			rests: "fields go to their columns", test: test{"cmd/walle/load", "^TestRowsOrDocuments$"},
 			old: " || known > 1", new: ""},

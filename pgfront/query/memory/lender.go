@@ -61,8 +61,7 @@ type line struct {
 
 func newLender(node *Limit, transit int64) *lender {
 	return &lender{node: node, created: time.Now(), promised: make(map[int64]int64), desks: [purposes]desk{
-		Copy: {floor: transit / 2}, Rows: {floor: transit / 2},
-		Message: {floor: transit}, Read: {floor: transit / 2}, Serve: {floor: transit / 4}, Ahead: {floor: transit / 4},
+		Copy: {floor: transit / 2}, Message: {floor: transit}, Read: {floor: transit / 2}, Serve: {floor: transit / 4}, Ahead: {floor: transit / 4},
 		Work: {floor: max(node.quarter(), leastWorkspaces*WorkspaceBytes)}, Spill: {floor: leastWorkspaces * WorkspaceBytes},
 	}}
 }
@@ -103,11 +102,9 @@ func (l *lender) lendFloorLocked(n *Loan, bytes int64) bool {
 func (l *lender) overdrawLocked(n *Loan, bytes int64) bool {
 	bound, role := l.node.Bytes, n.Account.role
 	switch {
-	case n.Purpose == Rows: // their append takes several times as much
-		bound = l.node.quarter()
 	case n.Purpose == Ahead:
 		bound = l.node.half()
-	case n.Purpose == Copy: // clients may take longer than two periods to fill these, and the append needs room too
+	case n.Purpose == Copy: // these may be in use for longer than two periods, and the append needs room too
 		bound -= l.copying + l.node.quarter()
 	case n.Purpose == Work && role.working < ownWorkspaces*WorkspaceBytes:
 		bound = math.MaxInt64

@@ -13,8 +13,7 @@ import (
 type Purpose int
 
 const (
-	Copy    Purpose = iota // all the rows that an atomic COPY can keep back
-	Rows                   // those that it has kept so far. Nothing waits for them
+	Copy    Purpose = iota // the rows that a COPY reads back from its spool
 	Message                // a large message of a client
 	Work                   // the buffers of a long statement: see Workspace
 	Spill                  // the same for any other statement that spills. Nothing waits for them
@@ -25,7 +24,7 @@ const (
 )
 
 // isOptional reports whether the borrower has another way if it is refused.
-func (p Purpose) isOptional() bool { return p == Rows || p == Ahead }
+func (p Purpose) isOptional() bool { return p == Ahead }
 
 // Loan is memory that is admitted before it is filled, and repaid when its content has been passed on. One goroutine at
 // a time calls it. It must not be copied after its first use.

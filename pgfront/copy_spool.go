@@ -1,0 +1,104 @@
+package pgfront
+
+import (
+	"encoding/binary"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query/tempfile"
+)
+
+// A COPY spools its rows, and later appends them, in chunks of at most so many bytes or rows. A larger row is a chunk by
+// itself.
+const (
+	copyChunkBytes = 512 << 10
+	copyChunkRows  = 8192
+)
+
+// copySpool keeps the rows of a COPY in a temporary file until all of them have arrived.
+type copySpool struct {
+	file   *tempfile.Spool // nil if the node has no place for temporary files
+	chunks []copyChunk
+	buffer []byte
+
+	rows, bytes  int // of all chunks
+	largestChunk int
+}
+
+// copyChunk is some entries, each behind its length.
+type copyChunk struct {
+	tempfile.Extent
+	rows int
+}
+
+// newCopySpool makes no file yet. The caller must close the spool.
+func newCopySpool(s *session) *copySpool {
+	if s.temp == nil {
+		return new(copySpool)
+	}
+	return &copySpool{file: tempfile.NewSpool(s.temp, s.settings.TempFileLimit())}
+}
+
+// write adds a chunk.
+func (sp *copySpool) write(payloads [][]byte) error {
+	if sp.file == nil {
+		return explainSpool(pgerror.Newf(pgerrcode.DiskFull, "this node has no temporary files"))
+	}
+	data := sp.buffer[:0]
+	for _, p := range payloads {
+		data = append(binary.AppendUvarint(data, uint64(len(p))), p...)
+		sp.bytes += len(p)
+	}
+	if cap(data) <= 2*copyChunkBytes {
+		sp.buffer = data
+	}
+	e, err := sp.file.Write(data)
+	sp.chunks = append(sp.chunks, copyChunk{e, len(payloads)})
+	sp.rows, sp.largestChunk = sp.rows+len(payloads), max(sp.largestChunk, len(data))
+	return explainSpool(err)
+}
+
+// read returns the entries of a chunk, which the caller owns.
+func (sp *copySpool) read(c copyChunk) ([][]byte, error) {
+	data, err := sp.file.Read(c.Extent, nil)
+	if err != nil {
+		return nil, err
+	}
+	payloads := make([][]byte, c.rows)
+	for i := range payloads {
+		size, n := binary.Uvarint(data)
+		payloads[i], data = data[n:][:size:size], data[n:][size:]
+	}
+	return payloads, nil
+}
+
+// row returns one entry. The first has the number 0.
+func (sp *copySpool) row(n int) ([]byte, error) {
+	chunks := sp.chunks
+	for ; n >= chunks[0].rows; chunks = chunks[1:] {
+		n -= chunks[0].rows
+	}
+	payloads, err := sp.read(chunks[0])
+	if err != nil {
+		return nil, err
+	}
+	return payloads[n], nil
+}
+
+func (sp *copySpool) fitsGroup() bool { return sp.rows <= maxGroupRows && sp.bytes <= maxGroupBytes }
+
+func (sp *copySpool) close() {
+	if sp.file != nil {
+		_ = sp.file.Close() // nothing depends on its content any more
+	}
+}
+
+// explainSpool replaces the hint for a lack of room, which is meant for queries.
+func explainSpool(err error) error {
+	if !pgerror.HasCode(err, pgerrcode.DiskFull) && !pgerror.HasCode(err, pgerrcode.ConfigurationLimitExceeded) {
+		return err
+	}
+	return err.(*pgerror.Error).WithHint(nothingAppended + "COPY keeps its rows in a temporary file until it has checked all of them. " +
+		"Copy fewer rows at a time, or use walle load, which needs no such file.")
+}

@@ -1,0 +1,142 @@
+// Package keycheck finds the first of any number of rows that repeats a key, or does not have its key's next version.
+//
+// It notes a hash of each key, and divides the notes among partitions, which a temporary file holds. All notes of a key
+// are in one partition, in the order of their rows, so each partition can be checked by itself.
+package keycheck
+
+import (
+	"context"
+	"encoding/binary"
+	"hash/maphash"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/turn"
+	"github.com/walle-log/walle/pgfront/query/tempfile"
+)
+
+const (
+	partitions  = 256
+	bufferBytes = 16 << 10 // of each partition
+	passNotes   = 1 << 17  // a partition with more notes is read several times, each time for a share of its keys
+
+	// Bytes is about the most memory that a Check needs.
+	Bytes = partitions*bufferBytes + 64*passNotes
+)
+
+// Use is one key of one row. A unique key has the versions 1 and 0.
+type Use struct {
+	Row     int64
+	Further int   // see state.KeyValue
+	Version int64 // that the row gives; 0 for the next one
+	Stored  int64 // the key's version in the stream. Only that of the key's first row counts
+}
+
+// Conflict is a use whose version is not Next.
+type Conflict struct {
+	Use
+	Next int64
+}
+
+// Check is given all keys of some rows, in the order of the rows.
+type Check struct {
+	spool      *tempfile.Spool
+	seeds      [2]maphash.Seed
+	partitions [partitions]partition
+	passNotes  int
+}
+
+type partition struct {
+	extents []tempfile.Extent
+	buffer  []byte // the notes after those
+	notes   int
+}
+
+// hash stands for a key. Two keys with the same hash would give a false conflict, which needs about 2^64 keys.
+type hash [2]uint64
+
+// New returns a check that adds to a spool whatever does not fit its buffers.
+func New(spool *tempfile.Spool) *Check {
+	return &Check{spool: spool, seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, passNotes: passNotes}
+}
+
+// Add notes that a row has a key.
+func (c *Check) Add(key state.KeyValue, row, version, stored int64) error {
+	h := hash{maphash.Comparable(c.seeds[0], key), maphash.Comparable(c.seeds[1], key)}
+	p := &c.partitions[h[0]%partitions]
+	p.buffer = appendNote(p.buffer, h, Use{row, key.Further, version, stored})
+	p.notes++
+	if len(p.buffer) < bufferBytes-maxNoteBytes {
+		return nil
+	}
+	e, err := c.spool.Write(p.buffer)
+	p.extents, p.buffer = append(p.extents, e), p.buffer[:0]
+	return err
+}
+
+// First returns the conflict with the lowest row, or nil.
+func (c *Check) First(ctx context.Context) (first *Conflict, err error) {
+	type versions struct{ stored, last int64 }
+	seen, buf := make(map[hash]versions), make([]byte, bufferBytes)
+	for i := range c.partitions {
+		p := &c.partitions[i]
+		passes := uint64(p.notes/c.passNotes + 1)
+		for pass := range passes {
+			clear(seen)
+			err := c.read(ctx, p, buf, func(h hash, u Use) {
+				if h[1]%passes != pass {
+					return
+				}
+				v, ok := seen[h]
+				if !ok {
+					v = versions{u.Stored, u.Stored}
+				}
+				v.last++
+				seen[h], u.Stored = v, v.stored
+				if u.Version != 0 && u.Version != v.last && (first == nil || u.Row < first.Row) {
+					first = &Conflict{u, v.last}
+				}
+			})
+			if err != nil {
+				return nil, err
+			}
+		}
+	}
+	return first, nil
+}
+
+// read visits the notes of a partition.
+func (c *Check) read(ctx context.Context, p *partition, buf []byte, visit func(hash, Use)) error {
+	for _, e := range p.extents {
+		notes, err := c.spool.Read(e, buf)
+		if err != nil {
+			return err
+		}
+		visitNotes(notes, visit)
+	}
+	visitNotes(p.buffer, visit)
+	turn.Step(ctx)
+	return ctx.Err()
+}
+
+const maxNoteBytes = 16 + 4*binary.MaxVarintLen64
+
+func appendNote(notes []byte, h hash, u Use) []byte {
+	notes = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(notes, h[0]), h[1])
+	for _, n := range [...]int64{u.Row, int64(u.Further), u.Version, u.Stored} {
+		notes = binary.AppendUvarint(notes, uint64(n))
+	}
+	return notes
+}
+
+func visitNotes(notes []byte, visit func(hash, Use)) {
+	number := func() int64 {
+		n, size := binary.Uvarint(notes)
+		notes = notes[size:]
+		return int64(n)
+	}
+	for len(notes) > 0 {
+		h := hash{binary.LittleEndian.Uint64(notes), binary.LittleEndian.Uint64(notes[8:])}
+		notes = notes[16:]
+		visit(h, Use{Row: number(), Further: int(number()), Version: number(), Stored: number()})
+	}
+}

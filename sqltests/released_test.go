@@ -2,10 +2,10 @@ package sqltests_test
 
 import (
 	"flag"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -17,31 +17,55 @@ var released = flag.String("released", "", "run the scripts of a release, whose 
 // differencesFile lists the records of the last release's scripts that have another outcome on purpose.
 const differencesFile = "testdata/differences"
 
-// unlistedDifferences returns the problems of a released script that differencesFile does not excuse. The test fails if
-// that file lists one that the script does not have.
-func unlistedDifferences(t *testing.T, script string, problems []sqltests.Problem) []sqltests.Problem {
+// difference is a line of differencesFile.
+type difference struct {
+	line    int
+	outcome string
+	isLast  bool // the records behind it depend on the former outcome, so they do not run
+}
+
+// differences are those of one script.
+type differences []difference
+
+func differencesOf(t *testing.T, script string) (list differences) {
+	if *released == "" {
+		return nil
+	}
 	text, err := os.ReadFile(differencesFile)
-	if err != nil {
-		t.Fatal(err)
-	}
+	noError(t, err)
 	name, err := filepath.Rel(*released, script)
-	if err != nil {
-		t.Fatal(err)
-	}
+	noError(t, err)
 	for line := range strings.Lines(string(text)) {
-		if !strings.HasPrefix(line, name+":") {
+		line, ok := strings.CutPrefix(strings.TrimSpace(line), name+":")
+		if !ok {
 			continue
 		}
-		fields := strings.Split(strings.TrimSpace(line), " | ")
-		if len(fields) != 3 {
+		fields := strings.Split(line, " | ")
+		number, isLast := strings.CutSuffix(fields[0], "+")
+		n, err := strconv.Atoi(number)
+		if err != nil || len(fields) != 3 {
 			t.Fatalf("%s: %q needs a record, its new outcome and a reason", differencesFile, line)
 		}
-		record, outcome := fields[0], fields[1]
-		isListed := func(p sqltests.Problem) bool {
-			return fmt.Sprint(name, ":", p.Line) == record && strings.Contains(p.Complaint, outcome)
-		}
+		list = append(list, difference{n, fields[1], isLast})
+	}
+	return list
+}
+
+// cut removes the records that do not run, and reports whether there are any.
+func (list differences) cut(script *sqltests.Script) bool {
+	i := slices.IndexFunc(list, func(d difference) bool { return d.isLast })
+	if i >= 0 {
+		script.Records = slices.DeleteFunc(script.Records, func(r sqltests.Record) bool { return r.Line > list[i].line })
+	}
+	return i >= 0
+}
+
+// unlisted returns the problems that the list does not excuse. The test fails if it has one that the script has not.
+func (list differences) unlisted(t *testing.T, problems []sqltests.Problem) []sqltests.Problem {
+	for _, d := range list {
+		isListed := func(p sqltests.Problem) bool { return p.Line == d.line && strings.Contains(p.Complaint, d.outcome) }
 		if !slices.ContainsFunc(problems, isListed) {
-			t.Errorf("%s: %s does not have the outcome %q", differencesFile, record, outcome)
+			t.Errorf("%s: line %d does not have the outcome %q", differencesFile, d.line, d.outcome)
 		}
 		problems = slices.DeleteFunc(problems, isListed)
 	}

@@ -108,11 +108,12 @@ func runScripts(t *testing.T, target sqltests.Target, names []string, rewritten 
 			if reason := script.Skips(target); reason != "" {
 				t.Skip(reason)
 			}
-			target := target
+			target, known := target, differencesOf(t, name)
+			leavesObjects := known.cut(script)
 			switch empty := script.NeedsEmptyDatabase() && dsns == nil; {
 			case empty && target.System == "postgresql":
 				target = oracle(t).Target(target.Protocol)
-			case empty, script.ActsOnNodes(), script.SetsPassword() && target.System == "walle" && dsns == nil:
+			case empty, leavesObjects, script.ActsOnNodes(), script.SetsPassword() && target.System == "walle" && dsns == nil:
 				if !*rewrite {
 					t.Parallel() // it mostly waits for leases and timeouts
 				}
@@ -126,10 +127,7 @@ func runScripts(t *testing.T, target sqltests.Target, names []string, rewritten 
 				}
 				return
 			}
-			if *released != "" {
-				problems = unlistedDifferences(t, name, problems)
-			}
-			for _, p := range problems {
+			for _, p := range known.unlisted(t, problems) {
 				t.Errorf("%s", p)
 			}
 		})

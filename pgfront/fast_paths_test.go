@@ -108,7 +108,7 @@ func newScanFixture(t *testing.T) *scanFixture {
 		n.Stop()
 		n.Start()
 	}
-	f.served = &served{t: t, nodes: nodes, newest: state.Version9, archive: &archivetest.Store{}}
+	f.served = &served{t: t, nodes: nodes, newest: state.Version10, archive: &archivetest.Store{}}
 	f.served.options = append(f.served.options, func(c *pgfront.Config) {
 		if f.meters == nil {
 			f.meters = metrics.New()
@@ -173,7 +173,9 @@ func (f *scanFixture) expectSame(with, fast, plain string) {
 	got := f.answer(strings.ReplaceAll(fast, "<s>", "s"))
 	exec(f.t, f.conn, "SET max_parallel_workers_per_gather = 0")
 	want := f.answer(plainForm.Replace(plain))
-	if code := want[strings.LastIndexByte(want, '\n')+1:]; code != "" && code != "22012" {
+	if code := want[strings.LastIndexByte(want, '\n')+1:]; code == "0A000" && f.conn.PgConn().TxStatus() == 'T' {
+		return // the plain form needs the ids of the transaction's own rows, which a shortcut may exclude
+	} else if code != "" && code != "22012" {
 		f.t.Errorf("seed %d with %s: %s fails with %s", f.seed, with, plain, code)
 	} else if got != want {
 		f.t.Errorf("seed %d with %s: %s\n%s", f.seed, with, fast, difference(got, want))

@@ -172,7 +172,7 @@ func TestEmptyQueryPins(t *testing.T) {
 	})
 }
 
-// Reads that time out before their node gives up on a majority must not fail for ever.
+// Reads that time out before their node gives up on a majority must soon be told to try another node.
 func TestImpatientReadsWithoutMajority(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		s := serve(t, 3)
@@ -182,6 +182,7 @@ func TestImpatientReadsWithoutMajority(t *testing.T) {
 		for range 5 {
 			_, _ = reader.Exec(t.Context(), "TABLE s") // the first ones time out
 		}
-		exec(t, reader, "TABLE s")
+		_, err := reader.Exec(t.Context(), "TABLE s")
+		wantError(t, "the sixth read", err, "57P03")
 	})
 }

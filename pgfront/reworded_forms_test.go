@@ -42,8 +42,9 @@ func TestRewordedForms(t *testing.T) {
 		}
 		expect("WITH w AS (SELECT * FROM s WHERE n < 0) SELECT n FROM w WHERE entry_id = (VALUES (1), (2))", "")
 
-		exec(t, f.conn, "BEGIN", "INSERT INTO s (k, version) VALUES (7, 61)")
-		expect("SELECT min(entry_id), max(version) FROM s WHERE k = 7", "[\"1\" \"61\"]\n")
+		exec(t, f.conn, "BEGIN", "INSERT INTO s (k, version) VALUES (7, 61)", "SAVEPOINT own")
+		expect("SELECT min(entry_id), max(version) FROM s WHERE k = 7", "0A000")
+		expect("SELECT min(version), max(version) FROM s WHERE k = 7", "[\"1\" \"61\"]\n")
 		expect("SELECT max(version) FROM (SELECT * FROM s) x WHERE k = 7", "[\"61\"]\n")
 	})
 }

@@ -12,7 +12,7 @@ func definitionMutants() []mutant {
 		{name: "define: new columns are not awaited", dir: "catalog/state", file: "define.go", rests: whole, test: folds,
 			old: "out.Pending == nil", new: "false"},
 		{name: "define: a renamed column comes back", dir: "pgfront/definition", file: "columns.go", rests: harmless,
-			test: test{"pgfront", "^TestDefineAfterRename$"}, old: "c.snapshot.ColumnKnownAs(c.desc, def.Name) >= 0", new: "false"},
+			test: test{"pgfront", "^TestDefineAfterRename$"}, old: "c.snapshot.ColumnKnownAs(c.desc, name) >= 0", new: "false"},
 		{name: "define: a removed limit comes back", dir: "pgfront/definition", file: "compare.go", rests: harmless,
 			test: test{"pgfront", "^TestDefineAfterLiftedLimit$"}, old: "has == 0 && had > 0", new: "false"},
 		{name: "define: a retention is shortened", dir: "pgfront/definition", file: "compare.go", rests: harmless,

@@ -65,9 +65,11 @@ type deliveriesView struct {
 	Next       string // the entry after which the next page begins; "" on the last page
 }
 
-// loadDeliveries lists the oldest entries that are with a worker, or wait for another attempt.
+// loadDeliveries lists the entries that are with a worker, or wait for another attempt. It shares its page with
+// loadParked, so its position has another name.
 func loadDeliveries(ctx context.Context, s *session, q params) (any, error) {
-	return some(selectDeliveries(ctx, s, q.Get("consumer"), "state <> 'parked'"))
+	after, _ := strconv.ParseInt(q.Get("out_after"), 10, 64) // otherwise the first page
+	return some(selectDeliveries(ctx, s, q.Get("consumer"), fmt.Sprint("state <> 'parked' AND entry_id > ", after)))
 }
 
 type parkedView struct {

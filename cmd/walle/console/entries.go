@@ -2,8 +2,8 @@ package console
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"hash/crc32"
 	"strconv"
 	"strings"
 	"time"
@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	entriesPerPage = 50
+	entriesPerPage  = 50
+	followedEntries = 300 // that the live tail keeps on the screen
 	// A list shows the beginning of each value, and less with many columns. An opened entry shows more.
 	previewBytes    = 512
 	previewRowBytes = 32 << 10
@@ -32,9 +33,10 @@ type entry struct {
 // read returns at most limit entries of a search.
 func (t *table) read(ctx context.Context, s search, d display, limit int) (entries []entry, err error) {
 	declared := t.columns[entryColumns:]
-	targets := []string{"entry_id", "term", "to_char(appended_at, 'YYYY-MM-DD HH24:MI:SS.MS')"}
+	targets := []string{"entry_id", "term", "to_char(appended_at, 'YYYY-MM-DD HH24:MI:SS.US')"}
 	for _, c := range declared {
-		format := "left(%s::text, %d)"
+		// concat prints a value as psql does. A cast to text would add /32 to an inet, and cut the blanks off a char(n).
+		format := "CASE WHEN %[1]s IS NOT NULL THEN left(concat(%[1]s), %[2]d) END"
 		if c.OID == pgtype.ByteaOID {
 			format = "substr(%s, 1, %d)"
 		}
@@ -42,9 +44,6 @@ func (t *table) read(ctx context.Context, s search, d display, limit int) (entri
 	}
 	sql := fmt.Sprintf("%s LIMIT %d", t.query(strings.Join(targets, ", "), s), limit)
 	err = t.session.eachRow(ctx, sql, func(row [][]byte) error {
-		if len(row) != len(targets) || len(entries) == limit {
-			return errNoCondition
-		}
 		fields := d.fields(declared, row[entryColumns:])
 		entries = append(entries, entry{ID: string(row[0]), Term: string(row[1]), Time: string(row[2]), Fields: fields})
 		return nil
@@ -52,28 +51,25 @@ func (t *table) read(ctx context.Context, s search, d display, limit int) (entri
 	return entries, err
 }
 
-// errNoCondition is for a text that closes the parenthesis around it, and changes the rest of the query.
-var errNoCondition = errors.New("the filter must be one condition")
-
 // preview is how a list shows values.
 func (t *table) preview(view string) display {
 	return display{view: view, maxBytes: min(previewBytes, previewRowBytes/len(t.columns)), oneLine: true}
 }
 
-// page returns a page of a search, and the part of its span that is left for the next one.
-func (t *table) page(ctx context.Context, s search, view string) (entries []entry, rest span, err error) {
+// page returns at most limit entries of a search, and the part of its span that is left for the next page.
+func (t *table) page(ctx context.Context, s search, view string, limit int) (entries []entry, rest span, err error) {
 	d := t.preview(view)
 	began := time.Now()
 	rest = s.within
 	for size := int64(firstWindow); !rest.empty() && time.Since(began) < searchTime; size *= 2 {
 		s.within = rest.window(size, s.oldestFirst)
-		found, err := t.read(ctx, s, d, entriesPerPage-len(entries))
+		found, err := t.read(ctx, s, d, limit-len(entries))
 		entries = append(entries, found...)
 		if err != nil {
 			return nil, rest, err
 		}
-		if len(entries) == entriesPerPage {
-			last, err := strconv.ParseInt(entries[entriesPerPage-1].ID, 10, 64)
+		if len(entries) == limit {
+			last, err := strconv.ParseInt(entries[limit-1].ID, 10, 64)
 			return entries, rest.beyond(span{last, last}, s.oldestFirst), err
 		}
 		rest = rest.beyond(s.within, s.oldestFirst)
@@ -88,6 +84,14 @@ func (s span) window(size int64, ascending bool) span {
 		return span{s.From, s.From + size}
 	}
 	return span{s.To - size, s.To}
+}
+
+// startingAt returns the part of a span from an id on, in the order of reading.
+func (s span) startingAt(id int64, ascending bool) span {
+	if ascending {
+		return span{max(s.From, id), s.To}
+	}
+	return span{s.From, min(s.To, id)}
 }
 
 // beyond returns what comes after a part of a span, in the order of reading.
@@ -105,12 +109,34 @@ type entriesView struct {
 	ByKey      string // the condition, if the user has given a key
 	Next       int64  // the entry at which the next page starts; 0 if there is none
 	Unsearched int64  // entries that are left, if the search has stopped before the page was full
+	Cursor     string // the parameter "after" of the live tail's next poll
 	Joins      bool   // these are all entries since the parameter "after"
+	Passed     *span  // entries since the parameter "after" that are not shown, because of their number or a trim
 }
 
-// loadEntries shows a page of entries. The live tail passes "after", the last entry that it has considered, and gets
-// only newer ones. Polling costs a few cheap queries a second. Unlike a TAIL, it survives the loss of its node without
-// more code, and a busy stream cannot flood the browser.
+// MaxRows is how many rows the live tail keeps.
+func (entriesView) MaxRows() int { return followedEntries }
+
+// cursor names the stream's last entry, and the stream with its columns.
+func (t *table) cursor() string { return fmt.Sprint(t.shape(), t.kept.To) }
+
+func (t *table) shape() string {
+	return fmt.Sprintf("%d:%x:", t.oid, crc32.ChecksumIEEE(fmt.Append(nil, t.columns)))
+}
+
+// maybeFollowed returns the entry of a cursor, unless newer entries do not fit to the rows that were shown with it.
+func (t *table) maybeFollowed(cursor string) (id int64, ok bool) {
+	digits, same := strings.CutPrefix(cursor, t.shape())
+	id, err := strconv.ParseInt(digits, 10, 64)
+	return id, same && err == nil && id <= t.kept.To
+}
+
+// loadEntries shows a page of entries. "page" is the entry at which it begins. That is no part of the search, so an
+// export and a new search leave it out.
+//
+// The live tail passes "after", the cursor of its last poll, and gets only newer entries. Polling costs a few cheap
+// queries a second. Unlike a TAIL, it survives the loss of its node without more code, and a busy stream cannot flood
+// the browser.
 func loadEntries(ctx context.Context, s *session, q params) (any, error) {
 	t, err := openTable(ctx, s, q)
 	if err != nil {
@@ -120,24 +146,30 @@ func loadEntries(ctx context.Context, s *session, q params) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	after, err := strconv.ParseInt(q.Get("after"), 10, 64)
-	following := err == nil && after <= t.kept.To
-	if following {
-		wanted.within.From = max(wanted.within.From, after+1)
+	oldest, limit := wanted.within.From, entriesPerPage
+	if id, err := strconv.ParseInt(q.Get("page"), 10, 64); err == nil {
+		wanted.within = wanted.within.startingAt(id, wanted.oldestFirst)
 	}
-	entries, rest, err := t.page(ctx, wanted, q.Get("view"))
-	view := entriesView{Columns: t.columns[entryColumns:], Entries: entries, Kept: t.kept}
-	view.Joins = following && rest.empty()
+	after, following := t.maybeFollowed(q.Get("after"))
+	if following {
+		wanted.within.From, limit = max(oldest, after+1), followedEntries
+	}
+	entries, rest, err := t.page(ctx, wanted, q.Get("view"), limit)
+	view := entriesView{Columns: t.columns[entryColumns:], Entries: entries, Kept: t.kept, Cursor: t.cursor()}
+	view.Joins = following && rest.To <= after
+	if following && !view.Joins && after > 0 {
+		view.Passed = &span{after + 1, rest.To}
+	}
 	if wanted.byKey {
 		view.ByKey = wanted.where
 	}
 	switch {
 	case wanted.oldestFirst && !rest.empty():
 		view.Next = rest.From
-	case !wanted.oldestFirst && rest.To >= t.kept.From:
+	case !wanted.oldestFirst && rest.To >= oldest:
 		view.Next = rest.To
 	}
-	if len(entries) < entriesPerPage && !rest.empty() {
+	if len(entries) < limit && !rest.empty() {
 		view.Unsearched = rest.To - rest.From + 1
 	}
 	return some(view, err)

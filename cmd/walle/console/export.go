@@ -118,9 +118,6 @@ func (t *table) send(ctx context.Context, d *download, s search, limit string) e
 	}
 	err := t.session.eachRow(ctx, t.query(strings.Join(names, ", "), s)+" LIMIT "+limit, func(values [][]byte) error {
 		entry.Values = values
-		if len(values) != len(t.columns) {
-			return errNoCondition
-		}
 		if d.pending = d.format.entry(entry, d.pending); len(d.pending) < exportChunk {
 			return nil
 		}

@@ -26,8 +26,9 @@ func keyColumn(ctx context.Context, s *session, stream string, columns []column)
 }
 
 var (
-	signOfCondition = regexp.MustCompile(`(?i)[=<>~?'"()]|::|&&|@@|--|/\*|^(true|false)$|` +
-		`(^|\s)(and|or|not|is|isnull|notnull|like|ilike|similar|between|case)(\s|$)`)
+	// A quote counts only at the beginning of a word: O'Neil is a key.
+	signOfCondition = regexp.MustCompile(`(?i)[=<>~?()]|(^|\s)['"]|::|&&|[@^]@|--|/\*|^(true|false)$|` +
+		`(^|\s)(and|or|not|is|isnull|notnull|like|ilike|similar|between|case)([\s'"]|$)`)
 	quoted = regexp.MustCompile(`^'[^']*'$|^"[^"]*"$`)
 )
 
@@ -71,7 +72,7 @@ func (t *table) keyCondition(ctx context.Context, text string) (string, error) {
 	if !t.key.textual() || t.local || namesColumn(text, t.columns) { // a local read has no index
 		return "", nil
 	}
-	// O'Brien and YQ== look like conditions. They are keys if the index has them.
+	// YQ== and Smith (Jr.) look like conditions. They are keys if the index has them.
 	condition := t.key.equals(text)
 	found, err := selectAll[struct{ ID int64 }](ctx, t.session,
 		fmt.Sprintf("SELECT entry_id FROM %s WHERE %s LIMIT 1", t.relation, condition))

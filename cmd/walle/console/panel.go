@@ -66,7 +66,7 @@ func (c *Console) servePanel(name string, timeout time.Duration, load loader) ht
 func (s *session) explain(err error, timeout time.Duration, q params) error {
 	_, explained := errors.AsType[*problem](err)
 	switch {
-	case err == nil || explained || errors.Is(err, errNoCondition):
+	case err == nil || explained:
 		return err
 	case errors.Is(err, context.DeadlineExceeded):
 		return &problem{

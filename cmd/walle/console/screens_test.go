@@ -31,6 +31,11 @@ func TestBrowser(t *testing.T) {
 	w.run(t, "markup", testMarkup)
 	w.run(t, "control characters", testControlCharacters)
 	w.run(t, "other origins", testOtherOrigins)
+	w.run(t, "exact values", testExactValues)
+	w.run(t, "export", testExport)
+	w.run(t, "writes", testWrites)
+	w.run(t, "many deliveries", testManyDeliveries)
+	w.run(t, "bursts", testFollowBursts)
 	w.run(t, "live tail", testLiveTail)
 	w.run(t, "hung node", testHungNode)
 	w.run(t, "no majority", testNoMajority)
@@ -333,6 +338,7 @@ func (u user) seeNewest(id int) {
 
 // The live tail shows each new entry once, and after a flood the newest ones.
 func testLiveTail(u user) {
+	u.sql(createVisits, insertVisits(1, 60)) // for testHungNode
 	u.open("/stream", "stream", "orders")
 	u.seeEntries(3000, 2951)
 	u.keys("f")
@@ -346,8 +352,10 @@ func testLiveTail(u user) {
 // When the only node that the user has named hangs, the live tail goes on through another, and the overview names it.
 func testHungNode(u user) {
 	must(u.T, u.nodes.with("n1", func(n *launch.Node) error { return n.Freeze() }))
-	u.sql(insertOrders(4001, 4003))
-	u.seeNewest(4003)
+	u.sql(insertOrders(4001, 4120))
+	u.seeRows("SELECT entry_id, customer, amount, doc FROM orders ORDER BY entry_id DESC LIMIT 300")
+	u.until(`($("[name=stream]").value = "visits"), true`)
+	u.seeExport("true ORDER BY entry_id DESC")
 	u.keys("1")
 	u.see("#health", "The cluster is degraded")
 	u.see("[data-key=n1]", "Node hung")
@@ -372,6 +380,9 @@ func testNoMajority(u user) {
 	u.see("#summary", "No majority")
 	u.see("#verdict", "The cluster is down")
 	u.shoot("entries-down")
+	if got := u.exported(); !strings.Contains(got, "Nothing was exported") {
+		u.Errorf("an export without a majority: %.300s", got)
+	}
 
 	u.open("/")
 	u.press("#demo [name=stop][value=n3]")

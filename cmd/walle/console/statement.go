@@ -5,9 +5,12 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/internal/pghost"
 )
 
 // Limits of the SQL page.
@@ -26,7 +29,8 @@ type result struct {
 	Columns []column
 	Rows    []resultRow
 	Tag     string
-	Cut     bool // it has more rows
+	Cut     bool   // it has more rows
+	Undone  string // says what has become of an INSERT's rows, unless they are committed
 }
 
 // resultRow is a row on one line, and its whole values unless that line shows them.
@@ -84,21 +88,60 @@ func (r *results) script(ctx context.Context, s *session, sql string) error {
 		_ = r.add(answers.ResultReader(), func() {}) // Close returns it again
 	}
 	err := answers.Close()
-	if _, answered := errors.AsType[*pgconn.PgError](err); answered {
+	if refusal, answered := errors.AsType[*pgconn.PgError](err); answered {
+		r.noteFailure(refusal)
 		return problemOf(err) // pool.read does not repeat this kind of error: earlier statements may have taken effect
 	}
 	if err != nil {
+		markInserts(r.afterLast("COMMIT"), perhapsRolledBack)
 		return &problem{
 			Title: "The outcome is unknown", Detail: "The node has not answered: " + err.Error() + ".",
 			Hint: "Check whether the statements took effect before you run them again.",
 		}
 	}
 	if s.conn.PgConn().TxStatus() != 'I' {
+		markInserts(r.afterLast("COMMIT"), perhapsRolledBack) // a statement such as CLAIM commits the rows before it
+		markInserts(r.afterLast("COMMIT", "BEGIN", "START TRANSACTION"), rolledBack)
 		return &problem{
 			Title: "The transaction was rolled back", Hint: "Each run is a session of its own. End it with COMMIT.",
 		}
 	}
 	return nil
+}
+
+// An INSERT gets its tag before its rows are committed, so the end of the run decides what the tag means.
+const (
+	rolledBack        = "was rolled back"
+	perhapsRolledBack = "may have been rolled back"
+)
+
+// noteFailure marks the INSERTs that an error has undone. Its fact batch_appended says which have stayed.
+func (r *results) noteFailure(e *pgconn.PgError) {
+	switch facts := strings.Fields(e.DataTypeName); {
+	case slices.Contains(facts, "batch_appended=all"):
+	case slices.Contains(facts, "batch_appended=some"), pghost.NodeFailed(e):
+		markInserts(r.afterLast("COMMIT"), perhapsRolledBack)
+	default:
+		markInserts(r.afterLast("COMMIT"), rolledBack)
+	}
+}
+
+// afterLast returns the results after the last one that has one of these tags, or else all.
+func (r *results) afterLast(tags ...string) []result {
+	for i, answer := range slices.Backward(r.List) {
+		if slices.Contains(tags, answer.Tag) {
+			return r.List[i+1:]
+		}
+	}
+	return r.List
+}
+
+func markInserts(list []result, undone string) {
+	for i := range list {
+		if strings.HasPrefix(list[i].Tag, "INSERT") {
+			list[i].Undone = undone
+		}
+	}
 }
 
 // add reads the answer to a statement. It calls full for each row that it has no room for.

@@ -5,9 +5,10 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
+
+	streamcmd "github.com/walle-log/walle/cmd/walle/stream"
 )
 
 // column is a column of a stream or of a result.
@@ -59,6 +60,7 @@ func (s span) empty() bool { return s.From > s.To }
 type table struct {
 	session  *session
 	relation string // quoted
+	oid      uint32 // tells the stream from an earlier one of the same name
 	columns  []column
 	key      *column // nil if there is none, or the page has no search
 	kept     span
@@ -69,7 +71,14 @@ type table struct {
 // a condition has done with set_config.
 func openTable(ctx context.Context, s *session, q params) (*table, error) {
 	t := &table{session: s, relation: relationOf(q.Get("stream")), local: q.Get("local") != ""}
-	var err error
+	begin := "BEGIN READ ONLY"
+	if !t.local {
+		begin += "; " + s.setConsistency()
+	}
+	err := s.exec(ctx, begin)
+	if err != nil {
+		return nil, err
+	}
 	if t.columns, err = listColumns(ctx, s, q.Get("stream")); err != nil {
 		return nil, err
 	}
@@ -78,15 +87,9 @@ func openTable(ctx context.Context, s *session, q params) (*table, error) {
 			return nil, err
 		}
 	}
-	begin := "BEGIN READ ONLY"
-	if !t.local {
-		begin += "; " + s.setConsistency()
-	}
-	if err := s.exec(ctx, begin); err != nil {
-		return nil, err
-	}
-	sql := s.note("SELECT coalesce(min(entry_id), 1), coalesce(max(entry_id), 0) FROM " + t.relation)
-	return t, s.conn.QueryRow(ctx, sql).Scan(&t.kept.From, &t.kept.To)
+	sql := s.note(fmt.Sprintf("SELECT coalesce(min(entry_id), 1), coalesce(max(entry_id), 0), %s::regclass::oid FROM %s",
+		literal(t.relation), t.relation))
+	return t, s.conn.QueryRow(ctx, sql).Scan(&t.kept.From, &t.kept.To, &t.oid)
 }
 
 // search says which entries are wanted, and in which order.
@@ -106,32 +109,38 @@ func (t *table) searchOf(ctx context.Context, q params) (search, error) {
 	}
 	if condition != "" {
 		s.where, s.byKey = condition, true
-	} else if err := checkNoSignal(s.where); err != nil {
+	} else if err := t.checkCondition(ctx, s.where); err != nil {
 		return s, err
 	}
 	start := strings.TrimSpace(q.Get("start"))
 	if start == "" {
 		return s, nil
 	}
+	if ago, ok := streamcmd.MaybeAgo(strings.TrimPrefix(start, "-")); ok { // the entries since then, in either order
+		s.within.From, err = t.entryAt(ctx, ago, true)
+		return s, err
+	}
 	id, err := strconv.ParseInt(strings.ReplaceAll(start, ",", ""), 10, 64)
 	if err != nil {
-		id, err = t.entryAt(ctx, start, s.oldestFirst)
+		id, err = t.entryAt(ctx, literal(start)+"::timestamptz", s.oldestFirst)
 	}
-	if s.oldestFirst {
-		s.within.From = max(s.within.From, id)
-	} else {
-		s.within.To = min(s.within.To, id)
-	}
+	s.within = s.within.startingAt(id, s.oldestFirst)
 	return s, err
 }
 
-// entryAt returns the first entry since a time, or else the last one until it. The time is a timestamp or an age, such
-// as 15m. If there is no such entry, the id is beyond the stream's.
-func (t *table) entryAt(ctx context.Context, when string, since bool) (id int64, err error) {
-	at := literal(when) + "::timestamptz"
-	if age, err := time.ParseDuration(when); err == nil {
-		at = fmt.Sprintf("now() - interval '%d milliseconds'", age.Abs().Milliseconds())
+// checkCondition refuses a text that is not one harmless condition. The node parses it here without the parentheses
+// that a search puts around it, so it cannot close them, and change the rest of that query.
+func (t *table) checkCondition(ctx context.Context, text string) error {
+	if err := checkNoSignal(text); err != nil || text == "" {
+		return err
 	}
+	_, err := t.session.conn.PgConn().Prepare(ctx, "", "SELECT entry_id FROM "+t.relation+" WHERE "+text, nil)
+	return err
+}
+
+// entryAt returns the first entry since a time, or else the last one until it. The time is in SQL. If there is no such
+// entry, the id is beyond the stream's.
+func (t *table) entryAt(ctx context.Context, at string, since bool) (id int64, err error) {
 	format, none := "appended_at <= %s ORDER BY entry_id DESC", int64(0)
 	if since {
 		format, none = "appended_at >= %s ORDER BY entry_id", t.kept.To+1

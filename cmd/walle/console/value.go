@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5/pgtype"
 )
@@ -32,8 +33,12 @@ type display struct {
 func (d display) value(c column, sent []byte) value {
 	data := decoded(c, sent)
 	v := value{Null: sent == nil, Cut: len(data) > d.maxBytes, Numeric: c.Numeric(), Long: len(data) > shortBytes}
-	data = data[:min(len(data), d.maxBytes)]
 	inHex := d.view == "hex" && (c.OID == pgtype.ByteaOID || c.textual())
+	if inHex {
+		data = data[:min(len(data), d.maxBytes)]
+	} else {
+		data = cutText(data, d.maxBytes)
+	}
 	switch {
 	case inHex && d.oneLine:
 		v.Text = fmt.Sprintf("% x", data)
@@ -48,6 +53,19 @@ func (d display) value(c column, sent []byte) value {
 		v.Members, _ = membersOf(tokensOf(data), 0)
 	}
 	return v
+}
+
+// cutText returns at most size bytes of a text, and does not cut a character in two.
+func cutText(text []byte, size int) []byte {
+	if len(text) <= size {
+		return text
+	}
+	for end := size; end >= 0 && end > size-utf8.UTFMax; end-- {
+		if utf8.RuneStart(text[end]) {
+			return text[:end]
+		}
+	}
+	return text[:size] // it is not UTF-8
 }
 
 // field is a value with its column, where a row is shown from top to bottom.

@@ -36,6 +36,7 @@ func TestShownValues(t *testing.T) {
 		{"[[1],\n\"<b>\u202e\"]", "", `[[1], "<b>\u202e"]`, `[«[«1], »"<b>\u202e"]»`},
 		{"[1,\n2]", "text", `[1,\n2]`, "[1,\n2]"},
 		{`{"a":`, "", `{"a":`, `{"a":`},
+		{"a" + strings.Repeat("€", 10), "", "a€€€€€€€€€…", "a€€€€€€€€€This is the first 64 KiB. An export has all of it."},
 		{`[1] 2`, "", `[1] 2`, `[1] 2`},
 		{`{"a":[true,"12345678901234567\n"]}`, "", `{"a": [true, "12345678901234567\…`,
 			`{«"a": [«true, "12345678901234567\»»This is the first 64 KiB. An export has all of it.`},

@@ -47,12 +47,17 @@ func (m *Moment) Type() string { return "time" }
 // IsSet reports whether the flag was given.
 func (m *Moment) IsSet() bool { return m.text != "" }
 
+// MaybeAgo returns SQL for the time that lies a duration back, if text is a duration such as 15m or 7d.
+func MaybeAgo(text string) (sql string, ok bool) {
+	spaced := unitName.ReplaceAllString(text, "$0 ") // SQL needs a space in 1h30m
+	return "now() - " + Literal(spaced) + "::interval", interval.MatchString(text)
+}
+
 // SQL returns the time as a constant. An interval counts back from the node's clock, which also stamps the entries.
 func (m *Moment) SQL(ctx context.Context, conn *pgx.Conn) (string, error) {
 	at := m.at
-	if interval.MatchString(m.text) {
-		ago := unitName.ReplaceAllString(m.text, "$0 ") // SQL needs a space in 1h30m
-		if err := conn.QueryRow(ctx, "SELECT now() - "+Literal(ago)+"::interval").Scan(&at); err != nil {
+	if ago, ok := MaybeAgo(m.text); ok {
+		if err := conn.QueryRow(ctx, "SELECT "+ago).Scan(&at); err != nil {
 			return "", err
 		}
 	}

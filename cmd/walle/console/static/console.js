@@ -41,6 +41,34 @@ function onSubmit(event) {
 }
 
 /**
+ * A fast answer may arrive between the two clicks of a double click, and the second would run the statement again.
+ * @param {MouseEvent} event
+ */
+function ignoreSecondClick(event) {
+  if (event.detail > 1 && event.target instanceof Element && event.target.closest("[data-into] button")) event.preventDefault();
+}
+
+/**
+ * An export takes the search as it is typed, even if that has not been sent yet.
+ * @param {FormDataEvent} event
+ */
+function addSearch({ formData }) {
+  const search = document.querySelector("form.search");
+  if (!(search instanceof HTMLFormElement)) return;
+  for (const [name, value] of new FormData(search)) formData.set(name, value);
+}
+
+/**
+ * Keeps the statement of the SQL page while the tab is open. In the URL, a password would enter the browser's history.
+ * @param {HTMLTextAreaElement} editor
+ */
+function keepStatement(editor) {
+  const key = `sql${location.search}`;
+  editor.value = sessionStorage.getItem(key) ?? editor.value;
+  addEventListener("pagehide", () => sessionStorage.setItem(key, editor.value));
+}
+
+/**
  * A key activates the element that names it in aria-keyshortcuts, unless the user is typing.
  * @param {KeyboardEvent} event
  */
@@ -50,7 +78,7 @@ function onKey(event) {
     sending.abort();
     document.querySelector(".menu[open]")?.removeAttribute("open");
   } else if (event.key === "Enter" && (event.ctrlKey || event.metaKey) && focused instanceof HTMLTextAreaElement) {
-    focused.form?.requestSubmit();
+    if (!event.repeat) focused.form?.requestSubmit();
   }
   const typing = focused instanceof Element && focused.matches("input, textarea, select");
   if (typing || event.ctrlKey || event.metaKey || event.altKey) return;
@@ -71,7 +99,10 @@ function switchTheme() {
 
 document.addEventListener("submit", onSubmit);
 document.addEventListener("click", onRowClick);
+document.addEventListener("click", ignoreSecondClick);
 document.addEventListener("keydown", onKey);
+document.getElementById("export")?.addEventListener("formdata", addSearch);
+document.querySelectorAll("textarea").forEach(keepStatement);
 document.getElementById("theme")?.addEventListener("click", switchTheme);
 matchMedia("(prefers-color-scheme: dark)").addEventListener("change", drawCharts);
 addEventListener("resize", drawCharts);

@@ -4,7 +4,6 @@ import { fetchPanel, morph, sleep, visible } from "./panels.js";
 import { close } from "./rows.js";
 
 const pollMillis = 400;
-const maxRows = 300;
 
 /**
  * Makes the button follow the stream. The fragment #follow presses it.
@@ -32,7 +31,7 @@ export function offerFollow(panel, shown) {
 async function follow(panel, signal) {
   while (!signal.aborted) {
     const url = new URL(panel.dataset.panel ?? "", location.href);
-    url.searchParams.set("after", panel.querySelector(".entries")?.getAttribute("data-last") ?? "");
+    url.searchParams.set("after", panel.querySelector(".entries")?.getAttribute("data-cursor") ?? "");
     const content = await fetchPanel(url.href, { signal });
     if (content && !signal.aborted) show(panel, content);
     await sleep(pollMillis);
@@ -41,8 +40,8 @@ async function follow(panel, signal) {
 }
 
 /**
- * Puts new entries on top. If there were more than a page of them, they replace the table, which so never has a hole.
- * After an error the table stays, and the next poll continues from it.
+ * Puts new entries on top. They replace the table if they do not join its rows, so it never has a hole, and never mixes
+ * two streams. After an error the table stays, and the next poll continues from it.
  * @param {HTMLElement} panel
  * @param {DocumentFragment} content
  */
@@ -63,22 +62,23 @@ function show(panel, content) {
   }
   panel.querySelector(".source")?.remove(); // the majority may have been lost, or have returned
   old.before(...content.querySelectorAll(".source"));
-  old.setAttribute("data-last", fresh.getAttribute("data-last") ?? "");
+  old.setAttribute("data-cursor", fresh.getAttribute("data-cursor") ?? "");
   for (const row of rows) row.classList.add("new");
   body?.prepend(...rows);
-  trim(panel);
+  trim(panel, Number(fresh.getAttribute("data-max-rows")));
 }
 
 /**
  * Removes the oldest rows, and lets the next page begin with them.
  * @param {HTMLElement} panel
+ * @param {number} maxRows
  */
-function trim(panel) {
+function trim(panel, maxRows) {
   const surplus = [...panel.querySelectorAll("tr[data-key]")].slice(maxRows);
   const link = panel.querySelector("a[rel=next]");
   if (surplus.length === 0 || !(link instanceof HTMLAnchorElement)) return;
   const url = new URL(link.href);
-  url.searchParams.set("start", surplus[0].getAttribute("data-key") ?? "");
+  url.searchParams.set("page", surplus[0].getAttribute("data-key") ?? "");
   link.href = url.href;
   link.hidden = false;
   for (const row of surplus) {

@@ -3,12 +3,16 @@ package row
 import (
 	"bytes"
 	"encoding/json"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5/pgtype"
 )
+
+// freeTexts are the types in which a writer can put a formula. Of other types, a leading minus is part of the value.
+var freeTexts = []uint32{pgtype.TextOID, pgtype.VarcharOID, pgtype.BPCharOID, pgtype.NameOID, pgtype.XMLOID}
 
 // AppendCSVHeader appends a line with the names of the columns.
 func (r Row) AppendCSVHeader(to []byte) []byte {
@@ -26,8 +30,10 @@ func (r Row) AppendCSV(to []byte) []byte {
 			to = append(to, text...)
 		case f.DataTypeOID == pgtype.ByteaOID:
 			to = appendCSVText(to, readableBytea(text))
-		default:
+		case slices.Contains(freeTexts, f.DataTypeOID):
 			to = appendCSVText(to, text)
+		default:
+			to = appendQuoted(to, "", text)
 		}
 		to = append(to, ',')
 	}
@@ -44,13 +50,17 @@ func readableBytea(hex []byte) []byte {
 	return data
 }
 
-// appendCSVText puts an apostrophe before a formula. Unlike encoding/csv it quotes every text, which tells an empty
-// one from null.
+// appendCSVText puts an apostrophe before a formula.
 func appendCSVText(to, text []byte) []byte {
-	to = append(to, '"')
 	if NeedsApostrophe(string(text)) {
-		to = append(to, '\'')
+		return appendQuoted(to, "'", text)
 	}
+	return appendQuoted(to, "", text)
+}
+
+// appendQuoted quotes every text, unlike encoding/csv, which tells an empty one from null.
+func appendQuoted(to []byte, prefix string, text []byte) []byte {
+	to = append(append(to, '"'), prefix...)
 	to = append(to, bytes.ReplaceAll(text, []byte(`"`), []byte(`""`))...)
 	return append(to, '"')
 }

@@ -37,10 +37,10 @@ func (n *DemoNodes) watch(s *server) {
 	context.AfterFunc(s.alive, func() { n.kill(context.Cause(s.alive)) })
 }
 
-// Names lists the nodes.
+// Names lists the nodes. The configuration of a single node has no name.
 func (n *DemoNodes) Names() (names []string) {
-	for _, cfg := range n.configs {
-		names = append(names, cfg.Node)
+	for i := range n.configs {
+		names = append(names, demoNode(i))
 	}
 	return names
 }

@@ -106,6 +106,18 @@ func TestConsole_Slow(t *testing.T) {
 	launch(t, "console", "--dsn", ports.Addr(0)).wantExit(exitRefused, "no node accepts a session", ports.Addr(0))
 }
 
+// The buttons must work for a single node too.
+func TestConsoleOfOneNode_Slow(t *testing.T) {
+	longtest.Slow(t)
+	t.Parallel()
+	demo := visit(launch(t, "demo", "--nodes", "1", "--data", t.TempDir(), "--sql-port", strconv.Itoa(holdPorts(t, 2).Port(0))))
+	demo.want("Start n1", "POST /panel/demo", "stop", "n1")
+	demo.want("No node accepts a session", "GET /panel/health")
+	demo.want("Stop n1", "POST /panel/demo", "start", "n1")
+	demo.want("SELECT 1", "POST /panel/result", "sql", "VALUES (7)")
+	demo.terminate()
+}
+
 // The console must not go over to another cluster that has got the address of one of its nodes.
 func TestConsoleKeepsItsCluster_Slow(t *testing.T) {
 	longtest.Slow(t)

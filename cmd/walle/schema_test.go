@@ -15,6 +15,8 @@ func testSchema(s shell) {
 	s.want("CREATE STREAM\nerror: stdin:5: …money2…", stream+"CREATE OR ALTER STREAM trials (\n paid money2);\n"+consumer, "sql", "-f", "-")
 	s.want(stream, "", "schema", "trials", "--no-owner")
 	s.want(`error: stream "trails" does not exist`, "", "schema", "trails")
+	s.want("CREATE ROLE", "", "sql", "-c", "CREATE ROLE onlooker LOGIN")
+	launch(s.T, "schema", "--dsn", "onlooker@"+servers.Hosts(s.nodes)).wantExit(exitRefused, "streams that your role may not see")
 
 	s.want("…error: all statements have run, but with 1 warning", strings.Replace(stream, "7d", "1d", 1), "sql", "--fail-on-warning", "-f", "-")
 	s.want("CREATE STREAM", stream, "sql", "--fail-on-warning", "-f", "-")

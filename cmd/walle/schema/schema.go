@@ -38,8 +38,8 @@ func Command() *cobra.Command {
 owners and grants. Keep the output in version control, and apply it with
 "walle sql -f". It has no roles, entries, positions or replication slots.
 
-Statements that your role may not run are printed as comments, unless it can see
-all streams.`,
+Name the streams if there are others that your role may not see. Statements that
+it may not run are printed as comments, unless it can see all streams.`,
 		Example: `  walle schema > schema.sql
   walle sql --dsn staging:7432 -f schema.sql
   walle schema orders --no-owner --no-privileges`,
@@ -48,9 +48,8 @@ all streams.`,
 			if cmd.Flags().Changed("all") {
 				chosen.all = &all
 			}
-			warn := output.Warner(cmd)
-			return cluster.Resume(cmd.Context(), client.Resumption{Warn: warn, Work: func(conn *pgx.Conn) error {
-				script, err := chosen.read(cmd.Context(), conn, warn)
+			return cluster.Resume(cmd.Context(), client.Resumption{Warn: output.Warner(cmd), Work: func(conn *pgx.Conn) error {
+				script, err := chosen.read(cmd.Context(), conn)
 				if err != nil {
 					return err
 				}
@@ -76,7 +75,7 @@ type statement struct {
 const listStatements = `SELECT kind, coalesce(stream, ''), statement, (to_jsonb(d) ->> 'permitted') IS DISTINCT FROM 'false'
 	FROM walle.definitions AS d ORDER BY step`
 
-func (s selection) read(ctx context.Context, conn *pgx.Conn, warn func(string)) (string, error) {
+func (s selection) read(ctx context.Context, conn *pgx.Conn) (string, error) {
 	rows, _ := conn.Query(ctx, listStatements)
 	all, err := pgx.CollectRows(rows, pgx.RowToStructByPos[statement]) // it also returns the query's error
 	if client.Code(err) == undefinedTable {
@@ -93,9 +92,21 @@ func (s selection) read(ctx context.Context, conn *pgx.Conn, warn func(string)) 
 	var seesAll bool
 	err = conn.QueryRow(ctx, "SELECT pg_has_role('pg_monitor', 'USAGE') OR pg_has_role('pg_read_all_data', 'USAGE')").Scan(&seesAll)
 	if err == nil && !seesAll && len(s.streams) == 0 {
-		warn("these are only the streams that your role may see; a member of pg_monitor sees all")
+		err = checkNoneHidden(ctx, conn)
 	}
 	return script(slices.DeleteFunc(all, s.excludes), *cmp.Or(s.all, &seesAll)), err
+}
+
+// checkNoneHidden fails if there are streams that the role may not see. A node tells that only to pg_dump, which it
+// recognizes by synchronize_seqscans, and to which it lists one table in place of all those streams.
+func checkNoneHidden(ctx context.Context, conn *pgx.Conn) error {
+	const query = "SET LOCAL synchronize_seqscans = off; SELECT relname FROM pg_class WHERE relname = 'walle_hidden_streams'"
+	results, err := conn.PgConn().Exec(ctx, query).ReadAll()
+	if err == nil && len(results[1].Rows) > 0 {
+		return errors.New("there are streams that your role may not see; name those that you want, as in " +
+			"walle schema STREAM…, or run the command as a member of pg_monitor")
+	}
+	return err
 }
 
 func (s selection) excludes(st statement) bool {

@@ -29,7 +29,7 @@ func testWork(s shell) {
 	s.want("created consumer crew", "", create...)
 	s.want("error: …42710…", "", create...)
 	launch(s.T, "consumer", "create", "crew", "chores", "--if-not-exists", "--with", "color=red", "--dsn", servers.Hosts(s.nodes)).
-		wantExit(exitOK, "may differ", "color")
+		wantExit(exitRefused, "color")
 	s.want(`{"consumer":"crew","created":false,"stream":"chores"}`, "", append(create, "--if-not-exists", "--json")...)
 
 	p := s.work("--name", "anna", "crew", "--", "sh", "-c",

@@ -78,13 +78,8 @@ func (c *creation) run(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 	case err == nil:
 		return output.New(cmd).Result(result, "created consumer "+quote.Word(name))
 	case c.ifNotExists && c.exists(cmd, conn, name):
-		// The node warns of options that differ. Only another selection of entries is an error.
-		err := create("CREATE CONSUMER IF NOT EXISTS ")
-		if err != nil && (c.where != "" || cmd.Flags().Changed("due")) {
+		if err := create("CREATE CONSUMER IF NOT EXISTS "); err != nil { // the node compares the definitions
 			return err
-		}
-		if err != nil {
-			output.Warner(cmd)("the consumer stays as it is, and may differ: " + client.Explain(err).Error())
 		}
 		return output.New(cmd).Result(result, "consumer "+quote.Word(name)+" already exists")
 	}

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"errors"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -8,6 +10,7 @@ import (
 
 	"github.com/walle-log/walle/certs"
 	"github.com/walle-log/walle/certs/certstest"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 // TestClientCertificate fails if a command that splits its hosts presents no certificate, or if a certificate for
@@ -44,4 +47,39 @@ func TestClientCertificate(t *testing.T) {
 		launch(t, "status", "--dsn", dsn).wantExit(exitRefused, says)
 		launch(t, "lead", "--dsn", dsn, "tasks", "--", "true").wantExit(75, says) // the stream was not claimed
 	}
+}
+
+// TestReplacedCA_Slow fails if a running command still trusts only the CA with which it has started. walle work stands
+// for the Go client.
+func TestReplacedCA_Slow(t *testing.T) {
+	longtest.Slow(t)
+	t.Parallel()
+	n, dir := nodes(t, 1)[0], filepath.Join(t.TempDir(), "certs")
+	startWithNewCA := func() *process {
+		ca := certstest.New(t)
+		ca.Add(certs.Node, "n1")
+		ca.Add(certs.User, "walle")
+		if err := errors.Join(os.RemoveAll(dir), os.Symlink(ca.Dir, dir)); err != nil {
+			t.Fatal(err)
+		}
+		node := n.launch(t, append(n.alone(), "--certs", dir)...)
+		n.wantServing(node)
+		return node
+	}
+	run := func(name string, args ...string) *process {
+		return launch(t, append([]string{name, "--dsn", n.sql, "--certs", dir}, args...)...)
+	}
+	node := startWithNewCA()
+	run("sql", "-c", "CREATE TABLE jobs (what text)").wantExit(exitOK)
+	commands := []*process{run("tail", "-f", "--all", "jobs"), run("work", "--create-on", "jobs", "crew", "--", "cat")}
+	deliver := func(job string) {
+		run("sql", "-c", "INSERT INTO jobs VALUES ('"+job+"')").wantExit(exitOK)
+		for _, p := range commands {
+			p.until("printed "+job, func() bool { return strings.Contains(p.out.String(), job) })
+		}
+	}
+	deliver("before")
+	node.terminate()
+	startWithNewCA()
+	deliver("afterwards")
 }

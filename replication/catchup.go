@@ -111,7 +111,7 @@ func (r *Replica) catchUp(now Time, env Envelope, m Summary, out *Output) {
 //  2. A returns, and takes the new term from a Summary. Its next promise has to wait for the lease that it has granted.
 //  3. B dies. The program's next attempt needs A's promise, and must not wait out its own lease.
 func (r *Replica) awaitedProgram(now Time) Holder {
-	awaitsOthers := now < r.answerAt && !r.begun() && !r.state.Claim.IsZero()
+	awaitsOthers := now < r.answerAt && !r.state.Claim.IsZero()
 	if awaitsOthers || r.state.Holder.Attempt().IsZero() {
 		return ""
 	}

@@ -92,9 +92,6 @@ func (r *Replica) promise(now Time, env Envelope, m Prepare, out *Output) {
 // because its first grant would cut short the lease on which its program may still rely.
 func (r *Replica) raisePromise(now Time, t Term, c ClaimID, holder Holder, lease time.Duration) {
 	succeeds := holder.Succeeds(r.state.Holder) && lease >= r.holderLease()
-	if succeeds && r.begun() {
-		r.answerAt = 0 // the last promise was answered, so only a restart can have set this wait
-	}
 	var wait time.Duration // what to wait for again after a restart
 	if now < r.answerAt {
 		wait = r.state.Wait

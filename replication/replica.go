@@ -114,7 +114,9 @@ func RestoreReplica(self NodeID, stream StreamID, l Loaded, now Time) *Replica {
 		"I5", "stream %d restored with first %d, commit %d, flush %d", stream, r.state.First, r.commit, r.flush)
 	r.assertHistory()
 	r.heardCommit = r.commit
-	r.answerAt = now.Add(r.state.Wait)
+	if !r.begun() { // otherwise the leases of earlier terms are over: see begin
+		r.answerAt = now.Add(r.state.Wait)
+	}
 	r.awaited, r.granted = max(r.state.Promised, 1)-1, r.state.Promised
 	switch {
 	case r.state.Released || r.state.Claim.IsZero():

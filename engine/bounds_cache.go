@@ -39,6 +39,8 @@ import (
 // A replica on a full disk gets no new entries, and cannot follow trims of those. There every read asks.
 type boundsCache struct {
 	bounds Bounds // the highest values that this node has heard of
+	// trimmed is the highest first entry that is known to be durable on a majority: see Search.confirmTrim.
+	trimmed replication.EntryID
 	// complete is true if, at some moment since the node's start, bounds included everything
 	// that had been acknowledged before that moment.
 	complete bool
@@ -199,7 +201,7 @@ func (e *Engine) markFresh(id replication.StreamID, first replication.EntryID, l
 		c.firstSince = e.cfg.Clock.Wall()
 	}
 	e.cache[id] = boundsCache{
-		bounds: c.bounds, complete: true, first: max(c.first, first), until: until, links: links,
+		bounds: c.bounds, trimmed: c.trimmed, complete: true, first: max(c.first, first), until: until, links: links,
 		unanswered: !answered, watched: c.watched, firstSince: c.firstSince, askedAt: c.askedAt,
 	}
 }

@@ -138,6 +138,9 @@ func (q *Search) Await(ctx context.Context) (End, error) {
 	e, id := q.ends.engine, q.target.Stream
 	for races := 0; q.level != Recent; races++ {
 		commit, err := q.commit(ctx)
+		if err == nil && q.level != Recent {
+			err = q.confirmTrim(ctx)
+		}
 		if err != nil {
 			return End{}, err
 		}

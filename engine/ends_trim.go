@@ -1,7 +1,9 @@
 package engine
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -14,22 +16,40 @@ import (
 // MaxLeaseWait is how long a TRIM or a DROP waits for the lease of a silent writer. It exceeds the default lease.
 const MaxLeaseWait = 15 * time.Second
 
-// AwaitTrimmed follows a successful trim, and returns true once no Fresh read can miss it: the writer knows of it, or has
-// no lease. Engine.Trim does not wait that long, or one dead node would hold up the retention of all streams.
+// AwaitTrimmed follows a successful trim, and returns true once no Fresh read can miss it: the writer knows of it, has no
+// lease, or has been silent for so long that its node's reads ask again (informedFor).
+// Engine.Trim does not wait that long, or one dead node would hold up the retention of all streams.
 func (s *Ends) AwaitTrimmed(ctx context.Context, req TrimRequest) bool {
-	ctx, cancel := context.WithTimeout(ctx, MaxLeaseWait)
+	limited, cancel := context.WithTimeout(ctx, MaxLeaseWait)
 	defer cancel()
 	pause := backoff.Delay{Min: trimPause, Max: 100 * time.Millisecond}
-	for !s.awaitWriterTrimmed(ctx, req, req.First) || !s.awaitLesseesTrimmed(ctx, req) {
-		holders, known := s.engine.Status.Holders(ctx, req.Stream, req.Config, status.HolderSearch{})
+	for !s.awaitWriterTrimmed(limited, req, req.First) || !s.awaitLesseesTrimmed(limited, req) {
+		holders, known := s.engine.Status.Holders(limited, req.Stream, req.Config, status.HolderSearch{})
 		if known && len(holders) == 0 {
 			break
 		}
-		if !pause.Wait(ctx) {
-			return false
+		if !pause.Wait(limited) {
+			return ctx.Err() == nil && s.hasLongLease(ctx, req)
 		}
 	}
 	return true
+}
+
+// hasLongLease reports whether the lease of the stream exceeds MaxLeaseWait. A writer with a shorter lease that has
+// outlasted the wait is alive, and its node's reads ask no other node. It may have missed the trim all the same: the
+// replicas cannot remind it of a trim of archived entries.
+func (s *Ends) hasLongLease(ctx context.Context, req TrimRequest) bool {
+	e := s.engine
+	config := e.newest(req.Stream, req.Config)
+	answers := e.statuses(ctx, req.Stream, config, false, e.Patience.question())
+	if !isMajority(answers, config) {
+		return false
+	}
+	newest := slices.MaxFunc(slices.Collect(maps.Values(answers)), func(a, b replication.Status) int {
+		return cmp.Or(cmp.Compare(a.Promised, b.Promised), cmp.Compare(a.Last, b.Last), cmp.Compare(a.Remaining, b.Remaining))
+	})
+	begun := newest.Last == newest.Promised // otherwise Lease belongs to a claim that waits for the writer
+	return newest.Remaining > MaxLeaseWait || (begun && newest.Lease > MaxLeaseWait)
 }
 
 // hasNoRemoteLease reports whether no read on another node can rely on a lease of the stream.
@@ -54,7 +74,7 @@ func (s *Ends) awaitWriterTrimmed(ctx context.Context, req TrimRequest, first re
 //
 //  1. The writer on A is cut off, and its lease still runs.
 //  2. A session on B claims with FORCE, and waits for that lease. The replicas name B now, which has no lease.
-//  3. If TRIM returned, reads on A would still show the trimmed entries, without a warning.
+//  3. If TRIM returned, reads on A would still show the trimmed entries.
 func (s *Ends) awaitLesseesTrimmed(ctx context.Context, req TrimRequest) bool {
 	if s.hasNoRemoteLease(req.Stream) {
 		return true

@@ -13,10 +13,12 @@ import (
 // Trim tries again for replicas that have yet to learn that the entries to trim are committed.
 const trimPause, trimTimeout = 5 * time.Millisecond, 2 * time.Second
 
-// Trim deletes the entries below req.First, as far as they are committed. It returns the
-// lowest entry kept, once the trim is durable on a majority. Later reads on this node do not
-// find the trimmed entries. It fails with KindInvalid if the stream was recovered after req.Config: req.First was
-// chosen in a log whose ids may belong to other entries now.
+// Trim deletes the entries below req.First, which must be committed. It returns the lowest entry kept, once the trim is
+// durable on a majority. Later reads on this node do not find the trimmed entries. After KindUnknown, some replicas may
+// have the trim. It fails with KindInvalid if the stream was recovered after req.Config: req.First was chosen in a log
+// whose ids may belong to other entries now.
+//
+// Trim asks the members even if this node knows the entries to be gone, since it may know that from a single replica.
 func (e *Engine) Trim(ctx context.Context, req TrimRequest) (replication.EntryID, error) {
 	b, err := e.Bounds(ctx, req.Stream, req.Config)
 	if err == nil && req.First > b.Commit+1 { // this node may not know the latest commit yet
@@ -29,57 +31,76 @@ func (e *Engine) Trim(ctx context.Context, req TrimRequest) (replication.EntryID
 		return 0, &Error{Op: "trim", Stream: req.Stream, Kind: KindInvalid, Tail: b.Commit,
 			Detail: fmt.Sprintf("The last committed entry is %d.", b.Commit)}
 	}
-	if req.First <= b.First && !e.keepsBelow(req.Stream, req.First) {
-		e.Ends.awaitWriterTrimmed(ctx, req, req.First) // the same trim of another session may still be waiting
+	if req.First <= 1 {
 		return b.First, nil
 	}
-	archive := e.Tiers.of(req.Stream)
-	if archive == nil {
-		return e.trimReplicas(ctx, req)
-	}
 	var local replication.EntryID
-	err = archive.Trim(ctx, req, func() (err error) {
-		local, err = e.trimReplicas(ctx, req)
+	replicas := func() (err error) {
+		if local, err = e.trimReplicas(ctx, req); err == nil && local < req.First {
+			err = e.explainShortTrim(ctx, req, local)
+		}
 		return err
-	})
+	}
+	if archive := e.Tiers.of(req.Stream); archive != nil {
+		err = archive.Trim(ctx, req, replicas)
+	} else {
+		err = replicas()
+	}
 	if err != nil {
 		return 0, err
 	}
-	archived, err := archive.Resolve(ctx, req.Stream, local)
+	archived, err := e.Tiers.resolve(ctx, req.Stream, local)
 	return archived.First, err
 }
 
-// trimReplicas deletes the entries below req.First from the members, and returns the lowest that a majority keeps.
+// explainShortTrim returns the error of a trim that a majority has followed only as far as kept.
+func (e *Engine) explainShortTrim(ctx context.Context, req TrimRequest, kept replication.EntryID) error {
+	base := req.First - 1
+	scan := e.ReadWithin(ReadRequest{Stream: req.Stream, Config: req.Config, From: base, To: base}, Bounds{Commit: base})
+	defer scan.Close()
+	if !scan.Next(ctx) && KindOf(scan.Err()) == KindCorrupt {
+		return &Error{Op: "trim", Stream: req.Stream, Kind: KindCorrupt, Entry: base, Err: scan.Err(),
+			Detail: "A trim needs the checksum of the last entry that it removes.",
+			Hint:   "Trim further, so that the first intact entry after the damage is removed too."}
+	}
+	return &Error{Op: "trim", Stream: req.Stream, Kind: KindUnknown,
+		Detail: fmt.Sprintf("A majority of the replicas is trimmed only to entry %d so far, because some of them lack entries.", kept),
+		Hint:   "Repeat the statement when walle.replicas shows no missing entries and no lag."}
+}
+
+// trimReplicas is trimMajority, and also tells the stream's writer.
 func (e *Engine) trimReplicas(ctx context.Context, req TrimRequest) (replication.EntryID, error) {
-	e.tellWriter(req)
-	first, err := e.trimOnce(ctx, req, false, e.Patience.ForWrite(e.cfg.QuestionTimeout))
-	if err == nil && first == 0 {
-		return 0, &Error{Op: "trim", Stream: req.Stream, Kind: KindUnknown, Err: errors.New("no majority of the members answers"),
-			Hint: "Repeat the statement. A trim can safely be repeated."}
-	}
-	// The first to answer may lack the entries for long, as on a full disk. So the next tries wait for the others too, but
-	// only briefly at first: one may be down.
-	within := backoff.Delay{Min: trimPause, Max: trimTimeout / 2}
-	for end := time.Now().Add(trimTimeout); err == nil && first < req.First && time.Now().Before(end); {
-		backoff.Sleep(ctx, trimPause)
-		var now replication.EntryID
-		now, err = e.trimOnce(ctx, req, true, within.Next())
-		first = max(first, now)
-	}
+	first, err := e.trimMajority(ctx, req)
 	if err == nil {
+		req.First = min(req.First, first)
+		e.tellWriter(req)
 		e.Ends.awaitWriterTrimmed(ctx, req, first)
 	}
 	return first, err
 }
 
-// keepsBelow reports whether the replica on this node still has entries below first. It may have missed a trim.
-func (e *Engine) keepsBelow(id replication.StreamID, first replication.EntryID) bool {
-	p, hosted := e.node.Progress(id)
-	return hosted && p.First() < first
+// trimMajority deletes the entries below req.First from the members, and returns the lowest that a majority keeps.
+func (e *Engine) trimMajority(ctx context.Context, req TrimRequest) (replication.EntryID, error) {
+	first, err := e.trimOnce(ctx, req, false, e.Patience.ForWrite(e.cfg.QuestionTimeout))
+	if err == nil && first == 0 {
+		return 0, &Error{Op: "trim", Stream: req.Stream, Kind: KindUnknown, Err: errors.New("no majority of the members answers"),
+			Detail: "No majority of the replicas has confirmed the trim.", Hint: "Repeat the statement. A trim can safely be repeated."}
+	}
+	// The first to answer may lack the entries for long, as on a full disk. So the next tries wait for the others too, but
+	// only briefly at first: one may be down.
+	within := backoff.Delay{Min: trimPause, Max: trimTimeout / 2}
+	pause := backoff.Delay{Min: trimPause, Max: trimTimeout / 32}
+	for end := time.Now().Add(e.Patience.ForWrite(trimTimeout)); err == nil && first < req.First && time.Now().Before(end); {
+		pause.Wait(ctx)
+		var now replication.EntryID
+		now, err = e.trimOnce(ctx, req, true, within.Next())
+		first = max(first, now)
+	}
+	return first, err
 }
 
-// tellWriter tells the stream's writer, if it is on this node, to pass the trim on to
-// members that cannot be reached now.
+// tellWriter tells the stream's writer, if it is on this node, to pass the trim on to members that cannot be reached
+// now. A majority must have the trim already: reads on this node believe the writer.
 func (e *Engine) tellWriter(req TrimRequest) {
 	e.mu.Lock()
 	c := e.claims[req.Stream]
@@ -108,6 +129,6 @@ func (e *Engine) trimOnce(ctx context.Context, req TrimRequest, all bool, within
 		t, ok := answers[n].Msg.(replication.Trimmed)
 		return t.First, ok
 	})
-	e.remember(req.Stream, config, Bounds{First: first}) // the replica here may be the last to follow
+	e.rememberTrimmed(req.Stream, config, first) // the replica here may be the last to follow
 	return first, nil
 }

@@ -98,6 +98,120 @@ func TestTrimMissed(t *testing.T) {
 	})
 }
 
+// failedTrim returns three members with 100 entries, and a fourth node. Only the first member has followed a trim to 50.
+// Trims between nodes are lost, and so is what the replicas tell each other.
+func failedTrim(t *testing.T) (*fixture, engine.TrimRequest) {
+	f := newFixture(t, 4, 0, 1, 2)
+	c := f.claim(0, engine.Wait, long)
+	f.mustAppend(c, 100)
+	if err := c.Release(f.ctx); err != nil {
+		t.Fatal(err)
+	}
+	for node := range f.Nodes {
+		f.wantFirst(node, 1)
+	}
+	time.Sleep(2 * time.Second) // the replicas store the commit
+	f.Lose(func(e replication.Envelope) bool {
+		_, trims := e.Msg.(replication.Trim)
+		return e.From != e.To && (trims || e.Claim.IsZero())
+	})
+	req := engine.TrimRequest{Stream: stream, Config: f.config, First: 50}
+	_, err := f.Nodes[0].Engine.Trim(f.ctx, req)
+	wantKind(t, err, engine.KindUnknown)
+	return f, req
+}
+
+// wantFirst checks where a Fresh read begins.
+func (f *fixture) wantFirst(node int, first replication.EntryID) {
+	f.t.Helper()
+	end, err := f.Nodes[node].Engine.Ends.Find(f.ctx, engine.Fresh, engine.Target{Stream: stream, Config: f.config})
+	if err != nil || end.First != first {
+		f.t.Fatalf("a read on n%d begins with entry %d, not %d: %v", node+1, end.First, first, err)
+	}
+}
+
+// A trim that only one replica has must not succeed when it is repeated, and no read may show it.
+func TestTrimOfMinority(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		f, req := failedTrim(t)
+		_, err := f.Nodes[0].Engine.Trim(f.ctx, req)
+		wantKind(t, err, engine.KindUnknown)
+		_, err = f.Nodes[0].Engine.Ends.Find(f.ctx, engine.Fresh, engine.Target{Stream: stream, Config: f.config})
+		wantKind(t, err, engine.KindNoQuorum)
+	})
+}
+
+// Entries that a read has shown as trimmed must not return when the only replica fails that had the trim.
+func TestReadCompletesTrim(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		f, _ := failedTrim(t)
+		f.Lose(func(e replication.Envelope) bool { return e.From != e.To && e.Claim.IsZero() })
+		f.wantFirst(0, 50)
+		f.Nodes[0].Stop()
+		f.wantFirst(1, 50)
+		f.wantFirst(2, 50)
+	})
+}
+
+// A node that has heard of a failed trim must show the same entries as the others once the trimmed replica is gone.
+func TestReadForgetsFailedTrim(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		f, _ := failedTrim(t)
+		f.Nodes[1].Stop()
+		if _, err := f.Nodes[3].Engine.ReadPoint(f.ctx, stream, f.config); err != nil {
+			t.Fatal(err)
+		}
+		if known, _ := f.Nodes[3].Engine.Known(stream); known.First != 50 {
+			t.Fatalf("the node has not heard of the trim: %+v", known)
+		}
+		f.Nodes[0].Stop()
+		f.Nodes[1].Start()
+		f.Lose(func(replication.Envelope) bool { return false })
+		time.Sleep(5 * time.Second)
+		f.wantFirst(3, 1)
+		f.read(3, engine.ReadRequest{}, 1, 100)
+	})
+}
+
+// unreadable is a damaged store in which the replica's own reads fail too.
+type unreadable struct{ damaged }
+
+func (u unreadable) Read(r replication.Read) replication.ReadDone {
+	done := u.Storage.Read(r)
+	if slices.ContainsFunc(done.Entries, func(e replication.Entry) bool { return u.bad[e.ID] }) {
+		done.Entries, done.Err = nil, node.ErrDamaged
+	}
+	return done
+}
+
+// A trim whose last entry is damaged on the only replica must name that entry, hide nothing, and block no other trim.
+func TestTrimBehindDamage(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 1)
+		f.mustAppend(f.brief(0), 100)
+		f.Nodes[0].Wrap = func(s node.Storage) node.Storage {
+			return unreadable{damaged{s, map[replication.EntryID]bool{70: true}}}
+		}
+		f.Nodes[0].Stop()
+		f.Nodes[0].Start()
+		f.mustAppend(f.claim(0, engine.Wait, long), 1)
+		trim := func(first replication.EntryID) error {
+			_, err := f.Nodes[0].Engine.Trim(f.ctx, engine.TrimRequest{Stream: stream, Config: f.config, First: first})
+			return err
+		}
+		if e := wantKind(t, trim(71), engine.KindCorrupt); e.Entry != 70 {
+			t.Fatalf("%+v", e)
+		}
+		f.wantFirst(0, 1)
+		for _, first := range []replication.EntryID{10, 72} {
+			if err := trim(first); err != nil {
+				t.Fatal(err)
+			}
+			f.wantFirst(0, first)
+		}
+	})
+}
+
 func waitFirst(f *fixture, node int, first replication.EntryID) {
 	f.t.Helper()
 	f.until(fmt.Sprintf("n%d begins at entry %d", node+1, first), func() bool {

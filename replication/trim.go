@@ -33,6 +33,14 @@ func (r *Replica) trimTo(env Envelope, m Trim, out *Output) {
 	}
 }
 
+// giveUpTrim handles a Trim whose base cannot be read. The replica answers how far it is trimmed, and forgets the
+// request. Otherwise the request would block every trim to a lower entry, and might take effect long after it has failed
+// (testdata/space/trim_behind_damage). If other replicas have followed it, they or the writer ask again.
+func (r *Replica) giveUpTrim(now Time, env Envelope, out *Output) {
+	r.trim.wanted, r.trim.early, r.trim.retryAt = 0, 0, now.Add(measureAfter)
+	r.answerTrim(env, out)
+}
+
 // confirm accepts an early request as far as the writer's commit allows, and forgets the rest.
 func (t *trimming) confirm(commit EntryID) {
 	t.wanted, t.early = max(t.wanted, min(t.early, commit+1)), 0

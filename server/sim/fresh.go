@@ -13,7 +13,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-const readsAreFresh = "reads see what was acknowledged or read"
+const (
+	readsAreFresh = "reads see what was acknowledged or read"
+	trimsLast     = "a trim that a read has shown lasts"
+)
 
 // sightings has the last entry of each stream that any client was told of. A recovery may give ids out again, so each
 // value of Configuration.Recovered has its own.
@@ -60,7 +63,7 @@ func (s *sightings) forget() {
 func (s *session) checkedEnd(ctx context.Context, level engine.Consistency, d state.Desc) (engine.End, error) {
 	w := s.process.host.world
 	s.process.host.sleepPaused() // its clock stands still meanwhile
-	began, seen := w.now(), w.ledger.sightings.of(d.ID)
+	began, seen, trimmed := w.now(), w.ledger.sightings.of(d.ID), w.ledger.firsts.of(d.ID)
 	d, err := s.catalog.AwaitRecovered(ctx, d)
 	if err != nil {
 		return engine.End{}, err
@@ -87,6 +90,14 @@ func (s *session) checkedEnd(ctx context.Context, level engine.Consistency, d st
 			w.fail(readsAreFresh, "a read on %s from %v on ends stream %d at entry %d after recovery %d. Entry %d after recovery %d was known before",
 				s.process, began, d.ID, end.Commit, d.Config.Recovered, last, recovered)
 		}
+	}
+	known, _ := s.engine.Known(d.ID) // end leaves out a trim of which the node has heard during the read
+	if first := trimmed[d.Config.Recovered]; level == engine.Linearizable && max(known.First, end.First) < first {
+		w.fail(trimsLast, "a read on %s from %v on begins stream %d at entry %d. An earlier read began at entry %d",
+			s.process, began, d.ID, end.First, first)
+	}
+	if end.Confirmed && now.Archived == nil { // the catalog has the trims of an archived stream
+		w.ledger.firsts.add(d.ID, d.Config.Recovered, end.First)
 	}
 	if w.weights.regions > 0 && level == engine.Fresh {
 		w.count("default read among regions")

@@ -14,9 +14,9 @@ import (
 )
 
 // testRemovalBehindWriter removes the only entry of a stream while the writer's node is cut off. Reads there ask nobody,
-// so the statement has to outlast the lease. A long lease gives a warning, and reads must not rely on all of it. All
-// that also holds if a claim with FORCE has fenced the writer, and is waiting for its lease.
-func testRemovalBehindWriter(t *testing.T, remove func(s *scene, on *session) (warns bool)) {
+// so the statement has to outlast the lease. It does not outlast a long one, so reads must not rely on all of that. This
+// also holds if a claim with FORCE has fenced the writer, and is waiting for its lease.
+func testRemovalBehindWriter(t *testing.T, remove func(s *scene, on *session, longLease bool)) {
 	for _, test := range []struct {
 		lease  time.Duration
 		forced bool
@@ -36,9 +36,9 @@ func testRemovalBehindWriter(t *testing.T, remove func(s *scene, on *session) (w
 				defer s.force(other)()
 			}
 			began := time.Now()
-			warns := remove(s, s.on(other))
-			if took := time.Since(began); warns != (lease == time.Minute) || took > min(lease, 15*time.Second)+2*time.Second {
-				s.Errorf("with %+v, the statement takes %v, and warns: %v", test, took, warns)
+			remove(s, s.on(other), lease == time.Minute)
+			if took := time.Since(began); took > min(lease, 15*time.Second)+2*time.Second {
+				s.Errorf("with %+v, the statement takes %v", test, took)
 			}
 			s.wantCutOff(writer)
 		})
@@ -75,22 +75,41 @@ func TestFreshRemovalBesideFencedWriter(t *testing.T) {
 }
 
 func TestFreshTrimBehindWriter(t *testing.T) {
-	testRemovalBehindWriter(t, func(s *scene, on *session) bool {
+	testRemovalBehindWriter(t, func(s *scene, on *session, _ bool) {
 		d, err := on.trim(s.Context(), "s", 2)
 		s.must(err)
-		return !on.engine.Ends.AwaitTrimmed(s.Context(), engine.TrimRequest{Stream: d.ID, Config: d.Config, First: 2})
+		if !on.engine.Ends.AwaitTrimmed(s.Context(), engine.TrimRequest{Stream: d.ID, Config: d.Config, First: 2}) {
+			s.Error("the trim is not confirmed")
+		}
+	})
+}
+
+// A writer that renews a short lease asks no other node for its reads. Without its answer, a trim is not confirmed.
+func TestFreshTrimBesideUnreachableWriter(t *testing.T) {
+	stageScene(t, calm(5, oneRegion), func(s *scene) {
+		s.create(state.LeaseDefault, 1, 2, 3)
+		s.append(s.claim(4))
+		on, writer, trimmer := s.on(5), s.host(4), s.host(5)
+		defer writer.world.cutLinks(func(from, to *host) bool { return from == writer && to == trimmer })()
+		d, err := on.trim(s.Context(), "s", 2)
+		s.must(err)
+		if on.engine.Ends.AwaitTrimmed(s.Context(), engine.TrimRequest{Stream: d.ID, Config: d.Config, First: 2}) {
+			s.Error("the trim is confirmed")
+		}
 	})
 }
 
 func TestFreshDropBehindWriter(t *testing.T) {
-	testRemovalBehindWriter(t, func(s *scene, on *session) bool {
+	testRemovalBehindWriter(t, func(s *scene, on *session, longLease bool) {
 		ctx, cancel := context.WithTimeout(s.Context(), time.Hour) // a long statement_timeout must not lengthen the wait
 		defer cancel()
 		_, err := on.catalog.Statements.Drop(ctx, catalog.DropRequest{Ref: s.stream().Ref()})
 		if !errors.As(err, new(*catalog.UnheardError)) {
 			s.must(err)
 		}
-		return err != nil
+		if warns := err != nil; warns != longLease {
+			s.Errorf("the lease is long: %v; the drop warns: %v", longLease, warns)
+		}
 	})
 }
 
@@ -129,7 +148,7 @@ func TestFreshTrimMissedByWriter(t *testing.T) {
 		s.elapse(time.Second)
 		heal()
 		s.elapse(state.LeaseDefault / 2)
-		if end := s.wantFresh(writer, 1, 0); end.First != 2 {
+		if end := s.wantFresh(writer, 1, localTrip); end.First != 2 { // it asks whether a majority has the trim
 			s.Errorf("the writer's node finds %+v", end)
 		}
 	})

@@ -17,6 +17,7 @@ import (
 // not matter under which stream a disk keeps it.
 type ledger struct {
 	sightings sightings
+	firsts    sightings // of the first entries that reads have shown
 
 	mu        sync.Mutex // guards the rest, and the records
 	records   map[replication.Chain]*record

@@ -156,6 +156,7 @@ func (h *host) recoverCatalog(lost []*host) error {
 	w.tell("the cluster is recovered from %s, which has version %d of the catalog", h, s.Version())
 	w.recovers(replication.SystemStream, w.living())
 	w.ledger.sightings.forget()
+	w.ledger.firsts.forget()
 	w.count("recovery of the catalog")
 	if s.Version() < w.newest().Version() {
 		w.count("recovery of an old catalog")

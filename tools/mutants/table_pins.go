@@ -59,7 +59,7 @@ func pinMutants() []mutant {
 		{name: "pins: a scan asks its replica twice for the first entry", dir: "engine", file: "read.go", rests: hidden,
 			test: test{"engine", "^TestTrimBetweenLooksAtReplica$"}, old: "max(run.From, first)", new: "max(run.From, p.First())"},
 		{name: "pins: a repeated trim does not wait for the writer", dir: "engine", file: "trim.go", rests: existed,
-			test: test{"server/sim", "^TestFreshRepeatedTrim$"}, old: "e.Ends.awaitWriterTrimmed(ctx, req, req.First)", new: ""},
+			test: test{"server/sim", "^TestFreshRepeatedTrim$"}, old: "if req.First <= 1 {", new: "if req.First <= b.First {"},
 		{name: "pins: two changing streams pass for a standstill", dir: "engine/cut", file: "still.go", rests: "C1",
 			test: test{"engine/cut", "^TestStandstill$"}, old: "third) <= 1", new: "third) <= 2"},
 		{name: "pins: streams that have just changed pass for quiet", dir: "engine/cut", file: "still.go", rests: "C1",

@@ -1,0 +1,93 @@
+package engine
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// confirmTrim returns once the trim that a search is about to show is durable on a majority. A node hears of a trim from
+// any single replica, and cannot tell whether that trim has succeeded. So its first read after each trim completes the
+// trim if necessary. Otherwise:
+//
+//  1. B and C are down. A trim reaches only A, and fails.
+//  2. B returns. A read asks A and B, and shows the entries as trimmed.
+//  3. A fails, and C returns. The entries are back.
+func (q *Search) confirmTrim(ctx context.Context) error {
+	e, first := q.ends.engine, min(q.first, q.localFirst) // the catalog has the trims of archived entries
+	if first <= 1 || first <= e.trimmedOnMajority(q.target.Stream) {
+		return nil
+	}
+	confirmed, err := e.completeTrim(ctx, q.target, first)
+	switch kind := KindOf(err); {
+	case confirmed || kind == KindInvalid: // after a recovery, the search begins again
+		return nil
+	case err != nil && kind != KindUnknown:
+		return err
+	case q.wanted == Nearby:
+		q.level = Recent
+		return nil
+	}
+	return &Error{Op: "read", Stream: q.target.Stream, Kind: KindNoQuorum, Err: err,
+		Detail: fmt.Sprintf("A replica is trimmed to entry %d, and no majority confirms that trim.", first)}
+}
+
+// completeTrim brings a trim of which this node has heard to a majority, or forgets it if no member that answers has it.
+//
+// It deletes only what a replica says, in an answer to this call, to have deleted itself. The node's own knowledge is not
+// enough for that: it may come from a replica that a recovery has made void, whose ids belong to other entries now.
+func (e *Engine) completeTrim(ctx context.Context, t Target, first replication.EntryID) (ok bool, err error) {
+	req := TrimRequest{Stream: t.Stream, Config: t.Config, First: 1}
+	if kept, err := e.trimOnce(ctx, req, false, e.Patience.ForWrite(e.cfg.QuestionTimeout)); err != nil || kept >= first {
+		return err == nil, err // usually a majority has the trim, and this request has only asked for it
+	}
+	req.First = e.furthestTrim(ctx, t, false)
+	if req.First < first {
+		req.First = max(req.First, e.furthestTrim(ctx, t, true))
+	}
+	kept, err := e.trimMajority(ctx, req)
+	if err != nil || kept < min(req.First, first) {
+		return false, err
+	}
+	if kept < first {
+		e.forgetTrim(t.Stream, first)
+	}
+	return true, nil
+}
+
+// furthestTrim returns the highest first entry among the answers of a majority, or with all, of every member that answers.
+func (e *Engine) furthestTrim(ctx context.Context, t Target, all bool) replication.EntryID {
+	first := replication.EntryID(1)
+	for _, s := range e.statuses(ctx, t.Stream, e.newest(t.Stream, t.Config), all, e.Patience.question()) {
+		first = max(first, s.First)
+	}
+	return first
+}
+
+func (e *Engine) trimmedOnMajority(id replication.StreamID) replication.EntryID {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.cache[id].trimmed
+}
+
+// rememberTrimmed is remember for a first entry that is durable on a majority.
+func (e *Engine) rememberTrimmed(id replication.StreamID, asked replication.Configuration, first replication.EntryID) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if asked.Recovered >= e.moved[id].Recovered {
+		c := e.cache[id]
+		c.bounds.First, c.trimmed = max(c.bounds.First, first), max(c.trimmed, first)
+		e.cache[id] = c
+	}
+}
+
+// forgetTrim forgets a trim that has reached no majority, unless this node has heard of a later one meanwhile.
+func (e *Engine) forgetTrim(id replication.StreamID, first replication.EntryID) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if c, ok := e.cache[id]; ok && c.bounds.First <= first {
+		c.bounds.First, c.first = c.trimmed, min(c.first, c.trimmed)
+		e.cache[id] = c
+	}
+}

@@ -18,7 +18,7 @@ import (
 func (e *Engine) Bounds(ctx context.Context, id replication.StreamID, config replication.Configuration) (Bounds, error) {
 	if last := e.acknowledged(id); last > 0 {
 		forgotten := func() bool { return e.acknowledged(id) < last } // a recovery may have lost the entry
-		if _, err := e.waitCommit(ctx, id, config, last-1, forgotten); err != nil {
+		if _, err := e.awaitCommitted(ctx, id, config, last, forgotten); err != nil {
 			return Bounds{}, err
 		}
 	}
@@ -159,6 +159,22 @@ func (e *Engine) WatchCommit(ctx context.Context, id replication.StreamID, confi
 			return 0, e.ended(ctx, "read", id)
 		}
 	}
+}
+
+// awaitCommitted is waitCommit for an entry that is committed already. It fails if no member that knows this answers.
+func (e *Engine) awaitCommitted(
+	ctx context.Context, id replication.StreamID, config replication.Configuration, entry replication.EntryID, needless func() bool,
+) (replication.EntryID, error) {
+	if b, hosted := e.Tiers.Local(id); hosted && b.Commit >= entry {
+		return b.Commit, nil
+	}
+	limited, cancel := e.Patience.WithTimeout(ctx, refreshTimeout)
+	defer cancel()
+	commit, err := e.waitCommit(limited, id, config, entry-1, needless)
+	if KindOf(err) == KindCancelled && ctx.Err() == nil {
+		return 0, &Error{Op: "read", Stream: id, Kind: KindNoQuorum, Entry: entry}
+	}
+	return commit, err
 }
 
 // waitCommit is like WaitCommit, but also ends once needless returns true.

@@ -222,7 +222,7 @@ func (q *Search) ownCommit(ctx context.Context) (commit replication.EntryID, err
 	e, id := q.ends.engine, q.target.Stream
 	if q.own.Commit > 0 {
 		forgotten := func() bool { return !q.own.claim.isCurrent() }
-		commit, err = e.waitCommit(ctx, id, q.target.Config, q.own.Commit-1, forgotten)
+		commit, err = e.awaitCommitted(ctx, id, q.target.Config, q.own.Commit, forgotten)
 	}
 	if first := q.own.claim.writer.Status().First; first > max(q.localFirst, 1) {
 		e.remember(id, q.target.Config, Bounds{First: first})

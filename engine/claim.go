@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -192,7 +191,7 @@ func (c *Claim) Lost() <-chan struct{} { return c.writer.Lost() }
 func (c *Claim) AfterLost(f func()) { c.writer.AfterLost(f) }
 
 // Err is the reason why the claim ended; nil while it is held. It is KindFenced with Term
-// and Holder, KindNotClaimed after Release and Drop, KindNoStream after the stream was
+// and Holder, KindNotClaimed after Release, Drop and node.ErrShed, KindNoStream after the stream was
 // dropped, or KindShuttingDown.
 func (c *Claim) Err() error {
 	if c.deleted.Load() {
@@ -204,7 +203,10 @@ func (c *Claim) Err() error {
 	}
 	out := c.engine.failure("append", c.stream, err)
 	if out.Kind == KindShuttingDown && c.engine.closing.Err() == nil {
-		out.Kind = KindNotClaimed // its holder called Release or Drop
+		out.Kind = KindNotClaimed // its holder called Release or Drop, or it was shed
+	}
+	if errors.Is(err, node.ErrShed) {
+		out.Detail = "The claim has ended, because the stream had no majority, and the node's memory for such appends was used up."
 	}
 	return out
 }
@@ -223,34 +225,13 @@ func (c *Claim) Append(ctx context.Context, req AppendRequest, done func(AppendR
 		case answered != nil:
 			err = c.wait(ctx, func(ctx context.Context) error { return await(ctx, answered) })
 		case errors.Is(err, node.ErrFull):
-			err = c.wait(ctx, c.writer.AwaitRoom)
+			err = c.awaitRoom(ctx, c.timeoutOf(req))
 		default:
 			return err
 		}
 		if err != nil {
 			return err
 		}
-	}
-}
-
-// wait calls until, whose context also ends when the engine closes.
-func (c *Claim) wait(ctx context.Context, until func(context.Context) error) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	defer context.AfterFunc(c.engine.closing, func() { cancel(node.ErrClosed) })()
-	if until(ctx) != nil {
-		return c.engine.ended(ctx, "append", c.stream)
-	}
-	return nil
-}
-
-// await waits until done is closed.
-func await(ctx context.Context, done <-chan struct{}) error {
-	select {
-	case <-done:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }
 
@@ -304,7 +285,7 @@ func (c *Claim) tryStart(
 		at = req.Stamp.At.UnixMicro()
 	}
 	opts := node.AppendOptions{
-		First: first, Term: req.Stamp.Term, At: at, Timeout: cmp.Or(req.Timeout, c.engine.cfg.AppendTimeout),
+		First: first, Term: req.Stamp.Term, At: at, Timeout: c.timeoutOf(req),
 		Steady: req.Steady, UseReserve: req.UseReserve, Taken: req.Taken,
 	}
 	if req.Trace != nil {
@@ -370,7 +351,7 @@ func (c *Claim) result(r replication.Reply) AppendResult {
 	if why != nil {
 		err.Term, err.Holder, err.Node, err.Attempt = why.Term, why.Holder, why.Node, why.Attempt
 		if kind == KindNotClaimed {
-			err.Kind = why.Kind
+			err.Kind, err.Detail = why.Kind, why.Detail
 		}
 	}
 	return AppendResult{Err: err}

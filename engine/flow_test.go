@@ -56,6 +56,29 @@ func TestAppendWaitsForRoom(t *testing.T) {
 	})
 }
 
+// An append that waits behind entries which get no majority must fail after its timeout, and append nothing.
+func TestAppendGivesUpOnRoom(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		f.Nodes[0].Tune = func(c *engine.Config) { c.Queues.WindowBytes = 64 << 10 }
+		f.Nodes[0].Stop()
+		f.Nodes[0].Start()
+		c := f.claim(0, engine.Wait, time.Hour)
+		for _, n := range f.Nodes[1:] {
+			n.Stop()
+		}
+		req := engine.AppendRequest{Payloads: [][]byte{make([]byte, 64<<10)}, Timeout: 5 * time.Second}
+		if err := c.Append(f.ctx, req, func(engine.AppendResult) {}); err != nil {
+			t.Fatal(err)
+		}
+		began := time.Now()
+		wantKind(t, c.Append(f.ctx, req, func(engine.AppendResult) {}), engine.KindNoQuorum)
+		if took := time.Since(began); took != req.Timeout || c.Next() != 2 {
+			t.Errorf("the append has failed after %v, and the next entry is %d", took, c.Next())
+		}
+	})
+}
+
 // After a refusal, the appends in flight behind it are refused as well. A new append must
 // wait until all of them are answered, and then succeed, unless it asks for an id that was
 // predicted before the refusal.

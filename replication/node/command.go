@@ -34,6 +34,7 @@ const (
 	commandQuieten
 	commandRelease
 	commandDrop
+	commandShed
 )
 
 // execute carries out a command. Only the owner calls it.
@@ -60,7 +61,9 @@ func (s *shard) execute(c *command) {
 	case commandRelease:
 		s.stepMachine(&w.slot, replication.Close{Release: true})
 	case commandDrop:
-		s.drop(w)
+		s.drop(w, errDropped)
+	case commandShed:
+		s.drop(w, ErrShed)
 	}
 }
 
@@ -118,9 +121,9 @@ func (s *shard) notifyLater(w *Writer) {
 }
 
 // drop stops w without a release.
-func (s *shard) drop(w *Writer) {
+func (s *shard) drop(w *Writer, why error) {
 	s.stepMachine(&w.slot, replication.Close{})
-	s.end(w, errDropped, replication.CauseClosed)
+	s.end(w, why, replication.CauseClosed)
 }
 
 // settleWriter publishes the status of w, and checks whether its claim serves or has ended.
@@ -132,7 +135,9 @@ func (s *shard) settleWriter(w *Writer) {
 	if w.settled() {
 		w.releaseUnknown()
 	}
-	w.window().setStuck(&w.flight, w.machine.Stuck(s.now))
+	if shed := w.window().setStuck(&w.flight, w.machine.Stuck(s.now)); shed {
+		s.inbox.putCommand(command{writer: w, kind: commandShed})
+	}
 	switch w.machine.Phase() {
 	case replication.Claiming:
 		s.node.work.inherit(w, s.now)

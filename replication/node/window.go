@@ -18,7 +18,7 @@ const (
 	leastShare = 32
 	// regain is how many bytes have to be committed for each byte that the writers get back.
 	regain = 8
-	// stuckWindows is how many windows the stuck writers may hold together before they count against the others.
+	// stuckWindows is how many windows the stuck writers may hold together before further ones are shed.
 	stuckWindows = 4
 )
 
@@ -33,7 +33,8 @@ const (
 // slow link would stop all other streams until it is committed.
 //
 // A writer whose stream has lost its majority keeps its entries for as long as its session lasts, and they may fill the
-// window. So the bytes of stuck writers do not count against the other writers, up to stuckWindows.
+// window. So the bytes of stuck writers do not count against the other writers. To bound them all the same, a writer
+// that gets stuck when they have reached stuckWindows is shed: its claim ends, which frees its entries.
 //
 // When the disk is the bottleneck, what a bulk writer has in flight only queues there, ahead of the appends of other streams.
 // So bulk writers yield: each lone small append that meets such a queue halves what a writer may have in flight.
@@ -89,18 +90,26 @@ func (w *window) addLocked(f *inFlight, size int64) {
 	}
 }
 
-// setStuck records whether the writer of f is stuck.
-func (w *window) setStuck(f *inFlight, stuck bool) {
+// setStuck records whether the writer of f is stuck, and reports whether it has to be shed.
+func (w *window) setStuck(f *inFlight, stuck bool) (shed bool) {
 	if f.stuck == stuck {
-		return
+		return false
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	held := f.held
+	shed = stuck && w.stuck >= stuckWindows*w.limit && held > w.limit/ownShare
 	w.addLocked(f, -held)
 	f.stuck = stuck
 	w.addLocked(f, held)
 	w.offerLocked(f)
+	return shed
+}
+
+func (w *window) isStuck(f *inFlight) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return f.stuck
 }
 
 func (w *window) yieldLocked() {
@@ -165,7 +174,7 @@ func (w *window) await(ctx context.Context, f *inFlight, over <-chan struct{}) {
 func (w *window) fitsLocked(f *inFlight) bool {
 	held := w.held
 	if !f.stuck { // a stuck writer would refuse the group, so its callers go on waiting
-		held -= min(w.stuck, stuckWindows*w.limit)
+		held -= w.stuck
 	}
 	return f.held < w.limit-max(held, w.yielded) || (f.next > 0 && f.held+f.next <= w.limit/ownShare)
 }

@@ -185,10 +185,10 @@ func (c *cluster) hasRoom(w *node.Writer) bool {
 }
 
 // Streams that have lost their majority must not stop the appends of other streams, however long their writers last.
-// Their memory is limited all the same.
+// Their memory is limited all the same: from the fifth window on, their claims end.
 func TestWindowBesideStuckWriters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, stuck, healthy := withStuckWriters(t, 5)
+		c, stuck, healthy := withStuckWriters(t, 7)
 		for i, w := range stuck {
 			if groups := fill(t, w, windowBytes, node.AppendOptions{}, newReplies()); groups != 1 {
 				t.Fatalf("writer %d has begun %d groups", i, groups)
@@ -197,10 +197,8 @@ func TestWindowBesideStuckWriters(t *testing.T) {
 			if groups := fill(t, healthy, windowBytes/4, node.AppendOptions{}, r); groups != 0 {
 				t.Fatalf("%d groups have begun in a full window", groups)
 			}
-			if last := i == len(stuck)-1; c.hasRoom(healthy) == last {
-				t.Fatalf("beside %d stuck writers, another one has room: %t", i+1, last)
-			} else if last {
-				break
+			if !c.hasRoom(healthy) {
+				t.Fatalf("beside %d stuck writers, another one has no room", i+1)
 			}
 			if err := healthy.Append([][]byte{make([]byte, windowBytes/4)}, node.AppendOptions{}, r.to(0)); err != nil {
 				t.Fatal(err)
@@ -208,7 +206,10 @@ func TestWindowBesideStuckWriters(t *testing.T) {
 			if a := r.wait(1)[0]; a.Outcome != replication.Applied || a.First != replication.EntryID(i+1) {
 				t.Fatalf("the append beside %d stuck writers: %+v", i+1, a)
 			}
-			if c.hasRoom(w) {
+			c.inFlight(int64(min(i+1, 4)) * windowBytes)
+			if shed := errors.Is(w.Err(), node.ErrShed); shed != (i >= 4) {
+				t.Fatalf("stuck writer %d has ended with %v", i+1, w.Err())
+			} else if !shed && c.hasRoom(w) {
 				t.Fatal("a stuck writer has room for a group that it would refuse")
 			}
 		}

@@ -15,6 +15,8 @@ var (
 	ErrFull = errors.New("too much is in flight")
 	// ErrClosed says that the node or the writer has been closed.
 	ErrClosed = errors.New("closed")
+	// ErrShed ends a stuck writer whose entries the node has no room to keep. Its lease expires by itself.
+	ErrShed = fmt.Errorf("claim was shed: %w", ErrClosed)
 
 	errReleased = fmt.Errorf("claim was released: %w", ErrClosed)
 	errDropped  = fmt.Errorf("claim was dropped: %w", ErrClosed)
@@ -179,6 +181,9 @@ func (w *Writer) AwaitRoom(ctx context.Context) error {
 	w.window().await(ctx, &w.flight, w.Lost())
 	return ctx.Err()
 }
+
+// Stuck reports whether the entries in flight have stood still for seconds: see replication.Writer.Stuck.
+func (w *Writer) Stuck() bool { return w.window().isStuck(&w.flight) }
 
 func (w *Writer) window() *window { return &w.shard.node.window }
 

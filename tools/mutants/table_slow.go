@@ -31,6 +31,8 @@ func slowMutants() []mutant {
 			test: test{grpcnet, "TestSilentPeerWithFullPipe"}, old: "{ c.socket.Close() }", new: "{}"},
 		{name: "a stream without a majority stops the appends of others", dir: "replication/node", file: "command.go", rests: progress,
 			test: test{"replication/node", "TestWindowBesideStuckWriters"}, old: "w.machine.Stuck(s.now)", new: "false"},
+		{name: "stuck writers hold any amount of memory", dir: "replication/node", file: "window.go", rests: progress,
+			test: test{"replication/node", "TestWindowBesideStuckWriters"}, old: "return shed", new: "return false"},
 		{name: "a stuck writer that has ended holds up the appends of others", dir: "replication/node", file: "command.go", rests: progress,
 			test: test{"replication/node", "TestWindowAfterEndOfStuckWriter"}, old: "setStuck(&w.flight, false)", new: "setStuck(&w.flight, true)"},
 		{name: "a range that is cut off is fetched from its start again", dir: "archive/place", file: "range.go", rests: progress,

@@ -10,6 +10,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer/queue"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/replication"
 )
@@ -32,6 +33,7 @@ func (r entryReader) read(ctx context.Context, from, last replication.EntryID, v
 	scan := r.engine.ReadWithin(req, engine.Bounds{Commit: to})
 	defer scan.Close()
 	for scan.Next(ctx) {
+		progress.Report(ctx) // once for each page
 		if !visit(r.describe(scan.Entry()), scan.Entry()) {
 			return nil
 		}
@@ -60,10 +62,13 @@ func errRecovered(stream state.Desc) error {
 // readError returns the error of a scan that was about to read entry next. The archive may take longer than readTimeout
 // to fail.
 func (r *entryReader) readError(scan engine.Scanner, next replication.EntryID) error {
-	if engine.KindOf(scan.Err()) == engine.KindCancelled && isArchived(&r.stream, next) {
+	switch {
+	case engine.KindOf(scan.Err()) != engine.KindCancelled:
+		return scan.Err()
+	case isArchived(&r.stream, next):
 		return errArchiveSlow(r.stream.ID, next)
 	}
-	return scan.Err()
+	return &engine.Error{Op: "read", Stream: r.stream.ID, Kind: engine.KindCancelled, Entry: next, Err: scan.Err()}
 }
 
 // describe returns what the queue needs of an entry. Its Key is part of the entry's data.

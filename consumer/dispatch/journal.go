@@ -9,6 +9,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer/queue"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/sequencer"
 )
@@ -129,6 +130,7 @@ func readRecords(ctx context.Context, e *engine.Engine, req engine.ReadRequest, 
 	scan := e.ReadWithin(req, engine.Bounds{Commit: req.To})
 	defer scan.Close()
 	for scan.Next(ctx) {
+		progress.Report(ctx)
 		r, err := state.DecodeDispatch(scan.Entry().Data)
 		if err = cmp.Or(err, visit(r)); err != nil {
 			return &engine.Error{Op: "read", Stream: req.Stream, Kind: engine.KindCorrupt, Entry: scan.Entry().ID, Err: err}

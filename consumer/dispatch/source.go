@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -11,17 +12,16 @@ import (
 	"github.com/walle-log/walle/consumer/queue"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/progress"
-	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/sequencer"
 )
 
 const (
-	// A round makes so many searches at most, and passes so many bytes of entries that do not become Ready. Then it
-	// answers with what it has.
-	searchesPerRound = 32
-	passedPerRound   = 1 << 20
-	// readTimeout limits the reads of a round. After a failure they pause, so that receipts are still settled quickly.
+	// A round passes so many bytes of entries that do not become Ready, and reads so many in all. Then it answers with
+	// what it has.
+	passedPerRound = 1 << 20
+	readPerRound   = 64 << 20
+	// readTimeout is how long a read may stand still. After a failure reads pause, so that receipts are still settled quickly.
 	readTimeout = 3 * time.Second
 	readPause   = 250 * time.Millisecond
 )
@@ -78,9 +78,7 @@ func (s *source) fill(ctx context.Context, demand int) {
 	}
 	// Entries that are due do not wait for those that the cursor has read ahead.
 	s.release(ctx, max(demand, wanted-s.queue.Supply()))
-	reading, cancel := progress.WithTimeout(ctx, readTimeout)
-	defer cancel()
-	err := errors.Join(s.searchAll(reading), s.scan(reading, wanted))
+	err := cmp.Or(searcher{s.seat.Keys, s.reader()}.serve(ctx, s.queue), s.scan(ctx, wanted))
 	if err != nil {
 		s.failedAt = time.Now()
 	}
@@ -121,77 +119,42 @@ func (s *source) release(ctx context.Context, n int) {
 
 // note keeps the outcome of a read.
 func (s *source) note(err error) {
-	s.failed = nil
-	if err == nil {
-		return
-	}
-	s.failed = &failure{kind: engine.KindNoQuorum}
-	switch e, _ := errors.AsType[*engine.Error](err); engine.KindOf(err) {
-	case engine.KindTrimmed:
-		s.bounds.First = max(s.bounds.First, e.First)
-	case engine.KindCorrupt, engine.KindIO:
-		s.failed = &failure{kind: e.Kind, entry: e.Entry}
+	e, _ := errors.AsType[*engine.Error](err)
+	switch kind := engine.KindOf(err); {
+	case err == nil:
+		s.failed = nil
+	case kind == engine.KindTrimmed:
+		s.bounds.First = max(s.bounds.First, e.First) // workers hear that the consumer is lost
+		s.failed = &failure{kind: engine.KindNoQuorum}
+	case kind == engine.KindCorrupt, kind == engine.KindIO:
+		s.failed = &failure{kind: kind, entry: e.Entry}
+	case kind == engine.KindInternal:
+		s.failed = &failure{kind: engine.KindIO}
+	case kind == engine.KindCancelled: // no replica has returned that entry within readTimeout
+		s.failed = &failure{kind: engine.KindNoQuorum, entry: e.Entry}
+	default: // the members do not answer, or the stream is being moved, recovered or dropped. Workers try again
+		s.failed = &failure{kind: engine.KindNoQuorum}
 	}
 }
 
 // scan moves the cursor over entries that have to be read.
 func (s *source) scan(ctx context.Context, wanted int) error {
-	q, read, bytes := s.queue, 0, 0
+	q, read, passed, bytes := s.queue, 0, 0, 0
 	if q.Supply() >= wanted || !s.canAdmit() {
 		return nil
 	}
+	ctx, cancel := progress.WithTimeout(ctx, readTimeout)
+	defer cancel()
 	from, to := s.stream.Lost().FirstRun(q.Cursor()+1, s.bounds.Commit)
 	return s.reader().read(ctx, from, to, func(e queue.Entry, stored *replication.Entry) bool {
 		before := q.Supply()
 		q.Pass(e)
 		if before == q.Supply() || before >= wanted {
-			bytes += stored.Size()
+			passed += stored.Size()
 		}
-		read++
-		return bytes < passedPerRound && !q.Full() && (q.Supply() < wanted || read <= s.readAhead)
+		read, bytes = read+1, bytes+stored.Size()
+		return passed < passedPerRound && bytes < readPerRound && !q.Full() && (q.Supply() < wanted || read <= s.readAhead)
 	})
-}
-
-// searchAll finds the next entries of the keys that the queue has not remembered.
-func (s *source) searchAll(ctx context.Context) error {
-	for range searchesPerRound {
-		search, ok := s.queue.NextSearch()
-		if !ok {
-			break
-		}
-		ids, err := s.search(ctx, search)
-		if err != nil {
-			return err
-		}
-		s.queue.Found(search, ids)
-	}
-	return nil
-}
-
-func (s *source) search(ctx context.Context, search queue.Search) (ids []replication.EntryID, err error) {
-	for _, run := range s.stream.Lost().Runs(search.From, search.To) {
-		search.From, search.To = run.First, run.Last
-		if ids, err = s.searchRun(ctx, search, ids); err != nil {
-			break
-		}
-	}
-	return ids, err
-}
-
-// searchRun adds to ids what a search finds among entries that are not abandoned.
-func (s *source) searchRun(ctx context.Context, search queue.Search, ids []replication.EntryID) ([]replication.EntryID, error) {
-	req := keys.Request{Keys: [][]byte{[]byte(search.Key)},
-		ReadRequest: engine.ReadRequest{Stream: s.stream.ID, Config: s.stream.Config, From: search.From, Few: search.Limit}}
-	req.Column, _ = s.stream.Schema.KeyIndex()
-	scan := s.seat.Keys.ReadWithin(req, engine.Bounds{Commit: search.To})
-	defer scan.Close()
-	reader := s.reader()
-	for len(ids) < search.Limit && scan.Next(ctx) {
-		if e := reader.describe(scan.Entry()); !e.Excluded {
-			ids = append(ids, e.ID)
-		}
-	}
-	return ids, reader.readError(scan, search.From)
 }
 
 // wakeForMore asks for another round as soon as fill has work. After a failure that is left to the next call.

@@ -47,12 +47,8 @@ func (s *surveyor) start(ctx context.Context, q *queue.Queue, read readFunc, wak
 }
 
 func (s *surveyor) run(ctx context.Context, read readFunc, wake func()) {
-	const reportEvery = 64
 	s.err = read(ctx, s.survey.From, s.survey.To, func(e queue.Entry, _ *replication.Entry) bool {
 		s.survey.Add(e)
-		if e.ID%reportEvery == 0 {
-			progress.Report(ctx)
-		}
 		return true
 	})
 	close(s.done)

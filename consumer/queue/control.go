@@ -49,13 +49,10 @@ func (q *Queue) Skip(ids []replication.EntryID) []replication.EntryID {
 	return ids
 }
 
-// giveUp finishes an Item without a delivery, and with it the trimmed entries of its key. An Item that is InFlight stays
-// with its worker, and one that is Seeking stays until its Search is done.
+// giveUp finishes an Item without a delivery. An Item that is InFlight stays with its worker, and one that is Seeking
+// stays until its Search is done. If the next entry of its key is trimmed, the consumer is lost then.
 func (q *Queue) giveUp(it *Item) {
 	it.givenUp = max(it.givenUp, it.ID)
-	if it.ID < q.kept {
-		it.givenUp = max(it.givenUp, min(q.kept-1, q.cursor))
-	}
 	q.touch(it)
 	q.decided = true
 	if it.Phase != InFlight && it.Phase != Seeking {
@@ -107,6 +104,7 @@ func (q *Queue) SkipTrimmed() (ids []replication.EntryID) {
 		if it.Phase != InFlight {
 			ids = append(ids, it.ID)
 		}
+		it.givenUp = max(it.givenUp, q.kept-1) // the trimmed entries of its key go with it
 		q.giveUp(it)
 	}
 	q.cancelled.removeUpTo(q.kept - 1)

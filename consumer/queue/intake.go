@@ -16,7 +16,9 @@ type lane struct {
 	// trim, or the fold of records that are not extended.
 	behind  int
 	givenUp replication.EntryID // those up to this one are done without a delivery
-	turn    turn
+	// searched is how far searches have come without finding one of them. No record has it.
+	searched replication.EntryID
+	turn     turn
 }
 
 // hasSeveral reports whether there may be entries that a record does not name.
@@ -156,20 +158,30 @@ type Search struct {
 // searchLimit is the most entries that a Search asks for. Each costs a read, and workers wait meanwhile.
 const searchLimit = 64
 
-// NextSearch returns what the first Item that is Seeking needs. Pass the result to Found before any other change.
+// NextSearch returns what an Item that is Seeking needs. Pass the result to Found before any other change. The Items take
+// turns in the order of their ids, so that a long search does not hold up the others.
 func (q *Queue) NextSearch() (s Search, ok bool) {
-	id, it, ok := q.byPhase[Seeking].Min()
+	_, it, ok := q.byPhase[Seeking].Min()
 	if !ok {
 		return s, false
 	}
+	q.byPhase[Seeking].Ascend(q.sought+1, func(_ replication.EntryID, next *Item) bool {
+		it = next
+		return false
+	})
 	room := min(searchLimit, q.limits.PerKey, q.limits.Followers-q.followers)
-	return Search{Key: it.key, From: max(id, it.givenUp) + 1, To: q.cursor, Limit: max(1, room)}, true
+	return Search{Key: it.key, From: max(it.ID, it.givenUp, it.searched) + 1, To: q.cursor, Limit: max(1, room)}, true
 }
 
-// Found takes the result of a Search.
+// Found takes the result of a Search. If the search was cut short, s.To is the last entry that it has passed.
 func (q *Queue) Found(s Search, ids []replication.EntryID) {
-	it := q.byKey[s.Key]
-	it.next, it.partial = ids, len(ids) == s.Limit
+	it, cutShort := q.byKey[s.Key], s.To < q.cursor
+	q.sought = it.ID
+	if cutShort && len(ids) == 0 {
+		it.searched = s.To
+		return
+	}
+	it.next, it.partial = ids, cutShort || len(ids) == s.Limit
 	q.followers += len(ids)
 	q.recount(it)
 	if it.standsIn() {

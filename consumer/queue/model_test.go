@@ -144,6 +144,9 @@ func (m *model) fill(wanted int) {
 		m.check(q.Needed() >= m.first, "it still needs entry %d", q.Needed())
 	}
 	for s, ok := q.NextSearch(); ok && s.From >= m.first && m.IntN(8) > 0; s, ok = q.NextSearch() {
+		if m.IntN(2) == 0 { // it is cut short
+			s.To = min(s.To, s.From-1+replication.EntryID(m.IntN(4)))
+		}
 		var ids []replication.EntryID
 		for _, j := range m.jobs[s.From-1 : s.To] {
 			if !j.Excluded && string(j.Key) == s.Key && len(ids) < s.Limit {

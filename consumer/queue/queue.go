@@ -114,6 +114,8 @@ type Queue struct {
 	behind    [phases]int // the sum of lane.behind
 	line      line        // empty unless ordered
 
+	sought replication.EntryID // the Item of the last Search. No record has it
+
 	// released has the scheduled entries that are Ready for the first time, in the order of their due times. No record
 	// has that order, and no rule depends on it.
 	released []*Item

@@ -164,6 +164,55 @@ func TestNeedsNoFinishedEntry(t *testing.T) {
 	wantBatch(t, q.Receive(Worker{}, 9), "[{5 1}]")
 }
 
+// A search that is cut short must continue where it has stopped, and only after the other keys have had their turn.
+func TestSearchKeepsItsPlace(t *testing.T) {
+	before, q := ordered("abab"+strings.Repeat("c", 100)+"ab"), ordered("")
+	before.Receive(Worker{}, 9)
+	if err := q.Fold(before.Record(true), false); err != nil {
+		t.Fatal(err)
+	}
+	q.Resume(q.Cursor())
+	q.Ack(q.items[1])
+	q.Ack(q.items[2])
+	search := func(key string, from, to replication.EntryID, found ...replication.EntryID) {
+		t.Helper()
+		s, _ := q.NextSearch()
+		if s.Key != key || s.From != from {
+			t.Fatalf("the search is %+v, want key %s from entry %d", s, key, from)
+		}
+		s.To = to
+		q.Found(s, found)
+	}
+	search("a", 4, 50)
+	search("b", 5, 106, 106)
+	wantBatch(t, q.Receive(Worker{}, 9), "[{4 1}]")
+	search("a", 51, 50) // it has failed
+	search("a", 51, 105, 105)
+	wantBatch(t, q.Receive(Worker{}, 9), "[{3 1}]")
+	q.Ack(q.items[3])
+	search("a", 106, 106)
+	wantBatch(t, q.Receive(Worker{}, 9), "[{105 1}]")
+}
+
+// Whoever gives up a trimmed entry by its id has not given up the trimmed entries behind it.
+func TestSkipOfTrimmedEntry(t *testing.T) {
+	for name, skip := range map[string]func(*Queue){
+		"Skip":   func(q *Queue) { q.Skip([]replication.EntryID{1}) },
+		"Cancel": func(q *Queue) { q.Cancel([]Entry{{ID: 1, Excluded: true}}) },
+	} {
+		q := ordered("aaaa")
+		q.Extended = true
+		q.Receive(Worker{}, 9)
+		q.Park(q.items[1], "no")
+		q.Trim(4)
+		if skip(q); q.Needed() != 2 {
+			t.Errorf("after %s it needs entry %d, want 2", name, q.Needed())
+		}
+		q.SkipTrimmed()
+		wantBatch(t, q.Receive(Worker{}, 9), "[{4 1}]")
+	}
+}
+
 // Long errors of delayed entries must not stop the others.
 func TestLongErrors(t *testing.T) {
 	q, long := ordered(""), strings.Repeat("x", ErrorMax)

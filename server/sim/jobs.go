@@ -120,9 +120,7 @@ func (js *jobs) beginStart(w *world, stream replication.StreamID) (end func()) {
 // mayBeDoneLocked reports whether an entry may have been acknowledged or left out. Without a Chain, e is any with its id.
 func (js *jobs) mayBeDoneLocked(w *world, log state.Desc, e replication.Entry) bool {
 	stream, anyChain := log.Consumer.Stream, e.Chain == replication.Entry{}.Chain
-	cancelled := func(c *cancellation) bool { // a trimmed entry takes the trimmed ones of its key along
-		return c.log == log.ID && (c.entry == e.ID || c.entry < e.ID && w.ledger.wasTrimmed(stream, e.ID))
-	}
+	cancelled := func(c *cancellation) bool { return c.log == log.ID && c.entry == e.ID }
 	if slices.ContainsFunc(js.cancels, cancelled) || log.Consumer.Workers.Filter != nil && (anyChain || !selects(log, e)) {
 		return true
 	}

@@ -125,6 +125,48 @@ func TestDispatcherLeaves(t *testing.T) {
 	}
 }
 
+// A search that takes longer than any timeout of the dispatcher must come to its end, and must not hold up other keys.
+func TestDispatcherSearchesInTurns(t *testing.T) {
+	withShared(t, 100*time.Millisecond, func(s *sharing) {
+		const job, noise, excluded = 1, 2, 6400
+		filter := &state.Filter{Column: 1 + payloadColumn}
+		for key := range 2 {
+			filter.Values = append(filter.Values, string(payload{statement: key + keyCount*job}.bytes()))
+		}
+		filter.Texts = []string{"job of key 0", "job of key 1"}
+		options := state.Workers{Ordered: true, Filter: filter, Retries: state.DefaultRetries()}
+		req := consumer.CreateRequest{Stream: s.desc, From: consumer.End, Workers: &options}
+		req.Name, req.Members = crewName, []string{"n4"} // which has to ask the stream's members
+		d, _, err := consumer.Service{Catalog: s.nodes[0].catalog, Engine: s.nodes[0].engine}.Create(s.Context(), req)
+		if err != nil {
+			s.Fatal(err)
+		}
+		c := &crew{s, dispatch.Target{Log: d, Timeout: 10 * time.Second}}
+		add := func(n, key, kind int) {
+			c.must(c.append(0, c.rows(sequencer.Fail, slices.Repeat([][]byte{c.row(key, 0, kind)}, n)...)))
+		}
+		add(3, 0, job) // 2 to 4
+		for range excluded / 100 {
+			add(100, 0, noise)
+		}
+		add(3, 1, job)
+		firsts := append(c.receive(0, time.Minute), c.receive(0, time.Minute)...)
+		h := c.nodes[3].process.host // its next dispatcher does not remember the entries behind each key
+		h.shut()
+		h.start()
+		c.elapse(3 * time.Second)
+		c.settle(0, dispatch.Settlement{Verb: dispatch.Ack, Receipts: firsts})
+		var order []replication.EntryID
+		for got := c.receive(0, 10*time.Minute); got != nil; got = c.receive(0, 10*time.Minute) {
+			order = append(order, got[0].Entry)
+			c.settle(0, dispatch.Settlement{Verb: dispatch.Ack, Receipts: got})
+		}
+		if want := []replication.EntryID{3, excluded + 6, excluded + 7, 4}; !slices.Equal(order, want) {
+			c.Errorf("the entries come in the order %v, want %v", order, want)
+		}
+	})
+}
+
 // A dispatcher that wakes from a pause must not judge the receipts of its successor.
 func TestDispatcherWakesDeposed(t *testing.T) {
 	withCrew(t, 2*time.Millisecond, func(c *crew) {

@@ -1,0 +1,92 @@
+package dispatch
+
+import (
+	"context"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/consumer/queue"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/progress"
+	"github.com/walle-log/walle/keys"
+	"github.com/walle-log/walle/replication"
+)
+
+const (
+	searchesPerRound = 32
+	// searchTurn is how long a search may go on in one round. It counts from the first entry that the search has passed,
+	// so that each turn advances, however long the archive or another member takes to begin.
+	searchTurn = 10 * time.Millisecond
+)
+
+// searcher finds the next entries of the keys that a queue has not remembered. Such a search may have to pass millions of
+// entries that the filter excludes, or that the index does not cover yet. So it runs in turns, and the queue keeps its
+// place in between.
+type searcher struct {
+	index  *keys.Index
+	reader entryReader
+}
+
+// serve makes the searches of one round. It ends after one that has used up its turn, or has failed.
+func (s searcher) serve(ctx context.Context, q *queue.Queue) error {
+	for range searchesPerRound {
+		search, ok := q.NextSearch()
+		if !ok {
+			break
+		}
+		t := turn{searcher: s, search: search}
+		err := t.take(ctx)
+		q.Found(t.search, t.found)
+		if err != nil || t.cutShort {
+			return err
+		}
+	}
+	return nil
+}
+
+// turn is the part of a search that one round makes.
+type turn struct {
+	searcher
+	search   queue.Search
+	found    []replication.EntryID
+	ends     time.Time // zero until it has passed an entry
+	cutShort bool      // search.To has become the last entry that it has passed
+}
+
+func (t *turn) take(ctx context.Context) error {
+	ctx, cancel := progress.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	for _, run := range t.reader.stream.Lost().Runs(t.search.From, t.search.To) {
+		if err := t.pass(ctx, run); err != nil || t.cutShort || t.isFull() {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *turn) isFull() bool { return len(t.found) == t.search.Limit }
+
+// pass searches among entries that are not abandoned.
+func (t *turn) pass(ctx context.Context, run state.Run) error {
+	stream := &t.reader.stream
+	req := keys.Request{Keys: [][]byte{[]byte(t.search.Key)},
+		ReadRequest: engine.ReadRequest{Stream: stream.ID, Config: stream.Config, From: run.First, Few: t.search.Limit}}
+	req.Column, _ = stream.Schema.KeyIndex()
+	scan := t.index.ReadWithin(req, engine.Bounds{Commit: run.Last})
+	defer scan.Close()
+	for !t.isFull() && scan.Step(ctx) {
+		if e := scan.Entry(); e != nil && !t.reader.describe(e).Excluded {
+			t.found = append(t.found, e.ID)
+		}
+		if now := time.Now(); t.ends.IsZero() {
+			t.ends = now.Add(searchTurn)
+			progress.Report(ctx)
+		} else if now.After(t.ends) {
+			break
+		}
+	}
+	if next := scan.Cursor(); next <= run.Last && !t.isFull() {
+		t.search.To, t.cutShort = next-1, true
+	}
+	return t.reader.readError(scan, scan.Cursor())
+}

@@ -1,13 +1,13 @@
 package sequencer
 
 import (
-	"context"
 	"errors"
 	"slices"
 	"time"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -129,7 +129,7 @@ func (d *sender) resolve(x *doubt, p *pipe) {
 	if p.node != x.pipe.node {
 		s.cfg.Engine.PassOver(x.pipe.node)
 	}
-	ctx, cancel := context.WithTimeout(s.closing, s.quorumTimeout())
+	ctx, cancel := progress.WithTimeout(s.closing, s.quorumTimeout())
 	defer cancel()
 	var found findings
 	err := errRecovered

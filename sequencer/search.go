@@ -8,6 +8,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/replication"
 )
@@ -126,6 +127,7 @@ func (s search) read(ctx context.Context, desc state.Desc, after, through replic
 			return errSearchTooLong
 		}
 		visit(scan.Entry())
+		progress.Report(ctx)
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -67,7 +68,7 @@ func (t *Trimmer) nextEntries(ctx context.Context, h holders, first replication.
 	reading.SetLimit(consumersAtOnce)
 	for i, start := range slices.Sorted(maps.Keys(h)) {
 		reading.Go(func() error {
-			ctx, cancel := context.WithTimeout(ctx, positionTimeout)
+			ctx, cancel := progress.WithTimeout(ctx, positionTimeout)
 			defer cancel()
 			p, err := t.cfg.Catalog.ProgressOf(ctx, h[start])
 			next[i] = t.cfg.Catalog.Snapshot().NextNeeded(p, first)
@@ -80,6 +81,6 @@ func (t *Trimmer) nextEntries(ctx context.Context, h holders, first replication.
 const (
 	// consumersAtOnce is how many consumers of a stream are asked at the same time.
 	consumersAtOnce = 16
-	// positionTimeout limits the read of one position.
+	// positionTimeout is how long the read of one position may stand still. A record can have megabytes.
 	positionTimeout = 5 * time.Second
 )

@@ -100,6 +100,19 @@ func (q *sequencer) described() (state.Desc, error) {
 	return d, err
 }
 
+// review stops a sequencer that serves, if it is no longer eligible. Any goroutine may call it.
+func (q *sequencer) review() {
+	q.mu.Lock()
+	phase := q.phase
+	q.mu.Unlock()
+	if phase != serving {
+		return
+	}
+	if _, err := q.described(); err != nil {
+		q.stop(err)
+	}
+}
+
 // name returns the stream's name for a batch that has arrived. It first makes sure that the lease is valid (S6), for
 // two reasons: RENAME and DROP wait for this node only during its lease, and only the lease guarantees that no other
 // claim has appended.
@@ -150,24 +163,19 @@ func (q *sequencer) refresh(ctx context.Context) error {
 // that has been idle for long, has lost its claim, or is no longer eligible. Occasional reads count as idleness.
 // Otherwise they would keep the sequencer here, away from a node that reads the stream all the time.
 func (q *sequencer) keep() {
-	cfg, lease := &q.service.cfg, q.claim.Lease()
+	lease := q.claim.Lease()
 	timer := time.NewTimer(lease / 4)
 	defer timer.Stop()
 	requested, worked, leased := time.Now(), time.Now(), time.Now()
 	var stirred, read <-chan struct{} // nil while the lease is renewed
 	for {
-		changed := cfg.Catalog.Watch()
-		if _, err := q.described(); err != nil {
-			q.stop(err)
-		}
+		q.review()
 		select {
 		case <-q.ctx.Done():
 			return
 		case <-q.claim.Lost():
 			q.stop(q.claim.Err())
 			return
-		case <-changed:
-			continue
 		case <-stirred:
 			leased = time.Now()
 		case <-read:
@@ -245,7 +253,7 @@ func (q *sequencer) handOver() {
 	q.enter(stopping)
 	ctx, cancel := context.WithTimeout(context.Background(), q.service.quorumTimeout())
 	defer cancel()
-	if q.flight.await(ctx) != nil {
+	if q.claim != nil && q.flight.await(ctx) != nil {
 		q.claim.Drop()
 		_ = q.flight.await(context.Background()) // the engine answers at once now
 	}

@@ -4,12 +4,15 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/grpcnet"
@@ -74,7 +77,33 @@ func Open(cfg Config) *Service {
 	}
 	s.Readers = &Readers{service: s, byStream: make(map[replication.StreamID]*readership)}
 	s.closing, s.stop = context.WithCancel(context.Background())
+	s.running.Go(s.followCatalog)
 	return s
+}
+
+// reviewPause is how long followCatalog rests after a pass, for each sequencer that it has reviewed.
+const reviewPause = 10 * time.Microsecond
+
+// followCatalog stops the sequencers that a change of the catalog has made ineligible. If each of them watched the
+// catalog itself, every change would wake thousands of goroutines. The pauses only delay a handover: a sequencer also
+// looks at the catalog before each batch, and when it begins to serve.
+func (s *Service) followCatalog() {
+	for {
+		changed := s.cfg.Catalog.Watch()
+		s.mu.Lock()
+		all := slices.Collect(maps.Values(s.sequencers))
+		s.mu.Unlock()
+		slices.SortFunc(all, func(a, b *sequencer) int { return cmp.Compare(a.stream, b.stream) }) // so that a seed repeats its run
+		for _, q := range all {
+			q.review()
+		}
+		backoff.Sleep(s.closing, time.Duration(len(all))*reviewPause)
+		select {
+		case <-changed:
+		case <-s.closing.Done():
+			return
+		}
+	}
 }
 
 // Close hands this node's streams over: its sequencers finish what they have taken, and release their claims. Requests

@@ -27,7 +27,7 @@ func sequencerMutants() []mutant {
 		{name: "an append with an unknown outcome counts as not taken", file: "flight.go", rests: "S3", hunter: scenes,
 			old: "doubtful := kind == engine.KindUnknown || ", new: "doubtful := "},
 		{name: "pipes end while appends are in flight", file: "lease.go", rests: "S4",
-			old: "if q.flight.await(ctx) != nil {", new: "if false {"},
+			old: "if q.claim != nil && q.flight.await(ctx) != nil {", new: "if false {"},
 		{name: "the name is not checked", file: "sequencer.go", rests: "S5",
 			old: "case j.Name != name:", new: "case name == \"\":"},
 		{name: "a request is decided without a lease", file: "lease.go", rests: "S6", hunter: scenes,

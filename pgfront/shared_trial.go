@@ -79,13 +79,19 @@ func (g *group) trialFrom(start int) *group {
 	return trial
 }
 
-// copyRelated adds those of the first n rows of g to trial that share a key with one of rows.
+// copyRelated adds those of the first n rows of g to trial that share a key with one of rows, or with a row that it has
+// added. A row that is related only by a further key may give version 2 of its own key, which is a hole without version 1.
 func (g *group) copyRelated(trial *group, n int, rows [][]byte) {
 	byKey, related := g.rowsByKey(n), make(map[state.KeyValue][]int)
+	var keys []state.KeyValue // yet to be followed
 	for _, data := range rows {
-		for _, key := range g.desc().Schema.KeyValues(data) {
-			if byKey[key] != nil {
-				related[key] = byKey[key]
+		keys = append(keys, g.desc().Schema.KeyValues(data)...)
+	}
+	for ; len(keys) > 0; keys = keys[1:] {
+		if key := keys[0]; byKey[key] != nil && related[key] == nil {
+			related[key] = byKey[key]
+			for _, i := range byKey[key] {
+				keys = append(keys, g.keyed.keys[i]...)
 			}
 		}
 	}

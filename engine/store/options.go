@@ -250,6 +250,7 @@ func (l logger) backgroundError(err error) {
 	switch {
 	case bytes.Contains(debug.Stack(), []byte("scanReadStateTableStats")): // the reads of that table report its error
 		time.Sleep(statisticsPause)
+	case errors.Is(err, pebble.ErrCancelledCompaction): // an excise has overtaken the compaction, and Pebble plans another one
 	case l.failure.first() == nil && !isFull(err): // otherwise the cause is logged already
 		l.log.Error("background work on storage failed", "error", err.Error()) // Error() leaves out the stack trace
 	}

@@ -49,7 +49,7 @@ func sampleReplies() (told recorder, message []byte) {
 	for _, r := range []replier{&told, writing{&e}} {
 		r.claim(2, 300)
 		r.ready(3)
-		r.answer(&answer{Result{applied, []int64{8, 0, 9}, true, true, nil}, 5, nil})
+		r.answer(&answer{Result{applied, []int64{8, 0, 9}, true, nil}, 5, nil})
 		r.answer(&answer{Result: Result{Reply: []byte{1}}})
 		r.aside()
 		r.answer(&answer{seen: 5, late: &late{1, archive.Use{Entries: 2, Requests: 3, Bytes: 4}}})

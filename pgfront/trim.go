@@ -95,18 +95,15 @@ func trimStream(
 		return nil, explainTrim(ended(ctx, err), desc.Name, first)
 	}
 	before, _ := s.server.cfg.Engine.Known(desc.ID)
-	kept, err := s.server.cfg.Engine.Trim(ctx, engine.TrimRequest{Stream: desc.ID, Config: desc.Config, First: replication.EntryID(first)})
-	if err != nil {
+	req := engine.TrimRequest{Stream: desc.ID, Config: desc.Config, First: replication.EntryID(first)}
+	if _, err := s.server.cfg.Engine.Trim(ctx, req); err != nil {
 		return nil, explainTrim(ended(ctx, err), desc.Name, first)
 	}
-	if int64(kept) < first {
-		adminSession{s}.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "stream \"%s\" is trimmed only to entry %d so far", desc.Name, kept).
-			WithDetail("A majority of its replicas cannot go further yet, because they lack entries.").
-			WithHint("Repeat the statement when walle.replicas shows no missing entries and no lag."))
+	admin.NoticeArchivedDeleted(adminSession{s}, desc, req.First)
+	admin.WarnLostConsumers(ctx, adminSession{s}, desc, before.First, req.First)
+	if first > 1 && !s.server.cfg.Engine.Ends.AwaitTrimmed(ctx, req) {
+		return nil, errTrimUnheard(desc.Name)
 	}
-	admin.NoticeArchivedDeleted(adminSession{s}, desc, replication.EntryID(first))
-	admin.WarnLostConsumers(ctx, adminSession{s}, desc, before.First, replication.EntryID(first))
-	awaitTrimmed(ctx, s, desc, min(kept, replication.EntryID(first)))
 	return &result{tag: stmt.Tag()}, nil
 }
 
@@ -120,14 +117,12 @@ func explainTrim(err error, stream string, first int64) error {
 		Detail: failed.Detail, Hint: cmp.Or(failed.Hint, "A stream can be trimmed at most to the entry after its last one.")}
 }
 
-// awaitTrimmed waits until default reads on every node begin at first or later, or else warns.
-func awaitTrimmed(ctx context.Context, s *session, desc state.Desc, first replication.EntryID) {
-	if first <= 1 || s.server.cfg.Engine.Ends.AwaitTrimmed(ctx, engine.TrimRequest{Stream: desc.ID, Config: desc.Config, First: first}) {
-		return
-	}
-	adminSession{s}.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "the writer of stream \"%s\" may not know of the trim yet", desc.Name).
+// errTrimUnheard is the error of a trim that default reads on the writer's node may still miss. It also stands for a
+// cancellation during that wait, since the entries are gone by then.
+func errTrimUnheard(stream string) error {
+	return pgerror.Newf(pgerrcode.TransactionResolutionUnknown, "the writer of stream \"%s\" may not know of the trim yet", stream).
 		WithDetail("The entries are trimmed, but the writer's node has not confirmed that. Reads there may still show them.").
-		WithHint("Repeat the statement to wait longer."))
+		WithHint("Repeat the statement to wait longer.")
 }
 
 // firstSince returns the first entry that was appended at a time or later; the next entry of the stream

@@ -27,16 +27,19 @@ func TestFollowersOfKeys_Slow(t *testing.T) {
 			}
 			return got
 		}
+		entries := 0
 		for column := range 8 {
 			p := pair{newTranscript(t, s), newTranscript(t, s)}
 			declare := fmt.Sprintf("SET fetch_timeout = '50ms'; BEGIN; DECLARE c CURSOR FOR SELECT * FROM tail('s', %d) "+
-				"WHERE %%s IN (%d, %d); FETCH 1 FROM c", 1+r.IntN(100), r.IntN(4), r.IntN(20))
+				"WHERE %%s IN (%d, %d); FETCH 1 FROM c", 1+r.IntN(min(100, entries+1)), r.IntN(4), r.IntN(20))
 			p.shared.simple(fmt.Sprintf(declare, "k"))
 			p.plain.simple(fmt.Sprintf(declare, "k + 0"))
 			pairs = append(pairs, p)
 			for range 5 {
+				rows := oneOf(r, 1, 5, 20, 50, 1500)
+				entries += rows
 				exec(t, writer, fmt.Sprintf("INSERT INTO s (k, n, c%d) SELECT g %% %d, g, -g FROM generate_series(1, %d) g",
-					column, 1+r.IntN(20), oneOf(r, 1, 5, 20, 50, 1500)))
+					column, 1+r.IntN(20), rows))
 				fetch(oneOf(r, pairs...), oneOf(r, 2, 100_000))
 			}
 			exec(t, writer, fmt.Sprintf("ALTER STREAM s DROP COLUMN c%d, ADD COLUMN c%d int DEFAULT 7", column, column+1))

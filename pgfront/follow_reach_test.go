@@ -58,7 +58,7 @@ func beginFollowing(t *testing.T, conn *pgx.Conn, text string) (listen func(time
 func TestFollowerIsCutOff(t *testing.T) {
 	const beat = "SET heartbeat_interval = '700ms'; "
 	for _, text := range []string{
-		beat + "TAIL STREAM s", beat + "COPY (SELECT data FROM tail('s') UNION ALL SELECT data FROM tail('s', 9)) TO STDOUT",
+		beat + "TAIL STREAM s", beat + "COPY (SELECT data FROM tail('s') UNION ALL SELECT data FROM tail('s') WHERE data = 'none') TO STDOUT",
 		"TAIL STREAM s", "LISTEN s",
 	} {
 		t.Run(text, func(t *testing.T) { testCutOff(t, text, strings.HasPrefix(text, beat)) })

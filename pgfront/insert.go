@@ -41,6 +41,7 @@ type insertPlan struct {
 	stamped   bool              // RETURNING has the term or appended_at
 	dated     bool              // RETURNING has appended_at, of a stream that is not shared
 	needsDate bool              // and not only as a part of *, which JDBC sends for generated keys. In a block, * has null for it
+	mixes     bool              // one target of RETURNING needs both what the append assigns, and a subquery or the session
 	wholeRow  bool              // RETURNING has * or the relation's name, so a new column changes its result
 
 	rowCalls, returningCalls query.CounterCalls // see insert_counter_calls.go
@@ -244,7 +245,7 @@ func (p *insertPlan) run(ctx context.Context, args []query.Value) (*result, erro
 func (p *insertPlan) addRows(ctx context.Context, in *insertion, args []query.Value) (err error) {
 	s, g := p.session, &p.session.tx.group
 	if p.reads {
-		if p.snapshot, err = s.snapshot(ctx, p.tables, p.query != nil && p.query.Follows()); err != nil {
+		if p.snapshot, err = s.snapshot(ctx, p.tables, p.query != nil && p.query.ReadsAnew()); err != nil {
 			return err
 		}
 	}

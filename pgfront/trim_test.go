@@ -56,17 +56,15 @@ func TestTrimOfReplacedStream(t *testing.T) {
 		for _, name := range []string{"s", "next"} {
 			exec(t, admin, "CREATE STREAM "+name, "CLAIM STREAM "+name, "INSERT INTO "+name+" (data) VALUES ('a'), ('b')")
 		}
-		exec(t, admin, "CREATE STREAM gate", "CLAIM STREAM gate")
 		const trim = `TRIM STREAM s TO (SELECT max(entry_id) * length(set_config('application_name', 't', false)) FROM s)
-		* (SELECT entry_id FROM tail('gate', 1) LIMIT 1)`
+		* (SELECT 1 FROM pg_sleep(5))`
 		trimmed := make(chan error, 1)
 		go func() {
 			_, err := trimmer.Exec(t.Context(), trim)
 			trimmed <- err
 		}()
 		eventually(t, admin, "1", "SELECT count(*)::text FROM walle.sessions WHERE application_name = 't'")
-		exec(t, admin, "ALTER STREAM s RENAME TO previous", "ALTER STREAM next RENAME TO s",
-			"INSERT INTO gate (data) VALUES ('open')")
+		exec(t, admin, "ALTER STREAM s RENAME TO previous", "ALTER STREAM next RENAME TO s")
 		wantError(t, "a trim of a stream that was replaced", <-trimmed, "40001")
 		eventually(t, admin, "2 2", "SELECT (SELECT count(*) FROM s) || ' ' || (SELECT count(*) FROM previous)")
 

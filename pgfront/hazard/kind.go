@@ -26,9 +26,6 @@ const (
 
 	TrimmedHistory
 	ArchivedEntries
-	LateTail
-	TailReadsItself
-	LaggingTable
 	EarlierLastval
 	UnassignedIDs
 	SkewedSnapshot
@@ -70,9 +67,6 @@ var table = [...]struct{ name, risk string }{
 
 	TrimmedHistory:  {"trimmed_history", "a key's history is read without its first entries"},
 	ArchivedEntries: {"archived_entries", "a local read leaves out archived entries"},
-	LateTail:        {"late_tail", "a tail may begin after entries for which its statement asks"},
-	TailReadsItself: {"tail_reads_itself", "a query reads the stream of its tail, and does not say which entries count"},
-	LaggingTable:    {"lagging_table", "a statement reads new entries, and a table that does not keep up with them"},
 	EarlierLastval:  {"earlier_lastval", "lastval() may return the entry of another client of a pool"},
 	UnassignedIDs:   {"unassigned_ids", "a query uses ids or versions that its transaction's rows do not have yet"},
 	SkewedSnapshot:  {"skewed_snapshot", "a transaction sees two streams at different instants"},

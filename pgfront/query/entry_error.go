@@ -44,7 +44,7 @@ func originOf(in Rows, row []Value) (*scanRows, []Value) {
 		if _, scans := it.Rows.(*scanRows); scans || len(it.rows) == 0 {
 			return originOf(it.Rows, row)
 		}
-	case *momentRows:
+	case *snapshotRows:
 		return originOf(it.Rows, row)
 	case *limitRows:
 		return originOf(it.Rows, row)

@@ -55,9 +55,6 @@ func eachRow(p planNode, r *run, outer *frame, visit func(row []Value) (more boo
 }
 
 func eachRowIn(ctx context.Context, p planNode, r *run, outer *frame, visit func(row []Value) (bool, error)) (err error) {
-	if r.follows && outer != nil && outer.row != nil { // it is a subquery, and the row may be that of a tail
-		defer r.leave(r.enter(atPresent))
-	}
 	rows, err := p.open(r, outer)
 	if err != nil {
 		return err

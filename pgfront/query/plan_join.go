@@ -34,8 +34,6 @@ type joinNode struct {
 	leftFollows, rightFollows bool
 	// tails is set for a lateral right side that has no end.
 	tails tailUse
-	// leftMoment and rightMoment are set only if a lateral right side reads a tail.
-	leftMoment, rightMoment moment
 
 	conds []expr // over the joined row
 	// keys and rest are conds split: equalities between the sides, and what remains.
@@ -51,6 +49,11 @@ type joinKey struct {
 }
 
 func (n *joinNode) children() []planNode { return []planNode{n.left, n.right} }
+
+// preserves reports whether the join returns the rows of a side that have no match.
+func (n *joinNode) preserves(side int) bool {
+	return n.kind == fullJoin || (side == leftSide && n.kind == leftJoin) || (side == rightSide && n.kind == rightJoin)
+}
 
 // estimate takes an equality for that of a key with references to it.
 func (n *joinNode) estimate(x *explainer) Estimate {

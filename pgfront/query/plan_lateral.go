@@ -58,7 +58,7 @@ func (it *lateralRows) Next(ctx context.Context) bool {
 func (it *lateralRows) openRight(left []Value) {
 	copy(it.row, left)
 	outer := &frame{row: it.row[:it.node.leftWidth], outer: it.f.outer, run: it.f.run}
-	it.right, it.err = it.f.run.openAt(it.node.rightMoment, it.node.right, outer)
+	it.right, it.err = it.node.right.open(it.f.run, outer)
 	it.hit, it.err = false, atEntry(it.err, it, it.row)
 }
 

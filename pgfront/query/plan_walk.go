@@ -59,40 +59,6 @@ func walkWithSubqueries(p planNode, visitStep func(planNode), visitExpr func(exp
 	all.walk(p)
 }
 
-// walkReadings visits the scans that are opened whenever a plan runs, each with the plan that it is within: p, a correlated
-// subquery, or the way of a lookup that reads what belongs to one row. visitOnce gets the uncorrelated subqueries.
-func walkReadings(p planNode, visitScan func(within planNode, _ *scanNode), visitOnce func(_ *query, isIn bool)) {
-	plans := []planNode{p}
-	add := func(p planNode) {
-		if !slices.Contains(plans, p) {
-			plans = append(plans, p)
-		}
-	}
-	for i := 0; i < len(plans); i++ {
-		walkPlan(plans[i], func(p planNode) bool {
-			switch n := p.(type) {
-			case *scanNode:
-				visitScan(plans[i], n)
-			case *lookupNode:
-				add(n.each)
-				return false
-			}
-			for _, e := range expressionsOf(p) {
-				walk(e, func(e expr) bool {
-					in, _ := e.(*quantifiedQuery)
-					if q := queryOf(e); q != nil && q.correlated {
-						add(q.plan)
-					} else if q != nil {
-						visitOnce(q, in != nil && in.keys != nil)
-					}
-					return true
-				})
-			}
-			return true
-		})
-	}
-}
-
 // expressionsOf returns the conditions of a step, and what it computes. Some may be nil.
 func expressionsOf(p planNode) []expr {
 	switch n := p.(type) {

@@ -54,17 +54,6 @@ func (w wrappedScan) around(scan scanNode) (p planNode) {
 	return p
 }
 
-// unshared returns the steps for plans that are opened only once: see readingOnce.
-func (w wrappedScan) unshared() wrappedScan {
-	w.steps = mapped(w.steps, func(p planNode) planNode {
-		if reader, ok := p.(*cteNode); ok {
-			return reader.readingOnce(reader.cte.q.plan)
-		}
-		return p
-	})
-	return w
-}
-
 // versionColumn is that of the scan once the conditions of the steps have reached it.
 func (w wrappedScan) versionColumn() int {
 	if key := w.rel.Desc().Key; len(w.steps) > 0 && key != nil && key.Version > 0 {

@@ -18,8 +18,6 @@ type simplifier struct {
 	// guardsEffects says that the statement may call a slot's function, and has no tail, whose checks might have to
 	// wait while the plan opens.
 	guardsEffects bool
-	// opensOnce says that the plan is made for a single row of a tail.
-	opensOnce bool
 
 	work    *work
 	effort  int      // that is left
@@ -57,7 +55,7 @@ func (a *analyzer) simplify(p planNode) planNode {
 		plans = append(plans, s.step(q.plan, d))
 	}
 	for i, q := range s.pending {
-		if q.correlated && s.plansJoins && !q.volatile && !a.hasTail {
+		if q.correlated && s.plansJoins && !q.volatile && !a.hasTail && a.pages == 0 {
 			q.remembers, q.memoKeys = true, q.dependencies()
 		}
 		q.plan = plans[i]
@@ -175,9 +173,7 @@ func (s *simplifier) cte(n *cteNode, d demand) planNode {
 		return n.reading(s.step(c.q.plan, d))
 	}
 	if isOpen && len(d.hints) > 0 {
-		if plan, ok := s.maybeNarrower(c.q.plan, d); ok && s.opensOnce {
-			return n.readingOnce(plan)
-		} else if ok {
+		if plan, ok := s.maybeNarrower(c.q.plan, d); ok {
 			return n.reading(plan)
 		}
 	}

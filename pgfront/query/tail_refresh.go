@@ -17,7 +17,7 @@ type streamWatch struct {
 	streams []relation.Relation
 	counts  []relation.RangeCount // of streams, at the last check; nil before the first
 	page    uint64                // Snapshot.TailPages at the last check
-	moment  moment                // of the last check
+	pinned  bool                  // the last check has read the snapshot
 }
 
 // watch returns a watch on the streams that a plan reads. It returns nil unless the statement has a tail, and the plan can
@@ -50,7 +50,7 @@ func (r *run) watch(p planNode) *streamWatch {
 
 // hasChanged reports whether a stream differs from what the previous call found. The first call returns true.
 func (w *streamWatch) hasChanged() (bool, error) {
-	if w == nil || (w.counts != nil && w.page == w.run.snapshot.TailPages() && w.moment == w.run.moment) {
+	if w == nil || (w.counts != nil && w.page == w.run.snapshot.TailPages() && w.pinned == w.run.atSnapshot) {
 		return false, nil
 	}
 	counts := make([]relation.RangeCount, len(w.streams))
@@ -65,7 +65,7 @@ func (w *streamWatch) hasChanged() (bool, error) {
 		}
 	}
 	changed := !slices.Equal(counts, w.counts)
-	w.counts, w.page, w.moment = counts, w.run.snapshot.TailPages(), w.run.moment
+	w.counts, w.page, w.pinned = counts, w.run.snapshot.TailPages(), w.run.atSnapshot
 	return changed, nil
 }
 
@@ -84,8 +84,7 @@ func (r *run) refresher(p planNode) *refresher {
 		return nil
 	}
 	if scan, isScan := maybeWrappedScan(p); isScan && len(w.streams) == 1 {
-		scan = scan.unshared()
-		return &refresher{watch: w, plan: scan.around(*scan.scanNode), scan: &scan}
+		return &refresher{watch: w, plan: p, scan: &scan}
 	}
 	return &refresher{watch: w, plan: p}
 }

@@ -54,7 +54,7 @@ func newPageRows(log *pageLog, page *paging.Page, spec relation.PageSpec, keys [
 	used[TermColumn] = true
 	r.entries = log.stream.newRows(page, relation.ScanSpec{Columns: used})
 	r.entries.width, r.entries.own = len(spec.Columns), make([]query.Value, len(spec.Columns))
-	r.entries.follows = spec.Continuous
+	r.entries.follows = spec.Leads
 	if spec.Wait > 0 {
 		r.release = log.reader.Client.Follow(log.stream.desc.ID)
 	}

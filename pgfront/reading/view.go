@@ -18,7 +18,6 @@ type streamView struct {
 	*Stream       // as it was planned
 	buffered int  // rows that the transaction had when the statement began. Its own come after them
 	growing  bool // each read gets a new pin: see snapshot
-	keepsEnd bool // but that pin ends where the first one did, unless a trim has passed that
 
 	onlyFollowed bool // the statement needs the pin only to tell where a tail begins
 
@@ -94,16 +93,13 @@ func (v *streamView) pinAlone(ctx context.Context, level engine.Consistency) err
 // pinAgain gives a growing view the present end. One question after each page of the tails finds all that was acknowledged
 // before that page's entries, so its further rows need none.
 func (v *streamView) pinAgain(ctx context.Context) error {
-	p, end := v.reader.newPinner(), v.pin.Commit
+	p := v.reader.newPinner()
 	if p.level == engine.Fresh && v.tailPages == v.reader.tailPages {
 		p.level = engine.Recent
 	}
 	err := p.pinFound(ctx, []*streamView{v})
 	if err == nil {
 		v.tailPages = v.reader.tailPages
-	}
-	if err == nil && v.keepsEnd {
-		v.pin.Commit = max(end, v.pin.First-1)
 	}
 	return err
 }

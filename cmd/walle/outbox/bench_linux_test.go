@@ -100,7 +100,7 @@ func benchBacklog(b *testing.B, o outbox) {
 
 	began = time.Now()
 	p := o.launch()
-	o.walle.run(fmt.Sprint("SELECT n FROM tail('@', ", rows, ") LIMIT 1"))
+	o.walle.run(fmt.Sprint("SELECT n FROM tail('@', 1) OFFSET ", rows-1, " LIMIT 1"))
 	relaying := time.Since(began).Seconds()
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID()))
 	must(b, err)

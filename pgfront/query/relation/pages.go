@@ -37,5 +37,6 @@ type PageSpec struct {
 	Until      int64
 	Continuous bool
 	Silent     bool
+	Leads      bool   // the statement reads other streams anew for the entries, as it does for those of a tail
 	Columns    []bool // as in ScanSpec
 }

@@ -377,7 +377,7 @@ func (s *session) executeIn(ctx context.Context, p *portal, most int64) error {
 		s.out.Send(&pgproto3.PortalSuspended{})
 	}
 	if r.insert != nil {
-		r.insert.all.addSpan(span{result: r.insert, from: from, to: s.out.Len(), most: most, formats: p.formats})
+		r.insert.all.addSpan(span{result: r.insert, from: from, to: s.out.Len(), most: most, formats: p.formats, encoder: s.out.encoder})
 	}
 	if r.urgent {
 		s.out.flush()

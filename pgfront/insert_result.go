@@ -22,6 +22,10 @@ func (p *insertPlan) planReturning(planner *query.Planner) (err error) {
 		rel.Name = p.stmt.Alias
 	}
 	p.returning, err = planner.Returning(p.stmt.Returning.Targets, &rel)
+	if err != nil {
+		return err
+	}
+	p.mixes = p.returning.EarlyReads(p.assignedColumns()...)
 	p.returningCalls = planner.TakeCounterCalls()
 	p.rewinds = p.returningCalls.Reads && p.drawsOnePerRow()
 	p.decoder = p.given.layout.Decoder(nil)
@@ -30,7 +34,7 @@ func (p *insertPlan) planReturning(planner *query.Planner) (err error) {
 	})
 	if p.desc.Shared {
 		p.planSharedReturning(&rel)
-		return err
+		return nil
 	}
 	for _, target := range p.stmt.Returning.Targets {
 		shows := func(names ...string) bool {
@@ -43,7 +47,19 @@ func (p *insertPlan) planReturning(planner *query.Planner) (err error) {
 		p.dated, p.needsDate = p.dated || dated, p.needsDate || (dated && !isStar)
 		p.stamped = p.stamped || dated || shows("term")
 	}
-	return err
+	return nil
+}
+
+// assignedColumns are those that only the append decides. A claim knows its ids, and may have to revise only its term.
+func (p *insertPlan) assignedColumns() []int {
+	if !p.desc.Shared {
+		return []int{reading.TermColumn}
+	}
+	columns := []int{reading.EntryColumn, reading.TermColumn, reading.AppendedColumn}
+	if version, ok := p.desc.Schema.VersionIndex(); ok {
+		columns = append(columns, reading.DataColumn+version)
+	}
+	return columns
 }
 
 // columnName returns the last name of a reference to a column; "" for *, or if there is no reference.
@@ -105,14 +121,18 @@ func (in *insertion) result(ctx context.Context, args []query.Value) (*result, e
 		first = in.group.told(p.dated && !s.tx.block)
 	}
 	first.id += replication.EntryID(in.start)
-	rows, err := p.evalReturning(ctx, args, payloads, first)
+	rows, err := p.evalReturning(ctx, p.returning.Eval, args, payloads, first)
 	if err != nil {
 		return nil, err
 	}
 	out := rowResult(insertTag, rows...)
 	if p.stamped && !s.tx.block && !in.group.empty() {
-		out.insert = &insertResult{plan: p, args: args, from: in.start, to: len(in.group.payloads), rows: rows}
+		out.insert = &insertResult{plan: p, from: in.start, to: len(in.group.payloads), rows: rows,
+			deferred: p.returning.Defer(args), early: slices.Clone(rows)}
 		s.out.openReply().addResult(out.insert)
+		if p.mixes {
+			s.out.reply.fixTerm()
+		}
 	}
 	return out, nil
 }
@@ -141,11 +161,23 @@ func (e entryRow) only(columns []int, version int64) []query.Value {
 	return row
 }
 
-// evalReturning evaluates RETURNING for rows that begin with e.
-func (p *insertPlan) evalReturning(ctx context.Context, args []query.Value, payloads [][]byte, e entryRow) (rows [][]query.Value, err error) {
-	rows = make([][]query.Value, len(payloads))
+// rowOf returns the row that RETURNING reads.
+func (p *insertPlan) rowOf(e entryRow, data []byte) ([]query.Value, error) {
+	return e.with(data, p.decoder, reading.DataColumn+len(p.given.layout.Columns()))
+}
+
+// evaluator is the method of RETURNING that evaluates all its targets, or only the early ones.
+type evaluator func(ctx context.Context, args, row []query.Value) ([]query.Value, error)
+
+// evalReturning evaluates RETURNING at the INSERT, for rows that begin with e.
+func (p *insertPlan) evalReturning(ctx context.Context, eval evaluator, args []query.Value, payloads [][]byte, e entryRow) ([][]query.Value, error) {
+	rows := make([][]query.Value, len(payloads))
 	for i, data := range payloads {
-		if rows[i], err = p.returningOf(ctx, args, e, 0, data); err != nil {
+		row, err := p.rowOf(e, data)
+		if err == nil {
+			rows[i], err = p.returningOf(ctx, eval, args, row)
+		}
+		if err != nil {
 			return nil, err
 		}
 		e.id++
@@ -153,17 +185,9 @@ func (p *insertPlan) evalReturning(ctx context.Context, args []query.Value, payl
 	return rows, nil
 }
 
-// returningOf evaluates RETURNING for one row. Unless version is 0, it replaces the one in data.
-func (p *insertPlan) returningOf(ctx context.Context, args []query.Value, e entryRow, version int64, data []byte) ([]query.Value, error) {
-	row, err := e.with(data, p.decoder, reading.DataColumn+len(p.given.layout.Columns()))
-	if err != nil {
-		return nil, err
-	}
-	if column, ok := p.desc.Schema.VersionIndex(); ok && version != 0 {
-		row[reading.DataColumn+column] = number(version)
-	}
+func (p *insertPlan) returningOf(ctx context.Context, eval evaluator, args, row []query.Value) ([]query.Value, error) {
 	if p.rewinds {
 		defer p.rewindCounter(row)()
 	}
-	return p.returning.Eval(ctx, args, row)
+	return eval(ctx, args, row)
 }

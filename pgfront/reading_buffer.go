@@ -14,8 +14,6 @@ type readingBuffer struct{ *session }
 
 func (s readingBuffer) Appends() reading.Appends {
 	switch g := &s.tx.group; {
-	case s.out.reply.isRewriting():
-		return reading.Appends{Stream: s.out.reply.results.list[0].plan.desc.ID, Sent: true}
 	case g.empty():
 		return reading.Appends{}
 	case g.shared != nil:
@@ -40,11 +38,7 @@ func (s readingBuffer) Decide(ctx context.Context, stream *reading.Stream) error
 
 func (s readingBuffer) Rows(ctx context.Context, own reading.OwnRows, spec relation.ScanSpec) (rows [][]query.Value, _ error) {
 	g, desc := &s.tx.group, own.Stream.Planned()
-	appends := s.Appends().To(desc.ID)
-	if appends.Sent {
-		return s.out.reply.results.sent.ownRows(own, spec)
-	}
-	n := min(own.Count, appends.Rows)
+	n := min(own.Count, s.Appends().To(desc.ID).Rows)
 	if n == 0 {
 		return nil, nil
 	}

@@ -54,9 +54,6 @@ func (r *reply) isRevisable() bool {
 	return r != nil && r.results != nil && r.results.known && !r.results.exposed
 }
 
-// isRewriting reports whether RETURNING is being evaluated for a group that has left the transaction. r may be nil.
-func (r *reply) isRewriting() bool { return r != nil && r.results != nil && r.results.sent != nil }
-
 // expose notes that the client may have seen the results, so that they cannot be revised.
 func (r *reply) expose() {
 	if r.results != nil {

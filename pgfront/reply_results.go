@@ -8,6 +8,7 @@ import (
 
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/wire"
 	"github.com/walle-log/walle/sequencer"
 )
@@ -27,12 +28,9 @@ type results struct {
 	exposed bool            // they cannot be revised any more
 	flushed bool            // the client may have seen some of them
 
-	movesCounter bool // some RETURNING does
-
 	// The next evaluate and write go by these.
-	outcome sequencer.Result
-	sent    *sentGroup // only during rewrite
-	encoder rowEncoder
+	outcome  sequencer.Result
+	payloads [][]byte // of the group, during rewrite
 
 	growth int // about how many bytes the gaps of a queued reply will have
 }
@@ -41,9 +39,10 @@ type results struct {
 type insertResult struct {
 	all      *results
 	plan     *insertPlan
-	args     []query.Value // only if RETURNING has to be evaluated
-	moment   insertMoment
 	from, to int // its rows in the group
+
+	deferred *query.Deferred // nil unless RETURNING has to be evaluated
+	early    [][]query.Value // for each row, what RETURNING has evaluated at the INSERT; or nil
 
 	appended int64
 	rows     [][]query.Value // of RETURNING; a portal that sends predicted rows shares them
@@ -56,6 +55,7 @@ type span struct {
 	from, to int
 	most     int64 // rows; 0 is all
 	formats  []int16
+	encoder  rowEncoder // with the settings at that Execute
 }
 
 const (
@@ -72,7 +72,7 @@ func (r *reply) addResult(result *insertResult) {
 	if r.results == nil {
 		r.results = &results{known: !result.plan.desc.Shared}
 	}
-	result.all, result.moment = r.results, r.results.momentOf(result.plan)
+	result.all = r.results
 	r.results.list = append(r.results.list, result)
 }
 
@@ -84,10 +84,10 @@ func (all *results) addSpan(at span) { all.spans = append(all.spans, at) }
 
 // sendOrLeaveGap answers an Execute of an INSERT into a shared stream.
 func (o *output) sendOrLeaveGap(ctx context.Context, r *insertResult, most int64, formats []int16) error {
-	at := span{result: r, from: o.Len(), to: o.Len(), most: most, formats: formats}
+	at := span{result: r, from: o.Len(), to: o.Len(), most: most, formats: formats, encoder: o.encoder}
 	switch {
 	case r.all.known: // a later statement has made the session append
-		return at.write(ctx, &o.Buffer, o.encoder)
+		return at.write(ctx, &o.Buffer)
 	case o.reply == nil || o.reply.results != r.all: // an error has dropped its rows
 		return errInFailed
 	}
@@ -122,8 +122,9 @@ func (o *output) prepareGaps(rows int) bool {
 	if rows > maxQueuedRows || o.Len() > maxQueuedBytes || slices.ContainsFunc(all.spans, evaluates) {
 		return false
 	}
-	all.encoder = o.encoder
-	all.encoder.codec = datum.NewCodec(o.encoder.codec.Style(), nil) // the session goes on using its own
+	for i, at := range all.spans { // the session goes on using its own codec
+		all.spans[i].encoder.codec = datum.NewCodec(at.encoder.codec.Style(), nil)
+	}
 	all.growth = idRowBytes * rows
 	return true
 }
@@ -131,10 +132,8 @@ func (o *output) prepareGaps(rows int) bool {
 // rewrite writes the spans of the reply for an outcome of the group with these payloads.
 func (o *output) rewrite(ctx context.Context, outcome sequencer.Result, payloads [][]byte) error {
 	all := o.reply.results
-	all.outcome = outcome
-	all.sent = &sentGroup{payloads: payloads, first: all.firstEntry(), versions: outcome.Versions}
-	defer func() { all.sent = nil }()
-	all.encoder = o.encoder
+	all.outcome, all.payloads = outcome, payloads
+	defer func() { all.payloads = nil }()
 	if err := all.evaluate(ctx); err != nil {
 		return err
 	}
@@ -146,15 +145,10 @@ func (o *output) rewrite(ctx context.Context, outcome sequencer.Result, payloads
 	return nil
 }
 
-// firstEntry is the first entry of the outcome.
-func (all *results) firstEntry() entryRow {
-	return entryRow{id: all.outcome.First, term: all.outcome.Term, at: datum.Time(all.outcome.AppendedAt)}
-}
-
-// evaluate computes all results for the outcome. It does not need sent if RETURNING has only ids.
+// evaluate computes all results for the outcome. It does not need payloads if RETURNING has only ids.
 func (all *results) evaluate(ctx context.Context) error {
 	o := &all.outcome
-	row, next := 0, all.firstEntry()
+	row, next := 0, entryRow{id: o.First, term: o.Term, at: datum.Time(o.AppendedAt)}
 	for _, r := range all.list {
 		r.appended, r.rows, r.written = 0, r.rows[:0], 0 // in place, for the portal
 		for ; row < r.to; row++ {
@@ -175,7 +169,7 @@ func (all *results) evaluate(ctx context.Context) error {
 			case p.ids != nil:
 				r.rows = append(r.rows, entry.only(p.ids, version))
 			case p.returning != nil:
-				values, err := r.returningOf(ctx, entry, version, all.sent.payloads[row])
+				values, err := r.complete(ctx, row, entry, version)
 				if err != nil {
 					return err
 				}
@@ -187,6 +181,22 @@ func (all *results) evaluate(ctx context.Context) error {
 	return nil
 }
 
+// complete evaluates the rest of RETURNING for a row of the group. Unless version is 0, it replaces the one in that row.
+func (r *insertResult) complete(ctx context.Context, index int, e entryRow, version int64) ([]query.Value, error) {
+	row, err := r.plan.rowOf(e, r.all.payloads[index])
+	if err != nil {
+		return nil, err
+	}
+	if column, ok := r.plan.desc.Schema.VersionIndex(); ok && version != 0 {
+		row[reading.DataColumn+column] = number(version)
+	}
+	var early []query.Value
+	if r.early != nil {
+		early = r.early[index-r.from]
+	}
+	return r.deferred.Complete(ctx, row, early)
+}
+
 // write adds messages to out, with the spans written anew. Afterwards their offsets are those in out.
 func (all *results) write(ctx context.Context, out *wire.Buffer, messages []byte) error {
 	copied := 0
@@ -194,7 +204,7 @@ func (all *results) write(ctx context.Context, out *wire.Buffer, messages []byte
 		at := &all.spans[i]
 		out.Raw(messages[copied:at.from])
 		copied, at.from = at.to, out.Len()
-		if err := at.write(ctx, out, all.encoder); err != nil {
+		if err := at.write(ctx, out); err != nil {
 			return err
 		}
 		at.to = out.Len()
@@ -204,7 +214,7 @@ func (all *results) write(ctx context.Context, out *wire.Buffer, messages []byte
 }
 
 // write adds the next rows of the result, and the message that ends an Execute.
-func (at span) write(ctx context.Context, out *wire.Buffer, encoder rowEncoder) error {
+func (at span) write(ctx context.Context, out *wire.Buffer) error {
 	r := at.result
 	if r.plan.returning == nil {
 		writeTag(out, countedTag(insertTag, r.appended))
@@ -212,7 +222,7 @@ func (at span) write(ctx context.Context, out *wire.Buffer, encoder rowEncoder) 
 	}
 	n := int64(0)
 	for ; r.written < len(r.rows) && (at.most == 0 || n < at.most); n++ {
-		if err := encoder.writeRow(ctx, out, r.plan.columns(), at.formats, r.rows[r.written]); err != nil {
+		if err := at.encoder.writeRow(ctx, out, r.plan.columns(), at.formats, r.rows[r.written]); err != nil {
 			return err
 		}
 		r.written++

@@ -145,11 +145,6 @@ func TestReturningInBatch(t *testing.T) {
 	for _, c := range []struct{ create, insert, value, want string }{
 		{keyed, insert, "(SELECT count(*) FROM t)", "0 1 2 3"},
 		{keyed, insert, "(SELECT sum(v) FROM t)", " 1 3 4"},
-		{keyed, insert, "(SELECT max(entry_id) FROM t)", " 1 2 3"},
-		{keyed, insert, "(SELECT count(*) FROM t WHERE entry_id = 2)", "0 0 1 1"},
-		{keyed, insert, "(SELECT max(version) FROM t WHERE v = 1)", " 1 1 2"},
-		{keyed, insert, "(SELECT v FROM t ORDER BY entry_id DESC LIMIT 1)", " 1 2 1"},
-		{keyed, insert, "(SELECT count(*) FROM t WHERE appended_at > '2000-01-01' OR appended_at < '1970-01-01')", "0 1 2 3"},
 		{keyed, insert, "(SELECT count(*) FROM other)", "0 0 0 0"},
 		{table, skips, "ARRAY(SELECT v FROM t ORDER BY v DESC)", "{} {1} {2,1}"},
 		{table, skips, "(SELECT count(*) FROM t)", "0 1 2"},
@@ -163,6 +158,49 @@ func TestReturningInBatch(t *testing.T) {
 			}
 		})
 	}
+}
+
+// RETURNING shows the session as it was at its INSERT, whatever follows before the append.
+func TestReturningBeforeOtherSettings(t *testing.T) {
+	const zone = "to_char(appended_at, 'TZH')"
+	for target, want := range map[string]string{
+		"current_setting('app.name')":                       "anna",
+		"timestamptz '2027-01-01 12:00Z'":                   "2027-01-01 12:00:00+00",
+		zone + " || entry_id":                               "+001",
+		"currval('t_id_seq') || ':' || nextval('t_id_seq')": "1:2",
+		"clock_timestamp() < now() + interval '1s'":         "t",
+		"(SELECT count(entry_id) FROM walle.read('t'))":     "0",
+	} {
+		runCase(t, target, func(t *testing.T) {
+			conn := serve(t, 1).connect(0)
+			exec(t, conn, "CREATE TABLE t (id serial)", "SET app.name = 'anna'", "SET TimeZone = 'UTC'")
+			got := firstValues(t, conn, "INSERT INTO t DEFAULT VALUES RETURNING "+target+", entry_id; SET app.name = 'ben'; "+
+				"SET TimeZone = 'Asia/Tokyo'; SELECT FROM pg_sleep(2) WHERE nextval('t_id_seq') < 0")
+			if got != want {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		})
+	}
+}
+
+// A target cannot be evaluated both at the INSERT and after the append.
+func TestMixedReturning(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		conn, _ := tailScene(t)
+		for _, target := range []string{
+			"entry_id - (SELECT count(*) FROM done)",
+			"(SELECT count(*) FROM s o WHERE o.entry_id < s.entry_id)",
+			"version || current_setting('application_name')",
+			"clock_timestamp() - appended_at",
+			"s::text || current_user",
+		} {
+			_, err := conn.Exec(t.Context(), "INSERT INTO s VALUES (8) RETURNING "+target)
+			wantError(t, target, err, "0A000")
+		}
+		if got := firstValues(t, conn, "INSERT INTO s VALUES (9) RETURNING entry_id, (SELECT count(*) FROM done)"); got != "3" {
+			t.Errorf("got entry %s, want 3: a refused INSERT must append nothing", got)
+		}
+	})
 }
 
 // An INSERT in a batch differs from the one before it.

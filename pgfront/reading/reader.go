@@ -120,9 +120,6 @@ type Appends struct {
 	Stream replication.StreamID
 	Rows   int
 	First  replication.EntryID // 0 if there are none, or a sequencer assigns their ids
-	// Sent says that the rows have their ids and have left the transaction, so Rows and First are 0. The statements
-	// that have yet to evaluate RETURNING still read them.
-	Sent bool
 }
 
 // To returns the appends to a stream: all or none.

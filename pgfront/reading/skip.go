@@ -32,7 +32,7 @@ func (v *streamView) MaySkip(ctx context.Context, spec relation.ScanSpec) bool {
 // EntriesDuring is relation.Log's.
 func (v *streamView) EntriesDuring(ctx context.Context, entries relation.Span, times relation.Spans) (relation.Spans, error) {
 	var found []relation.Span
-	if own := v.reader.Buffer.Appends().To(v.desc.ID); own.numbered(v.buffered) > 0 || own.Sent { // its own rows are beyond the pin
+	if own := v.reader.Buffer.Appends().To(v.desc.ID); own.numbered(v.buffered) > 0 { // its own rows are beyond the pin
 		found = append(found, relation.Span{From: int64(v.pin.Commit) + 1, To: math.MaxInt64})
 	}
 	for _, span := range times {

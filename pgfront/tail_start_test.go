@@ -51,22 +51,22 @@ func tailScene(t *testing.T, options ...func(*pgx.ConnConfig)) (writer, reader *
 func TestTailBeginsAtSnapshot(t *testing.T) {
 	const ids, last = "SELECT entry_id FROM ", "(SELECT max(entry_id) FROM s)"
 	for query, want := range map[string][]int{
-		ids + "tail('s')":                                                     {3, 4, 5},
-		ids + "tail('s') WHERE k = 7":                                         {3, 4, 5},
-		ids + "tail('s' || '')":                                               {3, 4, 5},
-		ids + "tail('s', " + last + " + 1)":                                   {3, 4, 5},
-		ids + "tail('s') WHERE entry_id > " + last:                            {3, 4, 5},
-		ids + "unnest('{s}'::text[]) name, tail(name)":                        {3, 4, 5},
+		ids + "tail('s')":                                                        {3, 4, 5},
+		ids + "tail('s') WHERE k = 7":                                            {3, 4, 5},
+		ids + "tail('s' || '')":                                                  {3, 4, 5},
+		ids + "tail('s', " + last + " + 1)":                                      {3, 4, 5},
+		ids + "tail('s') WHERE entry_id > " + last:                               {3, 4, 5},
+		ids + "unnest('{s}'::text[]) name, tail(name)":                           {3, 4, 5},
 		"SELECT t.* FROM done, LATERAL (" + ids + "tail('s', id + 2) LIMIT 3) t": {3, 4, 5},
-		ids + last + " m, LATERAL (" + ids + "tail('s', max + 1) LIMIT 3) t":  {3, 4, 5},
+		ids + last + " m, LATERAL (" + ids + "tail('s', max + 1) LIMIT 3) t":     {3, 4, 5},
 		ids + "(SELECT (SELECT max(entry_id) + id FROM s) AS next FROM done) m, LATERAL (" + ids + "tail('s', next) LIMIT 3) t": {3, 4, 5},
-		ids + "s UNION ALL " + ids + "tail('s')":                           {1, 2, 3, 4, 5},
-		ids + "tail('s') UNION ALL " + ids + "s":                           {1, 2, 3, 4, 5},
+		ids + "s UNION ALL " + ids + "tail('s')": {1, 2, 3, 4, 5},
+		ids + "tail('s') UNION ALL " + ids + "s": {1, 2, 3, 4, 5},
 		ids + "s UNION ALL " + ids + "walle.read('s', (SELECT next_position FROM walle.read('s', keys => '{}')), continuous => true, wait => '9s', until => 5)": {1, 2, 3, 4, 5},
-		ids + "s UNION ALL " + ids + "tail('s' || '')":                                                                                                          {1, 2, 3, 4, 5},
-		ids + "s UNION ALL " + ids + "tail('s', " + last + " + 1)":                                                                                              {1, 2, 3, 4, 5},
-		"SELECT " + last + " UNION ALL " + ids + "tail('s')":                                                                                                    {2, 3, 4, 5},
-		ids + "s, (VALUES (1)) v UNION ALL " + ids + "(VALUES (1)) v, tail('s')":                                                                                {1, 2, 3, 4, 5},
+		ids + "s UNION ALL " + ids + "tail('s' || '')":                           {1, 2, 3, 4, 5},
+		ids + "s UNION ALL " + ids + "tail('s', " + last + " + 1)":               {1, 2, 3, 4, 5},
+		"SELECT " + last + " UNION ALL " + ids + "tail('s')":                     {2, 3, 4, 5},
+		ids + "s, (VALUES (1)) v UNION ALL " + ids + "(VALUES (1)) v, tail('s')": {1, 2, 3, 4, 5},
 	} {
 		runCase(t, query, func(t *testing.T) {
 			writer, reader := tailScene(t)

@@ -76,4 +76,6 @@ func TestLoadMovesCounter_Slow(t *testing.T) {
 		t.Errorf("the counter draws %d, %v", id, err)
 	}
 	wantLines(t, conn, "paid", []string{"a", "b", "c", "d"})
+	load("none", "id,data\n2147483647,last\n").wantExit(exitOK)
+	load("none", "id,data\n8,e\n").wantExit(exitOK)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/load/table"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -23,7 +24,10 @@ func (p *preparation) advanceCounter(ctx context.Context, columns []table.Column
 	move := fmt.Sprintf("SELECT setval(%s, %d)", sequence, greatest)
 	err := p.connected(ctx, func(conn *pgx.Conn) error {
 		var drawn int64
-		if err := conn.QueryRow(ctx, "SELECT nextval("+sequence+")").Scan(&drawn); err != nil || drawn >= greatest {
+		switch err := conn.QueryRow(ctx, "SELECT nextval("+sequence+")").Scan(&drawn); {
+		case client.Code(err) == codeExhausted:
+			return nil
+		case err != nil, drawn >= greatest:
 			return err
 		}
 		_, err := conn.Exec(ctx, move)

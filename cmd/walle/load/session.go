@@ -51,6 +51,7 @@ const (
 
 // SQLSTATEs that the load acts on.
 const (
+	codeExhausted   = "2200H"
 	codeTrimmed     = "22023"
 	codeFieldCount  = "22P04"
 	codeOtherData   = "23505"

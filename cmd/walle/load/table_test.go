@@ -99,6 +99,8 @@ const (
 func TestSavedInOtherWays(t *testing.T) {
 	change := func(text string, pairs ...string) string { return strings.NewReplacer(pairs...).Replace(text) }
 	separated := func(by string) string { return change(cleanFile, "a, ", "a, ", ",", by) }
+	const objects = `{"customer_name":"Zoë \ud83d\ude00","Amount":1234.5,"day":"2024-02-01"}` + "\n\n" +
+		`{"note":"a, \"b\"","day":"2024-01-31","amount":-7,"customer_name":"Bo"}` + "\n"
 	dated := func(first, second string) string {
 		return change(cleanFile, "2024-02-01", first, "2024-01-31", second)
 	}
@@ -136,8 +138,17 @@ func TestSavedInOtherWays(t *testing.T) {
 			"line 3 repeats the header"},
 		{"all in quotes", `"customer_name","amount","day","note"` + "\n" + `"Zoë 😀","1234.5","2024-02-01",""` + "\n" +
 			`"Bo","-7","2024-01-31","a, ""b"""` + "\n", ""},
-		{"JSON Lines", `{"customer_name":"Zoë \ud83d\ude00","Amount":1234.5,"day":"2024-02-01"}` + "\n\n" +
-			`{"note":"a, \"b\"","day":"2024-01-31","amount":-7,"customer_name":"Bo"}` + "\n", ""},
+		{"rows of separators at the end", cleanFile + ",,,\n,,,\n", "line 4 has only empty fields"},
+		{"groups above the header", "Who,What,,\n" + cleanFile, "the header is in line 2"},
+		{"a separator after each row", change(cleanFile, "note\n", "note\n", "\n", ",\n"), ""},
+		{"short years", dated("2/1/24", "1/31/24"), "is read month first"},
+		{"JSON Lines", objects, ""},
+		{"JSON Lines from Windows", "\ufeff" + change(objects, "\n", "\r\n"), ""},
+		{"JSON Lines in UTF-16", inUTF16(binary.LittleEndian, "\ufeff"+objects), ""},
+		{"JSON Lines with carriage returns", change(objects, "\n", "\r"), ""},
+		{"JSON Lines with spaces", change(strings.TrimSpace(objects), `":`, `" : `, "\n\n", " \n \n "), ""},
+		{"JSON Lines with exponents", change(objects, "1234.5", "1.2345E+03"), ""},
+		{"JSON array", "[" + change(objects, "\n\n", ",\n") + "]", ""},
 	} {
 		rows, told := readTable(t, orders, c.text)
 		if rows != cleanRows || !strings.Contains(told, c.says) || c.says == "" && told != "" {

@@ -112,30 +112,33 @@ func (s shell) receipt(consumer string) string {
 	return row.Receipt
 }
 
-// A running command's input must keep its form when columns change. Without its column, the worker must stop.
+// A running command's input must keep its form when columns change, also across a restart.
+// Without its column, the worker must stop.
 func testWorkInput(s shell) {
 	sql := func(statement string) { s.want("…", "", "sql", "-c", statement) }
-	start := func(name string) *process {
-		return s.work("--create-on", "signups", name, "--", "sh", "-c", `echo "<$(cat)>"`)
+	start := func(name string, flags ...string) *process {
+		return s.work(append(flags, "--create-on", "signups", name, "--", "sh", "-c", `echo "<$(cat)>"`)...)
 	}
 	sql("CREATE STREAM signups (email text) WITH (writers = 'any')")
 	sql("INSERT INTO signups VALUES ('anna')")
 	single := start("single")
 	single.awaitSaid("<anna>")
 	sql("ALTER STREAM signups ADD COLUMN language text")
-	object := start("object")
-	object.awaitSaid(`<{"email":"anna","language":null}>`)
+	start("single").wantExit(1, "--columns email for the value, or --columns email,language")
+	object := start("object", "--json")
+	object.awaitSaid(`Z","email":"anna","language":null}>`)
 	sql("ALTER STREAM signups RENAME COLUMN email TO address")
 	sql("INSERT INTO signups VALUES ('ben', 'en')")
 	single.awaitSaid("<ben>")
-	object.awaitSaid(`<{"email":"ben","language":"en"}>`)
+	object.awaitSaid(`Z","email":"ben","language":"en"}>`)
 	sql("INSERT INTO signups VALUES ('cai', 'de')") // the RECEIVE that got ben may be older than the new column
 	single.awaitSaid("<cai>")
-	object.awaitSaid(`<{"email":"cai","language":"de"}>`)
+	object.awaitSaid(`Z","email":"cai","language":"de"}>`)
 	sql("ALTER STREAM signups DROP COLUMN address")
 	sql("INSERT INTO signups (language) VALUES ('fr')")
 	single.wantExit(1, "--columns email", "was dropped")
-	object.awaitSaid(`<{"language":"fr"}>`)
+	object.awaitSaid(`Z","language":"fr"}>`)
+	start("object").wantExit(1, "has lost columns", "--columns language")
 	object.terminate()
 	s.want("…Position 3\n…In flight 0\nDelayed 0\n…", "", "consumer", "show", "single")
 	s.want("dropped…", "", "stream", "drop", "signups", "-y", "--cascade")
@@ -148,6 +151,10 @@ func testWorkOnTable(s shell) {
 	sql("INSERT INTO mails VALUES (7, 'anna', 'hello', 'text', 'ben')")
 	worker := s.work("--create-on", "mails", "--columns", "recipient,id", "mailer", "--", "sh", "-c", `echo "<$(cat)>"`)
 	worker.awaitSaid(`<{"recipient":"ben","id":7}>`)
+	sql("ALTER TABLE mails ADD sent boolean")
+	all := s.work("--create-on", "mails", "archiver", "--", "cat")
+	all.awaitSaid(`"id":7,"sender":"anna","subject":"hello","body":"text","recipient":"ben","sent":null}`)
+	all.terminate()
 	for i, change := range []string{"ADD version int DEFAULT 5", "RENAME recipient TO address", "DROP version"} {
 		sql("ALTER TABLE mails " + change)
 		for _, id := range []int{10 + i, 20 + i} { // the RECEIVE that gets the first may be older than the change

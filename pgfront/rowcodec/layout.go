@@ -61,7 +61,7 @@ func Columns(schema *state.Schema) []relation.Column {
 	for i, field := range visible(schema) {
 		c := &schema.Columns[field]
 		list[i] = relation.Column{Name: c.Name, Type: datum.OID(c.Type), Modifier: c.Typmod + 1, NotNull: c.NotNull,
-			Default: c.DefaultText, Computed: c.Current().IsComputed()}
+			Default: c.DefaultText, Computed: c.Current().IsComputed(), Added: c.Tag != 0}
 	}
 	return list
 }

@@ -48,7 +48,8 @@ func Command() *cobra.Command {
 it on several machines, and they share the entries.
 
 The command runs without a shell. Its input is the value of the only one of the
---columns, or else a line of JSON. WALLE_CONSUMER, WALLE_ENTRY_ID and
+--columns, or else a line of JSON. If ALTER STREAM has turned one column into
+several or the reverse, --columns is required. WALLE_CONSUMER, WALLE_ENTRY_ID and
 WALLE_ATTEMPT are set. Exit code 0 acknowledges the entry. After any other it is
 tried again, and in the end parked with the last of the command's standard error.
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/jackc/pgx/v5"
@@ -54,7 +55,37 @@ func (in *input) describe(ctx context.Context, conn *pgx.Conn, consumer, createO
 		declared = declared[1:]
 	}
 	in.described, in.ids = slices.Clone(declared), uint16(len(all.Fields)-len(declared))
+	if len(in.names) == 0 && !versioned { // with its version, an entry is always JSON
+		if err := in.checkForm(ctx, conn, name, declared); err != nil {
+			return err
+		}
+	}
 	return in.expect(declared)
+}
+
+// checkForm refuses to choose between a single value and JSON if ALTER STREAM has changed that choice. The command may
+// have been written for either.
+func (in *input) checkForm(ctx context.Context, conn *pgx.Conn, name string, declared []pgconn.FieldDescription) error {
+	const query = `SELECT count(*) FILTER (WHERE atthasmissing), count(*) FILTER (WHERE attisdropped)
+		FROM pg_attribute WHERE attrelid = $1::text::regclass`
+	var added, dropped int
+	if err := conn.QueryRow(ctx, query, stream.SQL(name)).Scan(&added, &dropped); err != nil {
+		return err
+	}
+	var names []string
+	for _, c := range declared {
+		names = append(names, c.Name)
+	}
+	switch first := quote.Word(names[0]); {
+	case in.whole && declared[0].DataTypeOID != pgtype.ByteaOID: // it is JSON with any number of columns
+	case len(names) > 1 && len(names)-added <= 1:
+		return fmt.Errorf("stream %s has gained columns, so the command may expect either one value or JSON. Add "+
+			"--columns %s for the value, or --columns %s", name, first, quote.Word(strings.Join(names, ",")))
+	case len(names) == 1 && dropped > 0:
+		return fmt.Errorf("stream %s has lost columns, so the command may expect either one value or JSON. Add "+
+			"--columns %s for the value, and also --json for an entry as JSON", name, first)
+	}
+	return nil
 }
 
 // renumberLocked adapts the expected column numbers to those of the first entry. A connection pool may drop the
@@ -143,8 +174,8 @@ func (in *input) encode(r row.Row, single bool) []byte {
 func (in *input) warnOfLocked(added pgconn.FieldDescription) {
 	if !in.warned {
 		in.warned = true
-		in.warn(fmt.Sprintf("the command does not get the new column %q, but will after a restart, as JSON. "+
-			"To keep its input as it is, start it with --columns %s", added.Name, quote.Word(in.columns[0].Name)))
+		in.warn(fmt.Sprintf("the command does not get the new column %q. To keep its input as it is, start it "+
+			"with --columns %s from now on", added.Name, quote.Word(in.columns[0].Name)))
 	}
 }
 

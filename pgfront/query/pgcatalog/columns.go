@@ -24,7 +24,7 @@ func listAttributes(cat Catalog) []record {
 				"attbyval": datum.Bool(t.ByVal), "attstorage": char(t.Storage), "attalign": char(t.Align),
 				"attnotnull": datum.Bool(cat.isNotNull(d, i)), "atthasdef": datum.Bool(cat.defaultOf(d, i) != ""),
 				"attstattarget": datum.Int(-1), "attcacheoff": datum.Int(-1), "attislocal": datum.Bool(true),
-				"attcollation": oidValue(OID(t.Collation)),
+				"attcollation": oidValue(OID(t.Collation)), "atthasmissing": datum.Bool(c.Added),
 			}
 			if identity := cat.identityOf(d, i); identity != 0 {
 				rec["attidentity"] = char(identity)

@@ -17,6 +17,7 @@ type Column struct {
 	Default  string // as SQL; "" if there is none
 	Computed bool   // Default is evaluated for each row
 	Internal bool   // no * includes it, not even that of a tail
+	Added    bool   // ADD COLUMN has made it, so older rows lack it
 }
 
 // Typmod is the modifier of the column's type, -1 if it has none.

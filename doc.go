@@ -15,6 +15,6 @@
 // other, and may change or disappear in any commit.
 //
 // The server's SQL, SQLSTATEs, protocol, flags, exit codes, HTTP routes and metrics are stable too, and every release opens
-// the data of all earlier ones. A release may add statements and hazards, add columns at the end of a system relation,
+// the data of all earlier ones. A release may add statements, add columns at the end of a system relation,
 // correct a wrong result, and change plans and the wording of messages.
 package walle

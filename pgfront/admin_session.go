@@ -7,7 +7,6 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/admin"
 	"github.com/walle-log/walle/pgfront/cluster"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/sql"
@@ -19,7 +18,7 @@ type adminSession struct{ *session }
 
 func (s adminSession) Cluster() *cluster.View                   { return s.server.cluster }
 func (s adminSession) Notice(severity string, e *pgerror.Error) { s.out.notice(severity, e) }
-func (s adminSession) Hazards() hazard.Guard                    { return s.hazards }
+func (s adminSession) Strict() bool                             { return s.settings.Strict }
 func (s adminSession) User() string                             { return s.user }
 func (s adminSession) Database() string                         { return s.database }
 func (s adminSession) Role() rights.OID                         { return s.access.Role() }

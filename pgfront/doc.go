@@ -59,7 +59,6 @@
 //	settings   SET, SHOW, and what a rollback restores                       settings_owner.go
 //	reading    what a statement sees of a stream, and its rows               reading_*.go
 //	claiming   how a session gets, keeps and ends its claims                 claims.go, claim_end.go
-//	hazard     warnings that the setting strict turns into errors            hazard_session.go
 //	slots      replication slots, for the commands of replication.go         slots_session.go
 //	query      types, and the execution of SELECT                            query_session.go
 //

@@ -108,7 +108,7 @@ func (c *repetitionCheck) checkName() error {
 }
 
 func errNeverSkips(desc *state.Desc) *pgerror.Error {
-	told := pgerror.Newf(pgerror.Hazard, "ON CONFLICT can never skip this row of stream \"%s\"", desc.Name).
+	told := pgerror.Newf(pgerror.Unverifiable, "ON CONFLICT can never skip this row of stream \"%s\"", desc.Name).
 		WithDetail("The row has nothing that must be unique, so it is appended each time that it is sent.")
 	switch key, keyed := desc.Schema.KeyIndex(); {
 	case !desc.Shared:
@@ -123,16 +123,16 @@ func errNeverSkips(desc *state.Desc) *pgerror.Error {
 	return told.WithHint("Create the stream with a PRIMARY KEY, such as the id of a request.")
 }
 
-var errKeyGenerated = pgerror.Newf(pgerror.Hazard, "ON CONFLICT cannot recognize a retry of a row whose key is generated").
+var errKeyGenerated = pgerror.Newf(pgerror.Unverifiable, "ON CONFLICT cannot recognize a retry of a row whose key is generated").
 	WithDetail("The row gets another key each time that it is sent.").
 	WithHint("Give the key in the INSERT, and send the same one in each attempt. nextval() draws a number beforehand.")
 
-var errValueChanges = pgerror.Newf(pgerror.Hazard, "ON CONFLICT would not recognize a retry of this row").
+var errValueChanges = pgerror.Newf(pgerror.Unverifiable, "ON CONFLICT would not recognize a retry of this row").
 	WithDetail("The row is identified by a value that differs each time, such as now() or gen_random_uuid().").
 	WithHint("Compute the value in the client, and send the same one in each attempt.")
 
 func errNamePassed(stream string) *pgerror.Error {
-	return pgerror.Newf(pgerror.Hazard, "the name \"%s\" has recently passed to another stream", stream).
+	return pgerror.Newf(pgerror.Unverifiable, "the name \"%s\" has recently passed to another stream", stream).
 		WithDetail("ON CONFLICT does not find rows that an earlier attempt has appended to the renamed stream.").
 		WithHint("Set shared_stream_id before each attempt, so that a retry cannot reach another stream.")
 }

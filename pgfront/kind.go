@@ -71,7 +71,7 @@ func (k *kind) admit(ctx context.Context, s *session, stmt sql.Statement) error 
 			return err
 		}
 	}
-	if k.has(addsAtOnce) && s.tx.block && !s.hazards.Strict() {
+	if k.has(addsAtOnce) && s.tx.block && !s.settings.Strict {
 		return nil
 	}
 	if k.has(notInBlock) && s.tx.block {

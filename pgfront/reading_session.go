@@ -17,7 +17,7 @@ func newReadingNode(s *Server) *reading.Node {
 func newReader(s *session) reading.Reader {
 	return reading.Reader{
 		Node: s.server.reading, Client: readingSession{s}, Buffer: readingBuffer{s}, Access: &s.access, Transaction: &s.tx.reads,
-		Settings: &s.settings, Hazards: s.hazards, Account: s.account, Memory: &s.pages, Turns: s.life.turns,
+		Settings: &s.settings, Account: s.account, Memory: &s.pages, Turns: s.life.turns,
 	}
 }
 

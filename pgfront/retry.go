@@ -100,7 +100,7 @@ const hintNotCompared = "An earlier attempt may have stored the row: find that o
 
 // errNotCompared is the error for rows that may differ from the entries that were appended with their entry_id.
 func errNotCompared(stream string, first replication.EntryID) error {
-	return pgerror.Newf(pgerror.Hazard, "ON CONFLICT cannot compare a row with a trimmed entry of stream \"%s\"", stream).
+	return pgerror.Newf(pgerror.Unverifiable, "ON CONFLICT cannot compare a row with a trimmed entry of stream \"%s\"", stream).
 		WithDetail("The lowest entry kept is %d.", first).WithHint(hintNotCompared).
 		WithFact("compared", false).WithFact("first_entry_id", first)
 }

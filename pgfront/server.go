@@ -30,7 +30,6 @@ import (
 	"github.com/walle-log/walle/pgfront/access"
 	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/pgfront/cluster"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/query/pgcatalog"
@@ -170,7 +169,6 @@ type Server struct {
 	reading  *reading.Node
 	watchers claimWatchers
 	pauses   pauses
-	hazards  *hazard.Recorder
 
 	slowAppends chan struct{} // see meter.appended
 
@@ -218,7 +216,6 @@ func New(c Config) (*Server, error) {
 		AcceptsInsecure: c.AcceptInsecure, Unwritable: c.Keys.Unwritable,
 		Quotas: c.Quotas, Load: health.Load{Demands: s.turns.Demands, Totals: s.cluster.Usage.Local.Totals, Running: s.runningTimes},
 	})
-	s.hazards = hazard.NewRecorder(c.Metrics, &s.cluster.Health.Hazards)
 	s.cluster.History = &metrics.History{Node: c.Node, Peers: c.Peers}
 	s.slowAppends = make(chan struct{}, maxSlowAppends)
 	s.scans.Exists = func(oid pgcatalog.OID) bool {

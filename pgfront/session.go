@@ -15,7 +15,6 @@ import (
 
 	"github.com/walle-log/walle/pgfront/access"
 	"github.com/walle-log/walle/pgfront/claiming"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/outbox"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -43,7 +42,6 @@ type session struct {
 	access         access.Session
 	audit          auditTrail
 	meter          meter
-	hazards        hazard.Guard
 
 	warnedOfExpiry []replication.StreamID // see checkTrimmedVersions
 
@@ -160,7 +158,6 @@ func (s *Server) makeSession(c *login.Client) *session {
 	session.unlimited.session = session
 	session.unlimited.over, session.unlimited.giveUp = context.WithCancel(context.Background())
 	session.watch.session, session.ending = session, session.end
-	session.hazards = hazard.Guard{Recorder: s.hazards, Session: hazardSession{session}}
 	session.shared.session, session.overlapped.session, session.plans.session = session, session, session
 	session.tailed.out, session.listened.out = &session.out, &session.out
 	session.pipeline = pipeline{reader: c.Reader, conn: c.Conn, out: &session.out, shared: &session.shared, claims: &session.claims}

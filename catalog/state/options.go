@@ -22,7 +22,7 @@ type Options struct {
 	RowRetries Switch
 	// Independent lets a stream and its consumers work without the catalog: see independent.go.
 	Independent Switch
-	// ExpiringKeys says that the owner accepts what trims do to keys. It settles hazards, and changes no result.
+	// ExpiringKeys says that the owner accepts what trims do to keys. Versions need it beside a trim or a retention.
 	ExpiringKeys Switch
 }
 

@@ -56,7 +56,6 @@ type Queues interface {
 
 // Checker examines the cluster from one node. Any goroutine may call it. It has no goroutines between calls.
 type Checker struct {
-	Hazards   Hazards // sessions note theirs here
 	Expiries  Expiries
 	Departure Departure
 

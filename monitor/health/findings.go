@@ -137,7 +137,6 @@ func diagnose(s *survey, copies census, viewer Viewer) []Finding {
 	d.labels()
 	d.emptyRegions()
 	d.heldVersion()
-	d.hazards()
 	d.expiries()
 	d.quotas()
 	d.slowNodes()

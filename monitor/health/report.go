@@ -56,7 +56,6 @@ type report struct {
 
 	Overload *overload `json:",omitempty"`
 	Expiries []Expiry  `json:",omitempty"`
-	Hazards  []Hazard  `json:",omitempty"`
 
 	Stalls stalls                                     `json:",omitempty"`
 	Gaps   map[replication.StreamID][]replication.Gap `json:",omitempty"` // with Replicas: see settledGaps
@@ -119,7 +118,7 @@ func (c *Checker) describe() report {
 	if s := c.cfg.Catalog.Snapshot(); s.ClusterVersion() >= state.Version9 {
 		r.Catalog = s.Version()
 	}
-	r.Intent, r.Hazards, r.AcceptsInsecure = c.Departure.intent(now), c.Hazards.recent(now), c.cfg.AcceptsInsecure
+	r.Intent, r.AcceptsInsecure = c.Departure.intent(now), c.cfg.AcceptsInsecure
 	if expiring := c.expiring.Load(); expiring != nil {
 		r.Expiries = *expiring
 	}

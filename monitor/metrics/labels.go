@@ -89,13 +89,5 @@ const (
 
 var refusals = []Refusal{RefusedLimit, RefusedAuthentication, RefusedUnavailable, RefusedOther}
 
-// HazardOutcome is what has become of a statement with a hazard.
-type HazardOutcome string
-
-const (
-	HazardWarned  HazardOutcome = "warned"
-	HazardRefused HazardOutcome = "refused" // the session is strict
-)
-
 // errorClasses are the usual classes of SQLSTATEs. Others appear with their first error.
 var errorClasses = []string{"08", "0A", "22", "23", "25", "40", "42", "53", "54", "55", "57", "58", "XX"}

@@ -32,7 +32,6 @@ type Meters struct {
 	statementTime                   [len(statementKinds)]prometheus.Observer
 	claims, ends, losses            *prometheus.CounterVec
 	errors, refusals                *prometheus.CounterVec
-	hazards                         *prometheus.CounterVec
 }
 
 // buckets of all histograms double from 125 µs to 16 s, which is above the default append_timeout.
@@ -87,8 +86,6 @@ func (m *Meters) registerCounters() {
 	for _, class := range errorClasses {
 		m.errors.WithLabelValues(class)
 	}
-	m.hazards = counter("walle_hazards_total", "Warnings and refusals of statements that can skip or double rows.",
-		"hazard", "outcome")
 	m.refusals = counter("walle_sessions_refused_total", "Logins that this node has refused.", "reason")
 	for _, reason := range refusals {
 		m.refusals.WithLabelValues(string(reason))
@@ -160,17 +157,6 @@ func (m *Meters) ClaimLost(cause ClaimLoss) { m.losses.WithLabelValues(string(ca
 func (m *Meters) Failed(sqlstate string) {
 	m.fails.Add(1)
 	m.errors.WithLabelValues(sqlstate[:min(2, len(sqlstate))]).Inc()
-}
-
-// ExpectHazard starts the series of a kind of hazard at zero.
-func (m *Meters) ExpectHazard(name string) {
-	m.hazards.WithLabelValues(name, string(HazardWarned))
-	m.hazards.WithLabelValues(name, string(HazardRefused))
-}
-
-// Hazard records a statement that can skip or double rows.
-func (m *Meters) Hazard(name string, outcome HazardOutcome) {
-	m.hazards.WithLabelValues(name, string(outcome)).Inc()
 }
 
 // Refused records a login that has failed.

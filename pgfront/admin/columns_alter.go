@@ -8,7 +8,6 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/quote"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/rowcodec"
@@ -64,8 +63,9 @@ func (e *columnsEdit) applyAll(ctx context.Context, schema *state.Schema, action
 	if err := rowrule.Verify(s.Planner(), e.stream, schema); err != nil {
 		return err
 	}
-	if lost := e.errKeyLost(); lost != nil && s.Hazards().Strict() {
-		return s.Hazards().Refuse(hazard.DroppedKey, lost)
+	if lost := e.errKeyLost(); lost != nil && s.Strict() {
+		lost.Code = pgerror.Unverifiable
+		return lost.WithHint("%s To drop it anyway, SET strict = off.", lost.Hint)
 	}
 	return nil
 }
@@ -76,7 +76,7 @@ func (e *columnsEdit) report() {
 		e.session.Notice("NOTICE", notice)
 	}
 	if lost := e.errKeyLost(); lost != nil {
-		e.session.Hazards().Warn(hazard.DroppedKey, lost)
+		e.session.Notice("WARNING", lost)
 	}
 }
 

@@ -143,7 +143,7 @@ func DropIndex(ctx context.Context, s Session, stmt *sql.DropIndex) error {
 
 // checkKeyDrops returns the error that a strict session would meet while it drops some indexes one after the other.
 func checkKeyDrops(ctx context.Context, s Session, now *state.Snapshot, indexes []string) error {
-	if !s.Hazards().Strict() {
+	if !s.Strict() {
 		return nil
 	}
 	drops := make(map[string][]sql.ColumnAction) // by table

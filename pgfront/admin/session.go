@@ -6,7 +6,6 @@ import (
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/cluster"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/sql"
@@ -18,8 +17,8 @@ type Session interface {
 	Cluster() *cluster.View
 	// Notice sends a "NOTICE" or a "WARNING", if the client wants it.
 	Notice(severity string, e *pgerror.Error)
-	// Hazards takes the warnings that the setting strict turns into errors.
-	Hazards() hazard.Guard
+	// Strict returns the setting of that name.
+	Strict() bool
 
 	// User and Database are the names with which the client has connected.
 	User() string

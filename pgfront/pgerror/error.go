@@ -16,8 +16,8 @@ const Fenced = "WA001"
 // StaleAttempt is the SQLSTATE of a claim whose token has been used with the same attempt, or a greater one.
 const StaleAttempt = "WA002"
 
-// Hazard is the SQLSTATE of a statement that the setting strict refuses: see package hazard.
-const Hazard = "WA003"
+// Unverifiable is the SQLSTATE of a statement for which the node could not tell new rows from repeated ones.
+const Unverifiable = "WA003"
 
 // Diverged is the SQLSTATE of a position that is not in the history of its stream.
 const Diverged = "WA004"

@@ -11,7 +11,6 @@ import (
 	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/pgfront/access"
-	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -55,7 +54,6 @@ type Reader struct {
 	Transaction *Transaction
 	Access      *access.Session
 	Settings    *settings.Session
-	Hazards     hazard.Guard
 	Account     *memory.Account
 	Memory      engine.Lender // for pages of entries
 	Turns       *turn.Taker

@@ -17,6 +17,8 @@ const (
 	sampleEntries = 4
 	// samplesPerLook spreads the reads of a node that starts with many streams.
 	samplesPerLook = 100
+
+	postgresMagic = "WPG1"
 )
 
 // stateWatch finds the streams of client.Replicate and of walle postgres that have a retention. The catalog does not know
@@ -30,6 +32,7 @@ type stateSample struct {
 	commit  replication.EntryID // of the stream when it was read
 	isState bool
 	settled bool
+	likely  bool // isState, and hardly by chance
 }
 
 func (w *stateWatch) look(ctx context.Context, snapshot *state.Snapshot, self replication.NodeID, found chores) {
@@ -41,7 +44,7 @@ func (w *stateWatch) look(ctx context.Context, snapshot *state.Snapshot, self re
 		s := w.samples[d.ID]
 		if !s.settled && reads < samplesPerLook {
 			if known, _ := w.engine.Known(d.ID); known.Commit != s.commit {
-				s = w.sample(ctx, engine.ReadRequest{Stream: d.ID, Config: d.Config, To: known.Commit})
+				s = sampleState(ctx, w.engine, engine.ReadRequest{Stream: d.ID, Config: d.Config, To: known.Commit, Local: true})
 				reads++
 			}
 		}
@@ -53,13 +56,19 @@ func (w *stateWatch) look(ctx context.Context, snapshot *state.Snapshot, self re
 	w.samples = samples
 }
 
-// sample reads this node's last entries up to req.To. What it cannot read is left until the stream has grown.
-func (w *stateWatch) sample(ctx context.Context, req engine.ReadRequest) stateSample {
+// HoldsState reports whether the last entries of a range look like those of client.Replicate or walle postgres. It is
+// false if they cannot be read, or are too few to tell.
+func HoldsState(ctx context.Context, e *engine.Engine, req engine.ReadRequest) bool {
+	return sampleState(ctx, e, req).likely
+}
+
+// sampleState reads the last entries up to req.To. What it cannot read is left until the stream has grown.
+func sampleState(ctx context.Context, e *engine.Engine, req engine.ReadRequest) stateSample {
 	ctx, cancel := context.WithTimeout(ctx, headTimeout)
 	defer cancel()
 	s := stateSample{commit: req.To}
-	req.Local, req.Descending, req.Few = true, true, 1
-	scan, err := w.engine.Read(ctx, req)
+	req.Descending, req.Few = true, 1
+	scan, err := e.Read(ctx, req)
 	if err != nil {
 		return s
 	}
@@ -67,6 +76,7 @@ func (w *stateWatch) sample(ctx context.Context, req engine.ReadRequest) stateSa
 	for n := 1; !s.settled && scan.Next(ctx); n++ {
 		s.isState = isOfState(scan.Entry().Data)
 		s.settled = !s.isState || n == sampleEntries
+		s.likely = s.isState && (n >= sampleEntries-1 || bytes.HasPrefix(scan.Entry().Data, []byte(postgresMagic)))
 	}
 	return s
 }
@@ -75,5 +85,5 @@ func (w *stateWatch) sample(ctx context.Context, req engine.ReadRequest) stateSa
 // count only alone, because they also begin JPEG and UTF-16.
 func isOfState(data []byte) bool {
 	isReplicated := len(data) > 0 && data[0] >= 0xf8 && (data[0] <= 0xfd || len(data) == 1)
-	return isReplicated || bytes.HasPrefix(data, []byte("WPG1"))
+	return isReplicated || bytes.HasPrefix(data, []byte(postgresMagic))
 }

@@ -189,7 +189,8 @@ func (r *redefinition) readActions(ctx context.Context, stmt sql.Statement) (err
 	if actions != nil {
 		_, err = state.Redefined(d, func(schema *state.Schema) error { return r.columns.applyAll(ctx, schema, actions) })
 	}
-	return cmp.Or(explainColumns(d.Name, err), checkSetOptions(d, r.options), checkHistories(d, r.options.Options))
+	return cmp.Or(explainColumns(d.Name, err), checkSetOptions(d, r.options), checkHistories(d, r.options.Options),
+		checkKeepsState(ctx, s, d.Name, r.options.Retention))
 }
 
 // apply makes the change, and tells the client what was done and what was not.

@@ -70,7 +70,12 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 	if err != nil {
 		return err
 	}
-	_, sets := stmt.Action.(sql.SetOptions)
+	set, sets := stmt.Action.(sql.SetOptions)
+	if !set.Force && !restored {
+		if err := checkKeepsState(ctx, s, name, a.Retention); err != nil {
+			return err
+		}
+	}
 	if !sets && a.Lease != 0 {
 		if d, _, _ := s.Cluster().Catalog.Stream(ctx, name); d.Shared { // AlterStream reports a name that is not found
 			a.Lease = state.LeaseShared

@@ -65,8 +65,11 @@ func (p *Parser) creationMode(src *Source) (orAlter, ifNotExists bool) {
 type AlterAction interface{ alterAction() }
 
 type (
-	// SetOptions is SET (name = value, …).
-	SetOptions struct{ Options []Option }
+	// SetOptions is SET (name = value, …). ALTER STREAM may add FORCE.
+	SetOptions struct {
+		Options []Option
+		Force   bool
+	}
 	// ResetOptions is RESET (name, …). The options have no values.
 	ResetOptions struct{ Options []Option }
 	// RenameStream is RENAME TO t [FORCE]. A cluster has it too, without FORCE.
@@ -113,6 +116,9 @@ func (s *AlterStream) Parse(p *Parser) {
 	}
 	s.Stream = p.Name()
 	s.Action = p.alterAction()
+	if set, ok := s.Action.(SetOptions); ok {
+		s.Action = SetOptions{Options: set.Options, Force: p.Maybe("force")}
+	}
 	switch next := p.peek(); {
 	case s.Action != nil:
 	case p.isWord(next, "add"), p.isWord(next, "drop"), p.isWord(next, "alter"), p.isWord(next, "validate"):

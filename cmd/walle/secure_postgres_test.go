@@ -54,7 +54,7 @@ func runOutbox(t *trial, args []string) {
 	execute(t.T, conn, "CREATE TABLE outbox (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, n int)",
 		"INSERT INTO outbox (n) VALUES (74)")
 	t.sql("DROP STREAM @s CASCADE", "CREATE STREAM @s (n int)", mayAppend)
-	t.launch(append(args, "--from", server.DSN())).wantExit(exitOK)
+	t.launch(append(args, "--move-existing", "--from", server.DSN())).wantExit(exitOK)
 	t.sql("SELECT string_agg(n::text, ' ') FROM @s")
 	if t.value != "74" {
 		t.Errorf("the stream has %q", t.value)

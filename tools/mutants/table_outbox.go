@@ -29,7 +29,7 @@ func outboxMutants() []mutant {
 		{name: "outbox: a renamed id becomes null", dir: command, file: "match.go", rests: "values arrive unchanged",
 			test: test{command, "^TestRenamedID_Slow$"}, old: `t.sendsID = sends`, new: ``},
 		{name: "outbox: a business table is emptied", dir: command, file: "pairing.go", rests: "deletion needs consent",
-			test: test{command, "^TestSerialIDs_Slow$"}, old: `if t.always || !t.has`, new: `if true || !t.has`},
+			test: test{command, "^TestSerialIDs_Slow$"}, old: `if !t.has`, new: `if true || !t.has`},
 		{name: "outbox: a dry run creates the state table", dir: command, file: "runner.go", rests: "a dry run changes nothing",
 			test: test{command, "^TestDryRun_Slow$"}, old: `if !r.dryRun {`, new: `if true {`},
 		{name: "outbox: the relay never yields a lock", dir: command, file: "table.go", rests: "migrations succeed",

@@ -81,7 +81,7 @@ the state expects, as after a restore. Then the message explains --accept.`,
 	f.DurationVar(&o.poll, "poll", 50*time.Millisecond, "the pause before looking for new rows")
 	f.DurationVar(&o.timeout, "timeout", 15*time.Second, "connect again if a server takes longer to answer")
 	f.BoolVar(&o.dryRun, "dry-run", false, "check everything, count the rows that would be moved and deleted, and change nothing")
-	f.BoolVar(&o.moveExisting, "move-existing", false, "confirm the first start on a table that has rows and a serial or BY DEFAULT id")
+	f.BoolVar(&o.moveExisting, "move-existing", false, "confirm the first start on a table that has rows, which are moved and deleted too")
 	f.BoolVar(&o.drain, "drain", false, "exit when the table is empty")
 	f.Int64Var(&o.accept, "accept", 0, "accept the stream as it is, if it ends with this `entry_id`, and exit")
 	return cmd

@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/internal/quote"
 )
 
 // A DELETE on the outbox also deletes from its partitions and from the tables that inherit from it, at any depth. So each
@@ -30,7 +32,7 @@ const (
 			AND attname NOT IN (SELECT attname FROM pg_attribute WHERE attrelid = to_regclass($1))`
 
 	// With publish_via_partition_root, a publication lists only an ancestor of a partition.
-	unidentifiedMembers = `SELECT member::text, pubname::text FROM family JOIN pg_class c ON c.oid = member,
+	unidentifiedMembers = `SELECT member::text, pubname::text, relname || '_identity' FROM family JOIN pg_class c ON c.oid = member,
 			pg_publication p, pg_get_publication_tables(pubname::text) AS published
 		WHERE relkind = 'r' AND relreplident <> 'f' AND pubdelete
 			AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = member AND indisvalid AND indimmediate
@@ -48,11 +50,9 @@ var familyFlaws = []struct{ query, text, hint string }{
 		"Use a separate table as the outbox, and let a trigger on %[1]s write into it."},
 	{extraColumns, "table %[1]s inherits from the outbox, and its column %[2]q would be deleted without being sent",
 		"Add the column to the outbox and the stream, or detach the table with ALTER TABLE %[1]s NO INHERIT."},
-	{unidentifiedMembers, "table %[1]s has no replica identity, so publication %[2]q keeps its rows from being deleted",
-		"Take it out of the publication, or give it one. In PostgreSQL, run: ALTER TABLE %[1]s REPLICA IDENTITY FULL"},
 }
 
-// checkFamily returns a problem if deleting the rows of a table would fail, or would lose more than the relay sends.
+// checkFamily returns a problem if deleting the rows of a table would lose more than the relay sends.
 func checkFamily(ctx context.Context, conn *pgx.Conn, table string) error {
 	for _, flaw := range familyFlaws {
 		rows, _ := conn.Query(ctx, withFamily+flaw.query+" ORDER BY 1, 2 LIMIT 1", table) // ForEachRow returns the error
@@ -65,4 +65,20 @@ func checkFamily(ctx context.Context, conn *pgx.Conn, table string) error {
 		}
 	}
 	return nil
+}
+
+// checkReplicaIdentity returns a problem if a publication keeps rows from being deleted. The hint uses an index, because
+// PostgreSQL 18 refuses a DELETE under REPLICA IDENTITY FULL if the table has a generated column that is not published.
+func (s shape) checkReplicaIdentity(ctx context.Context, conn *pgx.Conn) error {
+	rows, _ := conn.Query(ctx, withFamily+unidentifiedMembers+" ORDER BY 1, 2 LIMIT 1", s.name) // ForEachRow returns the error
+	var member, publication, index string
+	_, err := pgx.ForEachRow(rows, []any{&member, &publication, &index}, func() error {
+		return &problem{
+			text: fmt.Sprintf("table %s has no replica identity, so publication %q keeps its rows from being deleted", member, publication),
+			hint: fmt.Sprintf("Take it out of the publication, or give it one. In PostgreSQL, run: "+
+				"CREATE UNIQUE INDEX %[1]s ON %[2]s (%[3]s); ALTER TABLE %[2]s ALTER %[3]s SET NOT NULL, REPLICA IDENTITY USING INDEX %[1]s",
+				quote.Name(index), member, quote.Name(s.id)),
+		}
+	})
+	return err
 }

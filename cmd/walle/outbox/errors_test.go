@@ -51,6 +51,7 @@ func TestUnfitTables_Slow(t *testing.T) {
 		{"CREATE TABLE child () INHERITS (outbox); CREATE TABLE notes (note text) INHERITS (child)", `column "note"`, "DROP TABLE notes"},
 		{"CREATE UNLOGGED TABLE child () INHERITS (outbox)", "child is not a logged table", "DROP TABLE child"},
 		{"CREATE PUBLICATION @ FOR TABLE outbox; ALTER TABLE outbox REPLICA IDENTITY NOTHING", "no replica identity", ""},
+		{"CREATE TABLE child () INHERITS (outbox); CREATE PUBLICATION @ FOR TABLE outbox", "child has no replica identity", ""},
 		{"CREATE TABLE outbox_walle (n int)", "not a relay's state", "DROP TABLE outbox_walle"},
 		{"ALTER TABLE outbox ENABLE ROW LEVEL SECURITY", "row-level security", ""},
 		{"CREATE RULE keep AS ON DELETE TO outbox DO INSTEAD NOTHING", "would delete 0", "DROP RULE keep ON outbox"},

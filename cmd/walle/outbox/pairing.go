@@ -8,10 +8,10 @@ import (
 
 // The first start pairs a table with a stream, and so does --accept. These checks come before either side is changed.
 
-// admit refuses a first start that may be a mistake. Nearly every business table has a serial id, and so has an outbox
-// whose rows another program has sent and marked. Tables whose id is GENERATED ALWAYS have always been admitted.
+// admit refuses a first start that may be a mistake. Nothing tells an outbox with waiting rows from a business table,
+// or from an outbox whose rows another program has sent and marked.
 func (o *options) admit(t *table) error {
-	if t.always || !t.hasUnpairedRows || o.moveExisting {
+	if !t.hasUnpairedRows || o.moveExisting {
 		return nil
 	}
 	return &problem{

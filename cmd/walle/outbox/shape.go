@@ -58,8 +58,10 @@ func inspect(ctx context.Context, conn *pgx.Conn, given string) (s shape, err er
 	if s.columns, err = describe(ctx, conn, s.name); err != nil {
 		return s, err
 	}
-	err = s.findID(ctx, conn)
-	return s, err
+	if err := s.findID(ctx, conn); err != nil {
+		return s, err
+	}
+	return s, s.checkReplicaIdentity(ctx, conn)
 }
 
 func (s shape) errRowSecurity(table string) error {

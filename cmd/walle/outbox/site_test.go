@@ -211,7 +211,7 @@ func (c connection) await(sql, want string) {
 }
 
 func (o outbox) args(flags ...string) []string {
-	return append([]string{"--dsn", o.dsn("walle"), "--from", o.from, o.table, o.stream}, flags...)
+	return append([]string{"--dsn", o.dsn("walle"), "--from", o.from, "--move-existing", o.table, o.stream}, flags...)
 }
 
 // restricted is a flag that leaves the relay only the privileges of its role in WALLE. The name of a user would not do

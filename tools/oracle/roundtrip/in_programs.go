@@ -60,7 +60,7 @@ func relay(t *trip, b batch) {
 	pg, outbox := t.connect(t.site.postgres.DSN()), t.name+"_outbox"
 	pg.exec("CREATE TABLE %s (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, %s)", outbox, joined(b.columns, ", ", (*column).nameAndType))
 	pg.fill(outbox, b)
-	t.run(t.walle("outbox", "--from", pg.dsn, "--drain", outbox, t.name), nil)
+	t.run(t.walle("outbox", "--from", pg.dsn, "--move-existing", "--drain", outbox, t.name), nil)
 	pg.exec("DROP TABLE %s, %[1]s_walle", outbox)
 }
 

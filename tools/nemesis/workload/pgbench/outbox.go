@@ -49,7 +49,7 @@ func (o *Outbox) Prepare(ctx context.Context, r *campaign.Run) (err error) {
 	program := r.Nodes.Program
 	o.relays = campaign.Service{Name: "relay", Instances: 2, Command: func(s *rig.Server) *exec.Cmd {
 		return exec.Command(program, "outbox", "--dsn", r.Cluster.URL(), "--from", o.Database.primary(),
-			"--name", s.Name, "--lease", r.Lease.String(), "--timeout=5s", "outbox", "relayed")
+			"--name", s.Name, "--lease", r.Lease.String(), "--timeout=5s", "--move-existing", "outbox", "relayed")
 	}}
 	if r.Plant(history.ErrUncommitted.Error()) {
 		if program, err = r.Build("cmd/walle", OutboxMutant); err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -155,8 +156,12 @@ func (p *copyPlan) restoredAccess() (*rights.Access, error) {
 	if p.access == nil {
 		return nil, nil
 	}
-	if err := s.access.MustBeSuper(p.stmt); err != nil {
-		return nil, err
+	self := s.access.RoleName(s.access.Role())
+	byOther := func(i rights.ItemDump) bool { return i.Grantor != self }
+	if p.access.Owner != self || slices.ContainsFunc(p.access.ACL, byOther) { // an owner could make its own grants anyway
+		if err := s.access.MustBeSuper(p.stmt); err != nil {
+			return nil, err
+		}
 	}
 	access, missing := s.server.cfg.Catalog.Snapshot().Rights().LoadAccess(rights.Streams, *p.access, s.access.Role())
 	for _, role := range missing {

@@ -149,7 +149,7 @@ func TestBackup_Slow(t *testing.T) {
 	backup("; 0 entries were new")
 	launch(t, append(restore, "--stream", "renamed")...).wantExit(exitOK)
 	launch(t, append(restore, "--stream", "large", "--as", "dropped")...).wantExit(exitOK)
-	backup("4 streams are in", "--prune")
+	backup("4 streams are in", "--prune", "--keep=0")
 	if files, _ := filepath.Glob(filepath.Join(place, "streams", "*", "*")); len(files) != 2 {
 		t.Errorf("after --prune there are %q", files)
 	}

@@ -52,7 +52,7 @@ func TestPurge_Slow(t *testing.T) {
 	c.await(c.walle, "SELECT count(*), min(entry_id) FROM people WHERE name < 'C'", "2000,11")
 	c.await(c.walle, "SELECT entry_id FROM people WHERE customer = 'c1' AND name = 'Ben'", "11")
 	c.await(c.walle, "RECEIVE entry_id FROM mailer LIMIT 1 WAIT '1min'", "11")
-	c.run(`walle backup --prune "$BACKUP"`)
+	c.run(`walle backup --prune --keep 0 "$BACKUP"`)
 	c.eventually("the archive keeps trimmed entries", func() bool { return c.run(`find "$ARCHIVE" -path '*/entries/*' -type f`) == "" })
 
 	after := c.stopAndRead()
@@ -78,7 +78,7 @@ func TestPurgeInsideFiles_Slow(t *testing.T) {
 
 	c.start()
 	execute(t, c.walle, "TRIM STREAM notes TO 101", "VACUUM FULL")
-	c.run(`walle backup --prune "$BACKUP"`)
+	c.run(`walle backup --prune --keep 0 "$BACKUP"`)
 	c.eventually("the archive keeps trimmed entries", func() bool { return !strings.Contains(c.run(`ls "$ARCHIVE"/*/entries/*`), "001-200-") })
 	c.stopAndRead().want(t, trimmedData)
 

@@ -26,7 +26,7 @@ func TestPruneAfterRecover_Slow(t *testing.T) {
 	}
 	fill(t, conn, "orders", 100)
 	want := contents(t, conn, "orders")
-	launch(t, "backup", "--dsn", dsn, "--prune", dir).wantExit(exitOK)
+	launch(t, "backup", "--dsn", dsn, "--prune", "--keep=0", dir).wantExit(exitOK)
 	running[1].kill()
 	running[2].kill()
 
@@ -38,7 +38,7 @@ func TestPruneAfterRecover_Slow(t *testing.T) {
 		}
 	}
 	prune := func(more ...string) *process {
-		return launch(t, append([]string{"backup", "--dsn", clone.dsn(), "--prune", dir}, more...)...)
+		return launch(t, append([]string{"backup", "--dsn", clone.dsn(), "--prune", "--keep=0", dir}, more...)...)
 	}
 	prune().wantExit(exitOK, "precedes a recovery", "pruned 0 earlier backups and 0 files")
 	second := prune()

@@ -99,7 +99,7 @@ var commandUses = append([]commandUse{
 
 	{line: "verify", setup: after(mayReadAll), says: "verified"},
 	{line: "backup @d/backup", says: "streams are in", setup: after(mayReadAll, "CREATE TABLE kept (n int)")},
-	{line: "restore @d/backup --stream kept --as @s_new", setup: after(mayCreate), says: "@s_new"},
+	{line: "restore @d/backup --stream kept --as @s_new --no-roles", setup: after(mayCreate), says: "@s_new"},
 }, postgresUses...)
 
 var claimedByAnna = after("CREATE STREAM @s_log", "GRANT SELECT ON @s_log TO @r",

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer/dispatch"
 	"github.com/walle-log/walle/engine"
@@ -81,7 +82,11 @@ func (r *queueRows) stateOf(ctx context.Context, d state.Desc) (query.Value, err
 	if err != nil {
 		return datum.Null, err
 	}
-	if !r.session.MayConsume(&d) {
+	reader, err := r.session.Actor()
+	if err != nil {
+		return datum.Null, err
+	}
+	if !r.session.MayConsume(&d) && !reader.Has(rights.PgReadAllData) { // a backup needs the errors
 		q.HideErrors()
 	}
 	return datum.String(dispatch.Save(q)), nil

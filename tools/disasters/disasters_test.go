@@ -104,7 +104,7 @@ func TestArchive_Slow(t *testing.T) {
 
 	d.startCluster("new-", nil)
 	d.setArchive("new-archive")
-	d.walle("restore", place)
+	d.walle("restore", "--no-roles", place)
 	d.resume(archived, archived)
 	d.wantObjects("orders")
 }

@@ -50,7 +50,7 @@ func TestArchivedStreamComesBack_Slow(t *testing.T) {
 	old.backup(saved)
 	old.exec("TRIM STREAM s TO 4", insert)
 	old.awaitEvicted()
-	old.backup(saved, "--prune")
+	old.backup(saved, "--prune", "--keep=0")
 	want := old.query(entries)
 	old.stop()
 

@@ -34,8 +34,12 @@ type run struct {
 	folders *folders
 	names   map[replication.StreamID]string   // of the streams, as last seen
 	bases   map[streamKey]replication.EntryID // the last trimmed entries, just before the catalog was read
+	cutoff  cutoff
+	options clusterOptions
 	zip     *zstd.Encoder
 	failed  []error // one for each stream that could not be read or written
+
+	unreadable error // why reread could not fetch an old file
 
 	summary summary
 }
@@ -65,6 +69,12 @@ func (r *run) backup(ctx context.Context) (err error) {
 		err = &streamsError{"the backup lacks new entries of", r.failed,
 			"All other streams are backed up. Remove the cause, and run the command again."}
 	}
+	if err == nil {
+		err = r.unreadable
+	}
+	if err == nil {
+		err = r.removeDamaged(ctx)
+	}
 	return err
 }
 
@@ -85,11 +95,11 @@ func (r *run) pass(ctx context.Context) (err error) {
 		return err
 	}
 	known := previous.byKey()
-	counters, err := r.cluster.counters(ctx)
-	if err != nil {
+	if r.options, err = r.cluster.options(ctx); err != nil {
 		return err
 	}
-	if err := r.survey(ctx, known); err != nil {
+	counters, err := r.cluster.counters(ctx)
+	if err != nil {
 		return err
 	}
 	positions, err := r.cluster.progress(ctx) // before the record's time
@@ -99,14 +109,19 @@ func (r *run) pass(ctx context.Context) (err error) {
 	if err := r.cluster.addQueues(ctx, positions.consumers); err != nil {
 		return err
 	}
+	if err := r.survey(ctx, known); err != nil { // after the positions, so that the cutoff includes their results
+		return err
+	}
 	dump, err := r.readCatalog(ctx)
 	if err != nil {
 		return err
 	}
+	r.cutoff.began = dump.Began
 	if previous != nil {
 		if err := r.checkContinues(ctx, previous, dump); err != nil {
 			return err
 		}
+		r.unreadable = r.reread(ctx, previous.Began, dump.Began)
 	}
 	now := &record{Program: r.program, ClusterDump: dump.ClusterDump}
 	if previous != nil && previous.Began.Before(now.Began) {
@@ -185,27 +200,29 @@ func (r *run) copyStreams(ctx context.Context, list []state.StreamDump,
 	return streams, nil
 }
 
-// survey notes where the streams begin, and starts the bar with an estimate of the new entries.
+// survey notes where the streams begin and end, and starts the bar with an estimate of the new entries.
 func (r *run) survey(ctx context.Context, known map[streamKey]*stream) error {
-	rows, _ := r.cluster.Query(ctx, `SELECT stream_id, created_at, first_entry_id, tail_entry_id FROM walle.streams
-		WHERE tail_entry_id >= 0`)
+	rows, _ := r.cluster.Query(ctx, "SELECT stream_id, created_at, first_entry_id, tail_entry_id FROM walle.streams")
 	var s stream
-	var first, tail, total uint64
+	var first, tail *replication.EntryID
+	var total uint64
 	r.bases = make(map[streamKey]replication.EntryID)
+	r.cutoff = cutoff{tails: make(map[streamKey]replication.EntryID)}
 	_, err := pgx.ForEachRow(rows, []any{&s.ID, &s.Created, &first, &tail}, func() error {
-		done := first - 1
-		r.bases[s.key()] = replication.EntryID(done)
-		if previous := known[s.key()]; previous != nil {
-			done = max(done, uint64(previous.Last.ID))
+		if first == nil || tail == nil { // it is not available
+			r.cutoff.tails[s.key()] = streamEnd
+			return nil
 		}
-		total += tail - min(tail, done)
+		done := *first - 1
+		r.bases[s.key()], r.cutoff.tails[s.key()] = done, *tail
+		if previous := known[s.key()]; previous != nil {
+			done = max(done, previous.Last.ID)
+		}
+		total += uint64(*tail - min(*tail, done))
 		return nil
 	})
 	r.bar.Start(0, total)
-	if r.cluster.gone(ctx) {
-		return err
-	}
-	return nil // a backup can do without both
+	return err
 }
 
 // commit writes the record, reports a complete backup to the cluster, and then prunes.
@@ -229,16 +246,18 @@ func (r *run) commit(ctx context.Context, previous, now *record) error {
 	if err == nil {
 		err = r.history.checkAlone(ctx)
 	}
-	if err == nil && r.failed == nil {
+	if err == nil && r.failed == nil && r.unreadable == nil {
 		r.report(ctx, now.Began)
 	}
-	if err != nil || !r.prune {
+	if err != nil {
 		return err
 	}
-	if err := r.pruneFor(ctx, now); err != nil {
-		return fmt.Errorf("the backup is written, but pruning has failed: %w", err)
+	if r.prune {
+		if err := r.pruneFor(ctx, now); err != nil {
+			return fmt.Errorf("the backup is written, but pruning has failed: %w", err)
+		}
 	}
-	return nil
+	return saveClusterOptions(ctx, r.place, r.options)
 }
 
 func (r *run) warn(text string) { r.bar.Line("WARNING: " + text) }

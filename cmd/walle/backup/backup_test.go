@@ -116,7 +116,9 @@ func TestOneBadStream(t *testing.T) {
 	wantSays(t, err.Error(), "2 streams", `"old"`, `"new"`)
 	id := source.query("SELECT stream_id FROM walle.streams WHERE name = 'damaged'")
 	must(t, os.Truncate(filesOf(t, dir, "streams/"+id+"-*/*")[0], 20))
-	wantSays(t, target.fails(RestoreCommand(), dir), "cannot restore 2 streams", errUnread.Error(), "beyond entry 1")
+	wantSays(t, target.fails(RestoreCommand(), dir), "cannot restore 3 streams", errUnread.Error(), "beyond entry 1")
+	target.wantStreams("good 1-2")
+	target.restore(dir, "--stream", "old")
 	target.wantStreams("good 1-2, old 1-1")
 }
 
@@ -193,7 +195,7 @@ func TestRunsAtTheSameTime(t *testing.T) {
 	n.fill("s", 10)
 	err := n.newRun(during(dir, "put", recordsPrefix, func() {
 		n.exec("TRIM STREAM s TO 15")
-		n.backup(dir, "--prune")
+		n.backup(dir, "--prune", "--keep=0")
 	})).backup(t.Context())
 	if err == nil || !strings.Contains(err.Error(), "at the same time") {
 		t.Fatalf("the overtaken run: %v", err)

@@ -44,13 +44,10 @@ func TestColumns(t *testing.T) {
 
 	// Stream z changes after the run has read the catalog, and before it reads z.
 	n.exec("INSERT INTO s (k) VALUES ('c')", "CREATE STREAM z (a int)", "CLAIM STREAM z")
-	err := n.newRun(during(dir, "put", streamsPrefix, func() {
+	n.backupOverrunning(dir, func() {
 		n.exec("ALTER STREAM z RENAME COLUMN a TO b", "ALTER STREAM z ADD COLUMN a text",
 			"INSERT INTO z VALUES (1, 'x')")
-	})).backup(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	})
 	wantIntact(t, dir)
 	const stored = "SELECT entry_id, chain, data FROM walle.backup('s', 1, 2)" // with the columns, in its first row
 	original := n.query(stored)

@@ -8,7 +8,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -54,7 +53,7 @@ everything that was acknowledged before the command began.
 
 Each run adds to the history in DESTINATION, and copies only the new entries. What the cluster
 trims, drops or renames stays there, and walle restore --until brings it back. Only
---prune removes anything.
+--prune removes it. Each run also rereads some old files, and replaces damaged ones.
 
 If the command is interrupted or killed, run it again: it continues where it stopped.
 
@@ -75,8 +74,8 @@ A backup has the password verifiers of all roles. Protect it like a data directo
 	}
 	o.register(cmd)
 	cmd.Flags().BoolVar(&o.prune, "prune", false,
-		"afterwards remove the history that is older than --keep; without --keep, all but this backup")
-	cmd.Flags().Var(&o.keep, "keep", "how far back --prune leaves every time restorable, such as 30d, 4w or 12h")
+		"afterwards remove the history that is older than --keep")
+	cmd.Flags().Var(&o.keep, "keep", "how far back --prune leaves every time restorable, such as 30d, 4w or 12h; 0 keeps only this backup")
 	cmd.Flags().StringVar(&o.acceptRollback, "accept-rollback", "",
 		"go on although the cluster lacks entries of the backup; the refusal or warning shows the `token`")
 	return cmd
@@ -100,12 +99,21 @@ func onePlace(cmd *cobra.Command, args []string) error {
 }
 
 func (o *backupFlags) backup(cmd *cobra.Command, name, program string) error {
-	if cmd.Flags().Changed("keep") && !o.prune {
+	hasKeep := cmd.Flags().Changed("keep")
+	if hasKeep && !o.prune {
 		return errors.New("--keep needs --prune")
 	}
 	ctx, bar := cmd.Context(), terminal.NewBar(cmd.ErrOrStderr())
-	if err := checkDestination(name, o.endpoint, bar.Line); err != nil {
+	if err := checkDestination(name, o.endpoint); err != nil {
 		return err
+	}
+	c, err := connect(ctx, o.cluster, bar.Line)
+	if err != nil {
+		return err
+	}
+	defer c.close(ctx)
+	if err := checkMounted(ctx, c, name); err != nil {
+		return c.explain(err)
 	}
 	p, err := place.Open(ctx, name, place.Options{Endpoint: o.endpoint, Create: true, Notify: bar.Line})
 	if err != nil {
@@ -116,13 +124,8 @@ func (o *backupFlags) backup(cmd *cobra.Command, name, program string) error {
 		return fmt.Errorf("%s: %w", p, err)
 	}
 	defer unlock()
-	c, err := connect(ctx, o.cluster, bar.Line)
-	if err != nil {
-		return err
-	}
-	defer c.close(ctx)
 	r := &run{place: p, cluster: c, bar: bar, pace: pace{limit: int64(o.rate)}, program: program,
-		prune: o.prune, keep: time.Duration(o.keep), acceptRollback: o.acceptRollback}
+		prune: o.prune && hasKeep, keep: time.Duration(o.keep), acceptRollback: o.acceptRollback}
 	err = c.Do(ctx, func() error { return r.backup(ctx) })
 	bar.Clear()
 	if ctx.Err() != nil {
@@ -130,6 +133,10 @@ func (o *backupFlags) backup(cmd *cobra.Command, name, program string) error {
 	}
 	if err != nil {
 		return c.explain(err)
+	}
+	if o.prune && !hasKeep { // a scheduled job should not stop making backups over this
+		return errors.New("the backup is written, but nothing was pruned: --prune needs --keep, such as --keep 30d. " +
+			"--keep 0 removes all earlier backups, with the last copy of whatever was dropped or trimmed")
 	}
 	s := r.summary
 	text := fmt.Sprintf("%s in %s; %s new (%.1f MB)", streamsAre(s.streams), p,
@@ -140,20 +147,6 @@ func (o *backupFlags) backup(cmd *cobra.Command, name, program string) error {
 		text += fmt.Sprintf("; pruned %s and %s", count(s.records, "earlier backup"), count(s.files, "file"))
 	}
 	return output.New(cmd).Result(result, text)
-}
-
-// checkDestination keeps a bucket without its s3:// from becoming a directory on this machine. A directory that is
-// plainly one, or that has a backup already, only gets a warning.
-func checkDestination(name, endpoint string, say func(string)) error {
-	if strings.Contains(name, "://") || (endpoint == "" && !strings.HasPrefix(strings.ToLower(name), "s3:")) {
-		return nil
-	}
-	const doubt = "%s is a directory on this machine. For a store, write s3://BUCKET/PREFIX"
-	if _, err := os.Stat(filepath.Join(name, formatName)); err != nil && !filepath.IsAbs(name) && !strings.HasPrefix(name, ".") {
-		return fmt.Errorf(doubt+"; for the directory, ./%[1]s without --endpoint", name)
-	}
-	say(fmt.Sprintf("WARNING: "+doubt, name))
-	return nil
 }
 
 func streamsAre(n int) string { return plural.Count(n, "stream is", "streams are") }

@@ -27,6 +27,7 @@ type restoreFlags struct {
 	list        bool
 	noRetention bool
 	noRoles     bool
+	withRoles   bool
 	fromArchive bool
 	timeline    string
 	toArchive   bool
@@ -44,9 +45,11 @@ func RestoreCommand() *cobra.Command {
 and grants. Entries keep their ids, terms and times. Streams and roles that exist stay as
 they are.
 
-Without --until, each stream gets all entries that the backup has, so the streams may end at
-different times. With it, they have the names and entries that they had at that time, including
-those that were trimmed, dropped or renamed since. --list shows what can be restored.
+Without --until, you get the moment at which the newest backup began. With it, streams have the
+names and entries that they had at that time, including those that were trimmed, dropped or
+renamed since. --list shows what can be restored.
+
+Roles and the cluster's options are restored only into a new cluster without streams.
 
 SOURCE may also be a cluster's archive. That has the archived entries of its streams, but no
 newer ones, and no roles or consumers. If the cluster of --dsn has an archive of its own, the
@@ -82,6 +85,9 @@ interrupted or killed, run it again: it continues with the streams that are miss
 	f.BoolVar(&o.noRetention, "no-retention", false,
 		"leave out the retention of the streams, which may trim old entries at once")
 	f.BoolVar(&o.noRoles, "no-roles", false, "leave out roles, owners and grants")
+	f.BoolVar(&o.withRoles, "roles", false, "create the missing roles even in a cluster that is in use, where they may have been dropped")
+	cmd.MarkFlagsMutuallyExclusive("roles", "no-roles")
+	cmd.MarkFlagsMutuallyExclusive("roles", "stream")
 	f.StringVar(&o.timeline, "timeline", "", "read the timeline with this `id`, if the archive has forked")
 	f.BoolVar(&o.fromArchive, "from-archive", false, "read the archive in SOURCE, even if there is a backup too")
 	f.BoolVar(&o.toArchive, "to-archive", false,
@@ -144,7 +150,7 @@ func (o *restoreFlags) carryOut(ctx context.Context, p *plan, bar *terminal.Bar,
 	}
 	defer c.close(ctx)
 	r := &restore{cluster: c, bar: bar, pace: pace{limit: int64(o.rate)}, from: o.from != 0, cut: o.until != "",
-		noRetention: o.noRetention, noRoles: o.noRoles, tiers: o.tiers}
+		noRetention: o.noRetention, noRoles: o.noRoles, withRoles: o.withRoles, whole: o.streams == nil, tiers: o.tiers}
 	err = r.run(ctx, p)
 	bar.Clear()
 	if ctx.Err() != nil {
@@ -156,7 +162,7 @@ func (o *restoreFlags) carryOut(ctx context.Context, p *plan, bar *terminal.Bar,
 	return r.printSummary(out, p)
 }
 
-// printSummary names a time only if all streams end at it. A run reads one stream after the other, each to its end.
+// printSummary says so if the streams may end at different times, as after a run of an earlier release.
 func (r *restore) printSummary(out output.Printer, p *plan) error {
 	result := map[string]any{"restored": r.restored, "restored_before": r.there, "as_of": nil}
 	text := streamsAre(r.restored) + " restored"
@@ -178,11 +184,16 @@ func (r *restore) printSummary(out output.Printer, p *plan) error {
 		return out.Result(result, text)
 	}
 	result["consistent_until"] = timeText(p.asOf)
+	isLater := func(j *job) bool { return j.Last.At > p.asOf.UnixMicro() }
+	if !slices.ContainsFunc(p.jobs, isLater) && r.whole {
+		result["as_of"] = timeText(p.asOf)
+		return out.Result(result, text+", as of "+timeText(p.asOf))
+	}
 	if err := out.Result(result, text); err != nil || out.JSON {
 		return err
 	}
-	return out.Line(output.Plain, "Each stream ends where the backup stopped reading it, and may lack rows from after "+
-		timeText(p.asOf)+". Streams that depend on each other need --until "+timeText(p.asOf))
+	return out.Line(output.Plain, "Rows from after "+timeText(p.asOf)+" may be missing. "+
+		"Streams that depend on each other need --until "+timeText(p.asOf))
 }
 
 func (o *restoreFlags) selection(hasFrom, hasUntil bool) (s selection, err error) {

@@ -319,6 +319,9 @@ func (r *restore) restoreConsumer(ctx context.Context, j *job, o consumer) error
 	if o.Unread {
 		next = j.Base.ID + 1
 	}
+	if err := r.checkConsumerRoles(o); err != nil {
+		return err
+	}
 	statements, err := r.createConsumer(j, o, next)
 	if err != nil {
 		return err
@@ -336,10 +339,6 @@ func (r *restore) restoreConsumer(ctx context.Context, j *job, o consumer) error
 	case hasCode(err, duplicateObject) && j.as != j.Name:
 		warn("is left out, because its name is taken. Its next entry was %d", next)
 		return nil
-	case hasCode(err, undefinedObject) && len(o.Grantees) > 0:
-		warn("lacks its owner %q, or some of its grants to %q: %v", o.Owner, o.Grantees, client.Explain(err))
-	case hasCode(err, undefinedObject):
-		warn("belongs to you, because there is no role %q", o.Owner)
 	case err != nil:
 		return fmt.Errorf("consumer %q: %w", o.Name, client.Explain(err))
 	}

@@ -89,7 +89,7 @@ func TestConsumersOfPartialRun(t *testing.T) {
 		t.Fatal("the run has saved the new results")
 	}
 	n.exec("DROP STREAM input CASCADE", "DROP STREAM results")
-	wantSays(t, n.restore(dir), "beyond entry 4", `"recent" of stream "input" is unconfirmed at the first`)
+	wantSays(t, n.fails(RestoreCommand(), dir), "beyond entry 4", `"recent" of stream "input" is unconfirmed at the first`)
 	n.want("SELECT name, entry_id, state FROM walle.consumers",
 		"idle 10 idle, recent 0 unconfirmed, renamed 4 idle, skips 0 unconfirmed")
 }
@@ -172,10 +172,10 @@ func TestStreamsEndTogether(t *testing.T) {
 	n, dir := startNode(t), t.TempDir()
 	n.fill("input", 3)
 	n.fill("results", 3)
-	must(t, n.newRun(during(dir, "put", streamsPrefix, func() {
+	n.backupOverrunning(dir, func() {
 		n.fill("input", 2)
 		n.fill("results", 2)
-	})).backup(t.Context()))
+	})
 	n.exec("DROP STREAM input", "DROP STREAM results")
 	out := n.restore(dir)
 	n.wantStreams("input 1-3, results 1-5")
@@ -308,9 +308,11 @@ func TestRecoveryBetweenRuns(t *testing.T) {
 
 	for until, want := range map[string]string{early: "idle", late: "unconfirmed", afterwards: "idle"} {
 		n.exec("DROP STREAM input CASCADE", "DROP STREAM results")
-		if out := n.restore(dir, "--until", until); until == late {
-			wantSays(t, out, "entries after 3, which a recovery dropped")
+		if until == late {
+			wantSays(t, n.fails(RestoreCommand(), dir, "--until", until), "entries after 3, which a recovery dropped")
+			n.restore(dir, "--until", until, "--stream", "results")
 		}
+		n.restore(dir, "--until", until)
 		n.want("SELECT state FROM walle.consumers", want)
 	}
 }

@@ -74,7 +74,7 @@ func (c *copier) copyNew(ctx context.Context) (err error) {
 	return c.copyAcross(ctx, &c.Last, position{ID: streamEnd})
 }
 
-// copyLost writes again what earlier files have had, if these are gone or have the wrong size.
+// copyLost writes again what earlier files have had, if these are gone or damaged.
 func (c *copier) copyLost(ctx context.Context) error {
 	for below := streamEnd; ; {
 		files, err := c.folder.cover(ctx, c.Base, c.Last)
@@ -179,7 +179,7 @@ func checkRange(id replication.EntryID, term replication.Term) error {
 	return nil
 }
 
-// copy writes the entries after *at up to last, or to the end of the stream. It moves *at past each file.
+// copy writes the entries after *at up to last, or to the run's cutoff. It moves *at past each file.
 func (c *copier) copy(ctx context.Context, at *position, last replication.EntryID) error {
 	x := c.extract(at.ID+1, 0)
 	if last != streamEnd {
@@ -187,6 +187,7 @@ func (c *copier) copy(ctx context.Context, at *position, last replication.EntryI
 	}
 	var w *entriesWriter // nil between two files
 	var previousSize int
+	var inGroup bool
 	flush := func() error {
 		err := c.put(ctx, w)
 		if err == nil {
@@ -201,9 +202,13 @@ func (c *copier) copy(ctx context.Context, at *position, last replication.EntryI
 		}
 		return err
 	}, func(e *replication.Entry) (err error) {
+		if !inGroup && !c.run.cutoff.includes(c.key(), e) {
+			last = min(last, e.ID-1)
+		}
 		if e.ID > last {
 			return nil
 		}
+		inGroup = !e.GroupEnd
 		if w != nil && w.period.EndsBefore(e) {
 			if err := flush(); err != nil {
 				return err

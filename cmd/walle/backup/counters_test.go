@@ -26,7 +26,7 @@ func TestRestoredCounter(t *testing.T) {
 	n := startNode(t)
 	backUpDuring := func(statement string) string { // after the run has read the catalog and the stream a
 		dir := t.TempDir()
-		must(t, n.newRun(during(dir, "put", "streams/", func() { n.exec(statement) })).backup(t.Context()))
+		n.backupOverrunning(dir, func() { n.exec(statement) })
 		return dir
 	}
 	n.exec("CREATE TABLE a (n int)", "INSERT INTO a VALUES (1)", createCounted, placeholder)

@@ -7,6 +7,7 @@
 //	backup.json                                          the format
 //	reported                                             the last run that the cluster knows of (report.go)
 //	recovered                                            until when prunes hold back after a recovery (grace.go)
+//	options                                              those of the cluster (cluster_options.go)
 //	records/NUMBER-TIME.json.zst                         one run: the catalog, and each stream's first and last entry
 //	streams/ID-CREATED/FIRST-LAST-CHAIN-BEFORE-SIZE.zst  the entries FIRST to LAST of a stream
 //	streams/ID-CREATED/FIRST-LAST-CHAIN-BEFORE-TIME.lost stands in for abandoned ones (lost.go)
@@ -16,8 +17,9 @@
 // at both ends, so a listing is enough to follow them back from a record's last entry, and to notice a file that is
 // missing or cut off. docs/internals/backup-format.md has the details and the reasons.
 //
-// Start with record.go and folder.go. A run is backup.go, rollback.go, copy.go and counters.go; its prune is expire.go, prune.go and
-// shorten.go; a restore is plan.go and restore.go. Whatever reads many files announces them to package ahead.
+// Start with record.go and folder.go. A run is backup.go, rollback.go, reread.go, cutoff.go, copy.go and counters.go;
+// its prune is expire.go, prune.go and shorten.go; a restore is plan.go and restore.go.
+// Whatever reads many files announces them to package ahead.
 //
 // A cluster's archive is a second source for a restore (source.go): archive.go presents its objects as files, and
 // archive_plan.go makes the same jobs of them. tiers.go decides whether restored entries go to the new cluster's archive.

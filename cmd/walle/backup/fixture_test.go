@@ -240,3 +240,15 @@ func during(dir, operation, prefix string, do func()) place.Place {
 		return nil
 	}}
 }
+
+// backupOverrunning calls do when a run has read its first stream. The run saves the entries of that call too, as it
+// would if their writer's clock were behind, and as every run of release 0.10 did.
+func (n *node) backupOverrunning(dir string, do func()) {
+	n.t.Helper()
+	var r *run
+	r = n.newRun(during(dir, "put", streamsPrefix, func() {
+		do()
+		r.cutoff.began = time.Now()
+	}))
+	must(n.t, r.backup(n.t.Context()))
+}

@@ -46,13 +46,15 @@ func (all *folders) of(key streamKey) *folder {
 type folder struct {
 	place place.Place
 	ahead *ahead.Place // what the files are read from, in the end; all folders of a source share it
-	files []*file      // ordered by their last entries, then by their first
+	// files are ordered by their last entries. Among equals the shortest is first, because it may be the repair of
+	// a damaged file, whose other entries the cluster had trimmed.
+	files []*file
 }
 
 // add adds a file, or replaces the one with its name.
 func (d *folder) add(f *file) {
 	i, found := slices.BinarySearchFunc(d.files, f, func(a, b *file) int {
-		return cmp.Or(cmp.Compare(a.last.ID, b.last.ID), cmp.Compare(a.before.ID, b.before.ID),
+		return cmp.Or(cmp.Compare(a.last.ID, b.last.ID), cmp.Compare(b.before.ID, a.before.ID),
 			cmp.Compare(a.name, b.name))
 	})
 	if found {

@@ -51,8 +51,8 @@ func TestFormat1Continues(t *testing.T) {
 		t.Fatalf("%s, %v", data, err)
 	}
 	target := startNode(t)
-	target.restore(dir, "--until", then)
-	wantSays(t, n.backup(dir, "--prune"), "pruned 2 earlier backups and 3 files")
+	target.restore(dir, "--until", then, "--stream", "s", "--stream", "dropped")
+	wantSays(t, n.backup(dir, "--prune", "--keep=0"), "pruned 2 earlier backups and 3 files")
 	target.restore(dir, "--stream", "s", "--as", "t")
 	target.wantStreams("dropped 1-5, s 1-30, t 16-40")
 }

@@ -45,16 +45,16 @@ func TestGracePeriod(t *testing.T) {
 	}
 	recovered(time.Now().Add(time.Hour))
 	n.exec("DROP STREAM s")
-	wantSays(t, n.backup(dir, "--prune"), "--accept-rollback "+saved, "pruned 0 earlier backups")
-	wantSays(t, n.backup(dir, "--prune", "--accept-rollback", now()), "pruned 0 earlier backups")
+	wantSays(t, n.backup(dir, "--prune", "--keep=0"), "--accept-rollback "+saved, "pruned 0 earlier backups")
+	wantSays(t, n.backup(dir, "--prune", "--keep=0", "--accept-rollback", now()), "pruned 0 earlier backups")
 	n.restore(dir, "--stream", "s")
 	n.want("SELECT string_agg(data, '') FROM s", want)
 
 	n.backup(dir, "--accept-rollback", saved)
-	wantSays(t, n.backup(dir, "--prune"), "pruned 4 earlier backups")
+	wantSays(t, n.backup(dir, "--prune", "--keep=0"), "pruned 4 earlier backups")
 	recovered(time.Now())
-	wantSays(t, n.backup(dir, "--prune"), "pruned 1 earlier backup")
+	wantSays(t, n.backup(dir, "--prune", "--keep=0"), "pruned 1 earlier backup")
 	must(t, place.Directory(dir).Put(t.Context(), graceName, []byte("damaged")))
-	wantSays(t, n.backup(dir, "--prune"), "precedes a recovery", "pruned 0 earlier backups")
+	wantSays(t, n.backup(dir, "--prune", "--keep=0"), "precedes a recovery", "pruned 0 earlier backups")
 	wantIntact(t, dir)
 }

@@ -56,7 +56,7 @@ func TestAbandonedEntries_Slow(t *testing.T) {
 	}
 	backUp := func() {
 		for _, dir := range []string{none, part, all} {
-			n.backup(dir, "--prune")
+			n.backup(dir, "--prune", "--keep=0")
 		}
 	}
 	n.exec("CREATE STREAM s (k int) WITH (writers = 'any', key = 'k', expiring_keys, local_retention = '1ms')", "INSERT INTO s VALUES (1), (2)")

@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -259,9 +260,26 @@ func (m *model) checkRestore() {
 	m.t.Logf("restore to %s: %v", timeText(then.at), then.streams)
 
 	m.killedRestore(then.at)
-	out, err := m.target.command(RestoreCommand(), m.dir, "--until", timeText(then.at))
-	if lost != (err != nil) || lost != strings.Contains(out, errTrimmed.Error()) {
+	out, err := m.target.command(RestoreCommand(), m.dir, "--roles", "--until", timeText(then.at))
+	if lost != strings.Contains(out, errTrimmed.Error()) {
 		m.t.Fatalf("a stream is lost: %v; the restore says:\n%s", lost, out)
+	}
+	whole := true
+	for id, s := range then.streams {
+		got, restored := want[id]
+		if !restored || got.tail != s.tail || got.base > s.base {
+			whole = false
+			if restored {
+				wantSays(m.t, out, "again with --stream "+s.name)
+			}
+		}
+	}
+	doubted := regexp.MustCompile(`again with --stream (\S+)`).FindAllStringSubmatch(out, -1)
+	if (err == nil) != (whole && doubted == nil) {
+		m.t.Fatalf("the backup has all entries: %v; the restore says:\n%s", whole, out)
+	}
+	for _, hint := range doubted {
+		m.target.restore(m.dir, "--until", timeText(then.at), "--stream", hint[1])
 	}
 	var rows []string
 	for _, s := range want {
@@ -295,7 +313,7 @@ func (m *model) killedRestore(at time.Time) {
 		m.t.Fatal(err)
 	}
 	left.Store(int32(1 + m.random.IntN(4)))
-	r := &restore{cluster: m.target.connect(), bar: terminal.NewBar(io.Discard), cut: true}
+	r := &restore{cluster: m.target.connect(), bar: terminal.NewBar(io.Discard), cut: true, withRoles: true}
 	m.t.Logf("killed restore: %v", r.run(ctx, p))
 	r.cluster.close(ctx)
 }

@@ -29,7 +29,7 @@ func TestFilesSpanADay(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []int{3, 1} {
-		n.backup("--prune", dir)
+		n.backup("--prune", "--keep=0", dir)
 		if files, _ := filepath.Glob(dir + "/streams/*/*.zst"); len(files) != want {
 			t.Errorf("the backup has the files %q, want %d", files, want)
 		}

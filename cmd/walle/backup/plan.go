@@ -41,6 +41,8 @@ type plan struct {
 	rights *rights.Dump // nil if no roles are to be restored
 	later  *indexed     // the record after the target's time, or at it; nil without such a time
 
+	options clusterOptions // nil with --stream
+
 	archive bool // the source is an archive, so only jobs is set
 }
 
@@ -53,6 +55,8 @@ type job struct {
 	between bool   // its entries are still to be found, between two records
 	warning string // how it may differ from what was asked for
 	err     error  // why it cannot be restored
+
+	needsConsent bool // it may have other entries than at the restored time, and --stream does not name it
 
 	laterSchema *state.Schema // of a later record, which extends Schema; may be nil
 	orderly     position      // up to here no key repeats a version; zero if that is not known
@@ -104,8 +108,9 @@ func (h *history) plan(ctx context.Context, s selection, warn func(string)) (all
 	if p.folders, err = listFolders(ctx, h.place.Place); err != nil {
 		return nil, err
 	}
-	if missing := h.missingNewest(ctx); missing != "" {
-		warn(missing)
+	if missing := h.missingNewest(ctx); missing != "" && s.until == (target{}) {
+		return nil, fmt.Errorf("%s. Put it back, or restore the backup before it with --until %s",
+			missing, timeText(h.records[len(h.records)-1].began))
 	}
 	if p.until.at.IsZero() {
 		all, err = p.newest(ctx)
@@ -115,14 +120,17 @@ func (h *history) plan(ctx context.Context, s selection, warn func(string)) (all
 	if err == nil && p.streams != nil {
 		all.rights = nil
 		all.jobs, err = p.choose(ctx, all.jobs)
+	} else if err == nil {
+		all.options, err = readClusterOptions(ctx, h.place)
 	}
 	if err != nil {
 		return nil, err
 	}
 	for _, j := range all.jobs {
-		if j.between {
+		if j.between && j.err == nil {
 			j.err = p.findEntries(ctx, j)
 		}
+		j.needsConsent = p.streams == nil && j.warning != ""
 		if j.err == nil {
 			j.err = j.trimRepeatedVersions(ctx)
 		}

@@ -36,8 +36,8 @@ func (p *planner) asOfTime(ctx context.Context) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.warnOfFutureDates()
 	all := &plan{asOf: t, nodes: later.Nodes, later: later, jobs: p.streamsAt(t, earlier, later)}
+	all.jobs = p.refuseFutureDates(all.jobs)
 	if at < 0 && p.streams == nil {
 		if len(all.jobs) == 0 {
 			return nil, fmt.Errorf("--until is before the first backup, which was made at %s, "+
@@ -81,13 +81,9 @@ func (p *planner) streamsAt(t time.Time, earlier, later *indexed) (jobs []*job) 
 	for _, c := range later.NameChanges {
 		name := names[changedKey(c)]
 		delete(names, changedKey(c))
-		switch {
-		case name == "" || c.Created.After(t):
-		case slices.Contains(p.streams, name): // another stream that has had the name must not take its place
+		if name != "" && !c.Created.After(t) { // another stream that has had the name must not take its place
 			unseen := stream{StreamDump: state.StreamDump{Name: name, ID: c.ID, Created: c.Created}}
 			jobs = append(jobs, &job{stream: unseen, as: name, err: errors.New("it " + neverSaved)})
-		default:
-			p.warnOf(name, neverSaved)
 		}
 	}
 	return jobs

@@ -35,7 +35,7 @@ func (r *run) pruneFor(ctx context.Context, now *record) error {
 	if err != nil || slices.ContainsFunc(r.failed, isDiskFull) { // new entries get the free space first
 		return err
 	}
-	return r.shortenFiles(ctx, needed, now)
+	return r.shortenFiles(ctx, needed)
 }
 
 // makeRoom prunes as if now had been written, for which the disk is too full. The last record stays until then, even

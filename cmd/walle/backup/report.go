@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/walle-log/walle/archive/place"
 	"github.com/walle-log/walle/cmd/walle/client"
 )
 
@@ -32,19 +33,25 @@ func (r *run) report(ctx context.Context, asOf time.Time) {
 	}
 }
 
+// lastReported returns the time in the file reportedName, if that can be read.
+func lastReported(ctx context.Context, p place.Place) (_ time.Time, ok bool) {
+	text, _ := p.Get(ctx, reportedName)
+	reported, err := time.Parse(time.RFC3339Nano, string(text))
+	return reported, err == nil
+}
+
 // missingNewest describes the loss if the place lacks the record of the last run that was reported. It lists the records
 // afresh, since that run may have ended after h was opened.
 func (h *history) missingNewest(ctx context.Context) string {
-	text, _ := h.place.Get(ctx, reportedName) // without the file, nothing is known
-	reported, err := time.Parse(time.RFC3339Nano, string(text))
+	reported, ok := lastReported(ctx, h.place)
 	has := func(n recordName) bool { return !n.began.Before(reported) }
-	if err != nil || slices.ContainsFunc(h.records, has) {
+	if !ok || slices.ContainsFunc(h.records, has) {
 		return ""
 	}
 	if now, err := listRecords(ctx, h.place); err != nil || slices.ContainsFunc(now, has) {
 		return ""
 	}
-	return fmt.Sprintf("the record of the newest backup, which was made at %s, is missing", text)
+	return fmt.Sprintf("the record of the newest backup, which was made at %s, is missing", timeText(reported))
 }
 
 // lostReport describes the contradiction if the previous run was reported, and this cluster does not know of it.

@@ -26,7 +26,11 @@ type restore struct {
 	from, cut   bool // --from and --until were given
 	noRetention bool
 	noRoles     bool // nor owners and grants
+	withRoles   bool // --roles
+	whole       bool // --stream was not given
 	tiers       tiers
+
+	roles roles // once those of the backup are restored
 
 	taken           map[string]streamKey // the streams that the cluster had without this run
 	restored, there int                  // streams that this run has made, and that it has found
@@ -38,9 +42,6 @@ func (r *restore) run(ctx context.Context, p *plan) error {
 	if err := r.tiers.ask(ctx, r.cluster); err != nil {
 		return err
 	}
-	if err := r.restoreRoles(ctx, p); err != nil {
-		return err
-	}
 	nodes, err := r.nodesIn(ctx)
 	if err != nil {
 		return err
@@ -48,9 +49,13 @@ func (r *restore) run(ctx context.Context, p *plan) error {
 	if r.taken, err = r.takenNames(ctx); err != nil {
 		return err
 	}
+	if err := r.restoreCluster(ctx, p); err != nil {
+		return err
+	}
 	var total uint64
 	var missing []*job
 	for _, j := range p.jobs {
+		j.forOldEntries = j.forOldEntries || r.cut
 		if j.erasure != nil {
 			j.err = r.findErasureStep(ctx, j)
 		}
@@ -180,6 +185,12 @@ func (r *restore) compare(ctx context.Context, j *job, existing streamKey) error
 }
 
 func (r *restore) restoreStream(ctx context.Context, j *job) error {
+	if j.needsConsent {
+		return fmt.Errorf("%s. To restore it all the same, run the command again with --stream %s", j.warning, shown(j.as))
+	}
+	if err := r.checkRoles(j); err != nil {
+		return err
+	}
 	if err := r.checkLost(ctx, j); err != nil {
 		return err
 	}

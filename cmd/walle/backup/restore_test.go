@@ -58,17 +58,17 @@ func TestRoles(t *testing.T) {
 	const verifier = "SELECT rolpassword FROM pg_authid WHERE rolname = 'app'"
 	const access = "SELECT pg_get_userbyid(relowner), relacl FROM pg_class WHERE relname = 'orders'"
 	own := other.query(verifier)
-	wantSays(t, other.restore(dir, "--stream", "orders"), `role "team" does not exist`)
-	other.want(access, "walle {walle=arwdDxt/walle,app=a*r*/walle,=r/app}")
-	other.exec("DROP STREAM orders")
+	wantSays(t, other.fails(RestoreCommand(), dir, "--stream", "orders"), `role "team" has rights on it`, "--no-roles")
 	other.restore(dir, "--no-roles")
 	other.want(access, "walle ")
 	other.want("SELECT count(*) FROM pg_roles WHERE rolname = 'team'", "0")
-	other.restore(dir)
+	wantSays(t, other.restore(dir), `role "team" is left out`)
+	other.restore(dir, "--roles")
+	other.want("SELECT count(*) FROM pg_roles WHERE rolname = 'team'", "1")
 	other.want(verifier, own)
 }
 
-// A restore into the cluster that was backed up must not bring back a revoked right or a removed password.
+// A restore into the cluster that was backed up must not bring back a dropped role, a revoked right or a removed password.
 func TestRevokedStaysRevoked(t *testing.T) {
 	n, dir := startNode(t), t.TempDir()
 	n.exec("CREATE USER kept", "CREATE USER dropped", "GRANT CREATE ON SCHEMA public TO kept, dropped",
@@ -77,11 +77,50 @@ func TestRevokedStaysRevoked(t *testing.T) {
 	n.backup(dir)
 	n.exec("DROP OWNED BY dropped", "DROP ROLE dropped", "REVOKE CREATE ON SCHEMA public FROM kept",
 		"ALTER DEFAULT PRIVILEGES REVOKE SELECT ON STREAMS FROM PUBLIC", "ALTER ROLE walle PASSWORD NULL")
-	n.restore(dir)
+	wantSays(t, n.restore(dir), `role "dropped" is left out`)
+	n.want("SELECT count(*) FROM pg_roles WHERE rolname = 'dropped'", "0")
+	n.restore(dir, "--roles")
 	n.want(`SELECT has_schema_privilege('kept', 'public', 'CREATE'),
 		has_schema_privilege('dropped', 'public', 'CREATE')`, "f t")
 	n.want("SELECT pg_get_userbyid(defaclrole) FROM pg_default_acl", "dropped")
 	n.want("SELECT count(rolpassword) FROM pg_authid", "0")
+}
+
+// An owner must get its grants back. Any other role must not become the owner unasked.
+func TestOwnerRestoresGrants(t *testing.T) {
+	n, dir := startNode(t), t.TempDir()
+	n.exec("CREATE USER deployer", "CREATE USER api", "GRANT CREATE ON SCHEMA public TO deployer, api", "SET ROLE deployer",
+		"CREATE TABLE payments (id int)", "GRANT SELECT ON payments TO api", "CREATE CONSUMER mailer ON payments",
+		"GRANT USAGE ON CONSUMER mailer TO api")
+	const access = "SELECT pg_get_userbyid(relowner), relacl, grantees FROM pg_class, walle.consumers WHERE relname = 'payments'"
+	before := n.query(access)
+	n.backup(dir)
+	n.exec("DROP TABLE payments CASCADE", "RESET ROLE")
+	wantSays(t, n.fails(RestoreCommand(), dir, "--dsn", n.dsn+"?role=api"), `role "deployer" owns it`, "--no-roles")
+	n.restore(dir, "--dsn", n.dsn+"?role=deployer")
+	n.want(access, before)
+
+	// A client that names no existing role acts as walle.
+	n.fill("plain", 1)
+	n.backup(dir)
+	n.restore(dir, "--stream", "plain", "--as", "again", "--dsn", strings.Replace(n.dsn, "walle:first@", "anybody@", 1))
+}
+
+// A new cluster must go on purging, and must miss its backups. One that is in use must keep its own options.
+func TestClusterOptions(t *testing.T) {
+	const options = "SELECT interval_ms, max_age_ms FROM walle.purges, walle.last_backup"
+	source, dir := startNode(t), t.TempDir()
+	source.exec("ALTER CLUSTER SET (purge_interval = '2h')")
+	for _, age := range []string{"'3h'", "-1"} {
+		source.exec("ALTER CLUSTER SET (max_backup_age = " + age + ")")
+		source.backup(dir)
+		target := startNode(t)
+		target.restore(dir)
+		target.want(options, source.query(options))
+	}
+	source.exec("ALTER CLUSTER RESET (purge_interval)")
+	source.restore(dir)
+	source.want(options, " ")
 }
 
 // Only roles that may read the verifiers get them, and only superusers set owners and roles.
@@ -94,6 +133,7 @@ func TestRightsOfStatements(t *testing.T) {
 		"SELECT * FROM walle.verify_node",
 		"COPY walle.restore_roles FROM STDIN (FORMAT binary)",
 		`COPY walle.restore FROM STDIN (FORMAT binary, stream 's', access '{"Owner":"walle"}')`,
+		`COPY walle.restore FROM STDIN (FORMAT binary, stream 's', access '{"Owner":"tenant","ACL":[{"Grantor":"walle"}]}')`,
 	} {
 		if _, err := n.conn.Exec(t.Context(), statement); !hasCode(err, insufficientPrivilege) {
 			t.Errorf("%s: %v", statement, err)
@@ -227,6 +267,7 @@ func TestStreamAppearsDuringRestore(t *testing.T) {
 		target := startNode(t)
 		r := &restore{cluster: target.connect(), bar: terminal.NewBar(io.Discard), taken: map[string]streamKey{}}
 		defer r.cluster.close(t.Context())
+		must(t, r.restoreCluster(t.Context(), &plan{}))
 		appear(target)
 		return r.restoreOrCompare(t.Context(), p.jobs[0], nil)
 	}
@@ -250,6 +291,12 @@ func TestUnseenAtTheTime(t *testing.T) {
 	wantSays(t, n.fails(RestoreCommand(), dir, "--stream", "reused", "--until", then), neverSaved)
 	wantSays(t, n.restore(dir, "--stream", "young", "--as", "t", "--until", then), "may have had entries before 9")
 	n.wantStreams("t 9-10, young 9-10")
+
+	other := startNode(t)
+	wantSays(t, other.fails(RestoreCommand(), dir, "--until", then), neverSaved, "again with --stream young")
+	other.wantStreams("")
+	other.restore(dir, "--until", then, "--stream", "young")
+	other.wantStreams("young 9-10")
 }
 
 // --list must show what --stream and --until can bring back.
@@ -267,7 +314,7 @@ func TestList(t *testing.T) {
 		return strings.Join(strings.Fields(n.restore(append(args, dir, "--list")...)), " ")
 	}
 	wantSays(t, list(), " 2 13 1 ", " 1 15 1 ", " 1-20 ", "was a", `"odd\x1b"`, "dropped")
-	wantSays(t, list("--until", then), `stream "brief" existed then`, "NOTE a ", " 1-20 ",
+	wantSays(t, list("--until", then), "cannot be restored: it existed then", "NOTE a ", " 1-20 ",
 		"1-3 it may have had entries after 3")
 	wantSays(t, list("--json"), `Z","streams":2,"entries":13,"roles":1,"incomplete_streams":0,"damaged":false} {"backup":`,
 		`{"stream":"b",`, `"ranges":[[1,20]],`, `"dropped":false,"incomplete":false,"former_names":["a"]}`)

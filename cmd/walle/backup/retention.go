@@ -13,7 +13,7 @@ import (
 
 // A restored stream gets the retention of its source, by which its entries may have expired since. A stream under its own
 // name is to take the source's place, so it keeps its limits, and the command says what they delete. A copy, or a stream
-// with --from, is made for the sake of old entries, so it does without limits that would delete some.
+// with --from or --until, is made for the sake of old entries, so it does without limits that would delete some.
 
 // expiry counts the restored entries that the limits of their stream would delete.
 type expiry struct {

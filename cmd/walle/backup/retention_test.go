@@ -3,6 +3,8 @@ package backup
 import (
 	"strings"
 	"testing"
+
+	"github.com/walle-log/walle/archive/place"
 )
 
 // TestRestoreFrom fails if entries that --list shows cannot be restored, or are left out in silence.
@@ -65,4 +67,21 @@ func TestRestoredRetention(t *testing.T) {
 	n.exec("DROP STREAM large")
 	wantSays(t, n.restore(dir, "--stream", "large"), "its retention deletes", "--no-retention")
 	n.want("SELECT retention_bytes FROM walle.streams WHERE name = 'large'", "100")
+}
+
+// A restore to a time is made for the entries of that time, so the retention must not delete them.
+func TestUntilKeepsExpired(t *testing.T) {
+	t.Parallel()
+	n, dir := startNode(t), t.TempDir()
+	n.fill("s", 3)
+	n.backup(dir)
+	h, err := openHistory(t.Context(), place.Directory(dir))
+	must(t, err)
+	r, err := h.read(t.Context(), 0)
+	must(t, err)
+	r.Streams[0].RetentionMS = 1
+	must(t, h.write(t.Context(), h.records[0], r))
+	target := startNode(t)
+	wantSays(t, target.restore(dir, "--until", timeText(r.Began)), "would delete 3 of the restored entries")
+	target.want("SELECT first_entry_id, retention_ms IS NULL FROM walle.streams", "1 t")
 }

@@ -16,7 +16,7 @@ import (
 // refusedRollback returns the flag with which a refused run goes on.
 func (n *node) refusedRollback(dir, reason string) string {
 	n.t.Helper()
-	out := n.fails(Command("test"), dir, "--prune")
+	out := n.fails(Command("test"), dir, "--prune", "--keep=0")
 	wantSays(n.t, out, "does not continue the last backup", reason)
 	return "--accept-rollback=" + regexp.MustCompile(`--accept-rollback (\S+)`).FindStringSubmatch(out)[1]
 }
@@ -62,7 +62,7 @@ func TestCloneIsRefused(t *testing.T) {
 			original.backup(dir)
 			clone.fails(Command("test"), dir, accept) // a token that stays in a script accepts nothing else
 			clone.backup(dir, clone.refusedRollback(dir, test.reason))
-			clone.backup(dir, "--prune")
+			clone.backup(dir, "--prune", "--keep=0")
 			wantIntact(t, dir)
 		})
 	}

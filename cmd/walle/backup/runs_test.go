@@ -138,7 +138,7 @@ func TestVerifyBesidePrune(t *testing.T) {
 	n.exec("DROP STREAM dropped", "TRIM STREAM trimmed TO 8")
 	n.fill("whole", 5)
 	must(t, os.CopyFS(after, os.DirFS(before)))
-	n.backup("--prune", after)
+	n.backup("--prune", "--keep=0", after)
 	for damaged := range 2 {
 		for reads := range 12 {
 			p := &switching{Place: place.Directory(before), after: place.Directory(after), left: reads}

@@ -19,32 +19,19 @@ import (
 
 // shortenFiles replaces the files that begin with entries which no record needs. It spares those that will soon be
 // removed whole, or steady retention would have each prune copy a file of each stream.
-func (r *run) shortenFiles(ctx context.Context, needed map[streamKey]need, now *record) (failed error) {
-	streams := now.byKey()
+func (r *run) shortenFiles(ctx context.Context, needed map[streamKey]need) (failed error) {
 	for key, keep := range needed {
 		for _, f := range r.folders.of(key).files {
 			if !keep.shortens(f) {
 				continue
 			}
-			if err := r.shorten(ctx, key, f, keep.base); f.damage != nil {
-				failed = errors.Join(failed, r.tellDamage(ctx, f, streams[key]))
-			} else if err != nil && failed == nil {
+			// A damaged file is left to removeDamaged.
+			if err := r.shorten(ctx, key, f, keep.base); err != nil && f.damage == nil && failed == nil {
 				failed = fmt.Errorf("%s keeps its trimmed entries: %w", f.name, err)
 			}
 		}
 	}
 	return failed
-}
-
-// tellDamage returns an error if the new record needs a damaged file, and otherwise warns. s is nil for a dropped stream.
-func (r *run) tellDamage(ctx context.Context, f *file, s *stream) error {
-	if s != nil {
-		if _, err := r.folders.of(s.key()).cover(ctx, s.Base, s.Last); err != nil {
-			return fmt.Errorf("stream %q cannot be restored: %w. %s", s.Name, err, hintLost)
-		}
-	}
-	r.warn(fmt.Sprintf("%v, so it keeps its trimmed entries. %s", f.damage, hintLost))
-	return nil
 }
 
 // shorten writes the entries of a file after base, reads them back, and removes the file.

@@ -62,15 +62,15 @@ func TestTrimInsideFile(t *testing.T) {
 		}
 		return nil
 	}})
-	wantFiles(t, dir, "1-10 4-10")
+	wantFiles(t, dir, "4-10 1-10")
 
-	n.backup("--prune", dir)
+	n.backup("--prune", "--keep=0", dir)
 	wantFiles(t, dir, "4-10")
 	n.restore(dir, "--stream", "s", "--as", "restored")
 	n.want("SELECT "+entryColumns+" FROM restored", n.query("SELECT "+entryColumns+" FROM s"))
 }
 
-// A prune that finds the new backup damaged must not succeed, and its hint must work.
+// A damaged file must be replaced even if the cluster has trimmed a part of it.
 func TestTrimInsideDamagedFile(t *testing.T) {
 	t.Parallel()
 	n, dir, ctx := startNode(t), t.TempDir(), t.Context()
@@ -81,9 +81,11 @@ func TestTrimInsideDamagedFile(t *testing.T) {
 	must(t, err)
 	must(t, p.Put(ctx, name, data))
 	n.exec("TRIM STREAM s TO 4")
-	wantSays(t, n.fails(Command("test"), "--prune", dir), `stream "s" cannot be restored`, name, "Remove the file")
-	must(t, p.Remove(ctx, name))
-	n.backup("--prune", dir)
+	wantSays(t, n.fails(Command("test"), dir), name, "Remove the file") // the first backup needs it
+	n.restore(dir, "--stream", "s", "--as", "restored")
+	n.want("SELECT "+entryColumns+" FROM restored", n.query("SELECT "+entryColumns+" FROM s"))
+	n.exec("DROP STREAM restored")
+	n.backup("--prune", "--keep=0", dir)
 	wantFiles(t, dir, "4-10")
 }
 
@@ -96,7 +98,7 @@ func TestReadOfReplacedFile(t *testing.T) {
 	n.backup(dir)
 	listed := wantFiles(t, dir, "1-10")
 	n.exec("TRIM STREAM s TO 4")
-	n.backup("--prune", dir)
+	n.backup("--prune", "--keep=0", dir)
 	kept := wantFiles(t, dir, "4-10").files[0]
 	ignore := func(*replication.Entry) error { return nil }
 	must(t, listed.read(ctx, kept.before, kept.last, ignore))
@@ -123,7 +125,7 @@ func TestPruneSparesExpiringFile(t *testing.T) {
 		must(t, r.removeRecords(ctx, len(r.history.records)-2))
 		needed, err := r.needed(ctx, 0, 1, newest)
 		must(t, err)
-		must(t, r.shortenFiles(ctx, needed, newest))
+		must(t, r.shortenFiles(ctx, needed))
 		wantFiles(t, dir, want)
 	}
 }

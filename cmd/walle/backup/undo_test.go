@@ -105,7 +105,8 @@ func TestNewestRecordIsLost(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantSays(t, fmt.Sprint(verify(t, dir)), "newest backup", "is missing")
-	wantSays(t, n.restore(dir, "--stream", "s", "--as", "copy"), "WARNING: the record of the newest backup")
+	_, until, _ := strings.Cut(n.fails(RestoreCommand(), dir, "--stream", "s", "--as", "copy"), "before it with --until ")
+	n.restore(dir, "--stream", "s", "--as", "copy", "--until", strings.TrimSpace(until))
 	n.backup(dir)
 	wantIntact(t, dir)
 }
@@ -120,9 +121,7 @@ func TestFurtherKeyAcrossTrim(t *testing.T) {
 	n.backup(dir)
 	n.fill("first", 1)
 	trim := func() { n.exec("TRIM STREAM t TO 3", "INSERT INTO t VALUES ('a', 2)") }
-	if err := n.newRun(during(dir, "put", streamsPrefix, trim)).backup(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	n.backupOverrunning(dir, trim)
 	n.restore(dir, "--stream", "t", "--as", "copy")
 	n.want("SELECT entry_id, b FROM copy", "3 3, 4 4, 5 2")
 }
@@ -168,11 +167,11 @@ func TestErasureKeepsIndexNames(t *testing.T) {
 func TestBucketWithoutScheme(t *testing.T) {
 	for _, c := range []struct{ name, endpoint, want string }{
 		{"backups/walle", "http://127.0.0.1:9", "refused"}, {"s3:/backups", "", "refused"}, {"S3:backups", "", "refused"},
-		{"/mnt/backups", "http://127.0.0.1:9", "warned"}, {"./backups", "http://127.0.0.1:9", "warned"},
+		{"/mnt/backups", "http://127.0.0.1:9", "refused"}, {"./backups", "http://127.0.0.1:9", "refused"},
 		{"backups", "", ""}, {"./s3:backups", "", ""}, {"s3://backups", "http://127.0.0.1:9", ""},
 	} {
 		got := ""
-		if checkDestination(c.name, c.endpoint, func(string) { got = "warned" }) != nil {
+		if checkDestination(c.name, c.endpoint) != nil {
 			got = "refused"
 		}
 		if got != c.want {

@@ -83,7 +83,7 @@ func (w *Archive) restore(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	args := []string{"restore", r.Archive, "--stream", w.Stream}
+	args := []string{"restore", r.Archive, "--no-roles", "--stream", w.Stream}
 	if r.Store != nil {
 		args = append(args, "--endpoint", r.Store.Proxy.URL)
 	}

@@ -343,7 +343,7 @@ func TestReplicateWarnsOfRetention(t *testing.T) {
 	}{
 		{"SET (retention = '7d')", true},
 		{"RESET (retention, retention_bytes)", false},
-		{"SET (retention_bytes = '1GB')", true},
+		{"SET (retention_bytes = '1GB') FORCE", true},
 	} {
 		f.exec("ALTER STREAM %s " + step.change)
 		var log bytes.Buffer

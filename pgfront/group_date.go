@@ -1,9 +1,13 @@
 package pgfront
 
 import (
+	"slices"
+
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/reading"
 )
 
 // Snapshots cut streams by appended_at, so an entry must not be dated before anything that it depends on. A group has one
@@ -14,8 +18,19 @@ import (
 //  3. Ben sees that order, adds its payment to his block, and commits. That entry is dated 10:00 too.
 //  4. Anna's snapshot has the payment without its order.
 //
-// So a transaction block never learns the date of its rows. Statements that are sent together may, unless further rows
-// could depend on something newer.
+// So a transaction block learns the date of its rows only if it asks for their stamp, and then takes no more rows.
+// Statements that are sent together may learn it, unless further rows could depend on something newer.
+
+// showsDate reports whether a scan of the transaction's own rows fixes their date. In a block, that is a query which lists
+// term and appended_at and no declared column, as walle outbox does to record what it is about to commit. Other queries
+// rarely care for the date that they list, and their transactions go on inserting.
+func (s *session) showsDate(spec *relation.ScanSpec) bool {
+	if !s.tx.block || !spec.Uses(reading.AppendedColumn) {
+		return spec.Uses(reading.AppendedColumn)
+	}
+	onlyStamp := spec.Columns != nil && spec.Columns[reading.TermColumn] && !slices.Contains(spec.Columns[reading.DataColumn:], true)
+	return onlyStamp && !spec.Needs(reading.AppendedColumn)
+}
 
 // checkUndated returns an error if the transaction's group has a date, and the next rows may depend on what has happened
 // since. late says that they come from a query or from COPY.

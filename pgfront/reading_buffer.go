@@ -46,7 +46,7 @@ func (s readingBuffer) Rows(ctx context.Context, own reading.OwnRows, spec relat
 		return s.pending(own.Stream, n).decoded(ctx, spec, own.Commit)
 	}
 	s.out.reply.fixTerm() // the term in these rows cannot be revised together with that in RETURNING
-	entry, decoder := g.told(!s.tx.block && spec.Uses(reading.AppendedColumn)), rowcodec.NewDecoder(desc.Schema, nil)
+	entry, decoder := g.told(s.showsDate(&spec)), rowcodec.NewDecoder(desc.Schema, nil)
 	for _, data := range g.payloads[:n] {
 		if id := int64(entry.id); id >= spec.Entries.From && id <= spec.Entries.To {
 			if !g.isDated() && spec.Needs(reading.AppendedColumn) {

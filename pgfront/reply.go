@@ -93,7 +93,7 @@ func (r *reply) Write(out *wire.Buffer, err error) {
 		out.Send(&pgproto3.ReadyForQuery{TxStatus: 'I'})
 	case r.results != nil:
 		// Queued results have only numbers and times, which can always be computed and encoded.
-		_ = r.results.evaluate(context.Background())
+		_ = r.results.evaluate(context.Background(), nil)
 		_ = r.results.write(context.Background(), out, r.messages)
 	default:
 		out.Raw(r.messages)

@@ -28,11 +28,8 @@ type results struct {
 	exposed bool            // they cannot be revised any more
 	flushed bool            // the client may have seen some of them
 
-	// The next evaluate and write go by these.
-	outcome  sequencer.Result
-	payloads [][]byte // of the group, during rewrite
-
-	growth int // about how many bytes the gaps of a queued reply will have
+	outcome sequencer.Result // for the next evaluate
+	growth  int              // about how many bytes the gaps of a queued reply will have
 }
 
 // insertResult is the result of one INSERT among results.
@@ -41,7 +38,7 @@ type insertResult struct {
 	plan     *insertPlan
 	from, to int // its rows in the group
 
-	deferred *query.Deferred // nil unless RETURNING has to be evaluated
+	deferred query.Deferred  // nil unless RETURNING has to be evaluated
 	early    [][]query.Value // for each row, what RETURNING has evaluated at the INSERT; or nil
 
 	appended int64
@@ -132,9 +129,8 @@ func (o *output) prepareGaps(rows int) bool {
 // rewrite writes the spans of the reply for an outcome of the group with these payloads.
 func (o *output) rewrite(ctx context.Context, outcome sequencer.Result, payloads [][]byte) error {
 	all := o.reply.results
-	all.outcome, all.payloads = outcome, payloads
-	defer func() { all.payloads = nil }()
-	if err := all.evaluate(ctx); err != nil {
+	all.outcome = outcome
+	if err := all.evaluate(ctx, payloads); err != nil {
 		return err
 	}
 	var out wire.Buffer
@@ -146,7 +142,7 @@ func (o *output) rewrite(ctx context.Context, outcome sequencer.Result, payloads
 }
 
 // evaluate computes all results for the outcome. It does not need payloads if RETURNING has only ids.
-func (all *results) evaluate(ctx context.Context) error {
+func (all *results) evaluate(ctx context.Context, payloads [][]byte) error {
 	o := &all.outcome
 	row, next := 0, entryRow{id: o.First, term: o.Term, at: datum.Time(o.AppendedAt)}
 	for _, r := range all.list {
@@ -169,7 +165,7 @@ func (all *results) evaluate(ctx context.Context) error {
 			case p.ids != nil:
 				r.rows = append(r.rows, entry.only(p.ids, version))
 			case p.returning != nil:
-				values, err := r.complete(ctx, row, entry, version)
+				values, err := r.complete(ctx, payloads, row, entry, version)
 				if err != nil {
 					return err
 				}
@@ -182,8 +178,8 @@ func (all *results) evaluate(ctx context.Context) error {
 }
 
 // complete evaluates the rest of RETURNING for a row of the group. Unless version is 0, it replaces the one in that row.
-func (r *insertResult) complete(ctx context.Context, index int, e entryRow, version int64) ([]query.Value, error) {
-	row, err := r.plan.rowOf(e, r.all.payloads[index])
+func (r *insertResult) complete(ctx context.Context, payloads [][]byte, index int, e entryRow, version int64) ([]query.Value, error) {
+	row, err := r.plan.rowOf(e, payloads[index])
 	if err != nil {
 		return nil, err
 	}
@@ -194,7 +190,7 @@ func (r *insertResult) complete(ctx context.Context, index int, e entryRow, vers
 	if r.early != nil {
 		early = r.early[index-r.from]
 	}
-	return r.deferred.Complete(ctx, row, early)
+	return r.deferred(ctx, row, early)
 }
 
 // write adds messages to out, with the spans written anew. Afterwards their offsets are those in out.

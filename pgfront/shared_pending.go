@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/reading"
@@ -108,25 +107,18 @@ func (p pendingRows) missingColumn(spec relation.ScanSpec, rows [][]byte) string
 
 // withKeys returns the rows that are not skipped. If the reader wants only some keys, it leaves out the others.
 func (p pendingRows) withKeys(wanted []relation.IndexKey) (rows [][]byte) {
-	g, hasKey := p.group, keyFilter(p.stream.Planned().Schema, wanted)
+	g, schema, keys := p.group, p.stream.Planned().Schema, map[string]bool{}
+	if len(wanted) > 0 {
+		for _, key := range reading.StoredKeys(schema, wanted[0].Values) {
+			keys[string(key)] = true
+		}
+	}
 	for i, data := range g.payloads[:p.count] {
-		if skipped := i < len(g.rules) && g.rules[i].skipped; !skipped && hasKey(data) {
+		if skipped := i < len(g.rules) && g.rules[i].skipped; !skipped && (len(wanted) == 0 || keys[string(keyOf(schema, data))]) {
 			rows = append(rows, data)
 		}
 	}
 	return rows
-}
-
-// keyFilter returns a test of whether a row has one of the keys that a scan wants, if it names any.
-func keyFilter(schema *state.Schema, wanted []relation.IndexKey) func(data []byte) bool {
-	if len(wanted) == 0 {
-		return func([]byte) bool { return true }
-	}
-	keys := make(map[string]bool)
-	for _, key := range reading.StoredKeys(schema, wanted[0].Values) {
-		keys[string(key)] = true
-	}
-	return func(data []byte) bool { return keys[string(keyOf(schema, data))] }
 }
 
 // decoded is matching, with the values of the rows.

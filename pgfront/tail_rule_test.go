@@ -80,6 +80,7 @@ func TestTailReadsAnew(t *testing.T) {
 		newEvents + "JOIN known ON n = k WHERE t.entry_id >= (SELECT min(n) FROM known)":                           {1, 4, 6},
 		newEvents + "WHERE entry_id >= -9223372036854775808 AND k = 1":                                             {1, 6},
 		"tail('e', 1) t WHERE entry_id IN (1, 6)":                                                                  {1, 6},
+		"tail('e', (SELECT max(entry_id) + 1 FROM walle.read('e'))) t WHERE k = 1":                                 {6},
 		"known, tail('e', next) t WHERE k = 2":                                                                     {2, 3, 5},
 		"tail('e' || '') t(entry_id bigint, k int) WHERE k NOT IN (SELECT k - 5 FROM s)":                           {4, 6, 7},
 		"(TABLE e UNION ALL SELECT * FROM tail('e')) t WHERE kind = 'sent' AND k IN " + paidKeys:                   {3, 6},
@@ -150,7 +151,8 @@ func TestTailRefusals(t *testing.T) {
 			waitFor3 + "SELECT count(*) FROM known",
 			"tail('e', (SELECT max(entry_id) FROM walle.read('e', wait => '1s'))) t",
 		}, waitFor3 + "SELECT entry_id FROM tail('e', 2) WHERE k = 4", []int{3, 7}},
-		{"0A000", "Leave out the first entry", []string{
+		{"0A000", "without a first entry", []string{
+			"e t UNION ALL SELECT entry_id FROM tail('e', (SELECT max(entry_id) + 1 FROM walle.read('e')))",
 			"e t UNION ALL SELECT entry_id FROM tail('e', (SELECT tail_entry_id + 1 FROM walle.streams WHERE name = 'e'))",
 		}, "e t UNION ALL SELECT entry_id FROM tail('e')", []int{1, 2, 3, 4, 5, 6, 7}},
 		{"0A000", "Say which entries count", []string{

@@ -62,11 +62,11 @@ func TestTailBeginsAtSnapshot(t *testing.T) {
 		ids + "(SELECT (SELECT max(entry_id) + id FROM s) AS next FROM done) m, LATERAL (" + ids + "tail('s', next) LIMIT 3) t": {3, 4, 5},
 		ids + "s UNION ALL " + ids + "tail('s')": {1, 2, 3, 4, 5},
 		ids + "tail('s') UNION ALL " + ids + "s": {1, 2, 3, 4, 5},
-		ids + "s UNION ALL " + ids + "walle.read('s', (SELECT next_position FROM walle.read('s', keys => '{}')), continuous => true, wait => '9s', until => 5)": {1, 2, 3, 4, 5},
-		ids + "s UNION ALL " + ids + "tail('s' || '')":                           {1, 2, 3, 4, 5},
-		ids + "s UNION ALL " + ids + "tail('s', " + last + " + 1)":               {1, 2, 3, 4, 5},
-		"SELECT " + last + " UNION ALL " + ids + "tail('s')":                     {2, 3, 4, 5},
-		ids + "s, (VALUES (1)) v UNION ALL " + ids + "(VALUES (1)) v, tail('s')": {1, 2, 3, 4, 5},
+		ids + "s UNION ALL " + ids + "walle.read('s', " + last + ", continuous => true, wait => '9s', until => 5)": {1, 2, 3, 4, 5},
+		ids + "s UNION ALL " + ids + "tail('s' || '')":                                                             {1, 2, 3, 4, 5},
+		ids + "s UNION ALL " + ids + "tail('s', " + last + " + 1)":                                                 {1, 2, 3, 4, 5},
+		"SELECT " + last + " UNION ALL " + ids + "tail('s')":                                                       {2, 3, 4, 5},
+		ids + "s, (VALUES (1)) v UNION ALL " + ids + "(VALUES (1)) v, tail('s')":                                   {1, 2, 3, 4, 5},
 	} {
 		runCase(t, query, func(t *testing.T) {
 			writer, reader := tailScene(t)
@@ -240,14 +240,7 @@ func TestLargeSetBesideTail(t *testing.T) {
 		_, err := reader.Exec(t.Context(), "SELECT n FROM tail('s', 1) EXCEPT SELECT generate_series(10, 20000) LIMIT 1")
 		wantError(t, "EXCEPT", err, "53200")
 
-		_, err = reader.Exec(t.Context(), "(SELECT n FROM tail('s', 1) WHERE entry_id <= 1 UNION ALL SELECT n FROM tail('s')) "+
-			"EXCEPT SELECT generate_series(10, 20000)")
-		wantError(t, "EXCEPT on two tails, of which one ends", err, "53200")
-		exec(t, reader, "SELECT n FROM walle.read('s', continuous => true, wait => '1s', max_bytes => 1) EXCEPT SELECT generate_series(10, 20000)")
-		const never = "SELECT n FROM tail('s', 1) WHERE now() IS NULL"
-		exec(t, reader, never+" EXCEPT SELECT generate_series(10, 20000)")
-		exec(t, reader, "SELECT r.n FROM walle.read('s', continuous => true, wait => '1s', max_bytes => 1) r, (SELECT FROM tail('s', 1) LIMIT 1) t "+
-			"EXCEPT SELECT generate_series(10, 20000)")
+		exec(t, reader, "SELECT n FROM tail('s', 1) WHERE entry_id <= 1 EXCEPT SELECT generate_series(10, 20000)")
 
 		exec(t, reader, "SET work_mem = '1MB'", "SET temp_file_limit = '1MB'")
 		_, err = reader.Exec(t.Context(), "SELECT length(x) FROM tail('s', 1) JOIN "+

@@ -19,13 +19,6 @@ func attempted(cond expr) expr {
 	return cond
 }
 
-func withoutAttempt(cond expr) expr {
-	if a, ok := cond.(*attempt); ok {
-		return a.expr
-	}
-	return cond
-}
-
 func (a *attempt) inputs() []expr      { return []expr{a.expr} }
 func (a *attempt) with(in []expr) expr { return &attempt{in[0]} }
 

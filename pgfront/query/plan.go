@@ -2,7 +2,6 @@ package query
 
 import (
 	"cmp"
-	"context"
 
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
@@ -50,17 +49,13 @@ func unfiltered(p planNode) planNode {
 }
 
 // eachRow opens a plan, and calls visit for its rows until that returns false or fails.
-func eachRow(p planNode, r *run, outer *frame, visit func(row []Value) (more bool, err error)) error {
-	return eachRowIn(r.Ctx, p, r, outer, visit)
-}
-
-func eachRowIn(ctx context.Context, p planNode, r *run, outer *frame, visit func(row []Value) (bool, error)) (err error) {
+func eachRow(p planNode, r *run, outer *frame, visit func(row []Value) (more bool, err error)) (err error) {
 	rows, err := p.open(r, outer)
 	if err != nil {
 		return err
 	}
 	defer func() { err = cmp.Or(err, rows.Close()) }()
-	for rows.Next(ctx) {
+	for rows.Next(r.Ctx) {
 		if more, err := visit(rows.Row()); err != nil || !more {
 			return err
 		}

@@ -34,15 +34,14 @@ func (w *planWalk) walk(p planNode) {
 	}
 }
 
-// walkWithSubqueries visits the steps of a plan and the parts of their expressions, and then those of each subquery, once.
-func walkWithSubqueries(p planNode, visitStep func(planNode), visitExpr func(expr)) {
+// walkWithSubqueries visits the steps of a plan, and those of each subquery, once.
+func walkWithSubqueries(p planNode, visitStep func(planNode)) {
 	seen := map[*query]bool{}
 	var all planWalk
 	all.visit = func(p planNode) bool {
 		visitStep(p)
 		for _, e := range expressionsOf(p) {
 			walk(e, func(e expr) bool {
-				visitExpr(e)
 				q := queryOf(e)
 				if h, ok := e.(*existsHint); ok { // its EXISTS may be outside the plan, and yet decides which rows are read
 					q = h.values.of

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"time"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/builtins"
@@ -44,26 +43,18 @@ func evalSome(list []expr, early bool, f *frame, out []Value) error {
 	return evalAll(some, f, out)
 }
 
-// Deferred is RETURNING with the parameters, the time and the formats of one INSERT.
-type Deferred struct {
-	list  *Exprs
-	args  []Value
-	codec *Codec
-	now   time.Time
-}
+// Deferred evaluates the other targets for an appended row. early is the result of EvalEarly or Eval, or nil without HasEarly.
+type Deferred func(ctx context.Context, row, early []Value) ([]Value, error)
 
-// Defer is called at the INSERT.
-func (e *Exprs) Defer(args []Value) *Deferred {
-	return &Deferred{list: e, args: args, codec: NewCodec(e.env), now: e.env.Session.TransactionTime()}
-}
-
-// Complete evaluates the other targets for an appended row. early is the result of EvalEarly or Eval, or nil without HasEarly.
-func (d *Deferred) Complete(ctx context.Context, row, early []Value) (out []Value, err error) {
-	defer pgerror.Recover(&err)
-	r := newRun(ctx, d.list.env, d.args)
-	defer func() { err = cmp.Or(err, r.close()) }()
-	r.Codec, r.Now = d.codec, d.now
-	out = make([]Value, len(d.list.exprs))
-	copy(out, early)
-	return out, evalSome(d.list.exprs, false, &frame{row: row, run: r}, out)
+// Defer is called at the INSERT, and keeps its parameters, its time and its formats.
+func (e *Exprs) Defer(args []Value) Deferred {
+	codec, now := NewCodec(e.env), e.env.Session.TransactionTime()
+	return func(ctx context.Context, row, early []Value) (out []Value, err error) {
+		defer pgerror.Recover(&err)
+		r := newRun(ctx, e.env, args)
+		defer func() { err = cmp.Or(err, r.close()) }()
+		r.Codec, r.Now, out = codec, now, make([]Value, len(e.exprs))
+		copy(out, early)
+		return out, evalSome(e.exprs, false, &frame{row: row, run: r}, out)
+	}
 }

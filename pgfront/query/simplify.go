@@ -41,9 +41,10 @@ func (a *analyzer) simplify(p planNode) planNode {
 		return nil
 	}
 	a.markNeeded(p)
+	readsAnew := a.hasTail || a.hasPageBesideStream()
 	s := &simplifier{simplifies: a.enabled("enable_simplify"), narrows: a.enabled("enable_narrowing"),
 		plansJoins: a.enabled("enable_join_planning"), work: &a.work, effort: maxEffort, pending: a.subqueries,
-		mayReadAhead: a.volatile == 0 && !a.hasTail, guardsEffects: a.hasVolatileSet && !a.hasTail}
+		mayReadAhead: a.volatile == 0 && !a.hasTail, guardsEffects: a.hasVolatileSet && !readsAnew}
 	a.subqueries = nil
 	p = s.step(p, demand{})
 	var plans []planNode
@@ -55,7 +56,7 @@ func (a *analyzer) simplify(p planNode) planNode {
 		plans = append(plans, s.step(q.plan, d))
 	}
 	for i, q := range s.pending {
-		if q.correlated && s.plansJoins && !q.volatile && !a.hasTail && a.pages == 0 {
+		if q.correlated && s.plansJoins && !q.volatile && !readsAnew {
 			q.remembers, q.memoKeys = true, q.dependencies()
 		}
 		q.plan = plans[i]

@@ -20,32 +20,15 @@ type streamWatch struct {
 	pinned  bool                  // the last check has read the snapshot
 }
 
-// watch returns a watch on the streams that a plan reads. It returns nil unless the statement has a tail, and the plan can
-// run again without any effect.
+// watch returns a watch on the streams that a plan reads, or nil if there are none, or the statement has no tail.
 func (r *run) watch(p planNode) *streamWatch {
 	if !r.follows || r.snapshot == nil {
 		return nil
 	}
-	w, repeatable := &streamWatch{run: r}, true
-	walkWithSubqueries(p, func(p planNode) {
-		switch n := p.(type) {
-		case *scanNode:
-			repeatable = repeatable && !n.follow
-			if n.rel.Desc().EntryID >= 0 {
-				w.streams = append(w.streams, n.rel)
-			}
-		case *functionNode:
-			repeatable = repeatable && !n.acts
-		case *projectSetNode:
-			repeatable = repeatable && !slices.ContainsFunc(n.calls, func(c *setCall) bool { return c.acts })
-		case *readNode:
-			repeatable = false
-		}
-	}, func(expr) {})
-	if !repeatable || w.streams == nil {
-		return nil
+	if tables := readsOf(p).tables; tables != nil {
+		return &streamWatch{run: r, streams: mapped(tables, func(n *scanNode) relation.Relation { return n.rel })}
 	}
-	return w
+	return nil
 }
 
 // hasChanged reports whether a stream differs from what the previous call found. The first call returns true.
@@ -77,7 +60,7 @@ type refresher struct {
 	scan *wrappedScan
 }
 
-// refresher returns nil if the rows of a plan need not or cannot be read again.
+// refresher returns nil if the rows of a plan need not be read again.
 func (r *run) refresher(p planNode) *refresher {
 	w := r.watch(p)
 	if w == nil {

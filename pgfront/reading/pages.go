@@ -30,8 +30,7 @@ type streamPages struct {
 	planned state.Desc // only a name if the session found no stream
 	desc    *relation.Desc
 
-	confirmed *confirmedStream     // nil before the first page
-	until     *replication.EntryID // the end of a history that a tail of the same statement continues, or nil
+	confirmed *confirmedStream // nil before the first page
 }
 
 // confirmedStream is what a majority has said of a name.
@@ -73,9 +72,6 @@ func (p *streamPages) ReadPage(ctx context.Context, spec relation.PageSpec) (rel
 	if p.reader.Settings.ReadsLocal() {
 		return nil, pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState, "walle.read() cannot check a position without asking other nodes").
 			WithHint("RESET read_consistency, or SELECT from the stream itself.")
-	}
-	if p.until != nil && !spec.Continuous {
-		spec.Until = min(spec.Until, int64(*p.until))
 	}
 	rows, err := p.open(ctx, spec)
 	switch {

@@ -57,7 +57,7 @@ func answerMutants() []mutant {
 		{name: "answers: RETURNING reads the session after the append", dir: "pgfront/query", file: "returning.go", rests: truthful,
 			test: named("TestReturningBeforeOtherSettings"), old: "!c.isNow()", new: "false"},
 		{name: "answers: RETURNING has a later time zone", dir: "pgfront/query", file: "returning.go", rests: truthful,
-			test: named("TestReturningBeforeOtherSettings"), old: "r.Codec, r.Now = d.codec, d.now", new: ""},
+			test: named("TestReturningBeforeOtherSettings"), old: "= codec, now,", new: "= cmp.Or(r.Codec, codec), now,"},
 		{name: "answers: RETURNING shows an id before the append", dir: front, file: "insert_shared.go", rests: truthful,
 			test: named("TestMixedReturning"), old: "case p.mixes:", new: "case false:"},
 		{name: "answers: an error hides an earlier append", dir: front, file: "close_group.go", rests: outcomes,

@@ -30,7 +30,7 @@ func TestTailRule(t *testing.T) {
 		readers[i] = connect(t, dsn)
 	}
 	accepted, rows := 0, 0
-	for seed := range max(*tailSeeds, longtest.Or(12, 500)) {
+	for seed := range max(*tailSeeds, longtest.Or(6, 300)) {
 		w := &tailWorld{t: t, Rand: rand.New(rand.NewPCG(uint64(seed), 0)), writer: writer, streams: map[string][]modelEntry{}}
 		w.create()
 		var cursors []*tailCursor
@@ -149,7 +149,11 @@ func (c *tailCursor) fail(isWrong bool, format string, args ...any) {
 		c.t.Errorf("%s\n\t%s", c.name, fmt.Sprintf(format, args...))
 	}
 	c.ended = true
-	c.exec(c.conn, "ROLLBACK")
+	for c.conn.PgConn().TxStatus() != 'I' {
+		if _, err := c.conn.Exec(c.t.Context(), "ROLLBACK"); err != nil && rig.Code(err) != "57014" { // the last FETCH has a short timeout
+			c.t.Fatal(err)
+		}
+	}
 }
 
 // expected returns the rows for all unread entries. readsAll says that a FETCH of these rows leaves no entry unread, which

@@ -262,6 +262,7 @@ func (a *Asker) sendAndUnlock() {
 	defer a.mu.Unlock()
 	if len(a.outbox) > 0 {
 		a.node.Send(a.outbox)
+		clear(a.outbox)
 		a.outbox = a.outbox[:0]
 	}
 }

@@ -199,7 +199,7 @@ func (m *sizer) sample(st *stretch) (err error) {
 	distance := max(blockBytes, st.plain/samplesOfStretch)
 	sampledBelow := func(offset uint64) uint64 { return offset/distance*blockBytes + min(offset%distance, blockBytes) }
 	ratio := compressions.Get().(*compression)
-	defer compressions.Put(ratio)
+	defer ratio.release()
 	ratio.reset()
 	var offset uint64
 	walkErr := m.walk(st.first, st.last, func(_ replication.EntryID, v pebble.LazyValue) bool {
@@ -232,11 +232,18 @@ var compressions = sync.Pool{New: func() any { return new(compression) }}
 // compressedSize returns the size of a value that has a block of its own.
 func compressedSize(value []byte) uint64 {
 	c := compressions.Get().(*compression)
-	defer compressions.Put(c)
+	defer c.release()
 	c.reset()
 	c.add(value, uint64(len(value)))
 	c.endBlock()
 	return c.compressed
+}
+
+// release returns c to the pool, unless a large value has grown it. Small values would keep that memory in use for ever.
+func (c *compression) release() {
+	if cap(c.block) <= 4*blockBytes {
+		compressions.Put(c)
+	}
 }
 
 func (c *compression) reset() { *c = compression{block: c.block[:0], output: c.output} }

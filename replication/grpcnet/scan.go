@@ -71,6 +71,9 @@ func (w *scanWriter) flush() error {
 	}
 	err := sendReply(w.stream, w.frame.b)
 	w.frame.b = w.frame.b[:0]
+	if cap(w.frame.b) > 2*scanFrame { // a long scan must not keep the room for its largest entry
+		w.frame.b = nil
+	}
 	w.prev = cursor{}
 	return err
 }

@@ -186,7 +186,7 @@ func (q *sequencer) endFailed() error {
 // dropAside forgets all jobs that are aside. The ends of their pipes say that they were not taken.
 func (q *sequencer) dropAside() {
 	if q.versions != nil {
-		q.versions.fetcher.close()
+		q.versions.close()
 	}
 	if q.aside.timer != nil {
 		q.aside.timer.Stop()

@@ -23,6 +23,8 @@ type latest struct {
 type cache struct {
 	recent, older map[string]*latest
 	bytes         int // of recent
+	olderBytes    int
+	keptBytes     int // of recent too, but not in bytes: see keep
 	horizon       replication.EntryID
 	turned        replication.EntryID // the last entry when recent was begun
 }
@@ -49,16 +51,24 @@ func (c *cache) get(key []byte) (l *latest, known bool) {
 	return l, known
 }
 
-// keep makes a record stay until the second turn from now, without counting it again.
-func (c *cache) keep(key []byte, l *latest) { c.recent[string(key)] = l }
+// keep makes a record stay until the second turn from now. It does not count until countKept, since a turn would not free it.
+func (c *cache) keep(key []byte, l *latest) {
+	c.recent[string(key)] = l
+	c.keptBytes += len(key) + keyOverhead
+}
 
-// turn begins a new generation if the recent one has used up its half of limit. The turn is postponed while the older
-// generation has entries in flight, because a look-up finds only committed entries.
+func (c *cache) countKept() { c.bytes, c.keptBytes = c.bytes+c.keptBytes, 0 }
+
+func (c *cache) size() int { return c.bytes + c.olderBytes }
+
+// turn begins a new generation if the recent one has used up its half of limit, or both together exceed limit. The turn is
+// postponed while the older generation has entries in flight, because a look-up finds only committed entries.
 func (c *cache) turn(limit int, commit, tail replication.EntryID) (turned bool) {
-	if c.bytes <= limit/2 || c.turned > commit {
+	if (c.bytes <= limit/2 && c.size() <= limit) || c.turned > commit {
 		return false
 	}
-	c.older, c.recent, c.bytes = c.recent, make(map[string]*latest), 0
+	c.older, c.recent = c.recent, make(map[string]*latest)
+	c.olderBytes, c.bytes, c.keptBytes = c.bytes, 0, 0
 	c.horizon, c.turned = c.turned, tail
 	return true
 }

@@ -21,3 +21,21 @@ func TestCacheIsBounded(t *testing.T) {
 		}
 	}
 }
+
+// A cache that one batch has filled beyond its limit must forget all of it, but not before its entries are committed.
+func TestCacheShrinks(t *testing.T) {
+	const limit, tail = 10 * keyOverhead, 1000
+	c := newCache(0)
+	for id := range tail {
+		c.get(fmt.Append(nil, id))
+	}
+	for _, step := range []struct {
+		commit, horizon replication.EntryID
+		keys            int
+	}{{0, 0, tail}, {tail - 1, 0, tail}, {tail, tail, 0}} {
+		c.turn(limit, step.commit, tail)
+		if keys := len(c.recent) + len(c.older); keys != step.keys || c.horizon != step.horizon {
+			t.Errorf("got %d keys and the horizon %d, want %+v", keys, c.horizon, step)
+		}
+	}
+}

@@ -106,6 +106,7 @@
 //	flight.go     answers in order; early.go lets some dry runs overtake
 //	versions.go   the decision about versions and unique keys
 //	key.go        one key of the stream; cache.go and lookup.go know the latest entry of each value
+//	caches.go     keeps them within their share of memory.go; spares.go has the slices that all streams reuse
 //	marks.go      the keys of open transaction blocks
 //	lost.go       the versions of keys with abandoned entries
 //	aside.go      requests that wait for the archive; fetch.go reads it, and sender_aside.go expects their answers

@@ -6,6 +6,9 @@ type fifo[T any] struct {
 	head  int // the items before it are gone
 }
 
+// keptItems is the largest capacity that an empty fifo keeps.
+const keptItems = 256
+
 func (f *fifo[T]) len() int { return len(f.items) - f.head }
 
 // all returns the items, oldest first. The slice is valid until the next change.
@@ -25,6 +28,9 @@ func (f *fifo[T]) pop() T {
 	item := f.items[f.head]
 	clear(f.items[f.head : f.head+1])
 	f.head++
+	if f.len() == 0 && cap(f.items) > keptItems {
+		*f = fifo[T]{}
+	}
 	return item
 }
 

@@ -33,6 +33,7 @@ type flight struct {
 	doubtful  bool           // an append has had an unknown outcome
 	refused   bool           // an append has been refused
 	emptied   chan struct{}  // closed when there are no decisions; nil unless await is waiting
+	wakes     bool           // wake is signalled when there are no decisions
 }
 
 // callback returns what the engine has to call with the outcome of each append.
@@ -108,6 +109,17 @@ func (f *flight) advanceLocked() {
 		close(f.emptied)
 		f.emptied = nil
 	}
+	if f.wakes {
+		f.wakes = false
+		signal(f.wake)
+	}
+}
+
+// wakeWhenEmpty wakes the sequencer when the appends that are in flight have their outcomes, if there are any.
+func (f *flight) wakeWhenEmpty() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.wakes = f.decisions.len() > 0
 }
 
 func (f *flight) doubtLocked() *engine.Error {

@@ -116,6 +116,9 @@ func (in *inlet) putAll(jobs []job) {
 		in.requests++
 		jobs[i].number = in.requests
 	}
+	if q.queue == nil {
+		q.queue = spareJobs.take()
+	}
 	q.queue = append(q.queue, jobs...)
 	q.mu.Unlock()
 	signal(q.wake)

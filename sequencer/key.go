@@ -20,12 +20,16 @@ type key struct {
 	unique bool       // each value has only version 1
 	target OnConflict // names this key
 	cache  cache
+
+	// The values of a further key are put together in scratch, and then share blocks of memory.
+	scratch   [64]byte
+	freeBytes []byte
 }
 
 // newKeys returns the keys of the sequencer's present columns. The stream's own comes first.
 func newKeys(q *sequencer) (list []*key) {
 	add := func(l log, unique bool, target OnConflict) {
-		list = append(list, &key{l, unique, target, newCache(q.next - 1)})
+		list = append(list, &key{log: l, unique: unique, target: target, cache: newCache(q.next - 1)})
 	}
 	if field, keyed := q.columns.KeyIndex(); keyed {
 		add(log{sequencer: q, keyField: field, countField: q.columns.Version - 1}, q.columns.IsUnique(), SkipKnown)
@@ -76,9 +80,12 @@ const versionBytes = 8
 
 // parse extracts the key of a row. It returns false if the row has no value for the key, or if the key is the stream's
 // own and the row has no valid version.
-func (l *log) parse(data []byte) (p parsed, ok bool) {
+func (l *log) parse(data []byte) (p parsed, ok bool) { return l.parseWith(data, nil) }
+
+// parseWith is parse, but the value of a further key may be in scratch.
+func (l *log) parseWith(data, scratch []byte) (p parsed, ok bool) {
 	if l.further != nil {
-		p.key = l.further.Value(data, make([]byte, 0, min(len(data), 64)))
+		p.key = l.further.Value(data, scratch)
 		return p, p.key != nil
 	}
 	p.key, _ = row.Field(data, l.keyField)
@@ -92,8 +99,11 @@ func (l *log) parse(data []byte) (p parsed, ok bool) {
 
 // load parses a row, and gives its value a record in the cache.
 func (k *key) load(data []byte) parsed {
-	p, ok := k.parse(data)
+	p, ok := k.parseWith(data, k.scratch[:])
 	p.of = k
+	if ok && k.further != nil {
+		p.key = append(allocate(&k.freeBytes, len(p.key), 1<<10)[:0], p.key...)
+	}
 	if ok {
 		var known bool
 		if p.latest, known = k.cache.get(p.key); !known {

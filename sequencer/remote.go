@@ -168,15 +168,15 @@ func (s *Service) Serve(from replication.NodeID, conn grpcnet.Pipe) {
 	s.running.Go(func() { r.send(ctx, conn.Send) })
 	in := s.attach(from, open, r)
 	defer in.close()
-	var jobs []job
 	for {
 		if message, ok = r.receive(in); !ok {
 			return
 		}
-		if jobs, ok = requests.jobs(message, in, jobs[:0]); !ok {
+		jobs, ok := requests.jobs(message, in, spareJobs.take())
+		if !ok {
 			return
 		}
 		in.putAll(jobs)
-		clear(jobs)
+		spareJobs.put(jobs)
 	}
 }

@@ -99,13 +99,10 @@ func (q *sequencer) serve() error {
 	q.continueLog()
 	defer q.dropAside()
 	batch, err := q.nextBatch(nil)
-	q.service.caches.Add(1)
-	defer q.service.caches.Add(-1)
 	for ; err == nil; batch, err = q.nextBatch(batch) {
 		q.caretaker.noteAppends(batch)
-		err = q.flight.err()
-		if err == nil && len(batch)+len(q.aside.jobs) > 0 {
-			err = q.decideAll(batch)
+		if err = q.flight.err(); err == nil {
+			err = q.decideInParts(batch)
 		}
 		if err != nil && !q.resume(asError(err)) {
 			return err
@@ -117,9 +114,9 @@ func (q *sequencer) serve() error {
 	return err
 }
 
-// nextBatch waits for a signal, and returns the jobs that have arrived. It reuses the memory of the previous batch.
+// nextBatch waits for a signal, and returns the jobs that have arrived. It takes over the previous batch.
 func (q *sequencer) nextBatch(previous []job) (batch []job, err error) {
-	clear(previous) // before the wait, or an idle sequencer would keep its last rows in memory
+	spareJobs.put(previous)
 	select {
 	case <-q.wake:
 	case <-q.ctx.Done():
@@ -127,7 +124,7 @@ func (q *sequencer) nextBatch(previous []job) (batch []job, err error) {
 	}
 	q.mu.Lock()
 	superseded := q.superseded
-	batch, q.queue, q.superseded = q.queue, previous[:0], nil
+	batch, q.queue, q.superseded = q.queue, nil, nil
 	q.mu.Unlock()
 	q.endSuperseded(superseded)
 	return batch, nil
@@ -166,6 +163,28 @@ func (q *sequencer) beginDeciding() {
 func (q *sequencer) stir() {
 	if !q.worked.Swap(true) {
 		signal(q.stirred)
+	}
+}
+
+// decideInParts bounds the memory for the keys of a batch, which may be empty.
+func (q *sequencer) decideInParts(batch []job) error {
+	for {
+		part := batch
+		if q.versions != nil {
+			part = q.versions.caches.firstPart(batch)
+		}
+		if len(part)+len(q.aside.jobs) > 0 {
+			if err := q.decideAll(part); err != nil {
+				return err
+			}
+		}
+		clear(part)
+		if q.versions != nil {
+			q.versions.caches.shrink()
+		}
+		if batch = batch[len(part):]; len(batch) == 0 {
+			return nil
+		}
 	}
 }
 

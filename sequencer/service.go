@@ -32,6 +32,7 @@ type Config struct {
 
 	PipeBytes  int           // limit of this node's unanswered requests for one stream; 0 is 8 MiB
 	CacheBytes int           // limit of the versions that this node's sequencers remember together; 0 is 32 MiB
+	WorkBytes  int           // limit of the keys of the large batches that they decide at the same time; 0 is 128 MiB
 	IdleAfter  time.Duration // a sequencer without requests or steady reads ends after this time; 0 is 30 s
 	Steady     Steady        // zero is 16 times, for half a second
 }
@@ -52,7 +53,7 @@ type Service struct {
 	process  uint64        // tells this process's pipes from those of the node's earlier ones
 	pipes    atomic.Uint64 // how many pipes it has opened
 	sessions atomic.Uint64 // the last number of a Session or a Block
-	caches   atomic.Int64  // how many of its sequencers have had requests; those with only reads remember no versions
+	memory   *keyMemory
 	closing  context.Context
 	stop     context.CancelFunc
 	running  sync.WaitGroup
@@ -69,10 +70,11 @@ func Open(cfg Config) *Service {
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	cfg.PipeBytes = cmp.Or(cfg.PipeBytes, 8<<20)
 	cfg.CacheBytes = cmp.Or(cfg.CacheBytes, 32<<20)
+	cfg.WorkBytes = cmp.Or(cfg.WorkBytes, 128<<20)
 	cfg.IdleAfter = cmp.Or(cfg.IdleAfter, 30*time.Second)
 	cfg.Steady = cmp.Or(cfg.Steady, Steady{Count: 16, For: time.Second / 2})
 	s := &Service{
-		cfg: cfg, process: cfg.Random(),
+		cfg: cfg, process: cfg.Random(), memory: newKeyMemory(cfg),
 		senders: make(map[replication.StreamID]*sender), sequencers: make(map[replication.StreamID]*sequencer),
 	}
 	s.Readers = &Readers{service: s, byStream: make(map[replication.StreamID]*readership)}
@@ -169,9 +171,6 @@ func (s *Service) existingSequencer(id replication.StreamID) *sequencer {
 	defer s.mu.Unlock()
 	return s.sequencers[id]
 }
-
-// cacheShare returns how many bytes of versions one sequencer may remember.
-func (s *Service) cacheShare() int { return s.cfg.CacheBytes / max(1, int(s.caches.Load())) }
 
 // nameOf returns the name of a node, for people.
 func (s *Service) nameOf(id replication.NodeID) string {

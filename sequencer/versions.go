@@ -16,12 +16,13 @@ type versions struct {
 	keys      []*key // only the first can have versions above 1, and rows that give theirs
 	fetcher   *fetcher
 
+	caches caches
+
 	rows []parsed // of all jobs of the current batch
 	undo []change // of the current job
 
-	// Small requests share blocks of memory.
+	// Small requests share blocks of memory. A block must have no pointers, or it would keep the rows of earlier requests.
 	freeBytes    []byte
-	freeRows     [][]byte
 	freeVersions []int64
 }
 
@@ -37,19 +38,23 @@ func newVersions(q *sequencer) *versions {
 	if list == nil {
 		return nil
 	}
-	return &versions{sequencer: q, keys: list, fetcher: newFetcher(q)}
+	return &versions{sequencer: q, keys: list, fetcher: newFetcher(q), caches: caches{sequencer: q, keys: list}}
+}
+
+func (v *versions) close() {
+	v.fetcher.close()
+	v.caches.close()
 }
 
 // load parses a batch, and brings all its values into the caches, usually with one look-up for each key. Those that need
 // the archive stay unknown. After an error v is useless.
 func (v *versions) load(ctx context.Context, batch []job) error {
 	q := v.sequencer
+	values := v.caches.beginBatch(ctx, batch)
+	v.rows, v.undo = slices.Grow(spareParsed.take(), values), spareChanges.take()
 	stream, _ := q.service.cfg.Catalog.Snapshot().StreamByID(q.stream)
-	first, share := q.claim.First(q.desc.Config), q.service.cacheShare()/len(v.keys)
+	first := q.claim.First(q.desc.Config)
 	for _, k := range v.keys {
-		if k.cache.turn(share, q.claim.Commit(), q.next-1) {
-			k.keepAside()
-		}
 		k.first, k.lost = max(k.first, first, 1), stream.Lost()
 	}
 	for i := range batch {
@@ -73,10 +78,12 @@ func (v *versions) load(ctx context.Context, batch []job) error {
 	return nil
 }
 
-// unload ends a batch. Its parsed keys would keep all its rows in memory until the next one.
+// unload ends a batch.
 func (v *versions) unload() {
-	clear(v.rows)
-	v.rows = v.rows[:0]
+	spareParsed.put(v.rows)
+	spareChanges.put(v.undo)
+	v.rows, v.undo = nil, nil
+	v.caches.endBatch()
 }
 
 // decide decides a loaded job. It returns the rows to append, with their versions, and fills in result.
@@ -93,7 +100,7 @@ func (v *versions) decide(ctx context.Context, j *job, result *Result) ([][]byte
 		result.Unchecked = true
 		return nil, nil
 	}
-	v.undo = v.undo[:0]
+	v.undo = slices.Grow(v.undo[:0], len(j.parsed))
 	result.Versions = allocate(&v.freeVersions, len(j.Rows), 256)
 	accepted, repeated, wrong := v.assign(j, result)
 	if wrong == nil && len(repeated) > 0 {
@@ -169,7 +176,7 @@ func (v *versions) partialRetry(j *job, repeated []int) *conflict {
 // assign gives the rows of a job their versions, in the cache too. repeated lists the rows that are skipped only if
 // their entries have the same data.
 func (v *versions) assign(j *job, result *Result) (accepted [][]byte, repeated []int, wrong *conflict) {
-	accepted = allocate(&v.freeRows, len(j.Rows), 256)[:0]
+	accepted = make([][]byte, 0, len(j.Rows))
 	for i, data := range j.Rows {
 		keys, mode := j.keysOf(i), j.onConflict(i)
 		if isSkipped(keys, mode) {

@@ -246,9 +246,11 @@ type decoder struct {
 	isReady          bool
 	answer           answer // the current one
 
-	freeRows     [][]byte
 	freeVersions []int64
 }
+
+// forget lets go of the last message, which an idle pipe would keep in memory.
+func (d *decoder) forget() { d.Decoder, d.answer = codec.Decoder{}, answer{} }
 
 func (d *decoder) opening(message []byte) (o opening, ok bool) {
 	d.Decoder = codec.NewDecoder(message)
@@ -271,6 +273,7 @@ func announcedSize(message []byte) (size uint64, ok bool) {
 // jobs appends the requests in a message to jobs.
 func (d *decoder) jobs(message []byte, in *inlet, jobs []job) (_ []job, ok bool) {
 	d.Decoder = codec.NewDecoder(message)
+	defer d.forget()
 	for d.More() {
 		switch d.Uvarint() {
 		case recordName:
@@ -314,7 +317,7 @@ func (d *decoder) request(stream replication.StreamID) Request {
 	r.draw, d.draw = d.draw, nil
 	r.Block, r.EndsBlock, d.block, d.endsBlock = d.block, d.endsBlock, 0, false
 	r.deadline, r.signature, r.Planned, r.sessionNumber = d.deadline, d.signature, d.planned, d.session
-	r.Rows = allocate(&d.freeRows, d.Count(1), 64)
+	r.Rows = make([][]byte, d.Count(1))
 	for i := range r.Rows {
 		r.Rows[i] = d.Bytes()
 	}
@@ -330,6 +333,7 @@ func (d *decoder) request(stream replication.StreamID) Request {
 // replies passes the records of a message to r. It returns false if the pipe has ended, or the message is malformed.
 func (d *decoder) replies(message []byte, r replier) bool {
 	d.Decoder = codec.NewDecoder(message)
+	defer d.forget()
 	for d.More() {
 		switch kind := d.Uvarint(); {
 		case kind == recordEnd:

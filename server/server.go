@@ -347,7 +347,7 @@ func (s *server) openCatalog(context.Context) error {
 	}, c)
 	s.sequencer = sequencer.Open(sequencer.Config{
 		Self: s.self.ID, Engine: s.engine, Catalog: c, Keys: s.keys, Peers: s.net, Random: rand.Uint64, Logger: s.log,
-		Dispatch: dispatch.Start, CacheBytes: s.memory.Versions,
+		Dispatch: dispatch.Start, CacheBytes: s.memory.Versions, WorkBytes: s.memory.Deciding,
 	})
 	s.running.Store(&running{engine: s.engine, catalog: c, sequencer: s.sequencer})
 	c.Register(&s.calls)

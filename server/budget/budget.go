@@ -45,6 +45,7 @@ type Shares struct {
 
 	Statements int // the cache of parsed texts
 	Versions   int // the sequencers' cache
+	Deciding   int // the keys of the large appends that the sequencers decide at the same time
 	KeyBlocks  int // the cache of the index of keys
 	Packs      int // the cache of look-ups
 	Archiving  int // objects that are being written
@@ -65,7 +66,7 @@ func Divide(c Config) Shares {
 		InFlight: min(16<<20, share(32)), Kept: share(32), Inbox: max(largestMessage, share(64)), DiskQueue: share(128),
 		PeerLog: max(largestMessage, share(48)), PeerBulk: share(32),
 		Statements: share(64), Versions: share(32), KeyBlocks: share(16), Archiving: share(64),
-		Packs: share(16) + int(c.spareForBlocks()/2),
+		Packs: share(16) + int(c.spareForBlocks()/2), Deciding: int(queries / 8),
 	}
 }
 

@@ -22,7 +22,7 @@ func TestAmpleMemory(t *testing.T) {
 			Limit: test.Limit, Heap: test.heap * mib, Queries: test.queries * mib, Messages: test.queries * mib / 2,
 			MemTable: 64 * mib, BlockCache: test.blocks * mib, InFlight: 16 * mib, Kept: 32 * mib, Inbox: 64 * mib,
 			DiskQueue: 128 * mib, PeerLog: 48 * mib, PeerBulk: 32 * mib, Statements: 64 * mib, Versions: 32 * mib, KeyBlocks: 16 * mib,
-			Archiving: 64 * mib, Packs: (16 + (test.blocks-64)/2) * mib,
+			Archiving: 64 * mib, Packs: (16 + (test.blocks-64)/2) * mib, Deciding: int(test.queries) * mib / 8,
 		}
 		if got := Divide(test.Config); got != want || got.Overdrawn() {
 			t.Errorf("%+v:\ngot  %+v\nwant %+v", test.Config, got, want)

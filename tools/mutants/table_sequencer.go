@@ -69,10 +69,8 @@ func sequencerMutants() []mutant {
 			old: "if j.misses(q.columns)", new: "if false"},
 		{name: "a node does not wait for what it has forwarded", file: "pipe.go", rests: "a session reads its appends",
 			old: "p.recovered, a.seen)", new: "p.recovered, 0)"},
-		{name: "a decided batch stays in the queue", file: "sequencer.go", rests: "idle costs little", test: inSim("TestSequencerFreesBatch"),
-			old: "clear(previous)", new: ""},
-		{name: "a decided batch stays parsed", file: "versions.go", rests: "idle costs little", test: inSim("TestSequencerFreesBatch"),
-			old: "clear(v.rows)", new: ""},
+		{name: "a decided batch stays parsed", file: "spares.go", rests: "idle costs little", test: inSim("TestSequencerFreesBatch"),
+			old: "clear(list)", new: ""},
 	}
 	list = append(list, asideMutants()...)
 	list = append(list, furtherMutants()...)

@@ -1,0 +1,32 @@
+package sequencer
+
+import (
+	"reflect"
+	"sync"
+)
+
+// spares lends slices to the sequencers and pipes of all streams. If each of those reused a slice of its own, thousands of
+// streams would keep the largest one that they have ever needed. The garbage collector takes the spares that nobody uses.
+type spares[T any] struct{ pool sync.Pool }
+
+var (
+	spareJobs    spares[job]
+	spareParsed  spares[parsed]
+	spareChanges spares[change]
+)
+
+// take returns an empty slice, which may be nil.
+func (s *spares[T]) take() []T {
+	if list, ok := s.pool.Get().(*[]T); ok {
+		return *list
+	}
+	return nil
+}
+
+// put clears a slice, and takes it over. It drops a very large one, which small batches would keep in use for ever.
+func (s *spares[T]) put(list []T) {
+	if bytes := uintptr(cap(list)) * reflect.TypeFor[T]().Size(); bytes > 0 && bytes <= 4<<20 {
+		clear(list)
+		s.pool.Put(new(list[:0]))
+	}
+}

@@ -3,6 +3,7 @@ package pgfront_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -217,11 +218,31 @@ func TestLargeTableBesideTail(t *testing.T) {
 	}
 }
 
+// A few entries look their rows up by an index. A join reads the whole table only once that has become cheaper.
+func TestFewEntriesLookUpTheirRows(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		writer, reader := tailScene(t)
+		exec(t, writer, "CREATE TABLE large (n bigint PRIMARY KEY)", "INSERT INTO large SELECT generate_series(1, 2000)")
+		rows, _ := reader.Query(t.Context(), "EXPLAIN ANALYZE SELECT n FROM walle.read('s') LEFT JOIN large ON n = k")
+		plan, err := pgx.CollectRows(rows, pgx.RowTo[string])
+		readsTwo := func(line string) bool { return strings.TrimSpace(line) == "Entries Read: 2" }
+		if err != nil || !slices.ContainsFunc(plan, readsTwo) {
+			t.Errorf("a page of two entries has the plan %q: %v", plan, err)
+		}
+
+		exec(t, reader, "BEGIN", "DECLARE c CURSOR FOR SELECT n FROM tail('s') t JOIN large ON n = k")
+		for n := 2001; n <= 2030; n++ {
+			exec(t, writer, fmt.Sprintf("INSERT INTO large VALUES (%d)", n), fmt.Sprintf("INSERT INTO s VALUES (1), (0), (%d)", n))
+			wantFetched(t, reader, 1, n)
+		}
+	})
+}
+
 // The rows that a join had fetched when its memory ran out must not match a second time.
 func TestLargeTableMatchesOnce(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		writer, reader := tailScene(t)
-		exec(t, writer, "CREATE TABLE large (n bigint PRIMARY KEY)", "INSERT INTO large SELECT generate_series(1, 2000)")
+		exec(t, writer, "CREATE TABLE large (n bigint)", "INSERT INTO large SELECT generate_series(1, 2000)")
 		exec(t, reader, "SET work_mem = '64kB'")
 		for k := 100; k < 2000; k += 100 {
 			exec(t, reader, "BEGIN", "DECLARE c CURSOR FOR SELECT n FROM tail('s') t JOIN large ON n = k")

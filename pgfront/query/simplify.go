@@ -88,6 +88,8 @@ func (s *simplifier) rewrite(p planNode, d demand) planNode {
 	switch n := p.(type) {
 	case *scanNode:
 		return s.scan(n, d)
+	case *instrumentedNode: // a join beside a tail narrows its plan while EXPLAIN ANALYZE runs it
+		return &instrumentedNode{planNode: s.step(n.planNode, d), actual: n.actual}
 	case *cteNode:
 		return s.cte(n, d)
 	case *joinNode:

@@ -58,6 +58,25 @@ type refresher struct {
 	plan  planNode
 	// scan is set if each row of the plan comes from one entry of one stream, so that new entries only add rows.
 	scan *wrappedScan
+	// spent is what look-ups have cost before the first call of next, in entries of a scan.
+	spent int64
+}
+
+// lookupCost is about how many entries a scan reads in the time of one look-up.
+const lookupCost = 100
+
+// affordsLookup reports whether the plan reads one stream, and another look-up still costs less than the scan that it puts off.
+func (f *refresher) affordsLookup() (bool, error) {
+	w := f.watch
+	if w.counts != nil || len(w.streams) != 1 {
+		return false, nil
+	}
+	stats, ok := implements[relation.RangeStats](w.run.view(w.streams[0]))
+	if !ok {
+		return false, nil
+	}
+	all, err := stats.CountRange(w.run.Ctx, relation.FullSpan())
+	return err == nil && f.spent+lookupCost < all.Count, err
 }
 
 // refresher returns nil if the rows of a plan need not be read again.

@@ -29,7 +29,8 @@ func (c *caches) close() {
 func (c *caches) firstPart(batch []job) []job {
 	values := 0
 	for i := range batch {
-		if values += len(batch[i].Rows) * len(c.keys); values > partValues && i > 0 {
+		values += len(batch[i].Rows) * len(c.keys)
+		if values > partValues && i > 0 {
 			return batch[:i]
 		}
 	}

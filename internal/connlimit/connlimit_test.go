@@ -77,7 +77,8 @@ func TestGrace(t *testing.T) {
 	p, began := newPort(t, 1), time.Now()
 	p.connect()
 	p.connect()
-	if p.wantOpen(1); time.Since(began) < grace {
+	p.wantOpen(1)
+	if time.Since(began) < grace {
 		t.Errorf("the first connection was closed after %v", time.Since(began))
 	}
 }

@@ -40,7 +40,8 @@ func memoized[T any](m *Memo, text, flags string, compile func(text, flags strin
 	if err != nil {
 		return compiled, err
 	}
-	if last = (&compilation{text, flags, compiled}); len(text) <= shortText {
+	last = &compilation{text, flags, compiled}
+	if len(text) <= shortText {
 		*m = Memo{short: last}
 	} else {
 		*m = Memo{long: weak.Make(last)}

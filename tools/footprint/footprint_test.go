@@ -27,7 +27,7 @@ func TestFootprint_Slow(t *testing.T) {
 		{"copy", copyInAndOut, []shape{largeRows, manyKeys, longKeys, manyTables, fullTables}},
 		{"tails", followTails, []shape{largeRows, manyKeys, manyTables, longSkip}},
 		{"workers", workOffJobs, []shape{largeRows, manyKeys, longKeys, manyTables}},
-		{"restarted_workers", workBehindHistory, []shape{{name: "long_skip", alone: true, tables: 1, skipped: 8 * appendRows}}},
+		{"restarted_workers", workBehindHistory, []shape{{name: "long_skip", alone: true, tables: 1, skipped: 32 * appendRows}}},
 		{"slots", followSlots, []shape{largeRows, manyKeys, manyTables}},
 		{"sessions", leaveSessionsIdle, []shape{{name: "large_rows", tables: 1, rows: 18, keyBytes: 8, dataBytes: 4 << 20}}},
 		{"ports", forgetConnections, []shape{{name: "idle_connections", tables: 1, rows: 100, keyBytes: 8}}},

@@ -68,7 +68,7 @@ func (tr *trial) connect(number int, settings map[string]string) *pgx.Conn {
 	conn, err := tr.site.Connect(tr.ctx, tr.nodes[number%len(tr.nodes)].URL(), settings)
 	tr.must(err)
 	tr.t.Cleanup(func() { rig.HangUp(conn) })
-	tr.must(rig.Exec("SET append_timeout = '2min'")(tr.ctx, conn))
+	tr.must(rig.Exec("SET append_timeout = '10min'")(tr.ctx, conn))
 	return conn
 }
 

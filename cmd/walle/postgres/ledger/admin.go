@@ -3,6 +3,7 @@ package ledger
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"strings"
 	"time"
@@ -61,15 +62,17 @@ func quotaLeft(ctx context.Context, conn *pgx.Conn, stream string) (left int64, 
 // SetAside renames the two streams, and creates empty ones with the same placement and local limits. It returns the new
 // name of the former ledger, or "" if that is empty and stays. After an interruption, it can be called again.
 //
-// Its session holds the ledger's claim meanwhile. IsHeld recognizes the error if a server has that claim.
+// Its session holds the ledger's claim meanwhile, so it never takes the streams away from a running primary.
 func (a Admin) SetAside(ctx context.Context) (aside string, err error) {
 	err = a.Session(ctx, func(conn *pgx.Conn) error {
 		var tail int64
 		claim := conn.QueryRow(ctx, "CLAIM STREAM "+quote.Delimited(a.Name)+" NOWAIT")
-		if err := claim.Scan(nil, nil, nil, &tail, nil, nil); err != nil {
+		switch err := claim.Scan(nil, nil, nil, &tail, nil, nil); {
+		case IsHeld(err): // not wrapped, because the node's hint is to fence the primary
+			return fmt.Errorf("the stream has a primary: stop walle postgres on all machines first: %v", err)
+		case err != nil:
 			return err
-		}
-		if tail == 0 {
+		case tail == 0:
 			_, err := conn.Exec(ctx, "RELEASE STREAM "+quote.Delimited(a.Name))
 			return err
 		}

@@ -75,9 +75,5 @@ func setAside(ctx context.Context, c *client.Client, cfg Config) (string, error)
 	if err := ledger.New(c, cfg.Stream, client.Position{}).Prepare(ctx); err != nil && !errors.Is(err, client.ErrTrimmed) {
 		return "", err
 	}
-	aside, err := cfg.Admin.SetAside(ctx)
-	if ledger.IsHeld(err) {
-		return "", fmt.Errorf("the stream has a primary: stop walle postgres on all machines first: %w", err)
-	}
-	return aside, err
+	return cfg.Admin.SetAside(ctx)
 }

@@ -455,5 +455,9 @@ func (s *session) wrongID(ctx context.Context, g *group, id int64) error {
 		}
 	}
 	failed.Tail = g.last()
+	if !g.empty() { // its rows are not in the stream, and a client that went on behind them would skip them
+		failed.Tail = g.first - 1
+		failed.Detail = fmt.Sprintf("The previous row would be entry %d, but is not appended.", g.last())
+	}
 	return failed
 }

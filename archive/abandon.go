@@ -21,28 +21,9 @@ import (
 // object. If the members have lost the entries, they evict them once their neighbours are archived. An object is given
 // up as a whole, which needs force if some of its frames are intact.
 func (s *Service) Abandon(ctx context.Context, d state.Desc, asked object.Span, force bool) error {
-	if err := s.cfg.Catalog.Versions.Requires(ctx, state.Version8, "ABANDON ENTRIES"); err != nil {
-		return err
-	}
-	search, err := s.searchLoss(ctx, d)
+	search, whole, err := s.confirmLoss(ctx, d, asked, force)
 	if err != nil {
 		return err
-	}
-	asked.First = max(asked.First, search.kept.First) // an object may begin with trimmed entries
-	if asked.First > asked.Last || asked.Last > search.kept.Last {
-		return state.Invalid(fmt.Sprintf("The stream has the entries %d to %d.", search.kept.First, search.kept.Last), hintLostRange)
-	}
-	whole, err := search.around(ctx, asked.First)
-	if err != nil {
-		return err
-	}
-	if err := search.check(asked, whole); err != nil {
-		return err
-	}
-	if !force {
-		if err := search.checkRemains(ctx, whole); err != nil {
-			return err
-		}
 	}
 	step := &state.StreamArchived{ID: d.ID, Recovered: d.Config.Recovered, Step: state.ArchiveAbandoned}
 	step.First = whole.First
@@ -51,6 +32,33 @@ func (s *Service) Abandon(ctx context.Context, d state.Desc, asked object.Span, 
 	}
 	_, err = s.cfg.Catalog.Propose(ctx, "alter", step)
 	return err
+}
+
+// CheckAbandon changes nothing, and returns an error if Abandon without force would refuse the range.
+func (s *Service) CheckAbandon(ctx context.Context, d state.Desc, asked object.Span) error {
+	_, _, err := s.confirmLoss(ctx, d, asked, false)
+	return err
+}
+
+// confirmLoss returns the whole run of lost entries, or an error unless the operator has asked for exactly that run.
+func (s *Service) confirmLoss(ctx context.Context, d state.Desc, asked object.Span, force bool) (search *lossSearch, whole object.Span, err error) {
+	if err := s.cfg.Catalog.Versions.Requires(ctx, state.Version8, "ABANDON ENTRIES"); err != nil {
+		return nil, whole, err
+	}
+	if search, err = s.searchLoss(ctx, d); err != nil {
+		return nil, whole, err
+	}
+	asked.First = max(asked.First, search.kept.First) // an object may begin with trimmed entries
+	if asked.First > asked.Last || asked.Last > search.kept.Last {
+		return nil, whole, state.Invalid(fmt.Sprintf("The stream has the entries %d to %d.", search.kept.First, search.kept.Last), hintLostRange)
+	}
+	if whole, err = search.around(ctx, asked.First); err != nil {
+		return nil, whole, err
+	}
+	if err := search.check(asked, whole); err != nil || force {
+		return search, whole, err
+	}
+	return search, whole, search.checkRemains(ctx, whole)
 }
 
 const hintLostRange = "Give the entries that walle status names, or the error of a read."

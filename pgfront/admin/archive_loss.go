@@ -39,6 +39,10 @@ func abandonEntries(ctx context.Context, s Session, stmt *sql.AlterStream, actio
 	lost := object.Span{First: replication.EntryID(first), Last: replication.EntryID(last)}
 	if !action.Force {
 		if held, _ := errHeld(ctx, s, d, max(d.Extent().First, 1), lost.Last+1); held != nil {
+			// The hint below leads to FORCE, which would also give up entries that can still be saved.
+			if err := s.Cluster().Archive.CheckAbandon(ctx, d, lost); err != nil {
+				return d.Ref().Named(err)
+			}
 			return held.WithHint("To give up the lost entries anyway, add FORCE. Workers then pass over them. "+
 				"A single reader or a slot stops there, until ALTER CONSUMER … RESTART FROM %d.", lost.Last+1)
 		}

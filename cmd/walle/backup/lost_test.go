@@ -123,6 +123,9 @@ func TestAroundAbandonedEntries_Slow(t *testing.T) {
 	}
 	within := literal(n.query("SELECT appended_at::text FROM s WHERE entry_id = 3"))
 	removeFile(t, archived+"/*/entries/*/*", 1)
+	n.exec("CREATE CONSUMER held ON s WITH (hold = true)")
+	n.refuses("ALTER STREAM s ABANDON ENTRIES 3 TO 6", "is intact") // before the hold suggests FORCE
+	n.refuses("ALTER STREAM s ABANDON ENTRIES 3 TO 4", "55006")
 	n.exec("ALTER STREAM s ABANDON ENTRIES 3 TO 4 FORCE")
 	n.want("SELECT count(*) FROM s", "4")
 	n.want("SELECT count(entry_id) FROM s WHERE entry_id > 3", "2")
@@ -132,17 +135,17 @@ func TestAroundAbandonedEntries_Slow(t *testing.T) {
 	n.refuses("SELECT k FROM s WHERE appended_at >= "+within, "abandoned")
 
 	const changes = "SELECT count(*) FROM pg_logical_slot_get_changes('s', NULL, NULL)"
-	n.want(changes, "6")
+	n.want(changes, "4")
 	_, err := n.conn.Exec(t.Context(), changes)
 	_, restart, _ := strings.Cut(err.(*pgconn.PgError).Hint, "after ")
 	n.exec(strings.TrimSuffix(restart, "."))
-	n.want(changes, "6")
-	n.exec(n.hinted("ALTER CONSUMER c RESTART FROM 5", "run (.*), and")[0], "CLAIM CONSUMER c")
+	n.want(changes, "4")
+	n.exec("CLAIM CONSUMER c")
 	n.want("RECEIVE k FROM c LIMIT 9", "1, 2")
 	n.exec("ACK CONSUMER c TO 2")
 	n.refuses("RECEIVE k FROM c LIMIT 9", "abandoned")
 	n.want("SELECT state FROM walle.consumers WHERE name = 'c'", "lost")
-	n.exec("SET strict = on", "ALTER CONSUMER c RESTART FROM 5")
+	n.exec("ALTER CONSUMER c RESTART FROM 5")
 	n.want("RECEIVE k FROM c LIMIT 9", "5, 6")
 	n.exec("CREATE CONSUMER w ON s WITH (readers = 'any')")
 	n.want("SKIP CONSUMER w ENTRIES ARRAY[2, 3, 5]", "2, 5")

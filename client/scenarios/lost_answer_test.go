@@ -51,10 +51,13 @@ var lostAnswers = map[string]func(*scene){
 	"a trim of the version": func(s *scene) {
 		s.sql(expiring)
 		s.loseAnswer("INSERT INTO @s VALUES ('answer-lost', 2)", "TRIM STREAM @s TO 2")
-		p := s.start("publish")
-		p.ask("answer-lost 1 1", "error UnknownOutcome")
-		p.ask("answer-lost 1 1 idempotent", "error UnknownOutcome")
+		s.start("publish").ask("answer-lost 1 1", "error UnknownOutcome")
 		s.await(stored, "2 answer-lost 2")
+	},
+	"another call after a trim": func(s *scene) {
+		s.sql(expiring, "INSERT INTO @s VALUES ('k', 1), ('k', 2)", "TRIM STREAM @s TO 2")
+		s.start("publish").ask("k 1 1 idempotent", "error UnknownOutcome")
+		s.await(stored, "2 k 2")
 	},
 	"a trim of all versions": func(s *scene) {
 		s.sql(expiring, "INSERT INTO @s VALUES ('answer-lost', 1)")

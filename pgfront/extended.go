@@ -149,6 +149,9 @@ func (s *session) bindArgs(p *prepared, formats []int16, m *wire.Body) ([]query.
 		if err == nil && types[i] == datum.ByteaOID && formatOf(formats, i) == datum.TextFormat && len(v.Str()) != len(data) {
 			err = checkJSONArgument(p.plan, string(data))
 		}
+		if err == nil && formatOf(formats, i) == datum.TextFormat {
+			err = checkJSONElements(p.plan, s.codec, types[i], data)
+		}
 		if err == nil {
 			err = tally.Add(v)
 		}

@@ -1,6 +1,7 @@
 package pgfront
 
 import (
+	"bytes"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -54,4 +55,22 @@ func checkJSONArgument(plan statementPlan, text string) error {
 		return nil
 	}
 	return checkJSONText(text)
+}
+
+// checkJSONElements is checkJSONArgument for the elements of a parameter of type bytea[], as in unnest($1::bytea[]).
+func checkJSONElements(plan statementPlan, codec *query.Codec, t query.OID, text []byte) error {
+	const doubled = `\\\\` // how an array writes the two backslashes that bytea reads as one
+	if datum.ElemType(t) != datum.ByteaOID || !bytes.Contains(text, []byte(doubled)) {
+		return nil
+	}
+	texts, err := codec.Parse(datum.TextArrayOID, datum.TextFormat, text)
+	if err != nil {
+		return err
+	}
+	for _, e := range texts.Array().Elems {
+		if err == nil && !e.IsNull() {
+			err = checkJSONArgument(plan, e.Str())
+		}
+	}
+	return err
 }

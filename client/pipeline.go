@@ -256,7 +256,8 @@ func (p *pipeline) receiveAll() error {
 			if refusal.SeverityUnlocalized == "FATAL" {
 				return p.conn.fail(refusal)
 			}
-			if o = p.refused(refusal); isUncompared(msg.DataTypeName, msg.Message) {
+			o = p.refused(refusal)
+			if isUncompared(msg.DataTypeName, msg.Message) {
 				o = outcome{uncompared: true}
 			}
 		case *pgproto3.ReadyForQuery:

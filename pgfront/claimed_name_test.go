@@ -38,7 +38,8 @@ func raceWithClaim(t *testing.T, statement string) {
 			})
 			both.Wait()
 			what := fmt.Sprintf("%s, %v before CLAIM", fmt.Sprintf(statement, name), headStart)
-			if winners[taken == nil] = true; taken == nil {
+			winners[taken == nil] = true
+			if taken == nil {
 				wantError(t, what, claimed, "42P01")
 			} else {
 				wantError(t, what, taken, "55006")

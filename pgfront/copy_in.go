@@ -35,7 +35,7 @@ func (p *copyPlan) copyFrom(ctx context.Context) error {
 	in.decoder = copyformat.NewDecoder(p.options.Format, p.options.LineEncoding(s.encoding.client.Load()))
 	in.place.Relation = p.desc.Name
 	in.reader = copyformat.NewReader(p.options, in.columns, &in.place)
-	if !s.tx.block && in.group.empty() {
+	if !s.tx.block && in.group.empty() && s.temp != nil {
 		in.spool = newCopySpool(s)
 		defer in.spool.close()
 	}

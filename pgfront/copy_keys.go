@@ -64,7 +64,8 @@ func (k copyKeys) check(ctx context.Context) error {
 func takeVersions(schema *state.Schema, payloads [][]byte) []int64 {
 	given := make([]int64, len(payloads))
 	for i, data := range payloads {
-		if given[i] = versionOf(schema, data); schema.HasHistories() {
+		given[i] = versionOf(schema, data)
+		if schema.HasHistories() {
 			binary.BigEndian.PutUint64(fieldOf(data, schema.Version-1), 0)
 		}
 	}

@@ -2,6 +2,7 @@ package pgfront
 
 import (
 	"encoding/binary"
+	"errors"
 
 	"github.com/jackc/pgerrcode"
 
@@ -18,7 +19,7 @@ const (
 
 // copySpool keeps the rows of a COPY in a temporary file until all of them have arrived.
 type copySpool struct {
-	file   *tempfile.Spool // nil if the node has no place for temporary files
+	file   *tempfile.Spool
 	chunks []copyChunk
 	buffer []byte
 
@@ -34,17 +35,11 @@ type copyChunk struct {
 
 // newCopySpool makes no file yet. The caller must close the spool.
 func newCopySpool(s *session) *copySpool {
-	if s.temp == nil {
-		return new(copySpool)
-	}
 	return &copySpool{file: tempfile.NewSpool(s.temp, s.settings.TempFileLimit())}
 }
 
 // write adds a chunk.
 func (sp *copySpool) write(payloads [][]byte) error {
-	if sp.file == nil {
-		return explainSpool(pgerror.Newf(pgerrcode.DiskFull, "this node has no temporary files"))
-	}
 	data := sp.buffer[:0]
 	for _, p := range payloads {
 		data = append(binary.AppendUvarint(data, uint64(len(p))), p...)
@@ -88,17 +83,14 @@ func (sp *copySpool) row(n int) ([]byte, error) {
 
 func (sp *copySpool) fitsGroup() bool { return sp.rows <= maxGroupRows && sp.bytes <= maxGroupBytes }
 
-func (sp *copySpool) close() {
-	if sp.file != nil {
-		_ = sp.file.Close() // nothing depends on its content any more
-	}
-}
+func (sp *copySpool) close() { _ = sp.file.Close() } // nothing depends on its content any more
 
 // explainSpool replaces the hint for a lack of room, which is meant for queries.
 func explainSpool(err error) error {
-	if !pgerror.HasCode(err, pgerrcode.DiskFull) && !pgerror.HasCode(err, pgerrcode.ConfigurationLimitExceeded) {
+	told, ok := errors.AsType[*pgerror.Error](err)
+	if !ok || told.Code == pgerrcode.IOError {
 		return err
 	}
-	return err.(*pgerror.Error).WithHint(nothingAppended + "COPY keeps its rows in a temporary file until it has checked all of them. " +
+	return told.WithHint(nothingAppended + "COPY keeps its rows in a temporary file until it has checked all of them. " +
 		"Copy fewer rows at a time, or use walle load, which needs no such file.")
 }

@@ -80,7 +80,8 @@ func TestTailWaitsThroughPartition(t *testing.T) {
 		time.AfterFunc(20*time.Second, func() { heal(); close(healed) })
 		var got string
 		err := reader.QueryRow(ctx, "SELECT array_agg(n)::text FROM (SELECT n FROM tail('s', 1) LIMIT 2) AS t").Scan(&got)
-		if <-healed; err != nil || got != "{1,2}" {
+		<-healed
+		if err != nil || got != "{1,2}" {
 			t.Errorf("the tail returns %s, %v", got, err)
 		}
 	})

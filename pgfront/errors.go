@@ -70,6 +70,21 @@ func errUnsure(name string, why error) error {
 		WithDetail("%s", errOldList.Detail).WithHint("Try again, or on another node.")
 }
 
+// errTrimUnheard is the error of a trim that default reads on the writer's node may still miss. It also stands for a
+// cancellation during that wait, since the entries are gone by then.
+func errTrimUnheard(stream string) error {
+	return pgerror.Newf(pgerrcode.TransactionResolutionUnknown, "the writer of stream \"%s\" may not know of the trim yet", stream).
+		WithDetail("The entries are trimmed, but the writer's node has not confirmed that. Reads there may still show them.").
+		WithHint("Repeat the statement to wait longer.")
+}
+
+func errDoubtfulColumns(failure error) error {
+	told, _ := errors.AsType[*pgerror.Error](failure)
+	return pgerror.Newf(pgerrcode.CannotConnectNow, "cannot tell whether the statement fits the present columns").
+		WithDetail("This node could not find out whether its catalog is up to date. By that catalog, %s.", told.Message).
+		WithHint("Try again, or on another node.")
+}
+
 func errAwaited(consumer string) error {
 	return pgerror.Newf(pgerrcode.CannotConnectNow, "consumer \"%s\" is being restored", consumer).
 		WithDetail("Its stream is restored, and the backup has its position.").

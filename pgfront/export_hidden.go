@@ -70,7 +70,8 @@ func (h hiddenStreams) checkPattern(text string) error {
 	if !strings.Contains(text, patternQuery) {
 		return nil
 	}
-	if h.refreshList(); !h.exist() {
+	h.refreshList()
+	if !h.exist() {
 		return nil
 	}
 	if m := patternName.FindStringSubmatch(text); m != nil && h.isVisible(strings.NewReplacer(`\`, "", "''", "'").Replace(m[1])) {

@@ -63,13 +63,6 @@ func (r *resolver) confirmFailed(timeout time.Duration) error {
 	return err
 }
 
-func errDoubtfulColumns(failure error) error {
-	told, _ := errors.AsType[*pgerror.Error](failure)
-	return pgerror.Newf(pgerrcode.CannotConnectNow, "cannot tell whether the statement fits the present columns").
-		WithDetail("This node could not find out whether its catalog is up to date. By that catalog, %s.", told.Message).
-		WithHint("Try again, or on another node.")
-}
-
 func refsOf(deps []dependency) (names []state.Ref) {
 	for _, d := range deps {
 		if d.consumer != "" {

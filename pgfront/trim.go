@@ -117,14 +117,6 @@ func explainTrim(err error, stream string, first int64) error {
 		Detail: failed.Detail, Hint: cmp.Or(failed.Hint, "A stream can be trimmed at most to the entry after its last one.")}
 }
 
-// errTrimUnheard is the error of a trim that default reads on the writer's node may still miss. It also stands for a
-// cancellation during that wait, since the entries are gone by then.
-func errTrimUnheard(stream string) error {
-	return pgerror.Newf(pgerrcode.TransactionResolutionUnknown, "the writer of stream \"%s\" may not know of the trim yet", stream).
-		WithDetail("The entries are trimmed, but the writer's node has not confirmed that. Reads there may still show them.").
-		WithHint("Repeat the statement to wait longer.")
-}
-
 // firstSince returns the first entry that was appended at a time or later; the next entry of the stream
 // if there is none. It returns 1 unless it has seen an older entry: a trim must not rest on the bounds alone.
 func firstSince(ctx context.Context, s *session, desc state.Desc, at int64) (replication.EntryID, error) {

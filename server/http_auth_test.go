@@ -29,7 +29,8 @@ func TestMonitorsWithoutCertificates(t *testing.T) {
 		if user != "" {
 			r.SetBasicAuth(user, password)
 		}
-		if page.ServeHTTP(w, r); w.Code != status {
+		page.ServeHTTP(w, r)
+		if w.Code != status {
 			t.Errorf("%q with %q: %d %s, want %d", user, password, w.Code, w.Body, status)
 		}
 	}

@@ -37,7 +37,8 @@ func (b *modelBranch) unread() []modelEntry {
 
 func (b *modelBranch) markRead() {
 	unread := len(b.unread())
-	if b.next += unread; b.isPage && unread > 0 {
+	b.next += unread
+	if b.isPage && unread > 0 {
 		b.last = 0
 	}
 }

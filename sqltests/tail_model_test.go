@@ -188,7 +188,8 @@ func (c *tailCursor) fetch(atEnd bool) int {
 	if err == nil && atEnd {
 		c.exec(c.conn, "SET LOCAL statement_timeout = '20ms'")
 		extra, lastErr := c.rows(1)
-		if got = append(got, extra...); rig.Code(lastErr) != "57014" && rig.Code(lastErr) != "22023" {
+		got = append(got, extra...)
+		if rig.Code(lastErr) != "57014" && rig.Code(lastErr) != "22023" {
 			err = lastErr
 		}
 	}

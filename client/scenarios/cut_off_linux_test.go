@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/tools/longtest"
-	"github.com/walle-log/walle/tools/partition"
+	"github.com/walle-log/walle/tools/partitiontest"
 	"github.com/walle-log/walle/tools/rig"
 )
 
@@ -20,15 +20,15 @@ func TestNodeIsCutOff_Slow(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cluster := partition.Start(t, walle)
+	cluster := partitiontest.Start(t, walle)
 	type service struct {
 		s, others        *scene // others has the same stream, and leaves n1 out
 		follower, worker *program
 	}
 	var services []service
 	for _, language := range languages {
-		s := newScene(t, partition.URL(cluster.Nodes...), language, "events")
-		others := newScene(t, partition.URL(cluster.Nodes[1:]...), language, "events")
+		s := newScene(t, partitiontest.URL(cluster.Nodes...), language, "events")
+		others := newScene(t, partitiontest.URL(cluster.Nodes[1:]...), language, "events")
 		others.sql(unique, strings.Replace(workers, "max_attempts = 2", "timeout = '4s'", 1), "INSERT INTO @s VALUES ('k1', 0)")
 		services = append(services, service{s, others, s.start("follow"), s.start("work")})
 	}

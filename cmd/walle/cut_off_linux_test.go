@@ -10,7 +10,7 @@ import (
 	servers "github.com/walle-log/walle/internal/launch"
 	"github.com/walle-log/walle/sqltests/installed"
 	"github.com/walle-log/walle/tools/longtest"
-	"github.com/walle-log/walle/tools/partition"
+	"github.com/walle-log/walle/tools/partitiontest"
 )
 
 // Node n1 is cut off, and has missed a row of orders and the stream late. A command or a console that lists it first must
@@ -18,19 +18,19 @@ import (
 func TestFirstHostIsCutOff_Slow(t *testing.T) {
 	longtest.Slow(t)
 	t.Parallel()
-	c := partition.Start(t, os.Args[0], asProgram+"=1")
+	c := partitiontest.Start(t, os.Args[0], asProgram+"=1")
 	all, first, others := shell{t, c.Nodes}, shell{t, c.Nodes[:1]}, shell{t, c.Nodes[1:]}
 	writer := nodeArgs{sql: c.Nodes[1].SQL}.dial(t)
 	execute(t, writer, "CREATE STREAM orders (item text)", "CREATE CONSUMER mailer ON orders WITH (readers = 'any')",
 		"CLAIM STREAM orders WITH (writer = 'anna', lease = '10min')", "INSERT INTO orders VALUES ('early')")
-	partition.Await(t, c.Nodes[0], "SELECT count(*) = 1 FROM orders")
-	console := visit(launch(t, "console", "--dsn", partition.URL(c.Nodes...)))
+	partitiontest.Await(t, c.Nodes[0], "SELECT count(*) = 1 FROM orders")
+	console := visit(launch(t, "console", "--dsn", partitiontest.URL(c.Nodes...)))
 	console.want("on n1", "GET /panel/entries", "stream", "orders")
 
 	c.CutOffFirst()
 	execute(t, writer, "INSERT INTO orders VALUES ('missed')")
 	others.want("created stream late", "", "stream", "create", "late")
-	partition.Await(t, c.Nodes[0], "SELECT current_setting('transaction_read_only') = 'on'")
+	partitiontest.Await(t, c.Nodes[0], "SELECT current_setting('transaction_read_only') = 'on'")
 
 	t.Run("commands skip it", func(t *testing.T) {
 		s := shell{t, all.nodes}
@@ -54,7 +54,7 @@ func TestFirstHostIsCutOff_Slow(t *testing.T) {
 
 // commandsLeaveFirst uses sessions that n1 does not tell that it is cut off, as in the first seconds.
 func commandsLeaveFirst(s shell) {
-	dsn := partition.URL(s.nodes...) + "&append_timeout=0"
+	dsn := partitiontest.URL(s.nodes...) + "&append_timeout=0"
 	want := func(pattern string, args ...string) {
 		s.Helper()
 		s.want(pattern, "", append(args, "--dsn", dsn)...)
@@ -82,7 +82,7 @@ func commandsOnFirst(s shell) {
 // dumpOfFirst follows docs/operations/recovery.md.
 func dumpOfFirst(t *testing.T, n *servers.Node) {
 	dump := func(options string) (string, error) {
-		cmd := exec.Command(installed.Client(t, "pg_dump"), "--no-owner", "--no-privileges", partition.URL(n))
+		cmd := exec.Command(installed.Client(t, "pg_dump"), "--no-owner", "--no-privileges", partitiontest.URL(n))
 		cmd.Env = append(cmd.Environ(), "PGOPTIONS="+options)
 		out, err := cmd.CombinedOutput()
 		return string(out), err

@@ -205,7 +205,8 @@ func TestSkipOfTrimmedEntry(t *testing.T) {
 		q.Receive(Worker{}, 9)
 		q.Park(q.items[1], "no")
 		q.Trim(4)
-		if skip(q); q.Needed() != 2 {
+		skip(q)
+		if q.Needed() != 2 {
 			t.Errorf("after %s it needs entry %d, want 2", name, q.Needed())
 		}
 		q.SkipTrimmed()

@@ -141,7 +141,8 @@ func (w *consumerWatch) read(ctx context.Context, s suspect) error {
 		if err != nil {
 			return err
 		}
-		if s.neededSince = at; w.isExpired(status.Stream, at) {
+		s.neededSince = at
+		if w.isExpired(status.Stream, at) {
 			s.problem = ConsumerHolds
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/replication"
 )
 
 // eviction is the part of DROP and RENAME that concerns the leaders of other sessions. It refuses the statement while
@@ -86,9 +87,9 @@ func (e *eviction) explain(occupied *catalog.OccupiedError) error {
 		d, _ = e.session.Cluster().Catalog.Snapshot().StreamByID(d.Consumer.Stream) // for the hint
 	}
 	if held == nil {
-		return pgerror.Newf(pgerrcode.CannotConnectNow, "cannot tell whether %s is claimed", what).
-			WithDetail("No majority of its replicas has answered, or they are being recovered. Nothing was changed.").
-			WithHint("Look at walle.replicas, and try again. If the replicas are lost, %s.", e.hint(d))
+		return &engine.Error{Op: "claim", Stream: d.ID, Kind: engine.KindNoQuorum,
+			Detail: fmt.Sprintf("This node cannot tell whether %s is claimed. Nothing was changed.", what),
+			Hint:   fmt.Sprintf("Look at walle.replicas, and try again. If the replicas are lost, %s.", e.hint(d))}
 	}
 	detail := fmt.Sprintf("Its lease runs for another %v unless it is renewed.", held.Remaining.Round(time.Millisecond))
 	if held.Node != 0 && visible {
@@ -115,9 +116,10 @@ func (e *eviction) judge(outcome error) error {
 	if !ok || e.force {
 		return warnUnheard(e.session, outcome)
 	}
-	return pgerror.Newf(pgerrcode.TransactionResolutionUnknown, "the change of \"%s\" may not be in force yet", quote.Line(unheard.Stream)).
-		WithDetail("The catalog has the change, but %s, so some sessions may still use the old name.", whyUnheard(unheard)).
-		WithHint("Do not use the old name again until walle.nodes shows all nodes alive, or you have stopped the others.")
+	return &engine.Error{Op: "drop/alter", Stream: replication.SystemStream, Kind: engine.KindUnknown,
+		Detail: fmt.Sprintf("The catalog has the change, but %s, so some sessions may still use the name \"%s\".",
+			whyUnheard(unheard), quote.Line(unheard.Stream)),
+		Hint: "Do not use the old name again until walle.nodes shows all nodes alive, or you have stopped the others."}
 }
 
 // end lets other sessions claim again.

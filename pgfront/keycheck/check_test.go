@@ -27,7 +27,8 @@ func TestFirstConflict(t *testing.T) {
 			next := stored + added[key]
 			version := next * random.Int64N(2)
 			if seed >= 2 && random.IntN(rows/4) == 0 {
-				if version = next + 1; next > 1 && random.IntN(2) == 0 {
+				version = next + 1
+				if next > 1 && random.IntN(2) == 0 {
 					version = next - 1
 				}
 				if want == nil {

@@ -11,7 +11,7 @@ import (
 var layers = []string{"internal", "certs", "replication", "engine", "catalog", "archive", "keys", "sequencer", "consumer", "control", "monitor", "pgfront", "server", "cmd"}
 
 // forTests are the packages beside the layers that the product's tests may import.
-var forTests = []string{"sqltests", "sqltests/installed", "tools/fuzztest", "tools/longtest", "tools/partition", "tools/rig/pgrig"}
+var forTests = []string{"sqltests", "sqltests/installed", "tools/fuzztest", "tools/longtest", "tools/partitiontest", "tools/rig/pgrig"}
 
 // homes are the only packages that may know a library.
 var homes = map[string][]string{

@@ -45,7 +45,8 @@ func Run(ctx context.Context, session *client.Mover, statements []Statement, in 
 		var err error
 		_ = session.Do(ctx, func() error {
 			e = &exchange{conn: session.PgConn(), in: stdin, printer: p, record: output.Record{Types: session.TypeMap()}}
-			if err = e.run(ctx, statement.Text); !repeatable || e.begun || ctx.Err() != nil {
+			err = e.run(ctx, statement.Text)
+			if !repeatable || e.begun || ctx.Err() != nil {
 				return nil
 			}
 			return err

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/spf13/cobra"
@@ -90,7 +89,7 @@ func (t *trimming) run(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 
 // explainHeld gives the error about a hold a hint in terms of this command.
 func explainHeld(err error) error {
-	if held, ok := errors.AsType[*pgconn.PgError](err); ok && held.Code == pgerrcode.ObjectInUse {
+	if held, ok := errors.AsType[*pgconn.PgError](err); ok && held.Code == "55006" {
 		held.Hint = "Give --to at most that entry. To delete held entries anyway, add --force."
 	}
 	return err

@@ -50,7 +50,7 @@ func fitsArray(t *columnType, v value) bool {
 // fitsLog is false for a line that makes the command refuse its file as binary.
 func fitsLog(t *columnType, v value) bool { return fitsLine(t, v) && !slices.Contains(lineOf(t, v), 0) }
 
-func loadLines(t *trip, b batch) { load(t, "rows.log", b.lines()) }
+func loadLines(t *trip, b batch) { load(t, "rows.log", b.lines(), "--format", "lines") }
 
 func appendJSON(t *trip, b batch) {
 	t.run(t.walle("append", "--format", "jsonl", t.name), []byte(strings.Join(b.objects(), "\n")+"\n"))

@@ -1,7 +1,7 @@
-// Package partition starts three real nodes, of which a test can cut one off from the others. Clients still reach all of them.
+// Package partitiontest starts three real nodes, of which a test can cut one off from the others. Clients still reach all of them.
 //
 // The nodes reach each other through proxies, which find out from /proc who is calling. So it needs Linux, but no root.
-package partition
+package partitiontest
 
 import (
 	"context"

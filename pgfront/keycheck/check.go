@@ -17,10 +17,10 @@ import (
 const (
 	partitions  = 256
 	bufferBytes = 16 << 10 // of each partition
-	passNotes   = 1 << 17  // a partition with more notes is read several times, each time for a share of its keys
+	passKeys    = 1 << 17  // a partition with more keys is read several times, each time for a share of its keys
 
 	// Bytes is about the most memory that a Check needs.
-	Bytes = partitions*bufferBytes + 64*passNotes
+	Bytes = partitions*bufferBytes + 64*passKeys
 )
 
 // Use is one key of one row. A unique key has the versions 1 and 0.
@@ -42,13 +42,12 @@ type Check struct {
 	spool      *tempfile.Spool
 	seeds      [2]maphash.Seed
 	partitions [partitions]partition
-	passNotes  int
+	passKeys   int
 }
 
 type partition struct {
 	extents []tempfile.Extent
 	buffer  []byte // the notes after those
-	notes   int
 }
 
 // hash stands for a key. Two keys with the same hash would give a false conflict, which needs about 2^64 keys.
@@ -56,7 +55,7 @@ type hash [2]uint64
 
 // New returns a check that adds to a spool whatever does not fit its buffers.
 func New(spool *tempfile.Spool) *Check {
-	return &Check{spool: spool, seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, passNotes: passNotes}
+	return &Check{spool: spool, seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, passKeys: passKeys}
 }
 
 // Add notes that a row has a key.
@@ -64,7 +63,6 @@ func (c *Check) Add(key state.KeyValue, row, version, stored int64) error {
 	h := hash{maphash.Comparable(c.seeds[0], key), maphash.Comparable(c.seeds[1], key)}
 	p := &c.partitions[h[0]%partitions]
 	p.buffer = appendNote(p.buffer, h, Use{row, key.Further, version, stored})
-	p.notes++
 	if len(p.buffer) < bufferBytes-maxNoteBytes {
 		return nil
 	}
@@ -74,34 +72,50 @@ func (c *Check) Add(key state.KeyValue, row, version, stored int64) error {
 }
 
 // First returns the conflict with the lowest row, or nil.
-func (c *Check) First(ctx context.Context) (first *Conflict, err error) {
-	type versions struct{ stored, last int64 }
-	seen, buf := make(map[hash]versions), make([]byte, bufferBytes)
+func (c *Check) First(ctx context.Context) (*Conflict, error) {
+	s := search{check: c, seen: make(map[hash]versions), buf: make([]byte, bufferBytes)}
 	for i := range c.partitions {
-		p := &c.partitions[i]
-		passes := uint64(p.notes/c.passNotes + 1)
-		for pass := range passes {
-			clear(seen)
-			err := c.read(ctx, p, buf, func(h hash, u Use) {
-				if h[1]%passes != pass {
-					return
-				}
-				v, ok := seen[h]
-				if !ok {
-					v = versions{u.Stored, u.Stored}
-				}
-				v.last++
-				seen[h], u.Stored = v, v.stored
-				if u.Version != 0 && u.Version != v.last && (first == nil || u.Row < first.Row) {
-					first = &Conflict{u, v.last}
-				}
-			})
-			if err != nil {
-				return nil, err
-			}
+		if err := s.share(ctx, &c.partitions[i], 0, 1); err != nil {
+			return nil, err
 		}
 	}
-	return first, nil
+	return s.first, nil
+}
+
+// search is one call of First.
+type search struct {
+	check *Check
+	seen  map[hash]versions
+	buf   []byte
+	first *Conflict
+}
+
+type versions struct{ stored, last int64 }
+
+// share checks those keys of a partition whose hashes leave a remainder. If they are too many, it checks each half.
+func (s *search) share(ctx context.Context, p *partition, remainder, divisor uint64) error {
+	clear(s.seen)
+	err := s.check.read(ctx, p, s.buf, func(h hash, u Use) {
+		if h[1]%divisor != remainder || len(s.seen) > s.check.passKeys {
+			return
+		}
+		v, ok := s.seen[h]
+		if !ok {
+			v = versions{u.Stored, u.Stored}
+		}
+		v.last++
+		s.seen[h], u.Stored = v, v.stored
+		if u.Version != 0 && u.Version != v.last && (s.first == nil || u.Row < s.first.Row) {
+			s.first = &Conflict{u, v.last}
+		}
+	})
+	if err != nil || len(s.seen) <= s.check.passKeys {
+		return err
+	}
+	if err := s.share(ctx, p, remainder, 2*divisor); err != nil {
+		return err
+	}
+	return s.share(ctx, p, remainder+divisor, 2*divisor)
 }
 
 // read visits the notes of a partition.

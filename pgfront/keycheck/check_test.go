@@ -17,7 +17,7 @@ func TestFirstConflict(t *testing.T) {
 	for seed := range uint64(8) {
 		random, spool := rand.New(rand.NewPCG(seed, 0)), tempfile.NewSpool(space, -1)
 		c, rows := New(spool), []int{100, 250_000}[seed%2]
-		c.passNotes = 400
+		c.passKeys = 100
 		var want *Conflict
 		added := make(map[state.KeyValue]int64)
 		for row := range int64(rows) {

@@ -10,7 +10,7 @@ import (
 )
 
 // Reader returns a text without its byte order mark, and converts UTF-16 to UTF-8. An input without a mark stays as it
-// is, whether it is valid UTF-8 or not.
+// is, whether it is valid UTF-8 or not. UTF-16 ends with ErrHalfCharacter where it is not valid.
 type Reader struct {
 	io.Reader
 	unmarked passThrough
@@ -18,7 +18,7 @@ type Reader struct {
 
 func NewReader(from io.Reader) *Reader {
 	r := new(Reader)
-	r.Reader = transform.NewReader(from, &prompt{Transformer: unicode.BOMOverride(&r.unmarked)})
+	r.Reader = transform.NewReader(from, &prompt{Transformer: &strict{Transformer: unicode.BOMOverride(&r.unmarked)}})
 	return r
 }
 

@@ -28,6 +28,27 @@ func TestReader(t *testing.T) {
 	}
 }
 
+// Half a character must end the text, and a replacement character that the input has itself must not.
+func TestHalfCharacter(t *testing.T) {
+	for _, c := range []struct {
+		input, text string
+		err         error
+	}{
+		{"\xff\xfe\x3d\xd8\x00\xde\xfd\xffa\x00", "😀\ufffda", nil},
+		{"\xfe\xff\xd8\x3d\xde\x00\xff\xfd", "😀\ufffd", nil},
+		{"\ufeff\ufffd", "\ufffd", nil},
+		{"\xff\xfea\x00b", "a", ErrHalfCharacter},
+		{"\xff\xfe\xfd\xff\x3d\xd8a\x00", "\ufffd", ErrHalfCharacter},
+		{"\xfe\xff\x00a\xde\x00", "a", ErrHalfCharacter},
+	} {
+		for _, from := range []io.Reader{strings.NewReader(c.input), iotest.OneByteReader(strings.NewReader(c.input))} {
+			if text, err := io.ReadAll(NewReader(from)); string(text) != c.text || err != c.err {
+				t.Errorf("%q: %q, %v", c.input, text, err)
+			}
+		}
+	}
+}
+
 var errBlocked = errors.New("this read would block")
 
 // A line must come as soon as it is whole, and never before.

@@ -194,6 +194,8 @@ func TestDoubtfulFiles(t *testing.T) {
 			"--encoding windows-1252", "café|1|∅|∅\n"},
 		{commas + "a,1,,\x00\n", `line 2, column "note"`, "", ""},
 		{inUTF16(binary.LittleEndian, commas+"a,1,,\n"), "UTF-16 without a byte order mark", "", ""},
+		{inUTF16(binary.LittleEndian, "\ufeff"+commas+"a,1,,") + "\x3d\xd8\n\x00",
+			"line 2: the text is UTF-16, and has half", "", ""},
 		{"customer_name,amount,size\na,1,2\n", `line 1, column "size": the stream has no such`, "--ignore-unknown",
 			"a|1|∅|∅\n"},
 		{"customer_name,amount,Amount\n", `two fields are named after it`, "", ""},

@@ -43,6 +43,7 @@ func TestLoadResumesFromRow_Slow(t *testing.T) {
 	execute(t, conn, "RELEASE STREAM s")
 	follow(p).wantExit(exitOK, "2 rows are in stream s")
 	load("--from-row", "2").wantExit(exitOK, "has appended nothing")
+	load().wantExit(exitOK, "was told to begin with row 2")
 	load("--from-row", "3").wantExit(exitRefused, "--restart --from-row 3 appends them again")
 	wantLines(t, conn, "s", []string{"a", "b", "c"})
 }
@@ -79,6 +80,13 @@ func TestLoadRemembersItsEnd_Slow(t *testing.T) {
 
 	execute(t, conn, "TRIM STREAM t TO 6")
 	load("t", "").wantExit(exitRefused, "trimmed or emptied", "--restart --from-row 1 appends them again")
+	execute(t, conn, "CREATE ROLE writer LOGIN", "GRANT INSERT ON t TO writer")
+	load("t", "", "--dsn", "postgres://writer@"+n.sql+"/walle").wantExit(exitRefused, "trimmed or emptied")
 	load("t", "", "--restart", "--from-row", "1").wantExit(exitOK)
 	wantLines(t, conn, "t", []string{"d"})
+
+	// A load that has left out all rows must not leave out other ones later.
+	same := strings.Repeat("e,5\n", 1000)
+	load("t", same+"f,6\n", "--from-row", "1002").wantExit(exitOK, "0 rows are in stream t")
+	load("t", same+"g,7\n").wantExit(exitRefused, "are not the same")
 }

@@ -166,7 +166,7 @@ func (o *options) run(cmd *cobra.Command, stream string, names []string) error {
 	r.account()
 	bar.Clear()
 	if !l.sent && l.mark.appended() > 0 {
-		say("an earlier run has appended all of this input, so this one has appended nothing. --restart appends it again")
+		say(l.mark.noteOfRepeat())
 	}
 	err = s.end(l.mark)
 	_, printErr := fmt.Fprintln(cmd.OutOrStdout(), l.mark.summary())
@@ -213,6 +213,15 @@ func showProgress(cmd *cobra.Command, bar *terminal.Bar, r *reader, inputs []inp
 // summary says which lines are in the stream.
 func (m *mark) summary() string {
 	return plural.Count(m.appended(), m.unit()+" is", m.unit()+"s are") + " in stream " + m.Stream + m.beginning()
+}
+
+// noteOfRepeat explains why a run has had nothing to append.
+func (m *mark) noteOfRepeat() string {
+	if m.Skipped == 0 {
+		return "an earlier run has appended all of this input, so this one has appended nothing. --restart appends it again"
+	}
+	return fmt.Sprintf("an earlier run was told to begin with %s %d, and has appended the rest, so this one has "+
+		"appended nothing. --restart appends all of this input", m.unit(), m.Skipped+1)
 }
 
 // beginning continues a summary if the first lines are left out.

@@ -106,7 +106,7 @@ func (l *loader) passOverMark(ctx context.Context) error {
 		lines = lines[:min(int64(len(lines)), m.Lines-l.passed.lines)]
 		l.pass(lines, l.passed.with(lines))
 	}
-	if m.appended() > 0 && m.Digest != l.passed.sum() {
+	if (m.appended() > 0 || m.Ended) && m.Digest != l.passed.sum() {
 		return l.errChanged()
 	}
 	m.Digest = l.passed.sum()
@@ -150,17 +150,25 @@ func (l *loader) checkAppended(ctx context.Context) error {
 // stream in order to load it again, or a retention has done its work.
 func (l *loader) checkEmptied(ctx context.Context) error {
 	m := l.mark
-	if !m.Ended || len(m.Runs) == 0 || !l.claim.CanRead {
+	if !m.Ended || len(m.Runs) == 0 {
 		return nil
 	}
-	last := m.Runs[len(m.Runs)-1].span()
-	last.First = last.Last
-	if _, trimmed, err := l.session.Count(ctx, last); err != nil || trimmed == 0 {
+	if trimmed, err := l.isTrimmed(ctx, m.Runs[len(m.Runs)-1].lastEntry()); err != nil || !trimmed {
 		return err
 	}
 	return conflict("an earlier run has appended %ss %d to %d of the input, and stream %s has been trimmed or emptied "+
 		"since.\n%s appends them again; %s leaves them out", m.unit(), m.Skipped+1, m.Lines, l.claim.Name,
 		m.flagsToBegin(m.Skipped+1), m.flagsToBegin(m.Lines+1))
+}
+
+func (l *loader) isTrimmed(ctx context.Context, entry int64) (trimmed bool, err error) {
+	if l.claim.CanRead {
+		_, n, err := l.session.Count(ctx, appender.Span{First: entry, Last: entry})
+		return n > 0, err
+	}
+	const query = "SELECT count(*) > 0 FROM walle.streams WHERE stream_id = $1::bigint AND first_entry_id > $2::bigint"
+	err = l.appender.Conn.QueryRow(ctx, query, l.claim.ID, entry).Scan(&trimmed)
+	return trimmed, err
 }
 
 // checkSurvivors is checkAppended after a recovery, which keeps a prefix of the stream. Other writers may have

@@ -170,7 +170,7 @@ func (r *run) copyStreams(ctx context.Context, list []state.StreamDump,
 		previous := known[c.key()]
 		err := r.cluster.Do(ctx, func() error { return c.copyAll(ctx) })
 		if err == nil {
-			err = c.keepTrimmed(ctx, previous)
+			err = c.followTrim(ctx, previous)
 		} else if (hasCode(err, ioError) || hasCode(err, dataCorrupted)) && c.copyLocal(ctx, previous) {
 			err = nil
 		}

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"context"
 	"time"
 
 	"github.com/walle-log/walle/replication"
@@ -19,4 +20,17 @@ type cutoff struct {
 
 func (c cutoff) includes(key streamKey, e *replication.Entry) bool {
 	return e.ID <= c.tails[key] || e.AppendedAt <= c.began.UnixMicro()
+}
+
+// followTrim deals with a trim since the run began. previous may be nil.
+//
+// If the backup lacks the trimmed entries, it cannot have the stream as of the cutoff. A writer may have trimmed them because
+// a later snapshot has replaced them, so the stream is then read to its end. A retention depends on no later entry.
+func (c *copier) followTrim(ctx context.Context, previous *stream) error {
+	err := c.keepTrimmed(ctx, previous)
+	if err != nil || c.Base.ID <= c.run.bases[c.key()] || c.RetentionMS > 0 || c.RetentionBytes > 0 {
+		return err
+	}
+	c.run.cutoff.tails[c.key()] = streamEnd
+	return c.run.cluster.Do(ctx, func() error { return c.copyAll(ctx) })
 }

@@ -27,6 +27,28 @@ func TestOneMoment(t *testing.T) {
 	second.wantStreams("orders 1-2, payments 1-2")
 }
 
+// A writer appends a snapshot during a run, and trims what that replaces. The backup must have one of the two.
+func TestSnapshotDuringRun(t *testing.T) {
+	t.Parallel()
+	n, dir := startNode(t), t.TempDir()
+	n.fill("first", 1)
+	n.fill("saved", 2)
+	n.backup(dir)
+	n.fill("first", 1)
+	n.fill("unsaved", 2)
+	must(t, n.newRun(during(dir, "put", streamsPrefix, func() {
+		n.fill("first", 1)
+		for _, name := range []string{"saved", "unsaved"} {
+			n.fill(name, 1)
+			n.exec("TRIM STREAM " + name + " TO 3")
+		}
+	})).backup(t.Context()))
+	target := startNode(t)
+	target.restore(dir)
+	target.wantStreams("first 1-2, saved 1-2, unsaved 3-3")
+	target.want("SELECT "+entryColumns+" FROM unsaved", n.query("SELECT "+entryColumns+" FROM unsaved"))
+}
+
 // An entry that was acknowledged before a run belongs to it, even if its writer's clock was ahead.
 func TestCutoffDespiteClocks(t *testing.T) {
 	began, key := time.Now(), streamKey{id: 1}

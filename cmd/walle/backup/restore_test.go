@@ -91,7 +91,7 @@ func TestOwnerRestoresGrants(t *testing.T) {
 	n, dir := startNode(t), t.TempDir()
 	n.exec("CREATE USER deployer", "CREATE USER api", "GRANT CREATE ON SCHEMA public TO deployer, api", "SET ROLE deployer",
 		"CREATE TABLE payments (id int)", "GRANT SELECT ON payments TO api", "CREATE CONSUMER mailer ON payments",
-		"GRANT USAGE ON CONSUMER mailer TO api")
+		"GRANT USAGE ON CONSUMER mailer TO api, PUBLIC")
 	const access = "SELECT pg_get_userbyid(relowner), relacl, grantees FROM pg_class, walle.consumers WHERE relname = 'payments'"
 	before := n.query(access)
 	n.backup(dir)

@@ -77,7 +77,9 @@ func (r *restore) checkRoles(j *job) error {
 func (r *restore) checkConsumerRoles(o consumer) error {
 	access := rights.AccessDump{Owner: o.Owner}
 	for _, role := range o.Grantees {
-		access.ACL = append(access.ACL, rights.ItemDump{Grantee: role, Grantor: o.Owner})
+		if role != "public" { // no role can have that name
+			access.ACL = append(access.ACL, rights.ItemDump{Grantee: role, Grantor: o.Owner})
+		}
 	}
 	if err := r.roles.check(access); err != nil && !r.noRoles {
 		return fmt.Errorf("consumer %q: %w", o.Name, err)

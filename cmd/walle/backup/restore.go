@@ -186,7 +186,11 @@ func (r *restore) compare(ctx context.Context, j *job, existing streamKey) error
 
 func (r *restore) restoreStream(ctx context.Context, j *job) error {
 	if j.needsConsent {
-		return fmt.Errorf("%s. To restore it all the same, run the command again with --stream %s", j.warning, shown(j.as))
+		flags := "--stream " + shown(j.as)
+		if r.withRoles {
+			flags += " in place of --roles"
+		}
+		return fmt.Errorf("%s. To restore it all the same, run the command again with %s", j.warning, flags)
 	}
 	if err := r.checkRoles(j); err != nil {
 		return err

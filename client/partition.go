@@ -87,7 +87,7 @@ func (p *partition) open() error {
 		return err
 	}
 	if d.hasRetention {
-		p.logRetention()
+		return p.stream.errRetention()
 	}
 	if err := p.machine.tieTo(d.last.Stream); err != nil {
 		return err

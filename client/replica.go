@@ -100,7 +100,7 @@ func (r *Replica) open(ctx context.Context, create bool) error {
 		if err := r.stream.ensureBytes(conn, false); err != nil {
 			return err
 		}
-		if err := r.warnOfRetention(conn); err != nil {
+		if err := r.stream.refuseRetention(conn); err != nil {
 			return err
 		}
 		id, err := r.stream.identify(conn)
@@ -169,22 +169,21 @@ func (s stream) ensureBytes(conn *conn, create bool) error {
 	return err
 }
 
-// warnOfRetention warns if retention may trim the stream. That is no error, since snapshots may be frequent enough.
-func (r *Replica) warnOfRetention(conn *conn) error {
-	found, err := conn.query(
-		"SELECT name FROM walle.streams WHERE name = $1 AND (retention_ms > 0 OR retention_bytes > 0)", r.stream)
+// refuseRetention fails if the stream has a retention.
+func (s stream) refuseRetention(conn *conn) error {
+	found, err := conn.query("SELECT name FROM walle.streams WHERE name = $1 AND (retention_ms > 0 OR retention_bytes > 0)", s)
 	if hasCode(err, codeNoColumn) { // a release without retention
 		return nil
 	}
 	if err == nil && found.row != nil {
-		r.logRetention()
+		return s.errRetention()
 	}
 	return err
 }
 
-func (r *Replica) logRetention() {
-	r.client.log().Warn("walle: retention may trim the only snapshot of the state; use ALTER STREAM … "+
-		"RESET (retention, retention_bytes)", "stream", string(r.stream))
+func (s stream) errRetention() error {
+	return fmt.Errorf("stream %q has a retention, which could delete the only snapshot of the state. "+
+		"Run ALTER STREAM %s RESET (retention, retention_bytes)", string(s), s.sql())
 }
 
 // Close stops the replica, and resigns if it leads. No function of the state runs afterwards. It returns the error that

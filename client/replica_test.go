@@ -1,12 +1,10 @@
 package client_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"strings"
 	"sync"
 	"testing"
@@ -334,27 +332,26 @@ func TestFailingState(t *testing.T) {
 	f.fails(r.Close(), nil, "cannot digest it")
 }
 
-// TestReplicateWarnsOfRetention fails if nothing tells a program that retention may delete its state.
-func TestReplicateWarnsOfRetention(t *testing.T) {
+// TestReplicateRefusesRetention fails if a program starts on a stream whose retention may delete its state.
+func TestReplicateRefusesRetention(t *testing.T) {
 	f := newFixture(t)
-	for _, step := range []struct {
-		change string
-		warns  bool
-	}{
-		{"SET (retention = '7d')", true},
-		{"RESET (retention, retention_bytes)", false},
-		{"SET (retention_bytes = '1GB') FORCE", true},
-	} {
-		f.exec("ALTER STREAM %s " + step.change)
-		var log bytes.Buffer
-		c := f.client()
-		c.Logger = slog.New(slog.NewTextHandler(&log, nil))
-		r, err := c.Replicate(t.Context(), f.stream, new(text).state(), client.Options{})
+	const reset = "RESET (retention, retention_bytes)"
+	for _, limit := range []string{"retention = '7d'", "retention_bytes = '1GB'"} {
+		f.exec("ALTER STREAM %s SET (" + limit + ") FORCE")
+		_, err := f.client().Replicate(f.ctx, f.stream, new(text).state(), client.Options{})
+		f.fails(err, nil, reset)
+
+		all, err := f.client().ReplicatePartitions(f.ctx, f.stream, nil, client.Options{Create: true})
+		f.ok(err)
+		r, err := all.Add(f.stream, new(text).state())
+		f.ok(err)
+		<-r.Context().Done()
+		f.fails(context.Cause(r.Context()), nil, reset)
+
+		f.exec("ALTER STREAM %s " + reset)
+		r, err = f.client().Replicate(f.ctx, f.stream, new(text).state(), client.Options{})
 		f.ok(err)
 		f.ok(r.Close())
-		if strings.Contains(log.String(), "retention may trim") != step.warns {
-			t.Errorf("after %s, the log has %q", step.change, &log)
-		}
 	}
 }
 

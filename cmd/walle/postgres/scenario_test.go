@@ -92,6 +92,11 @@ func TestBadInput_Slow(t *testing.T) {
 		a.start().refuses("was not written by")
 		d.admin("DROP STREAM " + stream)
 	}
+	for _, stream := range []string{"$s", "$s_backups"} {
+		d.admin("ALTER STREAM " + stream + " SET (retention = '7d')")
+		a.start().refuses("RESET (retention, retention_bytes)")
+		d.admin("ALTER STREAM " + stream + " RESET (retention, retention_bytes)")
+	}
 	a.start("-c", "Synchronous-Commit=off").refuses("has to set synchronous_commit itself")
 	d.run("/bin/mkdir", "-p", filepath.Join(a.data, "photos"))
 	a.start().refuses("neither empty nor a data directory")

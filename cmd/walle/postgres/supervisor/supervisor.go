@@ -114,6 +114,9 @@ func (s *supervisor) supervise(ctx context.Context, r roster.Roster) error {
 	if err := s.awaitCluster(ctx, s.ledger.Prepare); err != nil {
 		return err
 	}
+	if err := s.Admin.CheckRetention(ctx); err != nil {
+		return err
+	}
 	if err := r.Prepare(ctx); err != nil {
 		return err
 	}

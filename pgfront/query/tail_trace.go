@@ -60,7 +60,8 @@ func (t *tracer) plan(p planNode, filters bool) (row []sources) {
 	exprs, as := rowExpressionsOf(p), role{filters: filters, required: true}
 	switch n := p.(type) {
 	case *scanNode:
-		if row, exprs = columnsOf(n), n.conditions(); n.follow { // its bounds of entry_id are its start and end
+		row, exprs = columnsOf(n), n.conditions()
+		if n.follow { // its bounds of entry_id are its start and end
 			exprs = n.filter
 		}
 	case *readNode:

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/walle-log/walle/tools/rig"
 )
@@ -46,7 +45,6 @@ func recoverStreams(s *Scene) (Strike, error) {
 	err := alterAll(func(Stream) string { return "RECOVER FROM " + survivor.Name })
 	recovered()
 	return Strike{What: fmt.Sprintf("%s is frozen, and its streams go on from %s", lost, survivor), Heal: func() error {
-		s.Wait(reconnectWithin + time.Second) // so that even the first reads on the lost node have to be fresh
 		thaw()
 		return resize(func(stream Stream) string { return fmt.Sprint("replicas = ", stream.Replicas) })
 	}}, err

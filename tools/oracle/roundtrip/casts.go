@@ -57,21 +57,15 @@ var narrowerTypes = map[string]string{
 	"timestamp": "date", "timestamptz": "date", "float8": "float4", "numeric": "float8",
 }
 
-// insertTwice uses the parameters of one row in WHERE too, as narrower types. Unless the select list has casts, the
-// uses want different types, which PostgreSQL refuses.
-func insertTwice(casts bool) statementsFunc {
-	return func(t *trip, b batch) []statement {
-		items, conditions := make([]string, len(b.columns)), []string{"true"}
-		for i, c := range b.columns {
-			items[i] = fmt.Sprint("$", i+1)
-			if narrower := narrowerTypes[c.typ.sql]; narrower != "" {
-				conditions = append(conditions, fmt.Sprintf("%s::%s IS NULL", items[i], narrower))
-			}
-			if casts {
-				items[i] += "::" + c.typ.sql
-			}
+// insertTwice uses the parameters of one row in WHERE too, as narrower types.
+func insertTwice(t *trip, b batch) []statement {
+	items, conditions := make([]string, len(b.columns)), []string{"true"}
+	for i, c := range b.columns {
+		items[i] = fmt.Sprintf("$%d::%s", i+1, c.typ.sql)
+		if narrower := narrowerTypes[c.typ.sql]; narrower != "" {
+			conditions = append(conditions, fmt.Sprintf("$%d::%s IS NULL", i+1, narrower))
 		}
-		query := " SELECT " + strings.Join(items, ", ") + " WHERE " + strings.Join(conditions, " OR ")
-		return t.inserting(t.into(b.columns)+query, b.rows[0]...)
 	}
+	query := " SELECT " + strings.Join(items, ", ") + " WHERE " + strings.Join(conditions, " OR ")
+	return t.inserting(t.into(b.columns)+query, b.rows[0]...)
 }

@@ -77,7 +77,7 @@ func TestSizes_Slow(t *testing.T) {
 			if longtest.Wanted() || s.cost() <= 5000 {
 				c.waysOut = shuffled(d, site.waysOut(k, s.cost()))[:2]
 			}
-			if !testing.Short() || slices.Contains([]string{"maxRows", "copyGroupBytes"}, b.constant) {
+			if !testing.Short() || slices.Contains([]string{"maxRows", "copyChunkBytes"}, b.constant) {
 				cases = append(cases, c)
 			}
 		}
@@ -95,8 +95,6 @@ func reaching(d dice, cfg Config, b boundary) (kind, *wayIn) {
 		prefix = "walle load"
 	case b.constant == "maxQueuedRows":
 		fits, prefix = kind.isClaimed, "INSERT"
-	case strings.HasPrefix(b.constant, "copyGroup"):
-		fits = func(k kind) bool { return !k.table }
 	}
 	k := pick(d, filtered(kinds, fits)...)
 	return k, pick(d, filtered(cfg.waysIn(k, 1), func(w *wayIn) bool { return strings.HasPrefix(w.name, prefix) && w.gives == someColumns })...)

@@ -27,7 +27,7 @@ var rowBoundaries = []boundary{
 	{"pgfront/query/relation", "batchValues", 1024},
 	{"cmd/walle/load", "fillRows", 2000},
 	{"pgfront", "maxRows", 4096}, // of a draw from a counter
-	{"pgfront", "copyGroupRows", 8192},
+	{"pgfront", "copyChunkRows", 8192},
 	{"engine", "maxPageEntries", 8192},
 	{"cmd/walle/outbox", "maxBatchRows", 8192},
 	{"pgfront", "batchMax", 10_000},
@@ -43,7 +43,7 @@ var byteBoundaries = []boundary{
 	{"pgfront/wire", "bufferSize", 64 << 10},
 	{"engine", "maxFollowPageBytes", 128 << 10},
 	{"engine", "maxPageBytes", 256 << 10},
-	{"pgfront", "copyGroupBytes", 512 << 10},
+	{"pgfront", "copyChunkBytes", 512 << 10},
 	{"archive/object", "FrameBytes", 512 << 10},
 	{"engine/restore", "importBatch", 1 << 20},
 	{"cmd/walle/outbox", "maxBatchBytes", 1 << 20},

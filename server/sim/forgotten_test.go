@@ -140,8 +140,11 @@ func TestMemberOlderThanHistory_Slow(t *testing.T) {
 				s.host(5).slowCopies(0)
 				s.host(9).slowCopies(0)
 				trim := engine.TrimRequest{Stream: id, Config: s.stream().Config, First: test.first}
-				_, _ = s.on(9).engine.Trim(s.withTimeout(), trim) // within a gap, it takes effect only later
+				_, _ = s.on(9).engine.Trim(s.withTimeout(), trim) // within a gap, it stops short
 				s.start(7, 8)
+				s.elapse(time.Minute)
+				_, err := s.on(9).engine.Trim(s.withTimeout(), trim)
+				s.must(err)
 				s.wantSettled(id, test.entries)
 			})
 		})

@@ -51,13 +51,12 @@ func differencesOf(t *testing.T, script string) (list differences) {
 	return list
 }
 
-// cut removes the records that do not run, and reports whether there are any.
-func (list differences) cut(script *sqltests.Script) bool {
+// cut removes the records that do not run.
+func (list differences) cut(script *sqltests.Script) {
 	i := slices.IndexFunc(list, func(d difference) bool { return d.isLast })
 	if i >= 0 {
 		script.Records = slices.DeleteFunc(script.Records, func(r sqltests.Record) bool { return r.Line > list[i].line })
 	}
-	return i >= 0
 }
 
 // unlisted returns the problems that the list does not excuse. The test fails if it has one that the script has not.

@@ -109,7 +109,8 @@ func runScripts(t *testing.T, target sqltests.Target, names []string, rewritten 
 				t.Skip(reason)
 			}
 			target, known := target, differencesOf(t, name)
-			leavesObjects := known.cut(script)
+			known.cut(script)
+			leavesObjects := len(known) > 0
 			switch empty := script.NeedsEmptyDatabase() && dsns == nil; {
 			case empty && target.System == "postgresql":
 				target = oracle(t).Target(target.Protocol)

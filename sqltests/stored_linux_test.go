@@ -37,10 +37,7 @@ func TestStoredData(t *testing.T) {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			n := newStoredNode(t)
-			stored, err := zip.OpenReader(filepath.Join(storedDir, release+".zip"))
-			noError(t, err)
-			defer stored.Close()
-			noError(t, os.CopyFS(n.dir, stored))
+			unzipStored(t, release, n.dir)
 
 			n.start()
 			n.runScript("upgraded")
@@ -85,22 +82,33 @@ func TestStoreRelease(t *testing.T) {
 	n.start()
 	n.runScript("last.write")
 	n.Kill()
+	zipStored(t, *storeRelease, n.dir)
+}
 
-	file, err := os.Create(filepath.Join(storedDir, *storeRelease+".zip"))
+func unzipStored(t *testing.T, name, dir string) {
+	stored, err := zip.OpenReader(filepath.Join(storedDir, name+".zip"))
+	noError(t, err)
+	defer stored.Close()
+	noError(t, os.CopyFS(dir, stored))
+}
+
+func zipStored(t *testing.T, name, dir string) {
+	file, err := os.Create(filepath.Join(storedDir, name+".zip"))
 	noError(t, err)
 	packed := zip.NewWriter(file)
-	noError(t, packed.AddFS(os.DirFS(n.dir)))
+	noError(t, packed.AddFS(os.DirFS(dir)))
 	noError(t, packed.Close())
 	noError(t, file.Close())
 }
 
-// A storedNode is a cluster of one node whose files can move. It runs in dir, and names them relative to that.
+// A storedNode is a node whose files can move. It runs in dir, and names them relative to that.
 type storedNode struct {
 	*launch.Node
 	t   *testing.T
 	dir string
 }
 
+// newStoredNode returns a cluster of one node.
 func newStoredNode(t *testing.T) storedNode {
 	c := launch.Cluster{Program: walleBinary(t), Dir: t.TempDir()}
 	nodes, err := c.Add(1)
@@ -124,11 +132,19 @@ func (n storedNode) connect(ctx context.Context, _ int) (sqltests.Session, error
 
 // start returns when the node accepts sessions.
 func (n storedNode) start() {
+	n.launch()
+	n.awaitSessions()
+}
+
+func (n storedNode) launch() {
 	cmd := n.Command()
 	cmd.Dir = n.dir
 	var err error
 	n.Process, err = launch.Start(cmd, n.Log)
 	noError(n.t, err)
+}
+
+func (n storedNode) awaitSessions() {
 	ctx, cancel := context.WithTimeout(n.t.Context(), time.Minute)
 	defer cancel()
 	noError(n.t, n.Await(ctx, func(ctx context.Context) error {

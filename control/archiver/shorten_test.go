@@ -194,3 +194,25 @@ func TestTrimFromBeforeUpgrade_Slow(t *testing.T) {
 		f.wantObjects("13-20")
 	})
 }
+
+// Release 0.7 kept the whole object in which a trim ends. A scrub must find it, and replace it.
+func TestSplitObjectIsFound_Slow(t *testing.T) {
+	longtest.Slow(t)
+	run(t, 1, func(t *testing.T, f *fixture) {
+		f.evict(20)
+		name := f.objects()[1]
+		whole, err := f.store.Get(f.Ctx, name)
+		f.must(err)
+		f.sweep(13)
+		f.hide("/entries/")
+		f.must(f.store.Put(f.Ctx, name, whole))
+		f.wantObjects("11-20")
+		f.emptyCache()
+		f.wantFrom(13)
+		<-time.After(150 * time.Second) // two scrubs
+		f.Ctx = t.Context()             // the fixture's own has expired
+		f.wantObjects("13-20")
+		f.emptyCache()
+		f.wantFrom(13)
+	})
+}

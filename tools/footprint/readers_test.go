@@ -23,6 +23,7 @@ func (tr *trial) follow(settings map[string]string, r reader) {
 	var read atomic.Int64
 	var running sync.WaitGroup
 	ctx, fail := context.WithCancelCause(tr.ctx)
+	tr.t.Cleanup(func() { fail(nil) })
 	for i, table := range tr.tableNames() {
 		conn := tr.connect(i+1, settings)
 		running.Go(func() { fail(fmt.Errorf("the reader of %s has ended: %w", table, r(ctx, conn, table, &read))) })

@@ -26,7 +26,6 @@ import (
 	"github.com/walle-log/walle/pgfront/slots"
 	"github.com/walle-log/walle/pgfront/socket"
 	"github.com/walle-log/walle/pgfront/wire"
-	"github.com/walle-log/walle/replication"
 )
 
 // session is the conversation with one client. Its goroutine owns all fields, unless they say otherwise.
@@ -42,8 +41,6 @@ type session struct {
 	access         access.Session
 	audit          auditTrail
 	meter          meter
-
-	warnedOfExpiry []replication.StreamID // see checkTrimmedVersions
 
 	released     releasedClient
 	toldVersions toldVersions
@@ -87,8 +84,7 @@ type session struct {
 	// skipping: after an error, messages are passed over up to the Sync.
 	skipping bool
 
-	readLong          bool // a long message has arrived since the session last waited
-	toldOfBackslashes bool // see noteBackslashes
+	readLong bool // a long message has arrived since the session last waited
 
 	watch     watch
 	unlimited unlimitedWaits

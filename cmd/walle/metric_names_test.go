@@ -63,9 +63,12 @@ func (w *watched) wantDocumented(page string) {
 	}
 }
 
+// notMetrics are a package, a table, and a removed metric that the upgrade notes name.
+var notMetrics = []string{"walle_client", "walle_hidden_streams", "walle_hazards_total"}
+
 // isOtherName reports whether a name in a text is that of an object in SQL or the prefix of a setting, and not of a metric.
 func isOtherName(text, name string) bool {
-	return name == "walle_client" || slices.ContainsFunc([]string{"SERVER ", "SCHEMA ", "SUBSCRIPTION ", "ROLE "}, func(keyword string) bool {
+	return slices.Contains(notMetrics, name) || slices.ContainsFunc([]string{"SERVER ", "SCHEMA ", "SUBSCRIPTION ", "ROLE "}, func(keyword string) bool {
 		return strings.Contains(text, keyword+name)
 	})
 }

@@ -234,3 +234,18 @@ func TestCopyBeyondTemporaryFiles(t *testing.T) {
 		wantPrefix(t, conn, "s", 0)
 	})
 }
+
+// Rows that are chunks by themselves, empty ones too, must keep their bytes and their places.
+func TestCopyOfLargeRows(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		conn := serve(t, 1).connect(0)
+		exec(t, conn, "CREATE STREAM s WITH (writers = 'any')")
+		for _, size := range []int{600_000, 9_000_000} {
+			large := strings.Repeat("x", size) + "\n"
+			if err := beginCopy(t, conn, "s", "\n"+large+"a\nbc\n")(large); err != nil {
+				t.Fatal(err)
+			}
+		}
+		eventually(t, conn, "{0,600000,1,2,600000,0,9000000,1,2,9000000}", "SELECT array_agg(length(data) ORDER BY entry_id)::text FROM s")
+	})
+}

@@ -285,10 +285,11 @@ func (in *copyIn) row(ctx context.Context, fields [][]byte) (err error) {
 	return in.add(payload)
 }
 
-// add adds an entry to the group. If the group has a chunk's worth of rows, they first go to the spool.
+// add adds an entry to the group. If the group has a chunk's worth of rows, they first go to the spool. A large entry
+// follows at once, since the next one may need its memory.
 func (in *copyIn) add(payload []byte) error {
 	g := in.group
-	if in.spool != nil && !g.empty() && (g.bytes+len(payload) > copyChunkBytes || len(g.payloads) == copyChunkRows) {
+	if in.spool != nil && (g.bytes+len(payload) > copyChunkBytes || len(g.payloads) == copyChunkRows) {
 		if err := in.spoolGroup(); err != nil {
 			return err
 		}
@@ -297,16 +298,20 @@ func (in *copyIn) add(payload []byte) error {
 		return err
 	}
 	g.noteGenerated(in.plan.given.identifier(nil))
+	if in.spool != nil && g.bytes > copyChunkBytes {
+		return in.spoolGroup()
+	}
 	return nil
 }
 
 // spoolGroup moves the group's rows to the spool. Its witness stays, since the first row of any chunk can be one.
 func (in *copyIn) spoolGroup() error {
 	g := in.group
-	if err := in.mayAppend(); err != nil {
+	if err := in.mayAppend(); err != nil || g.empty() {
 		return err
 	}
 	err := in.spool.write(g.payloads)
+	in.session.tx.rowsKept.Release()
 	clear(g.payloads)
 	g.payloads, g.bytes, g.spooled = g.payloads[:0], 0, in.spool.rows
 	return err

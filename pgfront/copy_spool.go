@@ -27,7 +27,7 @@ type copySpool struct {
 	largestChunk int
 }
 
-// copyChunk is some entries, each behind its length.
+// copyChunk is some entries, each behind its length. A single one has no length, so a large one need not be copied.
 type copyChunk struct {
 	tempfile.Extent
 	rows int
@@ -40,13 +40,16 @@ func newCopySpool(s *session) *copySpool {
 
 // write adds a chunk.
 func (sp *copySpool) write(payloads [][]byte) error {
-	data := sp.buffer[:0]
-	for _, p := range payloads {
-		data = append(binary.AppendUvarint(data, uint64(len(p))), p...)
-		sp.bytes += len(p)
-	}
-	if cap(data) <= 2*copyChunkBytes {
+	data := payloads[0]
+	if len(payloads) > 1 {
+		data = sp.buffer[:0]
+		for _, p := range payloads {
+			data = append(binary.AppendUvarint(data, uint64(len(p))), p...)
+		}
 		sp.buffer = data
+	}
+	for _, p := range payloads {
+		sp.bytes += len(p)
 	}
 	e, err := sp.file.Write(data)
 	sp.chunks = append(sp.chunks, copyChunk{e, len(payloads)})
@@ -57,8 +60,8 @@ func (sp *copySpool) write(payloads [][]byte) error {
 // read returns the entries of a chunk, which the caller owns.
 func (sp *copySpool) read(c copyChunk) ([][]byte, error) {
 	data, err := sp.file.Read(c.Extent, nil)
-	if err != nil {
-		return nil, err
+	if err != nil || c.rows == 1 {
+		return [][]byte{data}, err
 	}
 	payloads := make([][]byte, c.rows)
 	for i := range payloads {

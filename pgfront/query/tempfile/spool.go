@@ -26,7 +26,7 @@ func NewSpool(space *Space, limit int64) *Spool { return &Spool{file: NewFile(sp
 // Write adds data to the end of the file.
 func (s *Spool) Write(data []byte) (Extent, error) {
 	e, f := Extent{at: s.size, Size: int32(len(data)), sum: crc32.Checksum(data, castagnoli)}, s.file
-	for f.blocks*BlockSize < e.at+int64(e.Size) {
+	for f.file == nil || f.blocks*BlockSize < e.at+int64(e.Size) {
 		if err := f.grow(); err != nil {
 			return e, err
 		}
@@ -42,7 +42,7 @@ func (s *Spool) Write(data []byte) (Extent, error) {
 
 // Read returns what Write was given. It uses buf if that is large enough.
 func (s *Spool) Read(e Extent, buf []byte) ([]byte, error) {
-	if cap(buf) < int(e.Size) {
+	if buf == nil || cap(buf) < int(e.Size) {
 		buf = make([]byte, e.Size)
 	}
 	buf = buf[:e.Size]

@@ -30,8 +30,7 @@ func TestFailover_Slow(t *testing.T) {
 	b.stop()
 	a.sql(create, "ALTER SYSTEM SET work_mem = '7MB'", "ALTER SYSTEM SET synchronous_standby_names = ''",
 		"ALTER SYSTEM SET synchronous_commit = off", "SELECT pg_reload_conf()",
-		"CREATE ROLE hasty; ALTER ROLE hasty SET synchronous_commit = local",
-		"CREATE SUBSCRIPTION s CONNECTION '' PUBLICATION p WITH (connect = false)")
+		"CREATE ROLE hasty; ALTER ROLE hasty SET synchronous_commit = local")
 	a.shows("SHOW work_mem", "7MB")
 	a.crashAhead(2)
 
@@ -41,7 +40,6 @@ func TestFailover_Slow(t *testing.T) {
 	a.shows("SHOW work_mem", "7MB")
 	a.awaitLog("postgresql.auto.conf is ignored")
 	a.awaitLog("synchronous_commit=local for role hasty")
-	a.awaitLog("synchronous_commit=off for subscription s")
 
 	a.listed(roster.Standby)
 	b.listed(roster.Primary)

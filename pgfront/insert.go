@@ -207,7 +207,7 @@ func (p *insertPlan) run(ctx context.Context, args []query.Value) (*result, erro
 		return nil, err
 	}
 	if p.rowTypes != nil {
-		if err := confirmRowTypes(ctx, s, p.rowTypes); err != nil {
+		if err := confirmRowTypes(ctx, p); err != nil {
 			return nil, err
 		}
 	} else if p.wholeRow && len(s.tx.group.payloads) == 0 { // once for a transaction

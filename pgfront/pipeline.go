@@ -10,6 +10,7 @@ import (
 	"github.com/walle-log/walle/pgfront/socket"
 	"github.com/walle-log/walle/pgfront/wire"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/sequencer"
 )
 
 // After an append to a shared stream has failed, those that the client has sent without knowing of it must fail too
@@ -98,6 +99,24 @@ func (p *pipeline) mayGiveID(g *group) error {
 	return pgerror.Newf(pgerrcode.SerializationFailure, "an earlier append of this pipeline has failed").
 		WithDetail("Stream \"%s\" has other data at its entry_id, or has trimmed that entry, so this row may follow a gap.", g.desc().Name).
 		WithHint(nothingAppended + "Read all answers and the new entries, then decide what to append.")
+}
+
+// confirmFor runs confirm, which asks other nodes for the columns that a plan needs. If the plan appends to a shared stream,
+// a failure counts as one of that append.
+func (p *pipeline) confirmFor(plan statementPlan, confirm func() error) error {
+	insert, ok := plan.(*insertPlan)
+	if !ok || !insert.desc.Shared {
+		return confirm()
+	}
+	p.shared.open(&insert.desc)
+	if p.shared.sequencer.Failed() {
+		return insert.session.server.explainShared(&insert.desc, nil, sequencer.ErrBehind)
+	}
+	err := confirm()
+	if err != nil {
+		p.shared.sequencer.Abandon()
+	}
+	return err
 }
 
 // hasWaited reports whether the client may have read all answers before it sent the request that begins.

@@ -93,7 +93,7 @@ func (s *session) beginStep(ctx context.Context) (end func()) {
 // checkAtStart, the caller finds out whether the streams have changed on another node.
 func (s *session) refresh(p *prepared, checkAtStart bool) error {
 	if p.names.needsFreshColumns() && !checkAtStart {
-		if _, err := p.names.confirm(lookupTimeout, p.deps); err != nil {
+		if err := s.confirmColumns(p, p.deps); err != nil {
 			return err
 		}
 	} else if p.names.wantsFreshNames() {

@@ -87,8 +87,15 @@ func (s *session) catchUp(p *prepared) error {
 	if len(unconfirmed) == 0 {
 		return nil
 	}
-	_, err := p.names.confirm(lookupTimeout, unconfirmed)
-	return err
+	return s.confirmColumns(p, unconfirmed)
+}
+
+// confirmColumns returns an error unless this node knows all changes of some of a statement's streams.
+func (s *session) confirmColumns(p *prepared, deps []dependency) error {
+	return s.pipeline.confirmFor(p.audited().plan, func() error {
+		_, err := p.names.confirm(lookupTimeout, deps)
+		return err
+	})
 }
 
 func (s *session) targetsOf(deps []dependency) (targets []engine.Target) {

@@ -21,11 +21,16 @@ func checkRowTypes(s *session) error {
 
 // confirmRowTypes is the same for an INSERT. What that stores lasts, so it does not go on without an answer,
 // whatever read_consistency says. A transaction asks once: in PostgreSQL, a later ALTER would wait for its end.
-func confirmRowTypes(ctx context.Context, s *session, deps []dependency) error {
+func confirmRowTypes(ctx context.Context, p *insertPlan) error {
+	s, deps := p.session, p.rowTypes
 	now := resolver{session: s}
 	unconfirmed := slices.DeleteFunc(slices.Clone(deps), func(d dependency) bool { return slices.Contains(s.tx.rowTypes, d.id) })
 	if len(unconfirmed) > 0 && !s.server.cfg.Engine.Ends.ConfirmDefinitions(ctx, s.targetsOf(unconfirmed)...) {
-		if _, err := now.confirm(s.settings.AppendTimeout(), unconfirmed); err != nil {
+		err := s.pipeline.confirmFor(p, func() error {
+			_, err := now.confirm(s.settings.AppendTimeout(), unconfirmed)
+			return err
+		})
+		if err != nil {
 			return err
 		}
 	}

@@ -43,8 +43,8 @@ func TestSerializableWithoutBlock_Slow(t *testing.T) {
 	}
 }
 
-// TestLastEntry_Slow fails if a client can get the id of an earlier request, which may be another client's, without a warning,
-// or is warned more than once.
+// TestLastEntry_Slow fails if lastval() or walle.last_entry_id is wrong or comes with a warning, or if DISCARD leaves the id
+// to the session's next client.
 func TestLastEntry_Slow(t *testing.T) {
 	longtest.Slow(t)
 	t.Parallel()
@@ -63,7 +63,7 @@ func TestLastEntry_Slow(t *testing.T) {
 	const skipped = "BEGIN; INSERT INTO orders VALUES ('a') ON CONFLICT (id) DO NOTHING; COMMIT; "
 	for _, step := range []struct{ sql, want string }{
 		{"BEGIN; INSERT INTO orders VALUES ('a'), ('b'); COMMIT; SELECT lastval()", `2, reported "2", 0 warnings`},
-		{"SELECT lastval() FROM generate_series(1, 3)", `2, reported "2", 1 warnings`},
+		{"SELECT lastval() FROM generate_series(1, 3)", `2, reported "2", 0 warnings`},
 		{skipped + "SELECT currval('orders_entry_id_seq')", `2, reported "", 0 warnings`},
 	} {
 		warnings = 0

@@ -77,15 +77,21 @@ func testClaim(t *testing.T, conn *pgx.Conn) {
 		Stream, Writer           string
 		Term, Tail, Lease, Valid int64
 	}
+	run := func(sql string) {
+		err := conn.QueryRow(t.Context(), sql).Scan(&claim.Stream, &claim.Term, &claim.Writer, &claim.Tail, &claim.Lease, &claim.Valid)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if claim.Stream != "app" || claim.Term != 1 || claim.Writer != "app-1" || claim.Tail != 0 || claim.Lease != 2000 {
+			t.Errorf("%s: %+v", sql, claim)
+		}
+	}
+	run("CLAIM STREAM app WITH (writer = 'app-1')")
+	if claim.Valid != 0 {
+		t.Errorf("a claim that ends with its session is valid for %d ms, want 0", claim.Valid)
+	}
 	sent := time.Now()
-	err := conn.QueryRow(t.Context(), "CLAIM STREAM app WITH (writer = 'app-1')").
-		Scan(&claim.Stream, &claim.Term, &claim.Writer, &claim.Tail, &claim.Lease, &claim.Valid)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if claim.Stream != "app" || claim.Term != 1 || claim.Writer != "app-1" || claim.Tail != 0 || claim.Lease != 2000 {
-		t.Errorf("claimed %+v", claim)
-	}
+	run("RENEW STREAM app")
 	// It counts from before the statement was sent; of the lease three quarters may be trusted.
 	if most := 1500 + time.Since(sent).Milliseconds(); claim.Valid < 1 || claim.Valid > most {
 		t.Errorf("the claim is valid for %d ms of a lease of 2000, want at most %d", claim.Valid, most)

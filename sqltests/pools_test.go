@@ -55,7 +55,7 @@ func testPgBouncer(t *testing.T, c *sqltests.Cluster) {
 	const claim = "CLAIM STREAM pooled_leader NOWAIT WITH (renew = 'client')"
 	mustExec(t, one, "CREATE STREAM pooled_leader WITH (lease = '1h')", claim)
 	_, err = two.Exec(t.Context(), claim)
-	wantCode(t, "the claim of a second client in the same session", err, "55P03")
+	wantCode(t, "the claim of a second client in the same session", err, "55006")
 
 	t.Run("walle.read with JDBC", func(t *testing.T) {
 		application(t, append(java(t), "testdata/jdbc/Follow.java", "jdbc:postgresql://"+c.Addr(1)+"/walle?user=app",

@@ -251,12 +251,13 @@ func (s subscriptions) recvlogical() {
 		out, err := exec.CommandContext(s.Context(), filepath.Join(s.server.Programs(), program), args...).CombinedOutput()
 		return string(out), err
 	}
-	mustExec(s, s.walle, "CREATE STREAM notes (note text)", "CLAIM STREAM notes", "INSERT INTO notes VALUES ('one'), ('two')")
+	mustExec(s, s.walle, "CREATE STREAM notes (note text)", "CLAIM STREAM notes", "INSERT INTO notes VALUES ('one')",
+		"INSERT INTO notes VALUES ('two'), ('three')")
 	for _, c := range [][2]string{
 		{"--slot notes --create-slot --endpos 0/1F", `^BEGIN 1\ntable public.notes: INSERT: entry_id\[bigint\]:1 .* note\[text\]:'one'\nCOMMIT 1\n$`},
-		{"--slot notes --endpos 0/2F -o include-xids=off", `^BEGIN\n.*'two'\nCOMMIT\n$`},
-		{"--slot raw --create-slot --plugin pgoutput --endpos 0/2F -o proto_version=1 -o publication_names=notes",
-			`(?s)^B.*\nR.*notes.*\nI.*one\nC.*\nB.*\nI.*two\nC`},
+		{"--slot notes --endpos 0/3F -o include-xids=off", `^BEGIN\n.*'two'\n.*'three'\nCOMMIT\n$`},
+		{"--slot raw --create-slot --plugin pgoutput --endpos 0/3F -o proto_version=1 -o publication_names=notes",
+			`(?s)^B.*\nR.*notes.*\nI.*one\nC.*\nB.*\nI.*two\nI.*three\nC`},
 	} {
 		file := filepath.Join(s.TempDir(), "out")
 		said, err := run("pg_recvlogical", append(strings.Fields(c[0]), "--start", "--no-loop", "--file", file)...)
@@ -264,9 +265,9 @@ func (s subscriptions) recvlogical() {
 			s.Errorf("pg_recvlogical %s: %v %s\n%q", c[0], err, said, out)
 		}
 	}
-	timed := "--slot notes --startpos 0/1F --endpos 0/2F -o include-timestamp --start --no-loop --file -"
+	timed := "--slot notes --startpos 0/1F --endpos 0/3F -o include-timestamp --start --no-loop --file -"
 	said, err := run("pg_recvlogical", strings.Fields(timed)...)
-	if err != nil || strings.Contains(said, "'two'") || !strings.Contains(said, "WARNING:  a COMMIT line's position") {
+	if err != nil || said != "" { // an earlier position goes on at the slot
 		s.Errorf("pg_recvlogical %s: %v %s", timed, err, said)
 	}
 	if said, err := run("pg_recvlogical", "--slot", "raw", "--drop-slot"); err != nil {

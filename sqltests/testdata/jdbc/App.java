@@ -144,16 +144,18 @@ public class App {
     static void replication(Connection c, String url) throws SQLException {
         c.createStatement().execute("CREATE STREAM feed_jdbc (word text)");
         c.createStatement().execute("CLAIM STREAM feed_jdbc; INSERT INTO feed_jdbc VALUES ('one'), ('two')");
+        c.createStatement().execute("INSERT INTO feed_jdbc VALUES ('three')");
         try (Connection r = DriverManager.getConnection(url + "&replication=database&assumeMinServerVersion=10&preferQueryMode=simple")) {
             var api = r.unwrap(PGConnection.class).getReplicationAPI();
             api.createReplicationSlot().logical().withSlotName("jdbc").withOutputPlugin("pgoutput").make();
-            for (String word : List.of("one", "two")) {
+            for (List<String> group : List.of(List.of("one", "two"), List.of("three"))) {
+                var words = group.iterator();
                 var stream = api.replicationStream().logical().withSlotName("jdbc")
                     .withSlotOption("proto_version", 1).withSlotOption("publication_names", "feed_jdbc").start();
-                for (char kind : "BRIC".toCharArray()) {
+                for (char kind : ("BR" + "I".repeat(group.size()) + "C").toCharArray()) {
                     String message = java.nio.charset.StandardCharsets.ISO_8859_1.decode(stream.read()).toString();
                     equal(message.charAt(0), kind);
-                    equal(message.endsWith(word), kind == 'I');
+                    if (kind == 'I') equal(message.endsWith(words.next()), true);
                 }
                 stream.setFlushedLSN(stream.getLastReceiveLSN());
                 stream.forceUpdateStatus();

@@ -11,10 +11,10 @@ class Statements(Scene):
     async def test_execute_returns_warnings(self):
         self.create()
         result = await self.aio.execute(
-            f"SET strict = off; INSERT INTO {self.name} VALUES (7) ON CONFLICT DO NOTHING; SELECT 1 AS one"
+            f"SET strict = off; INSERT INTO {self.name} VALUES (7); COMMIT; SELECT 1 AS one"
         )
         self.assertEqual(result.rows, [{"one": 1}])
-        self.assertEqual(["ON CONFLICT" in warning.message for warning in result.warnings], [True])
+        self.assertEqual(["no transaction" in warning.message for warning in result.warnings], [True])
         self.assertEqual((await self.aio.execute("SHOW strict")).rows, [{"strict": "on"}])
         self.assertRaisesRegex(walle.Error, "no COMMIT", self.sql, "BEGIN; INSERT INTO @ VALUES (8)")
         self.assertEqual(self.sql("SELECT n FROM @"), [(7,)])

@@ -156,9 +156,9 @@ func TestCopyThatHasBegun(t *testing.T) {
 		s := serve(t, 3)
 		writer, other := s.connect(0), s.connect(0)
 		s.nodes.Separate(roundTrip)
-		interrupt := func(statement string) error {
-			exec(t, other, "DROP TABLE IF EXISTS s", "CREATE TABLE s (n int PRIMARY KEY)")
-			end, done := beginCopy(t, writer, "s", numberLines(1, 100_000)), make(chan error)
+		interrupt := func(columns, statement string) error {
+			exec(t, other, "DROP TABLE IF EXISTS s", "CREATE TABLE s "+columns)
+			end, done := beginCopy(t, writer, "s (n)", numberLines(1, 100_000)), make(chan error)
 			go func() { done <- end("") }()
 			for hasRows := false; !hasRows; <-time.After(roundTrip / 2) {
 				if err := other.QueryRow(t.Context(), "SELECT EXISTS (SELECT FROM s)").Scan(&hasRows); err != nil {
@@ -168,12 +168,18 @@ func TestCopyThatHasBegun(t *testing.T) {
 			exec(t, other, statement)
 			return <-done
 		}
-		if err := interrupt("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query LIKE 'COPY%'"); err != nil {
+		columns := "(n int, padding text DEFAULT repeat('.', 1000))" // so that groups have to wait for those in flight
+		if testing.Short() {
+			columns = "(n int PRIMARY KEY)"
+		}
+		const cancel = "SELECT 1 / count(*) FROM pg_stat_activity WHERE CASE WHEN query LIKE 'COPY%' THEN pg_cancel_backend(pid) END"
+		if err := interrupt(columns, cancel); err != nil {
 			t.Fatal(err)
 		}
 		wantPrefix(t, other, "s", 100_000)
 
-		told := wantCopyError(t, interrupt("INSERT INTO s VALUES (100000)"), "08007", "The first 98304 of the 100000 rows are in the stream")
+		err := interrupt("(n int PRIMARY KEY)", "INSERT INTO s VALUES (100000)")
+		told := wantCopyError(t, err, "08007", "The first 98304 of the 100000 rows are in the stream")
 		if told.DataTypeName != "rows_appended=98304 rows_unknown=0" || !strings.Contains(told.Detail, "23505") {
 			t.Errorf("the error is %#v", told)
 		}

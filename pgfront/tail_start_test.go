@@ -187,6 +187,7 @@ func TestListedKeysKeepUp(t *testing.T) {
 			writer, reader := tailScene(t)
 			exec(t, writer, "CREATE TABLE known (n bigint PRIMARY KEY)", "INSERT INTO known SELECT generate_series(1, 3000)")
 			exec(t, reader, "BEGIN", "DECLARE c CURSOR FOR "+query)
+			exec(t, writer, "INSERT INTO s SELECT generate_series(5, 3000)") // so many that the join stops looking rows up
 			for id := 2; id <= 4; id++ {
 				exec(t, writer, fmt.Sprintf("INSERT INTO done VALUES (%d)", id), fmt.Sprintf("INSERT INTO s VALUES (%d)", id))
 				wantFetched(t, reader, id)

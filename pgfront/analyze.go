@@ -6,11 +6,11 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/pgcatalog"
-	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/pgcatalog"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/relation"
 )
 
 // planAnalyze plans ANALYZE, which only checks its names: the planner takes its estimates from the log and its indexes.

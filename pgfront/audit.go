@@ -10,8 +10,8 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/access"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // The audit trail says who has logged in or was refused, and who has changed what others can find or may do. Its lines

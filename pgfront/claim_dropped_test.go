@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine/enginetest"
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // A session that claims a stream for each job must not keep the claims of dropped ones, however those have ended. It must

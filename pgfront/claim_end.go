@@ -13,7 +13,7 @@ import (
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/claiming"
 	"github.com/walle-log/walle/pgfront/cluster"
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // WarnDetached is claiming.Session's.

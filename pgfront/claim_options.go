@@ -13,10 +13,10 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/admin"
 	"github.com/walle-log/walle/pgfront/claiming"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // planClaim plans CLAIM, whose options may be parameters.

@@ -20,7 +20,7 @@ import (
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/access"
 	"github.com/walle-log/walle/pgfront/cluster"
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -8,9 +8,9 @@ import (
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 
 	"github.com/walle-log/walle/pgfront/admin"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // clause is an expression in one of WALLE's own statements.

@@ -5,9 +5,9 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/reading"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/relation"
 	"github.com/walle-log/walle/replication"
 )
 

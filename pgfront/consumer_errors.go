@@ -11,7 +11,7 @@ import (
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/replication"
 )
 

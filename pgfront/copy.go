@@ -11,13 +11,13 @@ import (
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/pgfront/copyformat"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/reading"
-	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/copyformat"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/relation"
+	"github.com/walle-log/walle/query/rowcodec"
 )
 
 // copyPlan is COPY. It talks to the client itself, so it has transfer in place of run.

@@ -3,11 +3,11 @@ package pgfront
 import (
 	"context"
 
-	"github.com/walle-log/walle/pgfront/copyformat"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/memory"
-	"github.com/walle-log/walle/pgfront/rowcodec"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/copyformat"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/memory"
+	"github.com/walle-log/walle/query/rowcodec"
 )
 
 // columnsIn makes entries of the rows that COPY reads for a stream with columns.

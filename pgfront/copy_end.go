@@ -8,7 +8,7 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/keycheck"
-	"github.com/walle-log/walle/pgfront/query/memory"
+	"github.com/walle-log/walle/query/memory"
 )
 
 // A COPY appends nothing until all its input has arrived and passed its checks. Rows that fit the transaction's group

@@ -9,10 +9,10 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/pgfront/copyformat"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/copyformat"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // A file may have another form than the options of COPY say: other delimiters, or a line with the

@@ -13,12 +13,12 @@ import (
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/internal/turn"
-	"github.com/walle-log/walle/pgfront/copyformat"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/copyformat"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/rowcodec"
 )
 
 // copyFrom takes the rows that the client sends. copy_end.go says what becomes of them.

@@ -6,9 +6,9 @@ import (
 	"sync"
 
 	"github.com/walle-log/walle/internal/turn"
-	"github.com/walle-log/walle/pgfront/copyformat"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/copyformat"
+	"github.com/walle-log/walle/query/datum"
 )
 
 // copyTo sends the rows of a query as CopyData, one message a row.

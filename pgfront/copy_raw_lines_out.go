@@ -6,10 +6,10 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/pgfront/copyformat"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/copyformat"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // rawLine sends a row in the format lines. What would not be read back as it is

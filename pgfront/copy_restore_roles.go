@@ -9,10 +9,10 @@ import (
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/pgfront/admin"
-	"github.com/walle-log/walle/pgfront/copyformat"
 	"github.com/walle-log/walle/pgfront/password"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/copyformat"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // COPY walle.restore_roles FROM STDIN (FORMAT binary) takes one row with a rights.Dump as JSON, and restores its roles

@@ -6,8 +6,8 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/tempfile"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/tempfile"
 )
 
 // A COPY spools its rows, and later appends them, in chunks of at most so many bytes or rows. A larger row is a chunk by

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // A drained node is about to be stopped, so it has no writers. Sessions with a claim end as they do at a shutdown:

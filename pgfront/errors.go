@@ -18,8 +18,8 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/internal/size"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/pgcatalog"
+	"github.com/walle-log/walle/query/pgcatalog"
+	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/replication"
 )
 

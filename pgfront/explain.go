@@ -8,11 +8,11 @@ import (
 
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/internal/plural"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // explainPlan is EXPLAIN of a query or an INSERT.

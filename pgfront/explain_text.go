@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
 )
 
 // explanation is an answer of EXPLAIN.

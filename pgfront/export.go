@@ -1,8 +1,8 @@
 package pgfront
 
 import (
-	"github.com/walle-log/walle/pgfront/query/pgcatalog"
-	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/query/pgcatalog"
+	"github.com/walle-log/walle/query/relation"
 )
 
 // exportVersion shows pg_dump the version of a table with the option key. Nothing else in a dump orders the rows of a key.

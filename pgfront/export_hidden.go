@@ -8,11 +8,11 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/pgcatalog"
-	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/rowrule"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/pgcatalog"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/relation"
 )
 
 // pg_dump lists all tables, chooses among them by itself, and then locks those that it will dump. In PostgreSQL, the

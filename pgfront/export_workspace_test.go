@@ -1,6 +1,6 @@
 package pgfront
 
-import "github.com/walle-log/walle/pgfront/query/memory"
+import "github.com/walle-log/walle/query/memory"
 
 // Workspaces returns how many long statements hold a workspace.
 func (s *Server) Workspaces() (n int64) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/pgfront"
-	"github.com/walle-log/walle/pgfront/query/tempfile"
+	"github.com/walle-log/walle/query/tempfile"
 )
 
 // idleQueries each keep some megabytes after their first row.

@@ -5,9 +5,9 @@ import (
 	"context"
 	"slices"
 
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/reading"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // An INSERT draws the numbers of many rows at once, after it has computed their values. PostgreSQL draws them one at a

@@ -8,8 +8,8 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/quote"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/sequencer"
 )
 

@@ -2,7 +2,7 @@ package pgfront
 
 import (
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/query"
 )
 
 // The usual append is a prepared INSERT that runs again and again under one claim. With a statement for each of hundreds

@@ -7,8 +7,8 @@ import (
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // givenVersions is what an INSERT says of the versions that its rows must get.

@@ -8,9 +8,9 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/admin"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // kind is a row of the table in statements.go: all that a session knows of a kind of statement.

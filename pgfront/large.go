@@ -7,9 +7,9 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // longestMessage has room for a group whose entries are written in hexadecimal digits.

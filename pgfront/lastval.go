@@ -5,8 +5,8 @@ import (
 	"context"
 	"strconv"
 
-	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/replication"
 )
 

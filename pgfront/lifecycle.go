@@ -13,8 +13,8 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/internal/turn"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/memory"
+	"github.com/walle-log/walle/query/memory"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // lifecycle is what a session does at the moment, and whether it has to end. Other goroutines

@@ -16,9 +16,9 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/pgfront/access"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // listener waits for the commits of one stream, or for changes of its writer, on behalf of LISTEN.

@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"github.com/walle-log/walle/catalog/rights"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/relation"
 )
 
 // planLock plans the statement with which pg_dump announces its reads. It gives what a SELECT gives here: it checks

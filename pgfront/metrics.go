@@ -9,8 +9,8 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/claiming"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/sequencer"
 )
 

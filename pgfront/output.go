@@ -12,13 +12,13 @@ import (
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/pgfront/outbox"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/pgfront/socket"
 	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/memory"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // output gathers a session's messages, and hands them to its outbox. The session's goroutine owns it.

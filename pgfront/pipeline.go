@@ -6,9 +6,9 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/socket"
 	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/sequencer"
 )

@@ -6,10 +6,10 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // statementPlan is a statement that has been looked up in the catalog and given types.

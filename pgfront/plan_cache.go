@@ -3,8 +3,8 @@ package pgfront
 import (
 	"encoding/binary"
 
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/memory"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/memory"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -7,10 +7,10 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/memory"
 )
 
 // Drivers such as psycopg2 write parameters into the text of a simple query. The plan cache takes them out again, and runs

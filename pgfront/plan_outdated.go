@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/relation"
 )
 
 // A plan is made with this node's catalog, which may lack an ALTER that another node has acknowledged. The members of a

@@ -6,12 +6,12 @@ import (
 	"unsafe"
 
 	"github.com/walle-log/walle/internal/deepsize"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/builtins"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/reading"
-	"github.com/walle-log/walle/pgfront/rowcodec"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/builtins"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/relation"
+	"github.com/walle-log/walle/query/rowcodec"
 )
 
 // A plan is priced by what it holds. Its text says little: SELECT * has a node for each column of its stream.

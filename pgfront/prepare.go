@@ -8,10 +8,10 @@ import (
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 
 	"github.com/walle-log/walle/internal/turn"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // prepare runs PREPARE: what it names is what Parse would.

@@ -10,9 +10,9 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/internal/beat"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/pgfront/socket"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // A client that gets no answer closes its connection, and later sends its rows to another node. What it has sent to this

@@ -3,10 +3,10 @@ package pgfront
 import (
 	"context"
 
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/reading"
-	"github.com/walle-log/walle/pgfront/rowcodec"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/relation"
+	"github.com/walle-log/walle/query/rowcodec"
 )
 
 // readingBuffer implements reading.Buffer.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/reading"
+	"github.com/walle-log/walle/query/relation"
 )
 
 func newReadingNode(s *Server) *reading.Node {

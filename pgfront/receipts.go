@@ -9,10 +9,10 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer/dispatch"
 	"github.com/walle-log/walle/consumer/queue"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -6,9 +6,9 @@ import (
 	"math"
 
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/relation"
 )
 
 // backupCountersDesc is walle.backup_counters, which serves walle backup like walle.backup_catalog. It has a row for each

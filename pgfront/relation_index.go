@@ -7,8 +7,8 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/index"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/reading"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // openIndexes has the node build its indexes. They take their turns in the name of no role.

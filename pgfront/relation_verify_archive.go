@@ -8,8 +8,8 @@ import (
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/scrub"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/relation"
 )
 
 // verifyArchiveRelation is what this node finds out about the archived entries of a stream, object by object:

@@ -11,10 +11,10 @@ import (
 	"github.com/jackc/pgproto3/v2"
 
 	"github.com/walle-log/walle/pgfront/logical"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/settings"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // subscriber is a client that has connected with replication=database. Beside SQL it may send replication commands, each

@@ -6,10 +6,10 @@ import (
 
 	"github.com/jackc/pgproto3/v2"
 
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
 	"github.com/walle-log/walle/sequencer"
 )
 

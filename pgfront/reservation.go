@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/memory"
 )
 
 // reservation is the memory that a session has borrowed for its current large message or row.

@@ -4,14 +4,14 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/pgcatalog"
-	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/rowrule"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/pgfront/system"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/pgcatalog"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/relation"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/reading"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // A node's copy of the catalog may lag behind. This file decides when a plan needs a fresh one.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/internal/turn"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/relation"
 )
 
 // result is what a statement has come to.

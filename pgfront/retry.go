@@ -6,7 +6,7 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	rowformat "github.com/walle-log/walle/internal/row"
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -5,9 +5,9 @@ import (
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/internal/turn"
-	"github.com/walle-log/walle/pgfront/query/memory"
-	"github.com/walle-log/walle/pgfront/query/tempfile"
 	"github.com/walle-log/walle/pgfront/settings"
+	"github.com/walle-log/walle/query/memory"
+	"github.com/walle-log/walle/query/tempfile"
 )
 
 // roleShare is what the sessions of one role use of this node, so that the role cannot take all of it. The role that

@@ -4,10 +4,10 @@ import (
 	"context"
 	"encoding/binary"
 
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/memory"
 )
 
 // rowEncoder encodes rows for a client. One goroutine at a time uses it.

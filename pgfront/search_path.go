@@ -7,9 +7,9 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/internal/quote"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/pgcatalog"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/pgcatalog"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // All streams are in schema public. A session that keeps public out of its search_path, such as a tenant's or a test's,

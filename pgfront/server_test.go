@@ -24,7 +24,7 @@ import (
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/pgfront"
-	"github.com/walle-log/walle/pgfront/query/tempfile"
+	"github.com/walle-log/walle/query/tempfile"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/sequencer"
 )

@@ -5,9 +5,9 @@ import (
 	"context"
 
 	"github.com/walle-log/walle/monitor/usage"
-	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/query/memory"
 )
 
 // A driver's executemany sends hundreds of INSERTs without waiting for their results. If each of them waited for its

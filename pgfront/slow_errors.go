@@ -12,7 +12,7 @@ import (
 	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/cluster"
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/engine/enginetest"
-	"github.com/walle-log/walle/pgfront/query/pgdata"
+	"github.com/walle-log/walle/query/pgdata"
 )
 
 // TestSettingsAtStart fails where a connection string that PostgreSQL takes is refused: each setting

@@ -10,9 +10,9 @@ import (
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/settings"
+	"github.com/walle-log/walle/query/memory"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // Operators ask the relations of schema walle what is wrong, and take no rows for good news. So these relations use a

@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/admin"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // The catalog has no transactions, but most tools create their tables in one. So a block accepts the statements that only

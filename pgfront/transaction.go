@@ -10,11 +10,11 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/memory"
+	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -14,11 +14,11 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/admin"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/replication"
 )
 

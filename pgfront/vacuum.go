@@ -13,8 +13,8 @@ import (
 	"github.com/walle-log/walle/control/purge"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/internal/size"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // vacuumFull runs VACUUM FULL, which purges all nodes.

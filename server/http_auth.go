@@ -12,7 +12,7 @@ import (
 	"github.com/walle-log/walle/certs"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/login"
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // forMonitors admits nodes, and roles that may log in and have the rights of pg_monitor. With --accept-insecure it admits

@@ -14,7 +14,7 @@ import (
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/monitor/cutoff"
 	"github.com/walle-log/walle/pgfront"
-	"github.com/walle-log/walle/pgfront/query/tempfile"
+	"github.com/walle-log/walle/query/tempfile"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/server/budget"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/internal/client"
 	"github.com/walle-log/walle/tools/longtest"
 )
 

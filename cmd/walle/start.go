@@ -11,7 +11,7 @@ import (
 
 	"github.com/walle-log/walle/engine/clock"
 	"github.com/walle-log/walle/pgfront"
-	"github.com/walle-log/walle/pgfront/query/builtins"
+	"github.com/walle-log/walle/query/builtins"
 	"github.com/walle-log/walle/server"
 )
 

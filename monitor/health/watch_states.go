@@ -81,7 +81,7 @@ func sampleState(ctx context.Context, e *engine.Engine, req engine.ReadRequest) 
 	return s
 }
 
-// isOfState recognizes the stored formats of docs/internals/client.md and of cmd/walle/postgres/ledger. The bytes fe and ff
+// isOfState recognizes the stored formats of docs/internals/client.md and of failover/ledger. The bytes fe and ff
 // count only alone, because they also begin JPEG and UTF-16.
 func isOfState(data []byte) bool {
 	isReplicated := len(data) > 0 && data[0] >= 0xf8 && (data[0] <= 0xfd || len(data) == 1)

@@ -10,9 +10,9 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/activity"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/relation"
 	"github.com/walle-log/walle/replication"
 )
 

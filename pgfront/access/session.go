@@ -8,8 +8,8 @@ import (
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/pgfront/login"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/settings"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // Session says in whose name a session acts, and what it may do (permission.go). The session's goroutine owns it.

@@ -16,8 +16,8 @@ import (
 
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 func isArchiveOption(opt sql.Option) bool {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/archive/timeline"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // AdoptArchiveStmt is ADOPT ARCHIVE [FORCE].

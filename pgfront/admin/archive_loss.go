@@ -13,8 +13,8 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/cluster"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/replication"
 )
 

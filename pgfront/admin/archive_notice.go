@@ -10,7 +10,7 @@ import (
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // noticeRelocation says what becomes of the objects at the archive's previous locations.

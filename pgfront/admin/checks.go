@@ -14,12 +14,12 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/internal/turn"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/pgcatalog"
-	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/pgfront/rowrule"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/pgcatalog"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/rowcodec"
 	"github.com/walle-log/walle/replication"
 )
 

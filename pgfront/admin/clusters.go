@@ -14,8 +14,8 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/login"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // CREATE, ALTER and DROP CLUSTER give names to clusters. To a client, each is a database.

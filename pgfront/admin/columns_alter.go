@@ -8,11 +8,11 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/quote"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/pgfront/rowrule"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/rowcodec"
 )
 
 // redefineColumns carries out an ALTER STREAM that drops or alters columns, and may add some too.

@@ -15,8 +15,8 @@ import (
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/definition"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -5,8 +5,8 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // CreateExtension answers as PostgreSQL does for an extension that is installed. Migrations expect a new database to lack

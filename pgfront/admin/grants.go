@@ -8,9 +8,9 @@ import (
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/pgfront/login"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/pgcatalog"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/pgcatalog"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // GRANT and REVOKE on objects, and what else changes who may do what with them.

@@ -10,10 +10,10 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/pgcatalog"
-	"github.com/walle-log/walle/pgfront/query/syntax"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/pgcatalog"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/syntax"
 )
 
 // CreateIndex runs CREATE INDEX. It returns once the catalog has the index, which the members then build.

@@ -15,7 +15,7 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/cluster"
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -15,10 +15,10 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/size"
 	"github.com/walle-log/walle/internal/units"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // flagOption reads a boolean. The name alone means true, as for a table's options in PostgreSQL.

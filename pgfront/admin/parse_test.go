@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // TestParse fails if a statement about nodes or clusters is read as another one, or a mistake in it is misplaced.

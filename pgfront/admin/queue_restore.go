@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/consumer/dispatch"
 	"github.com/walle-log/walle/internal/quote"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/replication"
 )
 

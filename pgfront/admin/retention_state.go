@@ -8,7 +8,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/monitor/health"
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // checkKeepsState refuses a new limit on a stream of client.Replicate or of walle postgres. These programs trim up to their

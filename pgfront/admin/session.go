@@ -6,9 +6,9 @@ import (
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/cluster"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // alteration is what the options of a statement ask for. CREATE alters the defaults.

@@ -11,9 +11,9 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/definition"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/rowcodec"
 )
 
 // CreateStream runs CREATE [OR ALTER] STREAM and TABLE.

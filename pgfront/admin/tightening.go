@@ -9,9 +9,9 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/rowcodec"
 	"github.com/walle-log/walle/replication"
 )
 

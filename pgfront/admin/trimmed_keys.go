@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // A key that has lost all its entries begins again at version 1. So a stream whose keys have histories needs the option

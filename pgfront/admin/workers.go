@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/quote"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // WaitMax is the longest timeout, delay or wait of a worker.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/quote"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/rowcodec"
 )
 
 // compareColumns matches the stated columns with the present ones by their names.

@@ -10,7 +10,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/internal/size"
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query/datum"
 )
 
 // subject is the stated or the present definition of a stream or a consumer.

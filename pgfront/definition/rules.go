@@ -7,8 +7,8 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/quote"
-	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/rowrule"
+	"github.com/walle-log/walle/query/datum"
 )
 
 var serialTypes = map[datum.OID]string{datum.Int2OID: "smallserial", datum.Int4OID: "serial", datum.Int8OID: "bigserial"}

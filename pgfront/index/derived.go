@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/pgfront/query/pgcatalog"
-	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/query/pgcatalog"
+	"github.com/walle-log/walle/query/relation"
 )
 
 // withDerived returns the indexes that the catalog has, followed by the one that a table derives from its unique key.

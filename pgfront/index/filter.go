@@ -5,8 +5,8 @@ import (
 
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/keys/segment"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/relation"
 	"github.com/walle-log/walle/replication"
 )
 

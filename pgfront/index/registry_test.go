@@ -4,9 +4,9 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/keys/segment"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/relation"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query/datum"
 )
 
 // TestValues: hashes and ranks agree with comparisons, and stay those that the files of this revision have.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/turn"
-	"github.com/walle-log/walle/pgfront/query/tempfile"
+	"github.com/walle-log/walle/query/tempfile"
 )
 
 const (

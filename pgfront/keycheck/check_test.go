@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/pgfront/query/tempfile"
+	"github.com/walle-log/walle/query/tempfile"
 )
 
 // Rows get their keys' next versions, but for a few. The check must find the first of those, also if its partitions are

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/tools/fuzztest"
 )
 

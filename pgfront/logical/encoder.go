@@ -2,7 +2,7 @@ package logical
 
 import (
 	"github.com/walle-log/walle/internal/borrowed"
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query/datum"
 	"github.com/walle-log/walle/replication"
 )
 

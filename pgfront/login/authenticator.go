@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/certs"
 	"github.com/walle-log/walle/internal/turn"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/socket"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // Config is what an Authenticator is made of. All fields are required, unless they say otherwise.

@@ -6,7 +6,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/rights"
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // MaintenanceDatabase is where pgAdmin, DBeaver and others connect first, to list the databases. It is another name

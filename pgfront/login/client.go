@@ -8,9 +8,9 @@ import (
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/certs"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/socket"
 	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // Client is a connection that has logged in, and waits for Welcome or Refuse. Its read deadline is still that of the

@@ -9,7 +9,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/pgfront/password"
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // A client of the HTTP port gets no session and no slot. Otherwise the rules are the same: a role that is locked out

@@ -7,9 +7,9 @@ import (
 	"github.com/jackc/pgproto3/v2"
 
 	"github.com/walle-log/walle/certs"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/socket"
 	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // Pending is a connection whose client has not logged in yet. One goroutine uses it.

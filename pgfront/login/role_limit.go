@@ -6,7 +6,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/rights"
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // roleCounts counts the clients of each role on this node, for CONNECTION LIMIT.

@@ -15,8 +15,8 @@ import (
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/pgfront/password"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // The SASL mechanisms. The second one binds the password to the TLS connection: a third party between client and

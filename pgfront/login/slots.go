@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/rights"
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // slots limits the number of connections, including those that have sent nothing yet. Each takes a file descriptor,

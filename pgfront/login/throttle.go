@@ -13,7 +13,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // throttle slows down clients that guess passwords. After some failures, everybody who tries the same role from the

@@ -8,8 +8,8 @@ import (
 	"io"
 
 	"github.com/walle-log/walle/certs"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/socket"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 const (

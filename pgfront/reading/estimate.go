@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/query/relation"
 )
 
 // Candidates is relation.Log's. It leaves errors to the scan.

@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/query/relation"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -9,10 +9,10 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/pgfront/index"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/relation"
-	"github.com/walle-log/walle/pgfront/rowcodec"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/relation"
+	"github.com/walle-log/walle/query/rowcodec"
 )
 
 // HasIndex is relation.Indexed's. The index knows only committed entries of replicas, so local reads scan.

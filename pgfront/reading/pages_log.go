@@ -11,7 +11,7 @@ import (
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/pgfront/access"
 	"github.com/walle-log/walle/pgfront/paging"
-	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/query/relation"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -8,9 +8,9 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/borrowed"
 	"github.com/walle-log/walle/pgfront/paging"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/relation"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/query/relation"
 )
 
 // pinner finds out which streams some names mean, and pins them.

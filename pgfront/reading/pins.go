@@ -6,8 +6,8 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/cut"
-	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/settings"
+	"github.com/walle-log/walle/query/memory"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/keys"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/relation"
 	"github.com/walle-log/walle/replication"
 )
 

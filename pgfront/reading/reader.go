@@ -11,10 +11,10 @@ import (
 	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/pgfront/access"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/memory"
-	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/settings"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/memory"
+	"github.com/walle-log/walle/query/relation"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/sequencer"
 )

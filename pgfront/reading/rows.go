@@ -7,10 +7,10 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/borrowed"
 	"github.com/walle-log/walle/pgfront/access"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/relation"
-	"github.com/walle-log/walle/pgfront/rowcodec"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/relation"
+	"github.com/walle-log/walle/query/rowcodec"
 	"github.com/walle-log/walle/replication"
 )
 

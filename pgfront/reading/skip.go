@@ -5,7 +5,7 @@ import (
 	"context"
 	"math"
 
-	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/query/relation"
 )
 
 // mustPassAll reports whether a scan may be that of a consumer, which may acknowledge only what its scans have passed.

@@ -10,8 +10,8 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/access"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/relation"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/cut"
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // acceptsSkew reports whether the session reads streams that may show different times.

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/relation"
 	"github.com/walle-log/walle/replication"
 )
 

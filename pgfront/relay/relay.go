@@ -19,8 +19,8 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/pgfront/login"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/socket"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // relay is one client whose session is on a node of another cluster.

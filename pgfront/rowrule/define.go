@@ -9,13 +9,13 @@ import (
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/relation"
-	"github.com/walle-log/walle/pgfront/query/syntax"
-	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/relation"
+	"github.com/walle-log/walle/query/rowcodec"
+	"github.com/walle-log/walle/query/syntax"
 )
 
 // DefineDefault checks an expression with the planner of its session, and returns it as the DefaultText of a column.

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
 )
 
 // A backup must not bring a rule that no statement could have made, or that changes the statements of a dump.

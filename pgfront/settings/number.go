@@ -11,7 +11,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // unit is one in which the number of a setting can be given.

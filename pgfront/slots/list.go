@@ -11,7 +11,7 @@ import (
 	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/logical"
-	"github.com/walle-log/walle/pgfront/query/pgcatalog"
+	"github.com/walle-log/walle/query/pgcatalog"
 )
 
 // statusTimeout is how long a list waits for the position of a slot.

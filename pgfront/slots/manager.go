@@ -24,8 +24,8 @@ import (
 	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/logical"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/pgfront/logical"
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // Client is a connection that can be put into copy mode.

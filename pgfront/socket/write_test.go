@@ -9,7 +9,7 @@ import (
 
 	"github.com/walle-log/walle/certs"
 	"github.com/walle-log/walle/certs/certstest"
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // securePair returns both ends of a connection with TLS.

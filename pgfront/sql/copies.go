@@ -3,7 +3,7 @@ package sql
 import (
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // maxNameParts bounds a dotted name.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // The refused texts are within all other limits, and would take PostgreSQL's parser to gigabytes.

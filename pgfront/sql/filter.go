@@ -1,6 +1,6 @@
 package sql
 
-import "github.com/walle-log/walle/pgfront/pgerror"
+import "github.com/walle-log/walle/query/pgerror"
 
 // Filter is WHERE column = constant, or WHERE column IN (constant, …).
 type Filter struct {

@@ -6,8 +6,8 @@ import (
 	"github.com/jackc/pgerrcode"
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/syntax"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/syntax"
 )
 
 // insert reads INSERT. What it cannot say in its own terms is a row of

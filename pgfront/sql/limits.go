@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // The parser for SQL is C in our process: a stack that overflows in it is the

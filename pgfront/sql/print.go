@@ -9,9 +9,9 @@ import (
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/overload"
-	"github.com/walle-log/walle/pgfront/query/syntax"
+	"github.com/walle-log/walle/query/overload"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/syntax"
 )
 
 // CutAtColumns prints an expression without parameters in a normal form, and in parentheses unless it is a column or a

@@ -3,7 +3,7 @@ package sql
 import (
 	"strings"
 
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // scanner cuts a query into tokens by PostgreSQL's lexical rules, with

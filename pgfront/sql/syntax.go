@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // OwnStatement is a statement that PostgreSQL's grammar does not have: a pointer to a struct that embeds a Source.

@@ -10,8 +10,8 @@ import (
 	"github.com/walle-log/walle/engine/scrub"
 	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/pgfront/cluster"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
 	"github.com/walle-log/walle/replication"
 )
 

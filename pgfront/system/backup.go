@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/relation"
 )
 
 var lastBackupDesc = relation.SystemDesc("last_backup", firstOID+85,

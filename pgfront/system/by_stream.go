@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/relation"
 )
 
 // streamTable is a system relation about streams, whose first column is the stream's name. Its rows

@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"github.com/walle-log/walle/pgfront/definition"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/relation"
 )
 
 var definitionsDesc = relation.SystemDesc("definitions", firstOID+60,

@@ -10,10 +10,10 @@ import (
 	"github.com/walle-log/walle/consumer/queue"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/cluster"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/memory"
-	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/memory"
+	"github.com/walle-log/walle/query/relation"
 )
 
 var deliveriesDesc = relation.SystemDesc("deliveries", firstOID+31,

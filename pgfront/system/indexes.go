@@ -7,9 +7,9 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/index"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/relation"
 )
 
 var indexesDesc = relation.SystemDesc("indexes", firstOID+80,

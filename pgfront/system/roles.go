@@ -7,10 +7,10 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/control/quota"
 	"github.com/walle-log/walle/monitor/usage"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/settings"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/relation"
 )
 
 var rolesDesc = relation.SystemDesc("roles", firstOID+10,

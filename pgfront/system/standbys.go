@@ -6,8 +6,8 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/pgfront/cluster"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
 )
 
 // standbysOf returns the columns standbys and standby_nodes; nulls if they cannot be found out.

@@ -7,9 +7,9 @@ import (
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/monitor/health"
 	"github.com/walle-log/walle/monitor/survival"
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/relation"
 )
 
 var survivalDesc = relation.SystemDesc("survival", firstOID+50,

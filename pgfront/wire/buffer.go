@@ -8,7 +8,7 @@ import (
 
 	"github.com/walle-log/walle/internal/borrowed"
 	"github.com/walle-log/walle/internal/idle"
-	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // Buffer gathers messages for a client. The zero value is empty. One goroutine

@@ -8,7 +8,7 @@ import (
 )
 
 // layers may import only those before them.
-var layers = []string{"internal", "certs", "replication", "engine", "catalog", "archive", "keys", "sequencer", "consumer", "control", "monitor", "pgfront", "server", "cmd"}
+var layers = []string{"internal", "certs", "replication", "engine", "catalog", "query", "archive", "keys", "sequencer", "consumer", "control", "monitor", "pgfront", "server", "failover", "cmd"}
 
 // forTests are the packages beside the layers that the product's tests may import.
 var forTests = []string{"sqltests", "sqltests/installed", "tools/fuzztest", "tools/longtest", "tools/partitiontest", "tools/rig/pgrig"}
@@ -16,18 +16,18 @@ var forTests = []string{"sqltests", "sqltests/installed", "tools/fuzztest", "too
 // homes are the only packages that may know a library.
 var homes = map[string][]string{
 	"google.golang.org/grpc":                  {"replication/grpcnet", "cmd"},
-	"google.golang.org/protobuf":              {"replication/grpcnet", "pgfront"}, // pg_query's trees are messages
+	"google.golang.org/protobuf":              {"replication/grpcnet", "query", "pgfront"}, // pg_query's trees are messages
 	"github.com/cockroachdb/pebble":           {"engine", "archive/place", "server", "cmd", "examples/kv"},
-	"github.com/pganalyze/pg_query_go":        {"pgfront"},
-	"github.com/jackc/pgerrcode":              {"pgfront"},
+	"github.com/pganalyze/pg_query_go":        {"query", "pgfront"},
+	"github.com/jackc/pgerrcode":              {"query", "pgfront"},
 	"github.com/jackc/pgproto3":               {"pgfront"},
-	"github.com/jackc/pgx":                    {"pgfront", "client", "internal/pghost", "cmd", "sqltests", "tools", "examples"},
+	"github.com/jackc/pgx":                    {"query", "pgfront", "client", "internal/pghost", "failover", "cmd", "sqltests", "tools", "examples"},
 	"github.com/spf13/cobra":                  {"cmd"},
 	"github.com/cockroachdb/datadriven":       {}, // tests only, as are the next
 	"github.com/anishathalye/porcupine":       {"tools"},
-	"github.com/prometheus/client_golang":     {"server", "monitor", "cmd/walle/postgres/supervisor", "cmd/walle/outbox"},
+	"github.com/prometheus/client_golang":     {"server", "monitor", "failover/supervisor", "cmd/walle/outbox"},
 	"github.com/HdrHistogram/hdrhistogram-go": {"cmd", "tools"},
-	"github.com/klauspost/compress":           {"archive/object", "cmd/walle/load", "cmd/walle/backup", "cmd/walle/postgres/ledger"},
+	"github.com/klauspost/compress":           {"archive/object", "cmd/walle/load", "cmd/walle/backup", "failover/ledger"},
 	"github.com/aws":                          {"archive/place", "internal/seaweedfs"},
 	"github.com/jackc/pglogrepl":              {}, // tests only
 	"github.com/johannesboyne/gofakes3":       {}, // tests only
@@ -47,7 +47,11 @@ func TestImportDirection(t *testing.T) {
 			switch {
 			case from >= 0 && to > from:
 				t.Errorf("%s imports %s: imports go %s", f.name, p, strings.Join(layers, " <- "))
-			case under(f.dir(), "cmd") && under(own, "client"):
+			case (under(f.dir(), "cmd") || under(f.dir(), "failover")) && under(own, "client"):
+			case under(f.dir(), "failover") && to > 0 && to < from && own != "engine/clock":
+				t.Errorf("%s imports %s: failover is a client, and reaches the nodes through SQL", f.name, p)
+			case to == layer("query") && from > to && from < layer("pgfront"):
+				t.Errorf("%s imports %s: the node knows no SQL", f.name, p)
 			case from >= 0 && to < 0 && !(f.test() && slices.Contains(forTests, own)):
 				t.Errorf("%s imports %s, which is not of the product", f.name, p)
 			case from < 0 && to >= 0 && under(f.dir(), "sqltests") && !under(own, "internal"):
@@ -91,14 +95,14 @@ func TestNoRowsDecodedByOldProtocol(t *testing.T) {
 	}
 }
 
-// queryLayers are the packages below pgfront/query, each above those that it may import.
-var queryLayers = []string{"pgdata", "datum", "memory", "tempfile", "tochar", "regex", "relation", "parallel",
-	"overload", "syntax", "pgcatalog", "builtins"}
+// queryLayers are the packages below query, each above those that it may import.
+var queryLayers = []string{"pgerror", "pgdata", "datum", "memory", "tempfile", "tochar", "regex", "relation", "parallel",
+	"overload", "syntax", "pgcatalog", "builtins", "rowcodec", "copyformat"}
 
-// TestQueryLayers fails where a package below pgfront/query imports one to its right in queryLayers, or package
+// TestQueryLayers fails where a package below query imports one to its right in queryLayers, or package
 // query itself, or where it is not in the list.
 func TestQueryLayers(t *testing.T) {
-	const query = "pgfront/query"
+	const query = "query"
 	place := func(dir string) int {
 		if dir == query {
 			return len(queryLayers)
@@ -120,6 +124,9 @@ func TestQueryLayers(t *testing.T) {
 		}
 	}
 }
+
+// speaksSQL reports whether a package belongs to the SQL engine or to the front.
+func speaksSQL(dir string) bool { return under(dir, "query") || under(dir, "pgfront") }
 
 // layer is the place of a package in layers, -1 for those beside them.
 func layer(dir string) int {

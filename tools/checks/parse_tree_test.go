@@ -70,14 +70,14 @@ var harmlessInQueries = map[string]string{
 // tree, but never at one of its fields. Queries share some nodes with other statements, so they are also checked alone.
 func TestParseTreeRead(t *testing.T) {
 	all, queries := newTreeUse(), newTreeUse()
-	from := fromExports(t, "./pgfront/...")
+	from := fromExports(t, "./pgfront/...", "./query/...")
 	for dir, files := range treeReaders(t) {
 		info := &types.Info{Selections: map[*ast.SelectorExpr]*types.Selection{}}
 		config := types.Config{Importer: from, FakeImportC: true, Error: func(error) {}} // files for other systems clash
 		_, _ = config.Check(dir, goFiles(t)[0].fset, files, info)
 		for _, file := range files {
 			all.addFile(file, info)
-			if under(dir, "pgfront/query") {
+			if under(dir, "query") {
 				queries.addFile(file, info)
 			}
 		}
@@ -112,7 +112,7 @@ func treeReaders(t *testing.T) map[string][]*ast.File {
 	t.Helper()
 	files, imports := map[string][]*ast.File{}, map[string]bool{}
 	for _, f := range goFiles(t) {
-		if !f.test() && under(f.dir(), "pgfront") && f.dir() != "pgfront/query/syntax" {
+		if !f.test() && speaksSQL(f.dir()) && f.dir() != "query/syntax" {
 			files[f.dir()] = append(files[f.dir()], f.ast)
 			imports[f.dir()] = imports[f.dir()] || slices.Contains(f.imports(), sqlParser)
 		}
@@ -123,9 +123,9 @@ func treeReaders(t *testing.T) map[string][]*ast.File {
 
 // fromExports imports some packages and their dependencies from the build cache. fromSource would compile the parser's
 // C code each time.
-func fromExports(t *testing.T, pattern string) types.Importer {
+func fromExports(t *testing.T, patterns ...string) types.Importer {
 	t.Helper()
-	list := exec.Command("go", "list", "-deps", "-export", "-f", "{{.ImportPath}} {{.Export}}", pattern)
+	list := exec.Command("go", append([]string{"list", "-deps", "-export", "-f", "{{.ImportPath}} {{.Export}}"}, patterns...)...)
 	list.Dir, list.Stderr = root, os.Stderr
 	out, err := list.Output()
 	if err != nil {

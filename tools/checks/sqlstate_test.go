@@ -67,7 +67,7 @@ func named(t *testing.T) map[string]string {
 	t.Helper()
 	findGoRoot(t)
 	names := map[string]string{}
-	for _, path := range []string{"github.com/jackc/pgerrcode", module + "/pgfront/pgerror"} {
+	for _, path := range []string{"github.com/jackc/pgerrcode", module + "/query/pgerror"} {
 		p, err := build.Import(path, root, 0)
 		if err != nil {
 			t.Fatal(err)
@@ -90,7 +90,7 @@ func named(t *testing.T) map[string]string {
 // TestSQLStatesNamed fails where a SQLSTATE is written out, and not by its name.
 func TestSQLStatesNamed(t *testing.T) {
 	for _, f := range goFiles(t) {
-		if f.test() || !under(f.dir(), "pgfront") || f.dir() == "pgfront/pgerror" {
+		if f.test() || !speaksSQL(f.dir()) || f.dir() == "query/pgerror" {
 			continue
 		}
 		ast.Inspect(f.ast, func(n ast.Node) bool {
@@ -123,7 +123,7 @@ func TestSQLStatesInOnePlace(t *testing.T) {
 		}
 	}
 	below := func(f goFile) bool { // pghost is part of the clients
-		return layer(f.dir()) >= 0 && layer(f.dir()) < layer("pgfront/x") && f.dir() != "internal/pghost"
+		return layer(f.dir()) >= 0 && layer(f.dir()) < layer("pgfront") && !speaksSQL(f.dir()) && f.dir() != "internal/pghost"
 	}
 	for code, files := range codes(t, below) {
 		t.Errorf("SQLSTATE %s in %v: give the error a kind", code, files)
@@ -153,7 +153,7 @@ func TestSQLStatesDocumented(t *testing.T) {
 			t.Errorf("SQLSTATE %s of %v is not in the table of docs/sql/errors.md", code, table[code])
 		}
 	}
-	sent := codes(t, func(f goFile) bool { return under(f.dir(), "pgfront") })
+	sent := codes(t, func(f goFile) bool { return speaksSQL(f.dir()) })
 	for _, code := range listed {
 		if sent[code] == nil {
 			t.Errorf("docs/sql/errors.md explains %s, which is never sent", code)

@@ -21,7 +21,7 @@ var word = regexp.MustCompile(`[A-Z]?[a-z]+|[A-Z]+`)
 // TestGlossary fails where a thing has a second name.
 func TestGlossary(t *testing.T) {
 	for _, f := range goFiles(t) {
-		if layer(f.dir()) < 0 || under(f.dir(), "pgfront") { // SQL has words of its own: EXTRACT(epoch …)
+		if layer(f.dir()) < 0 || speaksSQL(f.dir()) { // SQL has words of its own: EXTRACT(epoch …)
 			continue
 		}
 		report(t, foreignWords(f))

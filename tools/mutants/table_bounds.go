@@ -2,7 +2,7 @@ package main
 
 // boundMutants let one statement end a node, or go on after it should have been stopped.
 func boundMutants() []mutant {
-	const rests, query = "no statement ends a node", "pgfront/query"
+	const rests, query = "no statement ends a node", "query"
 	inQuery := func(run string) test { return test{query, run} }
 	return []mutant{
 		{name: "a window may be defined by itself", dir: query, file: "analyze_window.go", rests: rests,

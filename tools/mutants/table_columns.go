@@ -7,9 +7,9 @@ func tableColumnMutants() []mutant {
 	return []mutant{
 		{name: "table columns: a reader is judged by an attnum", dir: "pgfront", file: "consumer_delivery.go", rests: "an ACK skips no entry",
 			test: scripts, old: "f.Number ==", new: "f.Attnum =="},
-		{name: "table columns: DISTINCT compares the ids", dir: "pgfront/query", file: "exposed.go", rests: same,
+		{name: "table columns: DISTINCT compares the ids", dir: "query", file: "exposed.go", rests: same,
 			test: scripts, old: "mergesGroups || syntax.IsDistinct(stmt)", new: "mergesGroups"},
-		{name: "table columns: a hidden one captures a name", dir: "pgfront/query", file: "scope_hidden.go", rests: same,
+		{name: "table columns: a hidden one captures a name", dir: "query", file: "scope_hidden.go", rests: same,
 			test: scripts, old: "case !covers:", new: "case true:"},
 		{name: "table columns: a publisher gives the other version", dir: "pgfront", file: "table_view.go", rests: meant,
 			test: scripts, old: "if isReceipt &&", new: "if false && isReceipt &&"},

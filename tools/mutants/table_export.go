@@ -2,7 +2,7 @@ package main
 
 // exportMutants make a dump that PostgreSQL refuses, or that differs from the tables.
 func exportMutants() []mutant {
-	const dir, rests = "pgfront/query/pgcatalog", "PostgreSQL loads what pg_dump has written"
+	const dir, rests = "query/pgcatalog", "PostgreSQL loads what pg_dump has written"
 	export := test{"pgfront", "^TestExportedCatalog$"}
 	return []mutant{
 		{name: "export: pg_dump sees WALLE's own relations", dir: dir, file: "export.go", rests: rests,

@@ -45,7 +45,7 @@ func machineMutants() []mutant {
 			test: test{"monitor/health", "^TestDiskFaults$"}, old: " && m.survey.accepts(id, stream)", new: ""},
 		{name: "an interrupted walle recover gives up a running node", dir: "cmd/walle/recovery", file: "checks.go", rests: "R7",
 			test: test{"cmd/walle", "^TestRecover_Slow$"}, old: "if ctx.Err() != nil {", new: "if false {"},
-		{name: "the lock of a running PostgreSQL is released", dir: "cmd/walle/postgres/instance", file: "locks.go", rests: "one server",
-			test: test{"cmd/walle/postgres/instance", "^TestStaleLocks$"}, old: "serves || !known", new: "serves && !known"},
+		{name: "the lock of a running PostgreSQL is released", dir: "failover/instance", file: "locks.go", rests: "one server",
+			test: test{"failover/instance", "^TestStaleLocks$"}, old: "serves || !known", new: "serves && !known"},
 	}
 }

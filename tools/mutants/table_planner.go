@@ -2,7 +2,7 @@ package main
 
 // plannerMutants make a step of the query planner change an answer, add an error, or read too much.
 func plannerMutants() []mutant {
-	const dir, rests = "pgfront/query", "the planner's steps only save time"
+	const dir, rests = "query", "the planner's steps only save time"
 	const anyOrder = "another order of tables at most doubles the entries read"
 	orders := test{"pgfront", "^TestJoinOrder$"}
 	return []mutant{

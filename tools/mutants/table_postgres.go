@@ -4,8 +4,8 @@ package main
 func postgresMutants() []mutant {
 	const (
 		command  = "cmd/walle/postgres"
-		decide   = command + "/decide"
-		instance = command + "/instance"
+		decide   = "failover/decide"
+		instance = "failover/instance"
 	)
 	model := test{decide, "^TestExplore$"}
 	return []mutant{
@@ -23,8 +23,8 @@ func postgresMutants() []mutant {
 			old: "max(s.Reserved, s.Timeline()) + 1", new: "s.Timeline() + 1"},
 		{name: "postgres: WAL of an ended timeline is offered", dir: decide, file: "join.go", rests: "P6", test: model,
 			old: "case t == s.Timeline():", new: "case t <= s.Timeline():"},
-		{name: "postgres: the slot holds no WAL at first", dir: command + "/physical", file: "receiver.go", rests: "P7",
-			test: test{command + "/physical", "^TestSlot_Slow$"}, old: " RESERVE_WAL", new: ""},
+		{name: "postgres: the slot holds no WAL at first", dir: "failover/physical", file: "receiver.go", rests: "P7",
+			test: test{"failover/physical", "^TestSlot_Slow$"}, old: " RESERVE_WAL", new: ""},
 		{name: "postgres: a backup expires while it is needed", dir: decide, file: "backup.go", rests: "P8", test: model,
 			old: "!backups[1].Time.After(horizon)", new: "!backups[0].Time.After(horizon)"},
 		{name: "postgres: a stranger's directory is rewound", dir: decide, file: "join.go", rests: "P9", test: model,
@@ -45,7 +45,7 @@ func postgresMutants() []mutant {
 			test: test{decide, "^TestKeeper$"}, old: "k.Name == me.Name", new: "k.Name != me.Name"},
 		{name: "postgres: single-user mode goes unnoticed without the seal", dir: decide, file: "join.go", rests: "P12", test: model,
 			old: "d.Past.Restarted ||", new: "false ||"},
-		{name: "postgres: a spool continues another's upload", dir: command + "/ledger", file: "resume.go", rests: "P8",
+		{name: "postgres: a spool continues another's upload", dir: "failover/ledger", file: "resume.go", rests: "P8",
 			test: test{command, "^TestUploadsDoNotMix_Slow$"}, old: "s.Upload.Spool != spool.ID()", new: "!s.Upload.Pending()"},
 	}
 }

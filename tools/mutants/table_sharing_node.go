@@ -18,7 +18,7 @@ func processorMutants() []mutant {
 func loanMutants() []mutant {
 	const bounded, unseen = "no reader kills a node", "a client cannot tell that its plan was dropped"
 	const harmless = "a protection acts on the cause"
-	const dir = "pgfront/query/memory"
+	const dir = "query/memory"
 	loans, plans := test{dir, "^Test"}, test{"pgfront", "^TestDroppedPlans$"}
 	workspaces, idle := test{"pgfront", "^TestWorkspace"}, test{"pgfront", "^TestIdle.*Spill$"}
 	return []mutant{
@@ -26,11 +26,11 @@ func loanMutants() []mutant {
 			rests: bounded, test: loans, old: "+l.promised[now]+", new: "+"},
 		{name: "loans: an idle cursor keeps the floor", dir: dir, file: "lender.go",
 			rests: "a wait names what ends it", test: loans, old: "l.clearFloorLocked(Read)", new: ""},
-		{name: "loans: a spill needs no workspace", dir: "pgfront/query", file: "run.go",
+		{name: "loans: a spill needs no workspace", dir: "query", file: "run.go",
 			rests: bounded, test: workspaces, old: "r.Workspace.Take)", new: "func() error { return nil })"},
 		{name: "loans: a cursor that spills waits for long queries", dir: dir, file: "workspace.go",
 			rests: "a wait names what ends it", test: workspaces, old: "context.Background(), Spill)", new: "context.Background(), Work)"},
-		{name: "loans: a long sort needs no workspace", dir: "pgfront/query", file: "scan_parallel.go",
+		{name: "loans: a long sort needs no workspace", dir: "query", file: "scan_parallel.go",
 			rests: bounded, test: workspaces, old: "r.keepsRows && !r.follows", new: "false"},
 		{name: "loans: one role's workspaces keep another waiting", dir: dir, file: "lender.go",
 			rests: "a wait names what ends it", test: loans, old: "role.working < ownWorkspaces*WorkspaceBytes", new: "false"},
@@ -52,8 +52,8 @@ func loanMutants() []mutant {
 			rests: harmless, test: loans, old: "spilled := true", new: "spilled := false"},
 		{name: "idle: a running statement is spilled", dir: dir, file: "idle.go",
 			rests: harmless, test: loans, old: "l.Account.role.node.idle.remove(l)", new: ""},
-		{name: "idle: a spill skips the rows that were read ahead", dir: "pgfront/query/tempfile", file: "rows.go",
-			rests: harmless, test: test{"pgfront/query/tempfile", "^TestBacklog$"}, old: "r.at -= int64(len(r.unread))", new: ""},
+		{name: "idle: a spill skips the rows that were read ahead", dir: "query/tempfile", file: "rows.go",
+			rests: harmless, test: test{"query/tempfile", "^TestBacklog$"}, old: "r.at -= int64(len(r.unread))", new: ""},
 		{name: "loans: sorts keep their memory while readers wait", dir: dir, file: "budget.go",
 			rests: harmless, test: loans, old: "b.Node.half()", new: "b.Node.Bytes"},
 		{name: "loans: garbage fails a statement", dir: dir, file: "role.go",

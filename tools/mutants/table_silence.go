@@ -73,9 +73,9 @@ func cutOffMutants() []mutant {
 			test: test{"pgfront/settings", "TestCutOff"}, old: "if !s.beganCutOff {", new: "if true {"},
 		{name: "cut off: prefer-standby seeks the node out", dir: "pgfront/settings", file: "session.go", rests: rests,
 			test: test{"pgfront", "TestCutOffNodeIsReadOnly"}, old: "OnOff(s.owner.IsDrained())", new: "OnOff(s.posesAsReadOnly())"},
-		{name: "cut off: a command stays outside", dir: "cmd/walle/client", file: "client.go", rests: rests,
-			test: test{"cmd/walle/client", "TestCutOffNodeIsLastChoice"}, old: "if hasSkippedReadOnly(err) {", new: "if false {"},
-		{name: "cut off: a command accepts a drained node", dir: "cmd/walle/client", file: "cut_off.go", rests: rests,
-			test: test{"cmd/walle/client", "TestCutOffNodeIsLastChoice"}, old: "if isCutOff(conn) {", new: "if true {"},
+		{name: "cut off: a command stays outside", dir: "cmd/walle/internal/client", file: "client.go", rests: rests,
+			test: test{"cmd/walle/internal/client", "TestCutOffNodeIsLastChoice"}, old: "if hasSkippedReadOnly(err) {", new: "if false {"},
+		{name: "cut off: a command accepts a drained node", dir: "cmd/walle/internal/client", file: "cut_off.go", rests: rests,
+			test: test{"cmd/walle/internal/client", "TestCutOffNodeIsLastChoice"}, old: "if isCutOff(conn) {", new: "if true {"},
 	}
 }

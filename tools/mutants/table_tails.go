@@ -2,7 +2,7 @@ package main
 
 // tailMutants make a tail, a listener or a resent pipeline skip or double entries.
 func tailMutants() []mutant {
-	const query, reading, meets = "pgfront/query", "pgfront/reading", "a tail begins where its snapshot ends"
+	const query, reading, meets = "query", "pgfront/reading", "a tail begins where its snapshot ends"
 	begins, beside := test{"pgfront", "^TestTailBeginsAtSnapshot$"}, test{"pgfront", "^TestBesideTailIsPresent$"}
 	keepsUp, refusals := test{"pgfront", "^TestKeptRowsKeepUp$"}, test{"pgfront", "^TestTailRefusals$"}
 	const rule = "a stream is read at the snapshot, or anew for each entry"

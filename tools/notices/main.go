@@ -41,7 +41,7 @@ func run(out io.Writer) error {
 	}
 	modules = append(modules,
 		module{Path: "uPlot", Version: "1.6.32", Dir: "cmd/walle/console/static/uplot"},
-		module{Path: "PostgreSQL", Version: "15", Dir: "pgfront/query/pgdata"})
+		module{Path: "PostgreSQL", Version: "15", Dir: "query/pgdata"})
 	for _, m := range modules {
 		texts, err := m.licences()
 		if err != nil {

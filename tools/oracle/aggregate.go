@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/pgdata"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgdata"
 )
 
 // An aggregateCall is a signature of an aggregate.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/pgdata"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgdata"
 )
 
 // functions are the names of the scalar functions that a user may call: what depends on

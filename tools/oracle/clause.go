@@ -1,6 +1,6 @@
 package main
 
-import "github.com/walle-log/walle/pgfront/query/datum"
+import "github.com/walle-log/walle/query/datum"
 
 // clauses is a query with one of the clauses that the other forms leave out.
 func (g *generator) clauses() *node {

@@ -1,6 +1,6 @@
 package main
 
-import "github.com/walle-log/walle/pgfront/query/datum"
+import "github.com/walle-log/walle/query/datum"
 
 // correlated is a query with a subquery over rows of its own and of the query around it: as a
 // value, as what a row is compared with, or with an aggregate that belongs to either query.

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/pgdata"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgdata"
 )
 
 // coverage is the functions that a campaign has called: those in statements whose answers, on

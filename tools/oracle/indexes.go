@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query/datum"
 )
 
 // A case of a campaign over indexes is a stream with random columns, rows and indexes. Its queries are answered by a

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query/datum"
 )
 
 // literals are values of each type, as SQL; the edges are among them. The first is the

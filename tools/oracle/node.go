@@ -3,7 +3,7 @@ package main
 import (
 	"strings"
 
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query/datum"
 )
 
 // A node is a part of a statement: text with further nodes in between.

@@ -8,10 +8,10 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/pgcatalog"
-	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgcatalog"
+	"github.com/walle-log/walle/query/relation"
 )
 
 // A script is a file of SQL that PostgreSQL runs. Every SELECT in it is answered on our side too,

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query/datum"
 )
 
 // A table is a random list of columns, which is a stream in WALLE and a table in PostgreSQL. Its first column is id.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/walle-log/walle/cmd/walle/output"
+	"github.com/walle-log/walle/cmd/walle/internal/output"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/walle-log/walle/archive/place"
 	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/internal/client"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/tools/longtest"

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/archive/object"
-	"github.com/walle-log/walle/cmd/walle/terminal"
+	"github.com/walle-log/walle/cmd/walle/internal/terminal"
 )
 
 const (

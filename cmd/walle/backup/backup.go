@@ -13,8 +13,8 @@ import (
 
 	"github.com/walle-log/walle/archive/place"
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/cmd/walle/client"
-	"github.com/walle-log/walle/cmd/walle/terminal"
+	"github.com/walle-log/walle/cmd/walle/internal/client"
+	"github.com/walle-log/walle/cmd/walle/internal/terminal"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/walle-log/walle/archive/place"
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/cmd/walle/terminal"
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/cmd/walle/internal/terminal"
+	"github.com/walle-log/walle/query/datum"
 	"github.com/walle-log/walle/replication"
 )
 

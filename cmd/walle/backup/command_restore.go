@@ -13,8 +13,8 @@ import (
 
 	"github.com/walle-log/walle/archive/place"
 	"github.com/walle-log/walle/cmd/walle/backup/erase"
-	"github.com/walle-log/walle/cmd/walle/output"
-	"github.com/walle-log/walle/cmd/walle/terminal"
+	"github.com/walle-log/walle/cmd/walle/internal/output"
+	"github.com/walle-log/walle/cmd/walle/internal/terminal"
 	"github.com/walle-log/walle/replication"
 )
 

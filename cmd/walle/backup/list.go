@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/walle-log/walle/cmd/walle/output"
+	"github.com/walle-log/walle/cmd/walle/internal/output"
 	"github.com/walle-log/walle/replication"
 )
 

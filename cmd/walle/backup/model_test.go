@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/archive/place"
-	"github.com/walle-log/walle/cmd/walle/terminal"
+	"github.com/walle-log/walle/cmd/walle/internal/terminal"
 	"github.com/walle-log/walle/tools/longtest"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/walle-log/walle/cmd/walle/terminal"
+	"github.com/walle-log/walle/cmd/walle/internal/terminal"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -12,9 +12,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/cmd/walle/terminal"
+	"github.com/walle-log/walle/cmd/walle/internal/terminal"
 	"github.com/walle-log/walle/internal/row"
-	"github.com/walle-log/walle/pgfront/rowcodec"
+	"github.com/walle-log/walle/query/rowcodec"
 	"github.com/walle-log/walle/replication"
 )
 

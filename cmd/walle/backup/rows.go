@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"io"
 
-	"github.com/walle-log/walle/pgfront/copyformat"
+	"github.com/walle-log/walle/query/copyformat"
 	"github.com/walle-log/walle/replication"
 )
 

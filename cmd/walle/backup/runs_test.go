@@ -18,8 +18,8 @@ import (
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
 	"github.com/walle-log/walle/archive/place"
-	"github.com/walle-log/walle/cmd/walle/output"
-	"github.com/walle-log/walle/cmd/walle/terminal"
+	"github.com/walle-log/walle/cmd/walle/internal/output"
+	"github.com/walle-log/walle/cmd/walle/internal/terminal"
 )
 
 // manyRuns creates tables, and writes the backup that hourly runs with one new row in each would have left.

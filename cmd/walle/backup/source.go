@@ -8,8 +8,8 @@ import (
 
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/archive/place"
-	"github.com/walle-log/walle/cmd/walle/output"
-	"github.com/walle-log/walle/cmd/walle/terminal"
+	"github.com/walle-log/walle/cmd/walle/internal/output"
+	"github.com/walle-log/walle/cmd/walle/internal/terminal"
 )
 
 // source is what a place has to restore from: the history of a backup, or the inventory of an archive. Neither writes

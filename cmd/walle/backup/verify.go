@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/archive/place"
-	"github.com/walle-log/walle/cmd/walle/terminal"
-	"github.com/walle-log/walle/pgfront/rowcodec"
+	"github.com/walle-log/walle/cmd/walle/internal/terminal"
+	"github.com/walle-log/walle/query/rowcodec"
 	"github.com/walle-log/walle/replication"
 )
 

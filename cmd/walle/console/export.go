@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/walle-log/walle/cmd/walle/row"
+	"github.com/walle-log/walle/cmd/walle/internal/row"
 )
 
 // exportFormat is a kind of file. Its functions append a line to a buffer.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/internal/client"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/walle-log/walle/cmd/walle/exit"
+	"github.com/walle-log/walle/cmd/walle/internal/exit"
 )
 
 // Crew runs the commands of walle work below one guard, whose side is in crew_process.go. If this process dies, the

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/walle-log/walle/cmd/walle/exit"
+	"github.com/walle-log/walle/cmd/walle/internal/exit"
 )
 
 // guard is the wrapper's side of the guard process, whose own side is in guard_process.go.

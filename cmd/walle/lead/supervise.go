@@ -10,7 +10,7 @@ import (
 	"time"
 
 	walle "github.com/walle-log/walle/client"
-	"github.com/walle-log/walle/cmd/walle/exit"
+	"github.com/walle-log/walle/cmd/walle/internal/exit"
 )
 
 var (

@@ -11,7 +11,7 @@ import (
 
 	"github.com/walle-log/walle/cmd/walle/load/table"
 	"github.com/walle-log/walle/internal/quote"
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query/datum"
 )
 
 // constant matches the defaults that a node does not compute for each row.

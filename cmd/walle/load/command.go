@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/walle-log/walle/cmd/walle/client"
-	"github.com/walle-log/walle/cmd/walle/interrupt"
+	"github.com/walle-log/walle/cmd/walle/internal/client"
+	"github.com/walle-log/walle/cmd/walle/internal/interrupt"
+	"github.com/walle-log/walle/cmd/walle/internal/terminal"
 	"github.com/walle-log/walle/cmd/walle/stream"
-	"github.com/walle-log/walle/cmd/walle/terminal"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/quote"
 )

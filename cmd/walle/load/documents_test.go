@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/cmd/walle/load/table"
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query/datum"
 )
 
 // Beside generated columns, a row must never be stored as the value of the only JSON column.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/cmd/walle/load/table"
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query/datum"
 )
 
 // Each object of an array must become a row in any layout, and a broken array must give none.

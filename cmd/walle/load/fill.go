@@ -13,9 +13,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/spf13/cobra"
 
-	"github.com/walle-log/walle/cmd/walle/appender"
-	"github.com/walle-log/walle/cmd/walle/client"
-	"github.com/walle-log/walle/cmd/walle/interrupt"
+	"github.com/walle-log/walle/cmd/walle/internal/appender"
+	"github.com/walle-log/walle/cmd/walle/internal/client"
+	"github.com/walle-log/walle/cmd/walle/internal/interrupt"
 	"github.com/walle-log/walle/cmd/walle/load/table"
 	"github.com/walle-log/walle/internal/plural"
 )

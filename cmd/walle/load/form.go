@@ -11,9 +11,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/walle-log/walle/cmd/walle/appender"
+	"github.com/walle-log/walle/cmd/walle/internal/appender"
 	"github.com/walle-log/walle/cmd/walle/load/table"
-	"github.com/walle-log/walle/pgfront/copyformat"
+	"github.com/walle-log/walle/query/copyformat"
 )
 
 // form has the statements that send lines to a stream of bytes, or rows to a stream with columns.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/walle-log/walle/cmd/walle/load/table"
 	"github.com/walle-log/walle/internal/borrowed"
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query/datum"
 )
 
 // reading is a file, and what a load makes of it. Without columns, the load chooses them.

@@ -11,7 +11,7 @@ import (
 	"os"
 	"sync/atomic"
 
-	"github.com/walle-log/walle/cmd/walle/interrupt"
+	"github.com/walle-log/walle/cmd/walle/internal/interrupt"
 	"github.com/walle-log/walle/cmd/walle/load/table"
 )
 

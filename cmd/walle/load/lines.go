@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/walle-log/walle/cmd/walle/internal/row"
 	"github.com/walle-log/walle/cmd/walle/load/table"
-	"github.com/walle-log/walle/cmd/walle/row"
 	"github.com/walle-log/walle/internal/usertext"
-	"github.com/walle-log/walle/pgfront/copyformat"
+	"github.com/walle-log/walle/query/copyformat"
 )
 
 // maxLine is the maximum size of an entry.

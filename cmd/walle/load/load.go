@@ -6,7 +6,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/walle-log/walle/cmd/walle/appender"
+	"github.com/walle-log/walle/cmd/walle/internal/appender"
 )
 
 // graceTime is how long a batch may still take after an interrupt, so that its outcome is known, and the session lives

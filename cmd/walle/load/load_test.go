@@ -16,7 +16,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/walle-log/walle/cmd/walle/appender"
+	"github.com/walle-log/walle/cmd/walle/internal/appender"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/walle-log/walle/cmd/walle/appender"
+	"github.com/walle-log/walle/cmd/walle/internal/appender"
 	"github.com/walle-log/walle/replication"
 )
 

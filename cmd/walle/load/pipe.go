@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/walle-log/walle/cmd/walle/interrupt"
+	"github.com/walle-log/walle/cmd/walle/internal/interrupt"
 	"github.com/walle-log/walle/cmd/walle/load/table"
 )
 

@@ -11,12 +11,12 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/spf13/cobra"
 
-	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/internal/client"
+	"github.com/walle-log/walle/cmd/walle/internal/rowcheck"
+	"github.com/walle-log/walle/cmd/walle/internal/terminal"
 	"github.com/walle-log/walle/cmd/walle/load/table"
-	"github.com/walle-log/walle/cmd/walle/rowcheck"
-	"github.com/walle-log/walle/cmd/walle/terminal"
 	"github.com/walle-log/walle/internal/plural"
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query/datum"
 )
 
 // preparation is all that a load does before it claims the stream.

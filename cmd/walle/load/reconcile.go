@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/walle-log/walle/cmd/walle/appender"
+	"github.com/walle-log/walle/cmd/walle/internal/appender"
 	"github.com/walle-log/walle/internal/plural"
 )
 

@@ -6,7 +6,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/walle-log/walle/cmd/walle/appender"
+	"github.com/walle-log/walle/cmd/walle/internal/appender"
 	"github.com/walle-log/walle/internal/quote"
 )
 

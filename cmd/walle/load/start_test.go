@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/walle-log/walle/cmd/walle/appender"
+	"github.com/walle-log/walle/cmd/walle/internal/appender"
 )
 
 // TestStart stops a load of the file log after one line, and checks what other command lines make of its mark.

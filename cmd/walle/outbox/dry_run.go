@@ -9,11 +9,11 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/cmd/walle/internal/rowcheck"
 	"github.com/walle-log/walle/cmd/walle/outbox/relay"
-	"github.com/walle-log/walle/cmd/walle/rowcheck"
 	"github.com/walle-log/walle/internal/quote"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/rowcodec"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/rowcodec"
 )
 
 // A dryRun makes the checks of a start, and reports what the relay would do. It neither writes nor claims, so it does

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/walle-log/walle/cmd/walle/client"
-	"github.com/walle-log/walle/cmd/walle/exit"
+	"github.com/walle-log/walle/cmd/walle/internal/client"
+	"github.com/walle-log/walle/cmd/walle/internal/exit"
 	"github.com/walle-log/walle/cmd/walle/outbox/relay"
 )
 

@@ -3,7 +3,7 @@ package outbox
 import (
 	"fmt"
 
-	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/internal/client"
 )
 
 // The first start pairs a table with a stream, and so does --accept. These checks come before either side is changed.

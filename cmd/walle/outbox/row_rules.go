@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/cmd/walle/rowcheck"
+	"github.com/walle-log/walle/cmd/walle/internal/rowcheck"
 	"github.com/walle-log/walle/internal/quote"
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query/datum"
 )
 
 // rowRules are what a stream demands of a row. A relay leaves them to the stream, but that takes a claim, so a dry run

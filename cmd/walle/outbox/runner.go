@@ -12,8 +12,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/walle-log/walle/cmd/walle/appender"
-	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/internal/appender"
+	"github.com/walle-log/walle/cmd/walle/internal/client"
 	"github.com/walle-log/walle/cmd/walle/outbox/relay"
 	"github.com/walle-log/walle/internal/backoff"
 )

@@ -18,7 +18,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/walle-log/walle/cmd/walle/exit"
+	"github.com/walle-log/walle/cmd/walle/internal/exit"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/internal/launch"
 	"github.com/walle-log/walle/internal/port"

@@ -7,7 +7,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/walle-log/walle/cmd/walle/postgres/roster"
+	"github.com/walle-log/walle/failover/roster"
 	"github.com/walle-log/walle/tools/longtest"
 )
 

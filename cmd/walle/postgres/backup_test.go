@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/walle-log/walle/cmd/walle/postgres/roster"
+	"github.com/walle-log/walle/failover/roster"
 	"github.com/walle-log/walle/tools/longtest"
 )
 

@@ -20,11 +20,11 @@ import (
 	"github.com/spf13/cobra"
 
 	walle "github.com/walle-log/walle/client"
-	"github.com/walle-log/walle/cmd/walle/client"
-	"github.com/walle-log/walle/cmd/walle/postgres/instance"
-	"github.com/walle-log/walle/cmd/walle/postgres/ledger"
-	"github.com/walle-log/walle/cmd/walle/postgres/physical"
-	"github.com/walle-log/walle/cmd/walle/postgres/supervisor"
+	"github.com/walle-log/walle/cmd/walle/internal/client"
+	"github.com/walle-log/walle/failover/instance"
+	"github.com/walle-log/walle/failover/ledger"
+	"github.com/walle-log/walle/failover/physical"
+	"github.com/walle-log/walle/failover/supervisor"
 )
 
 // Command returns the command walle postgres.

@@ -11,11 +11,11 @@ import (
 	"github.com/spf13/cobra"
 
 	walle "github.com/walle-log/walle/client"
-	"github.com/walle-log/walle/cmd/walle/client"
-	"github.com/walle-log/walle/cmd/walle/output"
-	"github.com/walle-log/walle/cmd/walle/postgres/decide"
-	"github.com/walle-log/walle/cmd/walle/postgres/ledger"
-	"github.com/walle-log/walle/cmd/walle/postgres/roster"
+	"github.com/walle-log/walle/cmd/walle/internal/client"
+	"github.com/walle-log/walle/cmd/walle/internal/output"
+	"github.com/walle-log/walle/failover/decide"
+	"github.com/walle-log/walle/failover/ledger"
+	"github.com/walle-log/walle/failover/roster"
 )
 
 // answerWithin limits a command's wait for the cluster, as opposed to that for a server.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/walle-log/walle/cmd/walle/postgres/instance"
+	"github.com/walle-log/walle/failover/instance"
 	"github.com/walle-log/walle/internal/units"
 )
 

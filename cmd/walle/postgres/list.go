@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/walle-log/walle/cmd/walle/output"
-	"github.com/walle-log/walle/cmd/walle/postgres/roster"
+	"github.com/walle-log/walle/cmd/walle/internal/output"
+	"github.com/walle-log/walle/failover/roster"
 )
 
 func listCommand() *cobra.Command {

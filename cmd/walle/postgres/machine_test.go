@@ -19,7 +19,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/client"
-	"github.com/walle-log/walle/cmd/walle/postgres/roster"
+	"github.com/walle-log/walle/failover/roster"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/internal/launch"
 	"github.com/walle-log/walle/internal/port"

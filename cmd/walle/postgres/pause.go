@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/walle-log/walle/cmd/walle/client"
-	"github.com/walle-log/walle/cmd/walle/postgres/ledger"
-	"github.com/walle-log/walle/cmd/walle/postgres/roster"
+	"github.com/walle-log/walle/cmd/walle/internal/client"
+	"github.com/walle-log/walle/failover/ledger"
+	"github.com/walle-log/walle/failover/roster"
 	"github.com/walle-log/walle/internal/backoff"
 )
 

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/walle-log/walle/cmd/walle/postgres/roster"
+	"github.com/walle-log/walle/failover/roster"
 	"github.com/walle-log/walle/tools/longtest"
 	"github.com/walle-log/walle/tools/rig/pgrig"
 )

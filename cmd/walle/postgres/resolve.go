@@ -8,10 +8,10 @@ import (
 	"github.com/spf13/cobra"
 
 	walle "github.com/walle-log/walle/client"
-	"github.com/walle-log/walle/cmd/walle/client"
-	"github.com/walle-log/walle/cmd/walle/postgres/instance"
-	"github.com/walle-log/walle/cmd/walle/postgres/ledger"
-	"github.com/walle-log/walle/cmd/walle/postgres/supervisor"
+	"github.com/walle-log/walle/cmd/walle/internal/client"
+	"github.com/walle-log/walle/failover/instance"
+	"github.com/walle-log/walle/failover/ledger"
+	"github.com/walle-log/walle/failover/supervisor"
 	"github.com/walle-log/walle/internal/quote"
 )
 

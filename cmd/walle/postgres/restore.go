@@ -8,10 +8,10 @@ import (
 	"github.com/spf13/cobra"
 
 	walle "github.com/walle-log/walle/client"
-	"github.com/walle-log/walle/cmd/walle/client"
-	"github.com/walle-log/walle/cmd/walle/output"
-	"github.com/walle-log/walle/cmd/walle/postgres/ledger"
-	"github.com/walle-log/walle/cmd/walle/postgres/supervisor"
+	"github.com/walle-log/walle/cmd/walle/internal/client"
+	"github.com/walle-log/walle/cmd/walle/internal/output"
+	"github.com/walle-log/walle/failover/ledger"
+	"github.com/walle-log/walle/failover/supervisor"
 )
 
 func restoreCommand() *cobra.Command {

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	walle "github.com/walle-log/walle/client"
-	"github.com/walle-log/walle/cmd/walle/postgres/roster"
-	"github.com/walle-log/walle/cmd/walle/postgres/wal"
+	"github.com/walle-log/walle/failover/roster"
+	"github.com/walle-log/walle/failover/wal"
 )
 
 func switchCommand() *cobra.Command {

@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/client"
-	"github.com/walle-log/walle/cmd/walle/postgres/decide"
-	"github.com/walle-log/walle/cmd/walle/postgres/ledger"
-	"github.com/walle-log/walle/cmd/walle/postgres/roster"
-	"github.com/walle-log/walle/cmd/walle/postgres/wal"
+	"github.com/walle-log/walle/failover/decide"
+	"github.com/walle-log/walle/failover/ledger"
+	"github.com/walle-log/walle/failover/roster"
+	"github.com/walle-log/walle/failover/wal"
 	"github.com/walle-log/walle/tools/longtest"
 )
 

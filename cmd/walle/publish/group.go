@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/walle-log/walle/cmd/walle/appender"
-	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/internal/appender"
+	"github.com/walle-log/walle/cmd/walle/internal/client"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/walle-log/walle/cmd/walle/interrupt"
+	"github.com/walle-log/walle/cmd/walle/internal/interrupt"
 	"github.com/walle-log/walle/internal/usertext"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgtype"
 
-	form "github.com/walle-log/walle/cmd/walle/row"
-	"github.com/walle-log/walle/pgfront/query/datum"
+	form "github.com/walle-log/walle/cmd/walle/internal/row"
+	"github.com/walle-log/walle/query/datum"
 )
 
 // row has the values of an entry by column. nil is null.

@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/walle-log/walle/cmd/walle/appender"
-	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/internal/appender"
+	"github.com/walle-log/walle/cmd/walle/internal/client"
 )
 
 // writer appends the rows of the command, and keeps their receipt.

@@ -15,10 +15,10 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 
-	"github.com/walle-log/walle/cmd/walle/client"
-	"github.com/walle-log/walle/cmd/walle/interrupt"
-	"github.com/walle-log/walle/cmd/walle/output"
-	"github.com/walle-log/walle/cmd/walle/terminal"
+	"github.com/walle-log/walle/cmd/walle/internal/client"
+	"github.com/walle-log/walle/cmd/walle/internal/interrupt"
+	"github.com/walle-log/walle/cmd/walle/internal/output"
+	"github.com/walle-log/walle/cmd/walle/internal/terminal"
 	"github.com/walle-log/walle/internal/plural"
 )
 

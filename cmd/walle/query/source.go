@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/walle-log/walle/cmd/walle/interrupt"
+	"github.com/walle-log/walle/cmd/walle/internal/interrupt"
 )
 
 // Source is one -c or -f of the command line.

@@ -3,7 +3,7 @@ package stream
 import (
 	"time"
 
-	"github.com/walle-log/walle/cmd/walle/output"
+	"github.com/walle-log/walle/cmd/walle/internal/output"
 )
 
 // Consumer is a row of walle.consumers.

@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/spf13/cobra"
 
-	"github.com/walle-log/walle/cmd/walle/client"
-	"github.com/walle-log/walle/cmd/walle/output"
+	"github.com/walle-log/walle/cmd/walle/internal/client"
+	"github.com/walle-log/walle/cmd/walle/internal/output"
 )
 
 // SQL returns a stream's name for a statement. Without its schema, a name such as pg_class would mean another relation.

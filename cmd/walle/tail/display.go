@@ -9,9 +9,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/walle-log/walle/cmd/walle/output"
-	"github.com/walle-log/walle/cmd/walle/row"
-	"github.com/walle-log/walle/pgfront/copyformat"
+	"github.com/walle-log/walle/cmd/walle/internal/output"
+	"github.com/walle-log/walle/cmd/walle/internal/row"
+	"github.com/walle-log/walle/query/copyformat"
 )
 
 // The first columns of every stream.

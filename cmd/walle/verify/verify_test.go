@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/client/clienttest"
-	"github.com/walle-log/walle/cmd/walle/terminal"
+	"github.com/walle-log/walle/cmd/walle/internal/terminal"
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/engine/store/storetest"
 	"github.com/walle-log/walle/replication"

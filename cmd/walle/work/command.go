@@ -18,10 +18,10 @@ import (
 	"github.com/spf13/cobra"
 
 	walle "github.com/walle-log/walle/client"
-	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/consumers"
+	"github.com/walle-log/walle/cmd/walle/internal/client"
+	"github.com/walle-log/walle/cmd/walle/internal/output"
 	"github.com/walle-log/walle/cmd/walle/lead"
-	"github.com/walle-log/walle/cmd/walle/output"
 )
 
 // options are the flags of walle work.

@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	walle "github.com/walle-log/walle/client"
-	"github.com/walle-log/walle/cmd/walle/row"
+	"github.com/walle-log/walle/cmd/walle/internal/row"
 	"github.com/walle-log/walle/cmd/walle/stream"
 	"github.com/walle-log/walle/internal/quote"
 )

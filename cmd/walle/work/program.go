@@ -11,8 +11,8 @@ import (
 	"syscall"
 
 	walle "github.com/walle-log/walle/client"
+	"github.com/walle-log/walle/cmd/walle/internal/output"
 	"github.com/walle-log/walle/cmd/walle/lead"
-	"github.com/walle-log/walle/cmd/walle/output"
 )
 
 // program is the user's command.

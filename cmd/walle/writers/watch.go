@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	walle "github.com/walle-log/walle/client"
-	"github.com/walle-log/walle/cmd/walle/client"
-	"github.com/walle-log/walle/cmd/walle/output"
+	"github.com/walle-log/walle/cmd/walle/internal/client"
+	"github.com/walle-log/walle/cmd/walle/internal/output"
 	"github.com/walle-log/walle/internal/backoff"
 )
 

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/pgdata"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgdata"
 )
 
 // TestTypesAreListed fails if a column can have a type, or a modifier of a type, that types.go lacks.

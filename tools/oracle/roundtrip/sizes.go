@@ -19,12 +19,12 @@ type boundary struct {
 }
 
 var rowBoundaries = []boundary{
-	{"pgfront/query", "singleRows", 16},
+	{"query", "singleRows", 16},
 	{"engine", "firstPickEntries", 32},
 	{"engine", "firstPageEntries", 128},
 	{"pgfront", "maxQueuedRows", 256},
 	{"cmd/walle/outbox", "fetchRows", 1000},
-	{"pgfront/query/relation", "batchValues", 1024},
+	{"query/relation", "batchValues", 1024},
 	{"cmd/walle/load", "fillRows", 2000},
 	{"pgfront", "maxRows", 4096}, // of a draw from a counter
 	{"pgfront", "copyChunkRows", 8192},
@@ -36,10 +36,10 @@ var rowBoundaries = []boundary{
 }
 
 var byteBoundaries = []boundary{
-	{"pgfront/query/tempfile", "BlockSize", 8 << 10},
+	{"query/tempfile", "BlockSize", 8 << 10},
 	{"engine", "firstPageBytes", 16 << 10},
 	{"engine/store/format", "PackBytes", 32 << 10},
-	{"pgfront/rowcodec", "maxBlock", 32 << 10},
+	{"query/rowcodec", "maxBlock", 32 << 10},
 	{"pgfront/wire", "bufferSize", 64 << 10},
 	{"engine", "maxFollowPageBytes", 128 << 10},
 	{"engine", "maxPageBytes", 256 << 10},

@@ -11,8 +11,8 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/row"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/rowcodec"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/rowcodec"
 	"github.com/walle-log/walle/replication"
 )
 

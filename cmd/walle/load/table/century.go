@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query/datum"
 )
 
 // PostgreSQL reads a year of two digits as one from 1970 to 2069. That is taken as meant up to yearsAhead after the

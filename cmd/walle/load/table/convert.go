@@ -10,7 +10,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/borrowed"
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query/datum"
 )
 
 // maxRow is the size of the largest entry. The stream needs fewer bytes for a row than COPY does.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query/datum"
 )
 
 // calendar reads dates by PostgreSQL's rules, with one codec for each order of day, month and year.

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query/datum"
 )
 
 // maxColumns is how many a stream can have.

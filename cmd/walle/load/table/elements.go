@@ -10,7 +10,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/walle-log/walle/cmd/walle/row"
+	"github.com/walle-log/walle/cmd/walle/internal/row"
 )
 
 const jsonSpace = " \t\r\n"

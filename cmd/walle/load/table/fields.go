@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/walle-log/walle/cmd/walle/row"
+	"github.com/walle-log/walle/cmd/walle/internal/row"
 )
 
 // Fields collects the names in the files of a load, for a stream that has generated columns. They decide which columns the

@@ -13,7 +13,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/walle-log/walle/cmd/walle/row"
+	"github.com/walle-log/walle/cmd/walle/internal/row"
 )
 
 // cell is a value as a file has it.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"regexp"
 
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query/datum"
 )
 
 var (

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/walle-log/walle/cmd/walle/row"
-	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/cmd/walle/internal/row"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // nextLine reads a record of JSON Lines or of Lines. It returns a zero record for a blank line that is skipped.

@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/walle-log/walle/internal/usertext"
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query/datum"
 )
 
 // maxRecord limits the text of a row. An entry has at most 16 MiB, but escapes take more.

@@ -6,7 +6,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/query/datum"
 )
 
 // Format is the syntax of a file.

@@ -25,7 +25,7 @@ const stream = "shop"
 
 // Mutant confirms WAL when it receives it.
 var Mutant = &rig.Patch{
-	File:  "cmd/walle/postgres/physical/receiver.go",
+	File:  "failover/physical/receiver.go",
 	Edits: map[string]string{"r.pieces <- ": "_ = r.Confirm(next); r.pieces <- "},
 }
 

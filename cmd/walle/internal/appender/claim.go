@@ -1,0 +1,117 @@
+package appender
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/cmd/walle/internal/client"
+	"github.com/walle-log/walle/cmd/walle/internal/interrupt"
+	"github.com/walle-log/walle/cmd/walle/stream"
+	"github.com/walle-log/walle/replication"
+)
+
+// closeTimeout leaves a node the time to say that it has no majority.
+const closeTimeout = 3 * time.Second
+
+// Stream is what a session has learned about the stream that has a name.
+type Stream struct {
+	Name    string
+	ID      int64
+	Created time.Time // tells the stream from those of other clusters, which have the same ids
+
+	Term  replication.Term // 0 without a claim
+	Tail  int64            // at the time of the claim
+	Lease time.Duration
+
+	CanRead bool // the role has the privilege SELECT
+	Shared  bool
+	Key     string // the column of a shared stream's key, or ""
+	Unique  bool   // a value of that key has one entry at most
+}
+
+// Claimant is a process that claims. All its claims have one token, so none waits for the lease of an earlier one.
+type Claimant struct {
+	Name   string
+	Lease  time.Duration // 0 is the stream's
+	Renews bool          // the process renews the lease, instead of the node
+
+	token   string
+	attempt int64
+}
+
+// Claim makes the session the stream's writer. With wait, it waits for another writer up to lock_timeout.
+func (a *Appender) Claim(ctx context.Context, c *Claimant, wait bool) error {
+	if c.token == "" {
+		c.token = rand.Text()
+	}
+	c.attempt++
+	mode := map[bool]string{true: "WAIT", false: "NOWAIT"}[wait]
+	statement := fmt.Sprintf("CLAIM STREAM %s %s WITH (writer = %s", a.Quoted(), mode, stream.Literal(c.Name))
+	if c.Lease != 0 {
+		statement += fmt.Sprintf(", lease = '%dms'", c.Lease.Milliseconds())
+	}
+	if c.Renews {
+		statement += ", renew = 'client'"
+	}
+	var term, leaseMillis int64
+	row := []any{nil, &term, nil, &a.Stream.Tail, &leaseMillis, nil}
+	err := a.Conn.QueryRow(ctx, statement+", token = $1, attempt = $2)", c.token, c.attempt).Scan(row...)
+	if code := client.Code(err); code == "0A000" || code == "22023" || code == "42601" { // the cluster is too old for tokens
+		err = a.Conn.QueryRow(ctx, statement+")").Scan(row...)
+	}
+	a.Stream.Term, a.Stream.Lease = replication.Term(term), time.Duration(leaseMillis)*time.Millisecond
+	return err
+}
+
+// Identify finds out which stream has the name.
+func (a *Appender) Identify(ctx context.Context) error {
+	s := &a.Stream
+	err := a.Conn.QueryRow(ctx, "SELECT stream_id, created_at FROM walle.streams WHERE name = $1", s.Name).Scan(&s.ID, &s.Created)
+	if errors.Is(err, pgx.ErrNoRows) {
+		return fmt.Errorf("stream %q was dropped or renamed", s.Name)
+	}
+	return err
+}
+
+// Enter makes the session ready to append: it claims the stream unless that is shared, and fills in all of a.Stream.
+func (a *Appender) Enter(ctx context.Context, c *Claimant, wait bool) error {
+	s := &a.Stream
+	err := a.Claim(ctx, c, wait)
+	if wait && client.Code(err) == "55P03" {
+		err = a.Claim(ctx, c, false) // its error names the writer, or the lack of a majority
+	}
+	if client.Code(err) == "42809" {
+		err = a.enterShared(ctx)
+	}
+	switch {
+	case ctx.Err() != nil:
+		return interrupt.Err
+	case err != nil:
+		return err
+	}
+	if err := a.Identify(ctx); err != nil {
+		return err
+	}
+	return a.Conn.QueryRow(ctx, "SELECT has_table_privilege($1::text, 'SELECT')", a.Quoted()).Scan(&s.CanRead)
+}
+
+// release ends the claim, which the end of a session does not do for a claim with a token. If it fails, the lease expires.
+func (a *Appender) release() {
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	defer cancel()
+	if a.Conn.PgConn().TxStatus() != 'I' {
+		_, _ = a.Conn.Exec(ctx, "ROLLBACK")
+	}
+	if _, err := a.Conn.Exec(ctx, "RELEASE STREAM "+a.Quoted()); err == nil {
+		return
+	}
+	var renamed string
+	if a.Conn.QueryRow(ctx, "SELECT name FROM walle.streams WHERE stream_id = $1", a.Stream.ID).Scan(&renamed) == nil {
+		_, _ = a.Conn.Exec(ctx, "RELEASE STREAM "+stream.SQL(renamed))
+	}
+}

@@ -1,0 +1,128 @@
+package ledger
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/failover/decide"
+	"github.com/walle-log/walle/internal/quote"
+)
+
+// Admin runs the statements about a ledger for which package client has no call.
+type Admin struct {
+	Name    string
+	Session func(context.Context, func(*pgx.Conn) error) error // calls a function with a new session
+}
+
+// CheckRetention fails if one of the two streams has a retention. If the cluster does not tell, the database starts all the
+// same, and walle.health notes a retention.
+func (a Admin) CheckRetention(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	var name string
+	_ = a.Session(ctx, func(conn *pgx.Conn) error {
+		return conn.QueryRow(ctx, "SELECT name FROM walle.streams WHERE name IN ($1, $2) AND (retention_ms > 0 OR retention_bytes > 0)",
+			a.Name, a.Name+backupSuffix).Scan(&name)
+	})
+	if name == "" {
+		return nil
+	}
+	return fmt.Errorf("stream %q has a retention, which could delete the only base backup or its WAL. "+
+		"Run ALTER STREAM %s RESET (retention, retention_bytes), and use --keep", name, quote.Name(name))
+}
+
+// Room measures the nodes that keep the backups, and what the quota of their owner leaves.
+func (a Admin) Room(ctx context.Context) (room decide.Room, err error) {
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	var measured int64
+	err = a.Session(ctx, func(conn *pgx.Conn) error {
+		err := conn.QueryRow(ctx, `SELECT count(free_bytes),
+			       coalesce(min(free_bytes - min_free_bytes) FILTER (WHERE NOT disk_full), 0), coalesce(min(local_bytes), 0)
+			  FROM walle.streams s, walle.nodes n WHERE s.name = $1 AND n.name = ANY (s.members)`,
+			a.Name+backupSuffix).Scan(&measured, &room.Free, &room.Local)
+		if err != nil {
+			return err
+		}
+		left, err := quotaLeft(ctx, conn, a.Name+backupSuffix)
+		room.Free = min(room.Free, left)
+		return err
+	})
+	if err == nil && measured == 0 {
+		err = errors.New("walle.nodes shows no free_bytes: grant pg_read_all_stats to the role in --dsn")
+	}
+	return room, err
+}
+
+// quotaLeft returns how many more bytes the owner of a stream may store. Without a quota, the node measures nothing.
+func quotaLeft(ctx context.Context, conn *pgx.Conn, stream string) (left int64, err error) {
+	const ofOwner = ` FROM walle.roles WHERE max_stored_bytes IS NOT NULL
+		AND name = (SELECT pg_get_userbyid(relowner) FROM pg_class WHERE relname = $1 AND relnamespace = 'public'::regnamespace)`
+	var limit, stored int64
+	if err = conn.QueryRow(ctx, "SELECT max_stored_bytes"+ofOwner, stream).Scan(&limit); err == nil {
+		err = conn.QueryRow(ctx, "SELECT coalesce(stored_bytes, 0)"+ofOwner, stream).Scan(&stored)
+	}
+	refusal, refused := errors.AsType[*pgconn.PgError](err)
+	if errors.Is(err, pgx.ErrNoRows) || (refused && refusal.Code == "42703") { // release 0.6 lacks the columns
+		return math.MaxInt64, nil
+	}
+	return max(0, limit-stored), err
+}
+
+// SetAside renames the two streams, and creates empty ones with the same placement and local limits. It returns the new
+// name of the former ledger, or "" if that is empty and stays. After an interruption, it can be called again.
+//
+// Its session holds the ledger's claim meanwhile, so it never takes the streams away from a running primary.
+func (a Admin) SetAside(ctx context.Context) (aside string, err error) {
+	err = a.Session(ctx, func(conn *pgx.Conn) error {
+		var tail int64
+		claim := conn.QueryRow(ctx, "CLAIM STREAM "+quote.Delimited(a.Name)+" NOWAIT")
+		switch err := claim.Scan(nil, nil, nil, &tail, nil, nil); {
+		case IsHeld(err): // not wrapped, because the node's hint is to fence the primary
+			return fmt.Errorf("the stream has a primary: stop walle postgres on all machines first: %v", err)
+		case err != nil:
+			return err
+		case tail == 0:
+			_, err := conn.Exec(ctx, "RELEASE STREAM "+quote.Delimited(a.Name))
+			return err
+		}
+		// The last server may have been uploading a backup.
+		if _, err := conn.Exec(ctx, "CLAIM STREAM "+quote.Delimited(a.Name+backupSuffix)+" FORCE"); err != nil {
+			return err
+		}
+		var suffix string
+		if err := conn.QueryRow(ctx, "SELECT '_old_' || stream_id FROM walle.streams WHERE name = $1", a.Name).Scan(&suffix); err != nil {
+			return err
+		}
+		aside = strings.ToValidUTF8(a.Name[:min(len(a.Name), MaxName-len(suffix))], "") + suffix
+		err := replaceStream(ctx, conn, a.Name+backupSuffix, aside+backupSuffix)
+		if refusal, ok := errors.AsType[*pgconn.PgError](err); err != nil && (!ok || refusal.Code != "42P07") {
+			return err // with 42P07, an earlier call has renamed it
+		}
+		return replaceStream(ctx, conn, a.Name, aside)
+	})
+	return aside, err
+}
+
+func replaceStream(ctx context.Context, conn *pgx.Conn, name, aside string) error {
+	var options string
+	err := conn.QueryRow(ctx, `SELECT concat_ws(', ', 'replicas = ' || replication_factor,
+		       'regions = ' || quote_literal(nullif(regions::text, '{}')),
+		       'local_retention = ' || quote_literal(local_retention_ms || 'ms'), 'local_bytes = ' || quote_literal(local_bytes || 'B'))
+		  FROM walle.streams WHERE name = $1`, name).Scan(&options)
+	if err != nil {
+		return err
+	}
+	if _, err := conn.Exec(ctx, "ALTER STREAM "+quote.Delimited(name)+" RENAME TO "+quote.Delimited(aside)); err != nil {
+		return err
+	}
+	_, err = conn.Exec(ctx, "CREATE STREAM IF NOT EXISTS "+quote.Delimited(name)+" WITH ("+options+")")
+	return err
+}

@@ -1,0 +1,113 @@
+package ledger
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/walle-log/walle/client"
+	"github.com/walle-log/walle/failover/decide"
+)
+
+// Retention says which backups are kept.
+type Retention struct {
+	decide.Keeper
+	Archived bool // both streams use the archive
+}
+
+// window is how far the backups that the state lists must reach back, counted from the last entry.
+func (r Retention) window() time.Duration {
+	if r.Archived {
+		return max(r.Keep, r.KeepArchived)
+	}
+	return r.Keep
+}
+
+// trims reports whether the entries before the window are trimmed.
+func (r Retention) trims() bool { return !r.Archived || r.KeepArchived > 0 }
+
+// SetKeeper records whose periods apply, once the database exists.
+func (w *Writer) SetKeeper(k decide.Keeper) error {
+	if s := w.State(); s.Empty() || s.Keeper == k {
+		return nil
+	}
+	return w.Update(func(s decide.State) decide.State { s.Keeper = k; return s })
+}
+
+// Expire removes the backups and the WAL that are no longer needed (P8). It trims before it shortens the list, because
+// full disks take no entry. It must not run during Backup.
+func (w *Writer) Expire(ctx context.Context, keep Retention) error {
+	s := w.State()
+	if len(s.Backups) == 0 {
+		return w.trimAttempts(ctx)
+	}
+	usable, err := w.ledger.Backups(ctx, s)
+	if err != nil || len(usable) == 0 {
+		return err
+	}
+	last, err := w.ledger.get(ctx, w.Claim.Tail())
+	if err != nil {
+		return err
+	}
+	now := last.stored.Time
+	// Entries keep a future date for a while after the nodes' clocks were ahead, and that must not expire backups.
+	if here := time.Now(); here.Before(now) {
+		now = here
+	}
+	horizon := now.Add(-keep.window())
+	needed := decide.Keep(usable, horizon)
+	if keep.trims() && decide.Covers(needed, horizon) {
+		err := w.trimBackups(ctx, needed[0].Data.First)
+		if IsHeld(err) { // a promotion must not wait for Resume
+			return nil
+		}
+		if err := errors.Join(err, w.trimWAL(ctx, needed[0].WAL.First)); err != nil {
+			return err
+		}
+	}
+	if len(needed) == len(s.Backups) {
+		return nil
+	}
+	return w.Update(func(s decide.State) decide.State { s.Backups = needed; return s })
+}
+
+// trimAttempts removes what failed attempts at the first backup have left. Entries that are older than the stream of
+// WAL are backups of a database that was dropped, perhaps by mistake, so they stay until they expire.
+func (w *Writer) trimAttempts(ctx context.Context) error {
+	l := w.ledger
+	left, err := l.kept(ctx, l.backupStream())
+	if err != nil || left.First > left.Last || w.State().Empty() {
+		return err
+	}
+	founded, err := l.get(ctx, 1)
+	if err != nil {
+		return err
+	}
+	oldest, err := l.client.Get(ctx, l.backupStream(), client.Position{Entry: left.First})
+	if err != nil || oldest.Time.Before(founded.stored.Time) {
+		return err
+	}
+	if !w.Claim.Valid() { // the entries may be a successor's backup
+		return errors.New("the claim has ended")
+	}
+	return w.trimBackups(ctx, left.Last+1)
+}
+
+func (w *Writer) trimWAL(ctx context.Context, first int64) error {
+	if oldest, err := w.ledger.client.Oldest(ctx, w.ledger.name); err != nil || oldest >= first {
+		return err
+	}
+	return w.Claim.Trim(ctx, first)
+}
+
+func (w *Writer) trimBackups(ctx context.Context, first int64) error {
+	if oldest, err := w.ledger.client.Oldest(ctx, w.ledger.backupStream()); err != nil || oldest >= first {
+		return err
+	}
+	claim, err := w.ledger.claimBackups(ctx, client.Options{Lease: w.Claim.Lease(), NoWait: w.State().Upload.Pending()})
+	if err != nil {
+		return err
+	}
+	defer resign(claim)
+	return claim.Trim(ctx, first)
+}

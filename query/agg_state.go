@@ -1,0 +1,222 @@
+package query
+
+import (
+	"cmp"
+	"encoding/binary"
+
+	"github.com/walle-log/walle/query/builtins"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/memory"
+)
+
+// aggState feeds one aggregator: DISTINCT and ORDER BY are seen to before it.
+type aggState struct {
+	*aggInput
+	agg    builtins.Aggregator
+	number uint32 // among the states of its aggInput
+	// later are the rows that come to the aggregator in order, at the end: all of them with ORDER BY,
+	// and with DISTINCT those for which seen has no room.
+	later *rowSorter
+}
+
+// aggInput is what the states of an aggregate share: each row is for one group after the other.
+type aggInput struct {
+	call   *aggCall
+	info   builtins.Call
+	args   []Value
+	alone  bool // there is no other group at the same time, so that it may use files
+	key    []byte
+	states uint32   // how many were made
+	seen   keyTable // for DISTINCT: the number of a state, and arguments that it has had
+	// only is the argument, if that is all of a strict aggregate: no FILTER, DISTINCT or ORDER BY. Otherwise it is nil.
+	only   expr
+	column *column // the same, if it is a column
+}
+
+func newAggInput(c *aggCall, alone bool) *aggInput {
+	in := &aggInput{call: c, args: make([]Value, len(c.args), len(c.args)+len(c.order)), info: builtins.Call{Types: typesOf(c.args)}, alone: alone}
+	if len(c.args) == 1 && c.strict && c.filter == nil && !c.distinct && c.order == nil {
+		in.only = c.args[0]
+		in.column, _ = c.args[0].(*column)
+	}
+	return in
+}
+
+func (in *aggInput) state() aggState {
+	if in.alone {
+		in.seen = keyTable{}
+	}
+	in.states++
+	return aggState{aggInput: in, agg: in.call.make(), number: in.states}
+}
+
+// evalArgs evaluates the arguments for the frame's row; ok is false if the row does not count.
+func (s *aggState) evalArgs(f *frame) (ok bool, err error) {
+	if s.call.filter != nil {
+		v, err := s.call.filter.eval(f)
+		if err != nil || !v.IsTrue() {
+			return false, err
+		}
+	}
+	anyNull := false
+	for i, e := range s.call.args {
+		v, err := e.eval(f)
+		if err != nil {
+			return false, err
+		}
+		s.args[i], anyNull = v, anyNull || v.IsNull()
+	}
+	return !s.call.strict || !anyNull, nil
+}
+
+// remove takes the frame's row out of the aggregate, which is a remover.
+func (s *aggState) remove(f *frame) error {
+	ok, err := s.evalArgs(f)
+	if ok && err == nil {
+		s.agg.(builtins.Remover).Remove(&s.info, s.args)
+	}
+	return err
+}
+
+// add feeds the frame's row to the aggregate.
+func (s *aggState) add(f *frame, b *memory.Budget) error {
+	if s.only != nil {
+		v, err := s.only.eval(f)
+		if err != nil || v.IsNull() {
+			return err
+		}
+		s.args[0] = v
+	} else if ok, err := s.evalArgs(f); !ok || err != nil {
+		return err
+	}
+	if s.call.order != nil {
+		return s.postpone(f, b)
+	}
+	if s.call.distinct {
+		fresh, err := s.fresh(f, b)
+		if err != nil || !fresh {
+			return err
+		}
+	}
+	s.info.Statement, s.info.Budget = &f.run.Statement, b
+	return s.agg.Add(&s.info, s.args)
+}
+
+// addColumn is add for many rows, if s.column is set.
+func (s *aggState) addColumn(f *frame, b *memory.Budget, rows [][]Value) error {
+	s.info.Statement, s.info.Budget = &f.run.Statement, b
+	for _, row := range rows {
+		if arg := row[s.column.index:][:1:1]; !arg[0].IsNull() {
+			if err := s.agg.Add(&s.info, arg); err != nil {
+				f.row = row
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// fresh says whether the arguments have not been seen before. Without room to remember them, that is
+// found out later.
+func (s *aggState) fresh(f *frame, b *memory.Budget) (bool, error) {
+	s.key = binary.LittleEndian.AppendUint32(s.key[:0], s.number)
+	for i, v := range s.args {
+		s.key = datum.AppendKey(s.key, s.info.Types[i], v)
+	}
+	known, hash := s.seen.find(s.key)
+	if known >= 0 {
+		return false, nil
+	}
+	if s.later != nil {
+		return false, s.postpone(f, b)
+	}
+	if !b.Fits(int64(len(s.key)) + keySize) {
+		if !s.alone || f.run.env.Temp == nil {
+			return false, b.Refusal()
+		}
+		return false, s.postpone(f, b)
+	}
+	s.seen.add(s.key, hash)
+	return true, nil
+}
+
+// postpone keeps the arguments until all rows are there. With DISTINCT they are sorted by all of them
+// in the end, so that equal ones follow each other.
+func (s *aggState) postpone(f *frame, b *memory.Budget) error {
+	if s.later == nil {
+		if s.alone { // what else is kept leaves no room to sort in
+			own := f.run.NewBudget("aggregate")
+			b = &own
+		}
+		s.later = &rowSorter{run: f.run, kept: b, stays: !s.alone}
+		for i, k := range s.call.order {
+			s.later.by, s.later.at = append(s.later.by, k), append(s.later.at, len(s.args)+i)
+		}
+		for i, e := range s.call.args {
+			if s.call.distinct {
+				s.later.by, s.later.at = append(s.later.by, sortKey{e: e}), append(s.later.at, i)
+			}
+		}
+	}
+	row := s.args
+	for _, k := range s.call.order {
+		v, err := k.e.eval(f)
+		if err != nil {
+			return err
+		}
+		row = append(row, v)
+	}
+	return s.later.add(row)
+}
+
+func (s *aggState) finish(f *frame) (Value, error) {
+	s.info.Statement = &f.run.Statement
+	if ordered, ok := s.agg.(builtins.OrderedAggregator); ok {
+		if err := s.feedDirect(f, ordered); err != nil {
+			return Value{}, err
+		}
+	}
+	if s.later != nil {
+		if err := s.feedLater(f); err != nil {
+			return Value{}, err
+		}
+	}
+	return s.agg.Result(&s.info)
+}
+
+func (s *aggState) feedDirect(f *frame, to builtins.OrderedAggregator) error {
+	rows, direct := 0, make([]Value, len(s.call.direct))
+	if s.later != nil {
+		rows = s.later.added
+	}
+	if err := evalAll(s.call.direct, f, direct); err != nil {
+		return err
+	}
+	return to.Direct(direct, rows)
+}
+
+func (s *aggState) feedLater(f *frame) error {
+	rows, err := s.later.finish()
+	if err != nil {
+		return err
+	}
+	b := f.run.NewGrowingBudget("aggregate")
+	s.info.Budget = &b
+	var last []Value
+	for rows.Next(f.run.Ctx) {
+		if err := f.run.Tick(); err != nil {
+			return err
+		}
+		if s.call.distinct {
+			if last != nil && s.later.compareRows(last, rows.Row()) == 0 {
+				continue
+			}
+			last = datum.CloneRow(rows.Row())
+		}
+		if err := s.agg.Add(&s.info, rows.Row()[:len(s.args)]); err != nil {
+			return err
+		}
+	}
+	s.later = nil
+	return cmp.Or(rows.Err(), rows.Close())
+}

@@ -1,0 +1,107 @@
+package builtins
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgcatalog"
+	"github.com/walle-log/walle/query/relation"
+)
+
+// What an index can do is told by the names of properties. Those of streams' keys are B-trees.
+const (
+	methodProperties = "can_order can_unique can_multi_col can_exclude can_include"
+	indexProperties  = "clusterable index_scan bitmap_scan backward_scan"
+	columnProperties = "asc nulls_last orderable returnable search_array search_nulls" // and not:
+	notOfColumns     = "desc nulls_first distance_orderable"
+)
+
+// propertiesOf lists what the indexes of an access method can.
+var propertiesOf = map[string]string{
+	"btree": methodProperties, "hash": "can_exclude", "gist": "can_multi_col can_exclude can_include",
+	"spgist": "can_exclude can_include", "gin": "can_multi_col", "brin": "can_multi_col",
+}
+
+// property is true or false for the names in these lists, and else null.
+func property(name Value, has, hasNot string) (Value, error) {
+	word := strings.ToLower(name.Str())
+	switch {
+	case slices.Contains(strings.Fields(has), word):
+		return datum.Bool(true), nil
+	case slices.Contains(strings.Fields(hasNot), word):
+		return datum.Bool(false), nil
+	}
+	return Value{}, nil
+}
+
+// indexHasProperty is pg_index_has_property(index, name).
+func indexHasProperty(c *Call, index, name Value) (Value, error) {
+	if _, ok := c.Catalog.IndexByOID(OID(index.Int())); !ok {
+		return Value{}, nil
+	}
+	return property(name, indexProperties, "")
+}
+
+// indexColumnHasProperty is pg_index_column_has_property(index, column, name).
+func indexColumnHasProperty(c *Call, index, column, name Value) (Value, error) {
+	if k, ok := c.Catalog.IndexByOID(OID(index.Int())); !ok || column.Int() < 1 || column.Int() > int64(len(k.Columns)) {
+		return Value{}, nil
+	}
+	return property(name, columnProperties, notOfColumns)
+}
+
+// amHasProperty is pg_indexam_has_property(access method, name).
+func amHasProperty(_ *Call, am, name Value) (Value, error) {
+	methods := pgcatalog.Objects("pg_am")
+	row := methods.ByOID[OID(am.Int())]
+	if row == nil {
+		return Value{}, nil
+	}
+	has, ok := propertiesOf[methods.Field(row, "amname").Str()]
+	if !ok { // the method of tables
+		return Value{}, nil
+	}
+	return property(name, has, methodProperties)
+}
+
+// indexDef is pg_get_indexdef(index), and with the number of a column and a wish for brevity.
+func indexDef(c *Call, v []Value) (Value, error) {
+	k, ok := c.Catalog.IndexByOID(OID(v[0].Int()))
+	switch {
+	case !ok:
+		return Value{}, nil
+	case len(v) > 1 && v[1].Int() >= 1 && v[1].Int() <= int64(len(k.Columns)):
+		return datum.String(k.ColumnTexts()[v[1].Int()-1]), nil
+	case len(v) > 1 && v[1].Int() != 0:
+		return datum.String(""), nil
+	case len(v) > 2 && v[2].Bool() && c.Catalog.Visible(k.Stream):
+		return datum.String(k.Definition("")), nil
+	}
+	return datum.String(k.Definition(datum.QuoteIdent(k.Stream.Schema) + ".")), nil
+}
+
+// constraintDef is pg_get_constraintdef.
+func constraintDef(c *Call, v []Value) (Value, error) {
+	return c.Catalog.ConstraintDefinition(OID(v[0].Int()), len(v) > 1 && v[1].Bool()), nil
+}
+
+// indexesSize is pg_indexes_size. It counts the indexes of CREATE INDEX, on this node.
+func indexesSize(c *Call, stream Value) (Value, error) {
+	d := c.Catalog.RelationByOID(OID(stream.Int()))
+	if d == nil {
+		return noSize(c, stream)
+	}
+	return sizeOfIndexes(c, d, d.CreatedIndexes()...), nil
+}
+
+func sizeOfIndexes(c *Call, stream *relation.Desc, indexes ...relation.Index) Value {
+	var bytes int64
+	for _, x := range indexes {
+		rel, _ := c.Catalog.Resolver.RelationByOID(stream.OID)
+		if searchable, ok := rel.(relation.Searchable); ok {
+			bytes += searchable.IndexBytes(&x)
+		}
+	}
+	return datum.Int(bytes)
+}

@@ -1,0 +1,75 @@
+package builtins
+
+import (
+	"context"
+	"time"
+
+	"github.com/walle-log/walle/internal/turn"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/memory"
+	"github.com/walle-log/walle/query/pgcatalog"
+)
+
+// Statement is what functions know of the execution that calls them. One goroutine at a time uses it.
+type Statement struct {
+	Ctx       context.Context // nil while a constant is computed, before there is an execution
+	Catalog   pgcatalog.Catalog
+	Codec     *datum.Codec
+	Now       time.Time // transaction's time
+	Memory    *memory.Limit
+	Ledger    memory.Ledger
+	Workspace memory.Workspace
+	WorkMem   int64
+	Ticks     int
+	zone      Memo
+	clock     datum.ZoneClock
+	lsn       *pgcatalog.CurrentLSN // once pg_current_wal_lsn() was called
+}
+
+// zoneOf finds the zone that AT TIME ZONE names. A statement names one for all of its rows, and to find
+// it in the database takes longer than all else that is done with it.
+func (s *Statement) zoneOf(name string) (*time.Location, error) {
+	return memoized(&s.zone, name, "", func(name, _ string) (*time.Location, error) { return datum.LoadZone(name) })
+}
+
+// Tick is called in every loop that may run long; it looks at the context now and then, and
+// often enough that a few slow rows in between do not delay a cancel. It may wait for a turn.
+func (s *Statement) Tick() error {
+	s.Ticks++
+	if s.Ticks&15 != 0 {
+		return nil
+	}
+	return s.look()
+}
+
+func (s *Statement) look() error {
+	if s.Ticks&127 == 0 {
+		turn.Step(s.Ctx)
+	}
+	return s.Ctx.Err()
+}
+
+// Interrupted asks whether to go on. Literals are read without a context.
+func (s *Statement) Interrupted() error {
+	if s.Ctx == nil {
+		return nil
+	}
+	turn.Step(s.Ctx)
+	if err := s.Ctx.Err(); err != nil {
+		return err
+	}
+	return s.Ledger.Check(s.Memory)
+}
+
+// Room decides whether the statement may build a large value.
+func (s *Statement) Room() memory.Room { return memory.Room{Node: s.Memory, Account: s.Ledger.Account} }
+
+// NewBudget counts what an operator keeps, up to work_mem. what names it in the message.
+func (s *Statement) NewBudget(what string) memory.Budget {
+	return memory.Budget{Node: s.Memory, Ledger: &s.Ledger, WorkMem: s.WorkMem, What: what}
+}
+
+// NewGrowingBudget is for what may need more than work_mem.
+func (s *Statement) NewGrowingBudget(what string) memory.Budget {
+	return memory.Budget{Node: s.Memory, Ledger: &s.Ledger, WorkMem: s.WorkMem, What: what, Grows: true}
+}

@@ -1,0 +1,103 @@
+package copyformat
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"strings"
+
+	"github.com/walle-log/walle/internal/borrowed"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
+)
+
+// Decoder converts the input of a COPY to UTF-8, before it is cut into lines. A byte order mark at the
+// beginning means UTF-8, whatever the client says, and is left out.
+type Decoder struct {
+	raw    bool            // the format is not text, and its bytes stay as they are
+	from   *datum.Encoding // nil: UTF-8
+	begun  bool            // the beginning has arrived
+	cut    []byte          // the beginning of a character whose end has not arrived
+	joined []byte          // cut with what followed it
+	text   []byte          // what was converted last
+}
+
+// NewDecoder returns a decoder of input in this format and encoding; nil is UTF-8.
+func NewDecoder(f Format, from *datum.Encoding) Decoder {
+	return Decoder{raw: f.Undelimited() != "", from: from}
+}
+
+// Decode converts the next part of the input. With an error it returns the text before it.
+func (d *Decoder) Decode(data []byte, last bool) (text []byte, err error) {
+	if d.raw {
+		return data, nil
+	}
+	if len(d.cut) > 0 {
+		d.joined = append(append(borrowed.Reuse(d.joined), d.cut...), data...)
+		data = d.joined
+	}
+	if !d.begun {
+		if len(data) < utf16Shown && !last {
+			d.cut = bytes.Clone(data)
+			return nil, nil
+		}
+		if data, err = d.begin(data); err != nil {
+			return nil, err
+		}
+	}
+	text, rest, err := d.convert(data)
+	if last && err == nil && len(rest) > 0 {
+		_, err = cmp.Or(d.from, utf8Encoding).Decode(rest)
+	}
+	d.cut = bytes.Clone(rest)
+	return text, hintEncoding(err)
+}
+
+// utf16Shown is how many bytes seemsUTF16 looks at.
+const utf16Shown = 4
+
+var utf8Encoding = datum.FindEncoding("UTF8")
+
+// begin looks for a byte order mark.
+func (d *Decoder) begin(data []byte) ([]byte, error) {
+	d.begun = true
+	if seemsUTF16(data) {
+		return nil, errTextUTF16(data)
+	}
+	text, marked := bytes.CutPrefix(data, []byte(byteOrderMark))
+	if marked {
+		d.from = nil
+	}
+	return text, nil
+}
+
+func (d *Decoder) convert(data []byte) (text, rest []byte, err error) {
+	if d.from == nil {
+		return datum.CutText(data)
+	}
+	text, rest, err = d.from.AppendDecoded(borrowed.Reuse(d.text), data)
+	d.text = text
+	return text, rest, err
+}
+
+// errTextUTF16 is errUTF16 for the formats that have an encoding.
+func errTextUTF16(data []byte) error {
+	order := "LE"
+	if data[0] == 0 || data[0] == 0xfe {
+		order = "BE"
+	}
+	return &pgerror.Error{Code: errUTF16.Code, Message: errUTF16.Message,
+		Hint: "Save it as UTF-8, or convert it: iconv -f UTF-16" + order + " -t UTF-8."}
+}
+
+// hintEncoding adds the probable cause to an error about invalid text.
+func hintEncoding(err error) error {
+	var told *pgerror.Error
+	if !errors.As(err, &told) {
+		return err
+	}
+	if strings.HasSuffix(told.Message, ": 0x00") {
+		return told.WithHint("No text has this byte. If the input is UTF-16, save it as UTF-8.")
+	}
+	return told.WithHint("If the input has another encoding, name it, as in ENCODING 'WIN1252'.")
+}

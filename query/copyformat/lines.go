@@ -1,0 +1,121 @@
+package copyformat
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/query/pgerror"
+)
+
+// byteOrderMark is how some editors begin a file in UTF-8.
+const byteOrderMark = "\ufeff"
+
+// LinesReader reads the format Lines: every line is one value, byte for byte. "\n" and "\r\n" end a
+// line, and the last line needs no end. A byte order mark before the first line is left out.
+type LinesReader struct {
+	place *Place
+	begun bool // the first bytes were looked at
+	at    int  // how many bytes of an incomplete line were searched for its end
+	field [1][]byte
+	// Marker is the first line that is \., 0 if there is none.
+	Marker int64
+	// Return is the first line with a carriage return that ends no line, 0 if there is none.
+	Return int64
+	// CutOff is the last line if it has no ending and IsCutOffJSON, otherwise 0.
+	CutOff int64
+	// Blank is the first empty line after one that looks like a JSON object, 0 if there is none.
+	Blank int64
+
+	object bool // the previous line looks so
+}
+
+func (in *LinesReader) Row(buf []byte, last bool) ([][]byte, int, error) {
+	if !in.begun {
+		if n, err := in.begin(buf, last); n > 0 || err != nil || !in.begun {
+			return nil, n, err
+		}
+	}
+	line, n := buf, len(buf)
+	if end := bytes.IndexByte(buf[in.at:], '\n'); end >= 0 {
+		n = in.at + end + 1
+		line = bytes.TrimSuffix(buf[:n-1], []byte("\r"))
+	} else if !last {
+		in.at = len(buf)
+		return nil, 0, nil
+	}
+	if n == 0 {
+		return nil, 0, nil
+	}
+	in.at = 0
+	in.place.begin()
+	if in.Marker == 0 && string(line) == `\.` {
+		in.Marker = in.place.Line
+	}
+	if in.Return == 0 && bytes.IndexByte(line, '\r') >= 0 {
+		in.Return = in.place.Line
+	}
+	if buf[n-1] != '\n' && IsCutOffJSON(line) {
+		in.CutOff = in.place.Line
+	}
+	if in.Blank == 0 && in.object && len(line) == 0 {
+		in.Blank = in.place.Line
+	}
+	in.object = bytes.HasPrefix(line, []byte("{")) && bytes.HasSuffix(line, []byte("}"))
+	in.place.Text, in.field[0] = line, line
+	return in.field[:], n, nil
+}
+
+// IsCutOffJSON reports whether a line is the beginning of a JSON object or array, and lacks the rest.
+func IsCutOffJSON(line []byte) bool {
+	line = bytes.TrimLeft(line, " \t")
+	if !bytes.HasPrefix(line, []byte("{")) && !bytes.HasPrefix(line, []byte("[")) {
+		return false
+	}
+	return json.NewDecoder(bytes.NewReader(line)).Decode(new(json.RawMessage)) == io.ErrUnexpectedEOF
+}
+
+// emptyBinary is the binary format without rows. A driver that sees the format code may send it when its
+// program writes nothing, as psycopg does.
+const emptyBinary = BinaryHeader + BinaryTrailer
+
+// begin looks at the first bytes, once there are enough. It returns how many of them belong to no line.
+func (in *LinesReader) begin(buf []byte, last bool) (n int, err error) {
+	if len(buf) <= len(emptyBinary) && !last {
+		return 0, nil
+	}
+	in.begun = true
+	first, _, _ := bytes.Cut(buf, []byte("\n"))
+	switch {
+	case string(buf) == emptyBinary:
+		return len(buf), nil
+	case bytes.HasPrefix(buf, []byte(byteOrderMark)):
+		return len(byteOrderMark), nil
+	case bytes.HasPrefix(buf, []byte(signature)):
+		err = badCopy("the input is in COPY's binary format, not in lines")
+	case seemsUTF16(first):
+		err = errUTF16
+	default:
+		return 0, nil
+	}
+	in.place.begin()
+	return 0, err
+}
+
+var errUTF16 = &pgerror.Error{Code: pgerrcode.BadCopyFileFormat, Message: "the input seems to be UTF-16",
+	Hint: "Save it as UTF-8. If it is not UTF-16, put the byte order mark of UTF-8 in front of it, which is skipped."}
+
+// seemsUTF16 reports whether a line begins with a byte order mark of UTF-16, or
+// with two characters of ASCII in it.
+func seemsUTF16(line []byte) bool {
+	if bytes.HasPrefix(line, []byte("\xff\xfe")) || bytes.HasPrefix(line, []byte("\xfe\xff")) {
+		return true
+	}
+	if len(line) < 4 {
+		return false
+	}
+	zero := [4]bool{line[0] == 0, line[1] == 0, line[2] == 0, line[3] == 0}
+	return zero == [4]bool{true, false, true, false} || zero == [4]bool{false, true, false, true}
+}

@@ -1,0 +1,122 @@
+package query
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/walle-log/walle/query/relation"
+)
+
+// A slot's function consumes the entries that it returns. So a plan calls it last, after everything that can show
+// without its rows that the result does not need them: conditions that read no row, and the other side of a join.
+
+// acts reports whether a plan calls a set-returning function that may have an effect.
+func acts(p planNode) (found bool) {
+	walkPlan(p, func(p planNode) bool {
+		switch n := p.(type) {
+		case *functionNode:
+			found = found || anyActs(n.calls)
+		case *projectSetNode:
+			found = found || anyActs(n.calls)
+		}
+		return !found
+	})
+	return found
+}
+
+func anyActs(calls []*setCall) bool {
+	return slices.ContainsFunc(calls, func(c *setCall) bool { return c.acts })
+}
+
+// checkedFirst returns a plan that opens p only if those of conds hold that read no row.
+func checkedFirst(p planNode, conds []expr) planNode {
+	conds = slices.DeleteFunc(slices.Clone(conds), func(c expr) bool { return reads(c, readsRow) || isVolatile(c) })
+	if len(conds) == 0 || !acts(p) {
+		return p
+	}
+	return &oneTimeFilterNode{input: p, cond: conjunction(conds)}
+}
+
+// guardEffects returns a finished step that calls no function with an effect in vain.
+func guardEffects(p planNode) planNode {
+	switch n := p.(type) {
+	case *filterNode:
+		filter := n.with([]planNode{guardEffects(n.input)}) // hints may have added a filter to another one
+		return checkedFirst(filter, conjuncts(n.cond))
+	case *joinNode:
+		join := *n
+		switch {
+		case n.lateral:
+		case acts(n.right) && (n.kind == innerJoin || n.kind == leftJoin):
+			join.right, join.gate = checkedFirst(n.right, n.conds), leftGate
+		case acts(n.left) && (n.kind == innerJoin || n.kind == rightJoin):
+			join.left, join.gate = checkedFirst(n.left, n.conds), rightGate
+		}
+		return &join
+	}
+	return p
+}
+
+// joinGate is the side of a join that must have a row before the other side is opened.
+type joinGate uint8
+
+const (
+	noGate joinGate = iota
+	leftGate
+	rightGate
+)
+
+// openGated is open for a join with a gate.
+func (n *joinNode) openGated(r *run, outer *frame) (Rows, error) {
+	gate, other := n.left, n.right
+	if n.gate == rightGate {
+		gate, other = other, gate
+	}
+	first, err := openUnlessEmpty(gate, r, outer)
+	if first == nil || err != nil {
+		return relation.RowsOf(), err
+	}
+	second, err := other.open(r, outer)
+	if err != nil {
+		first.Close()
+		return nil, err
+	}
+	if n.gate == rightGate {
+		first, second = second, first
+	}
+	return n.joined(first, second, r, outer)
+}
+
+// openUnlessEmpty returns nil if a plan has no rows.
+func openUnlessEmpty(p planNode, r *run, outer *frame) (Rows, error) {
+	rows, err := p.open(r, outer)
+	if err != nil {
+		return nil, err
+	}
+	lowest, _ := below(rows, nil, isVolatile)
+	_, scans := lowest.(*scanRows)
+	switch found := rows.Next(r.Ctx); {
+	case scans && (found || rows.Err() != nil):
+		// A join can narrow only a scan that has not begun. That may also spare the row for which this scan has failed.
+		_ = rows.Close()
+		return p.open(r, outer)
+	case found:
+		return &peekedRows{Rows: rows, unread: true}, nil
+	}
+	return nil, cmp.Or(rows.Err(), rows.Close())
+}
+
+// peekedRows begin with the row at which their input stands.
+type peekedRows struct {
+	Rows
+	unread bool
+}
+
+func (it *peekedRows) Next(ctx context.Context) bool {
+	if it.unread {
+		it.unread = false
+		return true
+	}
+	return it.Rows.Next(ctx)
+}

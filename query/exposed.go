@@ -1,0 +1,123 @@
+package query
+
+import (
+	"slices"
+
+	"github.com/jackc/pgerrcode"
+	pg_query "github.com/pganalyze/pg_query_go/v5"
+
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/relation"
+	"github.com/walle-log/walle/query/syntax"
+)
+
+// Some clients get the hidden columns of a table in * (relation.Desc.Exposed). These ids differ in every row, and yet a
+// query must find the same rows as for any other client. So an id that only a * has asked for is marked, also through
+// subqueries, and is left out
+//
+//   - where rows are compared: in DISTINCT, GROUP BY, set operations, NATURAL JOIN, and whole rows in a condition;
+//   - where columns count by position, unless the statement has made room for the ids: in lists of aliases, in subqueries
+//     of expressions, and in INSERT.
+
+// exposure is that mark. It is zero for other columns.
+type exposure struct {
+	exposed bool
+	// uniqueIn is the table whose unique key the same * has listed, or 0. Such an id separates no rows that the key does not.
+	uniqueIn OID
+}
+
+func exposureIn(table *relation.Desc) exposure {
+	if table.Key != nil && table.Key.Unique {
+		return exposure{exposed: true, uniqueIn: table.OID}
+	}
+	return exposure{exposed: true}
+}
+
+func (x exposure) isExposed() bool     { return x.exposed }
+func (x exposure) separatesRows() bool { return x.exposed && x.uniqueIn == 0 }
+
+// mayNeedIDs reports whether a query may have failed because it names an id that was left out, as SELECT DISTINCT * … ORDER BY
+// entry_id does. No other client can run such a query, so it is analyzed again, and keeps all ids.
+func (a *analyzer) mayNeedIDs(err error) bool {
+	lacksColumn := pgerror.HasCode(err, pgerrcode.UndefinedColumn) || pgerror.HasCode(err, pgerrcode.InvalidColumnReference)
+	return lacksColumn && !a.keepsIDs && slices.ContainsFunc(a.tables, func(t relation.Relation) bool { return t.Desc().Exposed > 0 })
+}
+
+// unmarkIDs takes the names of one relation.
+func (n namespace) unmarkIDs() {
+	for i := range n.columns {
+		n.columns[i].exposure, n.entries[0].columns[i].exposure = exposure{}, exposure{}
+	}
+}
+
+// withoutSeparatingIDs removes the ids from a select list whose equal rows are going to be merged.
+func withoutSeparatingIDs(list []target, stmt *pg_query.SelectStmt) []target {
+	for _, key := range stmt.DistinctClause {
+		if i, ok, _ := position(key, len(list), ""); ok && list[i].exposed { // the builder reports an error
+			return slices.DeleteFunc(list, target.isExposed)
+		}
+	}
+	if !slices.ContainsFunc(list, target.separatesRows) {
+		return list
+	}
+	mergesGroups := stmt.GroupClause != nil && !syntax.Mentions("entry_id", stmt.GroupClause...)
+	if mergesGroups || syntax.IsDistinct(stmt) {
+		return slices.DeleteFunc(list, target.separatesRows)
+	}
+	return list
+}
+
+// aliasedColumns returns the indexes of the columns that a list of so many aliases names, in their order.
+func aliasedColumns[C interface{ isExposed() bool }](columns []C, aliases int) []int {
+	var all, declared []int
+	for i, c := range columns {
+		all = append(all, i)
+		if !c.isExposed() {
+			declared = append(declared, i)
+		}
+	}
+	if aliases > len(declared) {
+		return all
+	}
+	return declared
+}
+
+func (q *query) widthWithoutIDs() int { return len(aliasedColumns(q.columns, 0)) }
+
+// fit drops the ids, unless the query has the expected width with them.
+func (q *query) fit(width int) {
+	if len(q.columns) != width {
+		q.dropIDs()
+	}
+}
+
+func (q *query) dropIDs() {
+	if !slices.ContainsFunc(q.columns, outColumn.isExposed) {
+		return
+	}
+	kept := aliasedColumns(q.columns, 0)
+	q.plan = &projectNode{input: q.plan, exprs: mapped(kept, q.columnExpr)}
+	q.columns = mapped(kept, func(i int) outColumn { return q.columns[i] })
+}
+
+// alignIDs prepares the sides of a set operation. The result takes its marks from the left side.
+func alignIDs(left, right *query, comparesRows bool) {
+	samePlaces := slices.EqualFunc(left.columns, right.columns, func(l, r outColumn) bool { return l.exposed == r.exposed })
+	sameKeys := slices.EqualFunc(left.columns, right.columns, func(l, r outColumn) bool {
+		return l.exposure == r.exposure && !l.separatesRows()
+	})
+	switch {
+	case sameKeys:
+	case samePlaces && !comparesRows:
+		for i := range left.columns {
+			left.columns[i].uniqueIn = 0
+		}
+	case left.widthWithoutIDs() == right.widthWithoutIDs():
+		left.dropIDs()
+		right.dropIDs()
+	default: // the other side has columns of its own in their places, as a stream has
+		for i := range left.columns {
+			left.columns[i].exposure = exposure{}
+		}
+	}
+}

@@ -1,0 +1,126 @@
+package query
+
+import "github.com/walle-log/walle/query/datum"
+
+// quantified is left op ANY/ALL (array); compare reads the element from slot. Where it asks whether
+// left is among the elements, it looks left up in an index of them.
+type quantified struct {
+	boolean
+	left    expr
+	array   expr
+	compare *call2
+	slot    *slot
+	all     bool
+
+	fixed bool // all rows of a run have the same array
+
+	// What is kept from one row to the next.
+	run   *run              // in which list was made, if the array is fixed
+	list  Value             // the array
+	last  *datum.Array      // with which left was compared last
+	index *datum.ValueIndex // of last
+}
+
+func newQuantified(left, array expr, compare *call2, slot *slot, all bool) *quantified {
+	return &quantified{left: left, array: array, compare: compare, slot: slot, all: all, fixed: isFixedInRun(array)}
+}
+
+func (q *quantified) eval(f *frame) (Value, error) {
+	left, err := q.left.eval(f)
+	if err != nil {
+		return Value{}, err
+	}
+	list, err := q.elements(f)
+	if err != nil || list.IsNull() {
+		return Value{}, err
+	}
+	if q.repeats(list.Array()) && q.isMembership() {
+		return q.find(left), nil
+	}
+	return q.search(f, left, list.Array())
+}
+
+// elements evaluates the array, or takes that of the row before.
+func (q *quantified) elements(f *frame) (Value, error) {
+	if q.run == f.run {
+		return q.list, nil
+	}
+	v, err := q.array.eval(f)
+	if err == nil && q.fixed {
+		q.run, q.list = f.run, v
+	}
+	return v, err
+}
+
+// repeats says whether the row before had the same array, so that an index is worth its while.
+func (q *quantified) repeats(a *datum.Array) bool {
+	if q.last == a {
+		return true
+	}
+	q.last, q.index = a, nil
+	return false
+}
+
+// isMembership says whether the comparison is = ANY or <> ALL by values that have keys.
+func (q *quantified) isMembership() bool {
+	if q.index != nil {
+		return true
+	}
+	name := "="
+	if q.all {
+		name = "<>"
+	}
+	if q.compare.name != name || !datum.HashCompatible(q.left.typ(), q.slot.t) {
+		return false
+	}
+	q.index = datum.NewValueIndex(q.slot.t, q.last.Elems)
+	return true
+}
+
+func (q *quantified) find(left Value) Value {
+	switch _, found := q.index.Find(left); {
+	case found:
+		return datum.Bool(!q.all)
+	case q.index.Null || left.IsNull() && len(q.last.Elems) > 0:
+		return Value{}
+	}
+	return datum.Bool(q.all)
+}
+
+// search compares left with one element after the other.
+func (q *quantified) search(f *frame, left Value, a *datum.Array) (Value, error) {
+	q.compare.info.Statement = &f.run.Statement
+	unknown := false
+	for _, e := range a.Elems {
+		if q.compare.strict && (left.IsNull() || e.IsNull()) {
+			unknown = true
+			continue
+		}
+		v, err := q.compare.fn(&q.compare.info, left, e)
+		switch {
+		case err != nil:
+			return Value{}, err
+		case v.IsNull():
+			unknown = true
+		case v.Bool() != q.all:
+			return v, nil
+		}
+	}
+	if unknown {
+		return Value{}, nil
+	}
+	return datum.Bool(q.all), nil
+}
+
+func (q *quantified) String() string {
+	word := " ANY "
+	if q.all {
+		word = " ALL "
+	}
+	return "(" + q.left.String() + " " + q.compare.name + word + "(" + q.array.String() + "))"
+}
+
+func (q *quantified) inputs() []expr { return []expr{q.left, q.array} }
+func (q *quantified) with(in []expr) expr {
+	return newQuantified(in[0], in[1], q.compare, q.slot, q.all)
+}

@@ -1,0 +1,294 @@
+package query
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
+)
+
+// subplan is a query within an expression. Its plan is opened for each row if it refers to
+// the row, else once in a run.
+type subplan struct{ q *query }
+
+func (s subplan) String() string { return fmt.Sprintf("(SubPlan %p)", cmp.Or(s.q.twin, s.q)) }
+func (s subplan) inputs() []expr { return nil }
+
+func (s subplan) subquery() *query { return s.q }
+
+// hasSubquery says whether e holds a subquery: such an expression stays at the level and
+// place where it was analyzed.
+func hasSubquery(e expr) bool {
+	return contains(e, func(e expr) bool { return queryOf(e) != nil })
+}
+
+// queryOf returns the query of which e is an expression, nil if it is not one of a subquery.
+func queryOf(e expr) *query {
+	if s, ok := e.(interface{ subquery() *query }); ok {
+		return s.subquery()
+	}
+	return nil
+}
+
+// reads is like contains, but also tries what the subqueries within e read of the row.
+func reads(e expr, match func(expr) bool) bool {
+	return contains(e, func(e expr) bool {
+		q := queryOf(e)
+		return match(e) || (q != nil && slices.ContainsFunc(q.outerReads, match))
+	})
+}
+
+// correlates says whether a subquery within e has another value for each row.
+func correlates(e expr) bool {
+	return contains(e, func(e expr) bool {
+		q := queryOf(e)
+		return q != nil && q.correlated
+	})
+}
+
+// each calls visit for the rows of the query until visit returns false.
+func (s subplan) each(f *frame, visit func(row []Value) (bool, error)) error {
+	return eachRow(s.q.plan, f.run, f, visit)
+}
+
+// single returns a value for the only row of the query: null without a row, and an error with two.
+func (s subplan) single(f *frame, valueOf func(row []Value) Value) (Value, error) {
+	return s.once(f, func() (out Value, err error) {
+		found := false
+		err = s.each(f, func(row []Value) (bool, error) {
+			if found {
+				return false, pgerror.Newf(pgerrcode.CardinalityViolation, "more than one row returned by a subquery used as an expression")
+			}
+			out, found = valueOf(row), true
+			return true, nil
+		})
+		return out, err
+	})
+}
+
+// once returns what compute returns, and remembers it if the query does not run for each row.
+func (s subplan) once(f *frame, compute func() (Value, error)) (Value, error) {
+	switch {
+	case !s.runsForRow(f):
+		return share(f.run, s.q, compute)
+	case s.q.remembers:
+		return s.q.remembered(f, compute)
+	}
+	return compute()
+}
+
+// runsForRow reports whether the query has to run for the frame's row. Otherwise its result is shared in the run.
+//
+// A volatile query that reads only rows further out has one result for all rows of the query around it, as in
+// PostgreSQL. That result is forgotten when the query around it is opened again, which makes a new frame.
+func (s subplan) runsForRow(f *frame) bool {
+	if !s.q.correlated || !s.q.volatile || len(s.q.outerReads) > 0 {
+		return s.q.correlated
+	}
+	if key := drawnFor(s); f.run.shared[key] != f {
+		delete(f.run.shared, s.q)
+		f.run.keep(key, f)
+	}
+	return false
+}
+
+// drawnFor is the key under which a run keeps the frame to which the shared result of a query belongs.
+type drawnFor struct{ q *query }
+
+type existsQuery struct {
+	boolean
+	subplan
+}
+
+func (x *existsQuery) with([]expr) expr { return x }
+
+func (x *existsQuery) eval(f *frame) (Value, error) {
+	return x.once(f, func() (Value, error) {
+		found := false
+		err := x.each(f, func([]Value) (bool, error) { found = true; return false, nil })
+		return datum.Bool(found), err
+	})
+}
+
+// scalarQuery is a subquery as a value: null without a row, an error with two.
+type scalarQuery struct {
+	subplan
+	t      OID
+	typmod int32
+}
+
+func (x *scalarQuery) typ() OID         { return x.t }
+func (x *scalarQuery) with([]expr) expr { return x }
+
+func (x *scalarQuery) eval(f *frame) (Value, error) {
+	return x.single(f, func(row []Value) Value { return row[0].Clone() })
+}
+
+// arrayQuery is ARRAY(SELECT …).
+type arrayQuery struct {
+	subplan
+	elem OID
+	t    OID
+}
+
+func (x *arrayQuery) typ() OID         { return x.t }
+func (x *arrayQuery) with([]expr) expr { return x }
+
+func (x *arrayQuery) eval(f *frame) (Value, error) {
+	return x.once(f, func() (Value, error) {
+		var elems []Value
+		b := f.run.NewGrowingBudget("array").At(x)
+		err := x.each(f, func(row []Value) (bool, error) {
+			if large(row[0]) { // arrays of arrays multiply in size, in too few rows for any Tick
+				if err := f.run.Interrupted(); err != nil {
+					return false, err
+				}
+			}
+			elems = append(elems, row[0].Clone())
+			return true, b.AddRow(row[:1])
+		})
+		if err != nil {
+			return Value{}, err
+		}
+		if len(elems) > 0 && x.q.columns[0].t == x.t {
+			return datum.StackArrays(x.elem, elems)
+		}
+		return datum.ArrayValue(datum.NewArray(x.elem, elems)), nil
+	})
+}
+
+// quantifiedQuery is x op ANY/ALL (SELECT …); compare reads the query's row from slots.
+type quantifiedQuery struct {
+	boolean
+	subplan
+	compare expr
+	slots   []*slot
+	all     bool
+	// keys, if there are, are all of compare: equalities, of which right is over the slots.
+	keys []joinKey
+}
+
+// comparing returns the expression with another comparison.
+func (x quantifiedQuery) comparing(compare expr) *quantifiedQuery {
+	x.compare, x.keys = compare, nil
+	if x.all || x.q.correlated {
+		return &x
+	}
+	for _, e := range conjuncts(compare) {
+		c, ok := e.(*call2)
+		if !ok || !c.hashes() || contains(c.left, isSlot) || !contains(c.right, isSlot) {
+			x.keys = nil
+			break
+		}
+		x.keys = append(x.keys, joinKey{c.left, c.right})
+	}
+	return &x
+}
+
+func isSlot(e expr) bool { _, is := e.(*slot); return is }
+
+func (x *quantifiedQuery) inputs() []expr      { return []expr{x.compare} }
+func (x *quantifiedQuery) with(in []expr) expr { return x.comparing(in[0]) }
+
+func (x *quantifiedQuery) String() string {
+	return fmt.Sprintf("(%s ANY %s)", x.compare.String(), x.subplan.String())
+}
+
+func (x *quantifiedQuery) eval(f *frame) (Value, error) {
+	if x.runsForRow(f) {
+		return x.search(f, func(visit func([]Value) (bool, error)) error { return x.each(f, visit) })
+	}
+	if x.keys != nil {
+		return x.probe(f)
+	}
+	rows, err := x.materialize(f)
+	if err != nil {
+		return Value{}, err
+	}
+	return x.searchRows(f, rows)
+}
+
+// rowQuery is (x, y) op (SELECT …): null without a row, an error with two. compare reads the
+// query's row from slots.
+type rowQuery struct {
+	boolean
+	subplan
+	compare expr
+	slots   []*slot
+}
+
+func (x *rowQuery) inputs() []expr { return []expr{x.compare} }
+func (x *rowQuery) with(in []expr) expr {
+	out := *x
+	out.compare = in[0]
+	return &out
+}
+
+func (x *rowQuery) String() string { return "(" + x.compare.String() + " " + x.subplan.String() + ")" }
+
+func (x *rowQuery) row(f *frame) (Value, error) {
+	return x.single(f, func(row []Value) Value { return datum.RecordValue(&datum.Record{Fields: datum.CloneRow(row)}) })
+}
+
+func (x *rowQuery) eval(f *frame) (Value, error) {
+	row, err := x.row(f)
+	if err != nil || row.IsNull() {
+		return Value{}, err
+	}
+	for i, s := range x.slots {
+		s.value = row.Record().Fields[i]
+	}
+	return x.compare.eval(f)
+}
+
+// search compares with one row after the other.
+func (x *quantifiedQuery) search(f *frame, each func(func([]Value) (bool, error)) error) (Value, error) {
+	result, unknown := datum.Bool(x.all), false
+	err := each(func(row []Value) (bool, error) {
+		for i, s := range x.slots {
+			s.value = row[i]
+		}
+		v, err := x.compare.eval(f)
+		switch {
+		case err != nil:
+			return false, err
+		case v.IsNull():
+			unknown = true
+		case v.Bool() != x.all:
+			result, unknown = v, false
+			return false, nil
+		}
+		return true, nil
+	})
+	if err != nil || unknown {
+		return Value{}, err
+	}
+	return result, nil
+}
+
+func (x *quantifiedQuery) searchRows(f *frame, rows [][]Value) (Value, error) {
+	return x.search(f, func(visit func([]Value) (bool, error)) error {
+		for _, row := range rows {
+			if more, err := visit(row); err != nil || !more {
+				return err
+			}
+		}
+		return f.run.Tick()
+	})
+}
+
+func (x *quantifiedQuery) materialize(f *frame) ([][]Value, error) {
+	return share(f.run, x.q, func() ([][]Value, error) {
+		var rows [][]Value
+		b := f.run.NewGrowingBudget("subquery").At(x)
+		err := x.each(f, func(row []Value) (bool, error) {
+			rows = append(rows, datum.CloneRow(row))
+			return true, b.AddRow(row)
+		})
+		return rows, err
+	})
+}

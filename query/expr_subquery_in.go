@@ -1,0 +1,107 @@
+package query
+
+import (
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/memory"
+)
+
+// hashedRows are the rows of an uncorrelated IN subquery.
+type hashedRows struct {
+	keys  map[string]struct{}
+	empty bool
+	// null says that one has no key, since a part of it is null. Its other columns may still differ from
+	// those on the left. So these rows are kept in nulls, to be compared one by one, and all rows in
+	// all, for a left side with a null.
+	null       bool
+	nulls, all [][]Value
+	buf        []byte
+	listed     []Value // see subqueryValues
+	kept       memory.Budget
+	fresh      *refresher // nil if the subquery runs once
+}
+
+// probe looks x up among the rows of the subquery.
+func (x *quantifiedQuery) probe(f *frame) (Value, error) {
+	h, err := x.hashed(f)
+	if err != nil {
+		return Value{}, err
+	}
+	if h.empty {
+		return datum.Bool(false), nil
+	}
+	key, ok, err := keyOver(x.keys, false, f, h.buf[:0])
+	if err != nil {
+		return Value{}, err
+	}
+	h.buf = key
+	_, found := h.keys[string(key)]
+	switch {
+	case ok && found:
+		return datum.Bool(true), nil
+	case len(x.keys) > 1 && ok:
+		return x.searchRows(f, h.nulls)
+	case len(x.keys) > 1:
+		return x.searchRows(f, h.all)
+	case !ok || h.null:
+		return Value{}, nil
+	}
+	return datum.Bool(false), nil
+}
+
+// firstHashed runs the subquery at the first call, unless its rows have to keep up with a tail.
+func (x *quantifiedQuery) firstHashed(f *frame) (*hashedRows, error) {
+	return share(f.run, x.q, func() (*hashedRows, error) {
+		if fresh := f.run.refresher(x.q.plan); fresh != nil && !x.q.volatile {
+			return &hashedRows{fresh: fresh}, nil
+		}
+		h := &hashedRows{}
+		return h, x.hash(h, x.q.plan, true, f)
+	})
+}
+
+// hashed returns the rows of the subquery. Beside a tail, each call adds its new rows.
+func (x *quantifiedQuery) hashed(f *frame) (*hashedRows, error) {
+	h, err := x.firstHashed(f)
+	if err != nil || h.fresh == nil {
+		return h, err
+	}
+	plan, replaces, err := h.fresh.next()
+	if plan != nil {
+		err = x.hash(h, plan, replaces, f)
+	}
+	if err != nil { // the rows are incomplete, and a hint ignores the error: see share
+		f.run.keep(x.q, err)
+	}
+	return h, err
+}
+
+// hash adds the rows of a plan to h.
+func (x *quantifiedQuery) hash(h *hashedRows, plan planNode, replaces bool, f *frame) error {
+	if replaces {
+		*h = hashedRows{keys: map[string]struct{}{}, empty: true, kept: f.run.NewGrowingBudget("subquery").At(x), fresh: h.fresh}
+	}
+	return eachRow(plan, f.run, f, func(row []Value) (bool, error) {
+		for i, s := range x.slots {
+			s.value = row[i]
+		}
+		key, ok, err := keyOver(x.keys, true, f, h.buf[:0])
+		if err != nil {
+			return false, err
+		}
+		h.buf, h.empty = key, false
+		if ok {
+			h.keys[string(key)] = struct{}{}
+		} else {
+			h.null = true
+		}
+		if len(x.keys) > 1 {
+			h.all = append(h.all, datum.CloneRow(row))
+			if !ok {
+				h.nulls = append(h.nulls, h.all[len(h.all)-1])
+			}
+		} else if err := h.list(x.keys[0].right, f); err != nil {
+			return false, err
+		}
+		return true, h.kept.AddRow(row)
+	})
+}

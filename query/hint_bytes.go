@@ -1,0 +1,36 @@
+package query
+
+import (
+	"slices"
+
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
+)
+
+// People who keep JSON in a stream of bytes meet three errors first. PostgreSQL's hints suggest a cast, but there is
+// none between bytea and JSON.
+
+const hintColumns = "Or declare the stream with columns: CREATE STREAM name (data jsonb)."
+
+func isJSON(t OID) bool { return t == datum.JSONOID || t == datum.JSONBOID }
+
+// hintConversion improves the hint of an error about a conversion between bytea and JSON.
+func hintConversion(err *pgerror.Error, from, to OID) *pgerror.Error {
+	switch {
+	case isJSON(from) && to == datum.ByteaOID:
+		return err.WithHint("Convert the value to bytes with convert_to(value::text, 'UTF8'). %s", hintColumns)
+	case from == datum.ByteaOID && isJSON(to):
+		return err.WithHint("Read the bytes with convert_from(data, 'UTF8')::%s. %s", datum.TypeName(to), hintColumns)
+	}
+	return err
+}
+
+var jsonOperators = []string{"->", "->>", "#>", "#>>", "@>", "<@", "?", "?|", "?&", "@?", "@@"}
+
+// hintOperator improves the hint of an error about an operator of JSON on a bytea.
+func hintOperator(err error, name string, left OID) error {
+	if told, ok := err.(*pgerror.Error); ok && slices.Contains(jsonOperators, name) {
+		return hintConversion(told, left, datum.JSONBOID)
+	}
+	return err
+}

@@ -1,0 +1,469 @@
+package query
+
+import (
+	"cmp"
+	"context"
+	"math"
+
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/memory"
+	"github.com/walle-log/walle/query/relation"
+	"github.com/walle-log/walle/query/tempfile"
+)
+
+// Sides that come in the order of their entry_ids are passed by each other (join_merge.go). Any other
+// join keeps one of its sides in memory and passes the other one by it, row by row. Which one is
+// kept is found out by reading both: the right one if it is short, and else the one that ends
+// first. If neither ends within work_mem, both are divided by their keys into files, so that rows
+// that match are in files of the same number, and each pair of files is a join of its own. What
+// cannot be divided is joined piece by piece: work_mem holds a piece of the right side, and the left
+// side is read again for each.
+
+// joinAhead is how many bytes of a side are read before the other one is looked at. A right side of
+// less is always the one that is kept: rows come in the order of the left side then.
+const joinAhead = 1 << 20
+
+// joinParts is how many files a side is divided into.
+const joinParts = 1 << joinPartBits
+const joinPartBits = 4
+
+// joinSide is one side of a join while it is read.
+type joinSide struct {
+	rowLayout
+	at      int       // its first column in a joined row
+	other   *joinSide // of the same join; nil for rows in files
+	begun   bool      // its join has
+	guards  []*link   // that go first, or thin the side after its trial
+	rewound bool      // its trial has failed
+	resumed bool      // thinning has made room to read further ahead
+	keys    []expr    // over its own rows
+	all     bool      // rows without a match are returned, too
+	follows bool      // it reads a tail
+	rows    [][]Value // packed
+	whole   []Value   // one of rows, unpacked
+	size    int64     // of rows, if they were not packed
+	full    bool      // memory holds no more of them
+	batch   [][]Value // taken from rest, but not passed yet
+	batches bool      // rest has just returned a row, and may have a batch
+	passed  int       // so many of rows were taken
+	rest    Rows      // behind rows; nil once it has ended
+	kept    memory.Budget
+	sieves  []*sieve
+	filled  []*sieve // taken from sieves
+	arena   rowArena
+	shelf   tempfile.Shelf // takes rows when an idle statement spills
+	fresh   *refresher     // supplies the rows instead of rest, if the other side follows; or nil
+}
+
+// joinPair is what has to be joined.
+type joinPair struct {
+	left, right *joinSide
+	depth       int  // how often it was divided
+	whole       bool // it cannot be divided any more
+}
+
+// joinRows are the rows of a join.
+type joinRows struct {
+	base
+	node *joinNode
+	cond expr
+	f    frame
+	out  []Value // a joined row
+	key  []byte
+	todo []joinPair // after the present one, the next one last
+
+	sides []*joinSide // the left and the right one; nil once the join has begun
+	links []*link
+
+	merge   *joinMerge // for sides in the order of their entry_ids, or nil
+	kept    *joinSide  // in memory
+	passing *joinSide
+	table   *rowIndex // of the kept rows; nil without keys
+	matched []bool    // of the kept rows, if they are all returned
+	looked  int       // at so many of these for those without a match
+
+	inRow bool  // a passing row is looked at
+	match int32 // the next row that may match it, -1 for none
+	hit   bool  // one has
+	again *joinAgain
+}
+
+func (n *joinNode) open(r *run, outer *frame) (Rows, error) {
+	if n.gate != noGate {
+		return n.openGated(r, outer)
+	}
+	openLeft, openRight := n.left.open, n.right.open
+	switch {
+	case n.rightFollows && !n.leftFollows && n.lateral: // the left side says where the tails begin
+		openLeft = atSnapshot(n.left)
+	case n.rightFollows && !n.leftFollows:
+		openLeft = openLater
+	case n.leftFollows && !n.rightFollows:
+		openRight = openLater
+	}
+	left, err := openLeft(r, outer)
+	if err != nil {
+		return nil, err
+	}
+	if n.tails.endless {
+		return n.interleavedLateral(left, r, outer)
+	}
+	if n.lateral {
+		return n.lateralRows(left, r, outer), nil
+	}
+	right, err := openRight(r, outer)
+	if err != nil {
+		left.Close()
+		return nil, err
+	}
+	return n.joined(left, right, r, outer)
+}
+
+// openLater leaves the side that a tail is joined with to keepFresh.
+func openLater(*run, *frame) (Rows, error) { return relation.RowsOf(), nil }
+
+func (n *joinNode) joined(left, right Rows, r *run, outer *frame) (Rows, error) {
+	it := &joinRows{node: n, cond: conjunction(n.rest), f: frame{outer: outer, run: r}, out: make([]Value, n.leftWidth+n.rightWidth)}
+	pair := joinPair{
+		left: &joinSide{rowLayout: n.leftColumns.layout(n.leftWidth), rest: left, all: n.preserves(leftSide),
+			follows: n.leftFollows, kept: r.rowBudget("join", &n.left)},
+		right: &joinSide{at: n.leftWidth, rowLayout: n.rightColumns.layout(n.rightWidth), rest: right, all: n.preserves(rightSide),
+			follows: n.rightFollows, kept: r.rowBudget("join", &n.right)},
+	}
+	for _, k := range n.keys {
+		pair.left.keys, pair.right.keys = append(pair.left.keys, k.left), append(pair.right.keys, k.right)
+	}
+	it.todo, it.sides = []joinPair{pair}, []*joinSide{pair.left, pair.right}
+	pair.left.other, pair.right.other = pair.right, pair.left
+	if !pair.left.follows && !pair.right.follows {
+		it.merge = newMerge(n, left, right)
+	}
+	var err error
+	switch {
+	case n.leftFollows && !n.rightFollows:
+		err = it.keepFresh(pair.right, n.right)
+	case n.rightFollows && !n.leftFollows:
+		err = it.keepFresh(pair.left, n.left)
+	}
+	if err != nil {
+		return nil, cmp.Or(err, it.Close())
+	}
+	if n.narrows && pair.left.fresh == nil && pair.right.fresh == nil { // the first rows must not narrow a tail for good
+		it.connect()
+	}
+	return it, nil
+}
+
+// begin finds the side to keep.
+func (it *joinRows) begin(p joinPair) error {
+	it.seek()
+	it.sides, p.left.begun, p.right.begun = nil, true, true
+	if it.merge != nil {
+		it.mergeWith(p)
+		return nil
+	}
+	for most, more := int64(joinAhead), true; more; most += most / 2 {
+		more = false
+		for _, sides := range [][2]*joinSide{{p.right, p.left}, {p.left, p.right}} {
+			if sides[0].follows && !sides[1].follows {
+				continue
+			}
+			ended, err := sides[0].read(it.f.run, most)
+			if err != nil {
+				return err
+			}
+			if ended {
+				sides[0].offerToSpill(it.f.run, joinRowSize)
+				sides[1].offerToSpill(it.f.run, 0)
+				it.fillSieves(sides[0], sides[1])
+				return it.keep(sides[0], sides[1])
+			}
+			more = more || !sides[0].full
+		}
+	}
+	switch {
+	case it.f.run.env.Temp == nil || p.left.follows || p.right.follows:
+		return p.right.kept.Refusal()
+	case len(it.node.keys) == 0 || p.whole:
+		return it.pieces(p)
+	}
+	return it.divide(p)
+}
+
+// read keeps rows until they take so many bytes, and tells whether there are more.
+func (s *joinSide) read(r *run, most int64) (ended bool, err error) {
+	var packed []Value
+	for s.rest != nil && s.size < most && !s.full {
+		if err := r.Tick(); err != nil {
+			return false, err
+		}
+		row, more := s.fetch(r.Ctx)
+		if !more {
+			err = cmp.Or(s.rest.Err(), s.rest.Close())
+			s.rest = nil
+			return true, err
+		}
+		packed = s.pack(packed[:0], row)
+		s.add(packed)
+	}
+	return s.rest == nil, nil
+}
+
+func (s *joinSide) add(packed []Value) {
+	s.rows = append(s.rows, s.arena.clone(packed))
+	size := datum.RowSize(packed) + joinRowSize
+	s.size, s.full = s.size+size+int64(s.width-len(packed))*datum.Null.Size(), !s.kept.Fits(size)
+}
+
+// fetch takes a row of rest.
+func (s *joinSide) fetch(ctx context.Context) (row []Value, more bool) {
+	if len(s.batch) == 0 && s.batches {
+		s.batch = relation.BatchOf(ctx, s.rest, math.MaxInt)
+	}
+	if len(s.batch) > 0 {
+		row, s.batch = s.batch[0], s.batch[1:]
+		return row, true
+	}
+	if s.batches = s.rest.Next(ctx); !s.batches {
+		s.batch = nil // even an empty one keeps the pages of the scan in memory
+		return nil, false
+	}
+	return s.rest.Row(), true
+}
+
+// unpacked returns one of rows. It is valid until the next call.
+func (s *joinSide) unpacked(i int) []Value {
+	if s.whole == nil {
+		s.whole = make([]Value, s.width)
+	}
+	return s.unpack(s.whole, s.shelf.Row(s.rows, i))
+}
+
+// joinRowSize is what it takes to find a row, beside the row.
+const joinRowSize = 64
+
+// keep makes the table of the side that is in memory.
+func (it *joinRows) keep(kept, passing *joinSide) error {
+	it.kept, it.passing, it.inRow = kept, passing, false
+	passing.passed = 0
+	it.matched, it.looked, it.table = nil, 0, nil
+	if kept.all {
+		it.matched = make([]bool, len(kept.rows))
+	}
+	return it.indexKept()
+}
+
+// indexKept adds to the table the kept rows that it lacks.
+func (it *joinRows) indexKept() error {
+	kept := it.kept
+	if len(kept.keys) == 0 {
+		return nil
+	}
+	if it.table == nil {
+		it.table = &rowIndex{next: make([]int32, 0, len(kept.rows))}
+	}
+	for i := len(it.table.next); i < len(kept.rows); i++ {
+		ok, err := it.keyOf(kept, kept.unpacked(i))
+		if err := cmp.Or(err, it.f.run.Tick()); err != nil {
+			return err
+		}
+		if ok {
+			it.table.add(it.key)
+		} else {
+			it.table.addWithoutKey()
+		}
+	}
+	return nil
+}
+
+// keyOf makes the key of a side's row; ok is false if a part of it is null, which equals nothing.
+func (it *joinRows) keyOf(s *joinSide, row []Value) (ok bool, err error) {
+	it.f.row = row
+	it.key, ok, err = keyOver(it.node.keys, s.at > 0, &it.f, it.key[:0])
+	return ok, err
+}
+
+func (it *joinRows) Next(ctx context.Context) bool {
+	it.resume()
+	for it.err == nil {
+		if it.err = it.f.run.Tick(); it.err != nil {
+			return false
+		}
+		switch {
+		case it.passing == nil:
+			if !it.nextPair() {
+				return false
+			}
+		case it.inRow:
+			if it.nextMatch() {
+				return true
+			}
+		case it.nextPassing(ctx):
+		case it.err != nil:
+		case it.nextUnmatched():
+			return true
+		default:
+			if !it.nextPair() {
+				return false
+			}
+		}
+	}
+	return false
+}
+
+// nextPassing takes a row of the passing side, and finds the first that may match it.
+func (it *joinRows) nextPassing(ctx context.Context) bool {
+	s := it.passing
+	row, more, err := s.next(ctx)
+	if !more {
+		return it.fail(err)
+	}
+	if it.match, err = it.firstMatch(ctx, row); err != nil {
+		return it.fail(err)
+	}
+	it.inRow, it.hit = it.match >= 0 || s.all, false
+	if it.inRow {
+		for _, c := range s.columns {
+			it.out[s.at+c] = row[c]
+		}
+	}
+	return true
+}
+
+// firstMatch returns the first kept row that may match a passing one, or -1.
+func (it *joinRows) firstMatch(ctx context.Context, row []Value) (int32, error) {
+	if it.merge != nil {
+		if err := it.reach(ctx, row); err != nil {
+			return -1, err
+		}
+	}
+	if it.kept.fresh != nil {
+		if err := it.refresh(row); err != nil {
+			return -1, err
+		}
+	}
+	if it.table == nil {
+		return int32(min(len(it.kept.rows), 1)) - 1, nil
+	}
+	if ok, err := it.keyOf(it.passing, row); err != nil && it.passing.isSievedOut(&it.f) {
+		return -1, nil
+	} else if !ok {
+		return -1, err
+	}
+	return it.table.first(it.key), nil
+}
+
+// next takes a row of the side.
+func (s *joinSide) next(ctx context.Context) (row []Value, more bool, err error) {
+	switch {
+	case s.passed < s.shelf.Len()+len(s.rows):
+		s.passed++
+		return s.unpacked(s.passed - 1), true, nil
+	case s.rest == nil:
+		return nil, false, nil
+	}
+	if row, more = s.fetch(ctx); more {
+		return row, true, nil
+	}
+	return nil, false, s.rest.Err()
+}
+
+// nextMatch looks at one row that may match. Behind the last one, the passing row may come alone.
+func (it *joinRows) nextMatch() bool {
+	i := it.match
+	if i < 0 {
+		it.inRow = false
+		if !it.passing.all || !it.alone() {
+			return false
+		}
+		clear(it.out[it.kept.at : it.kept.at+it.kept.width])
+		it.row = it.out
+		return true
+	}
+	switch {
+	case it.table != nil:
+		it.match = it.table.next[i]
+	case int(i)+1 < len(it.kept.rows):
+		it.match++
+	default:
+		it.match = -1
+	}
+	it.kept.unpack(it.out[it.kept.at:], it.kept.shelf.Row(it.kept.rows, int(i)))
+	if it.cond != nil {
+		it.f.row = it.out
+		v, err := it.cond.eval(&it.f)
+		if err != nil || !v.IsTrue() {
+			it.err = err
+			return false
+		}
+	}
+	it.hit = true
+	if it.matched != nil {
+		it.matched[i] = true
+	}
+	it.row = it.out
+	return true
+}
+
+// nextUnmatched has the kept rows that nothing has matched, if they are all returned.
+func (it *joinRows) nextUnmatched() bool {
+	for ; it.looked < len(it.matched); it.looked++ {
+		if !it.matched[it.looked] {
+			clear(it.out[it.passing.at : it.passing.at+it.passing.width])
+			it.kept.unpack(it.out[it.kept.at:], it.kept.shelf.Row(it.kept.rows, it.looked))
+			it.row = it.out
+			it.looked++
+			return true
+		}
+	}
+	return false
+}
+
+// nextPair goes on with what is still to be joined.
+func (it *joinRows) nextPair() bool {
+	if it.again != nil {
+		more, err := it.nextPiece()
+		if more || err != nil {
+			return it.fail(err) || more
+		}
+	}
+	if len(it.todo) == 0 {
+		return false
+	}
+	last := len(it.todo) - 1
+	p := it.todo[last]
+	it.todo = it.todo[:last]
+	if it.err = cmp.Or(it.kept.close(), it.passing.close(), it.begin(p)); it.err != nil {
+		it.todo = append(it.todo, p) // for Close
+	}
+	return it.err == nil
+}
+
+func (it *joinRows) Close() error {
+	sides := []*joinSide{it.kept, it.passing}
+	if it.merge != nil {
+		sides = append(sides, it.merge.side)
+	}
+	for _, p := range it.todo {
+		sides = append(sides, p.left, p.right)
+	}
+	var err error
+	for _, s := range sides {
+		err = cmp.Or(err, s.close())
+	}
+	it.kept, it.passing, it.todo, it.table = nil, nil, nil, nil
+	return err
+}
+
+func (s *joinSide) close() error {
+	if s == nil {
+		return nil
+	}
+	rest := s.rest
+	s.shelf.Drop()
+	s.rows, s.arena, s.rest, s.batch, s.batches = nil, rowArena{}, nil, nil, false
+	if rest == nil {
+		return nil
+	}
+	return rest.Close()
+}

@@ -1,0 +1,161 @@
+package query
+
+import (
+	"slices"
+
+	"github.com/walle-log/walle/query/datum"
+)
+
+// link is a way in which the rows of a short side save reading below the other side of a join. They are the known values
+// with which the join's conditions narrow a scan, or thin a side that has been read (join_thin.go).
+type link struct {
+	join   *joinRows
+	long   *joinSide // above scan and target
+	short  joinSource
+	scan   *scanRows  // nil if the link only thins
+	terms  []term     // their operands are over the scan's row, and their values over the joined row
+	target joinSource // zero if the link only narrows
+	conds  []expr     // that thin target; with a scan, the equalities that it looks up for the join's other side
+	byKey  bool       // one of those is on the key or entry_id
+	tried  bool
+}
+
+// joinSource is a side of a join, or of a join below it.
+type joinSource struct {
+	*joinSide
+	places map[int]int // for each column of the joined row that the side has, where it is there
+}
+
+// sources returns a side, and the relations joined in it that the conditions read.
+func (it *joinRows) sources(side *joinSide) []joinSource {
+	list, read := []joinSource{{side, map[int]int{}}}, columnSet{}.with(it.node.conds...)
+	for _, index := range side.columns {
+		if !read.has(side.at + index) {
+			continue
+		}
+		lowest, at := side.source(index)
+		i := slices.IndexFunc(list, func(s joinSource) bool { return s.joinSide == lowest })
+		if i < 0 {
+			i, list = len(list), append(list, joinSource{lowest, map[int]int{}})
+		}
+		list[0].places[side.at+index], list[i].places[side.at+index] = index, at
+	}
+	return list
+}
+
+// addLinks adds the links from one source to the other side, which is the first of the targets.
+func (it *joinRows) addLinks(short joinSource, targets []joinSource) {
+	long := targets[0].joinSide
+	for _, cond := range it.node.conds {
+		l := &link{join: it, long: long, short: short}
+		t, stops := termOf(cond, l.knows), isVolatile
+		if t.isEquality() && !isStopped(noticesNull, long.keys...) {
+			stops = nil
+		}
+		if t = l.overScan(t, stops); l.scan == nil || !t.limits(l.scan.locator(nil).finds) {
+			continue
+		}
+		l = it.addLink(l, t)
+		if short.joinSide == long.other && t.isEquality() {
+			l.conds = append(l.conds, cond)
+			l.byKey = l.byKey || slices.Contains([]access{byEntry, byKey}, accessOf(l.scan.rel, t.comparison))
+		}
+	}
+	for _, target := range targets {
+		l := &link{join: it, long: long, short: short, target: target}
+		if l.conds = l.known(it.node.conds); len(l.conds) > 0 {
+			it.links = append(it.links, l)
+		}
+	}
+}
+
+func (it *joinRows) addLink(l *link, terms ...term) *link {
+	if i := slices.IndexFunc(it.links, func(have *link) bool { return have.short.joinSide == l.short.joinSide && have.scan == l.scan }); i >= 0 {
+		l = it.links[i]
+	} else {
+		it.links = append(it.links, l)
+	}
+	l.terms = append(l.terms, terms...)
+	return l
+}
+
+// knows reports whether an expression over the joined row follows from a row of the short side and one of the target.
+func (l *link) knows(e expr) bool {
+	_, lists := e.(*subqueryValues)
+	return !mayHaveEffects(e) && !lists && hint{cond: e}.readsOnly(func(c int) bool { return l.short.has(c) || l.target.has(c) })
+}
+
+func (l *link) known(conds []expr) []expr {
+	return slices.DeleteFunc(slices.Clone(conds), func(e expr) bool { return !l.knows(e) })
+}
+
+func (s joinSource) has(column int) bool { _, ok := s.places[column]; return ok }
+
+// overScan returns what a term says about the link's scan, which is the first one that can answer a part of it.
+func (l *link) overScan(t term, stops func(expr) bool) term {
+	for i, part := range t.parts {
+		t.parts[i] = l.overScan(part, stops)
+	}
+	if t.kind != comparedTerm {
+		return t
+	}
+	if l.join.sideOf(t.operand) != l.long {
+		return term{}
+	}
+	scan, operand := scanOf(l.long.rest, rebase(t.operand, -l.long.at), stops)
+	if scan == nil || (l.scan != nil && scan != l.scan) || !scan.locator(nil).finds(t.of(operand)) {
+		return term{}
+	}
+	l.scan, t.comparison = scan, t.of(operand)
+	return t
+}
+
+// locate returns the rows of the scan that may match any row of the short side.
+func (l *link) locate() (s selection) {
+	in := l.scan.locator(&l.join.f)
+	var others []term
+	for _, t := range l.terms {
+		if !t.isEquality() {
+			others = append(others, t)
+		} else if values, ok := l.values(t.value); ok { // one search for all of them is faster than one for each
+			s.intersect(in.among(t.comparison, values))
+		}
+	}
+	if others == nil {
+		return s
+	}
+	each := make([]selection, len(l.short.rows))
+	for i := 0; i < len(each) && in.f.run.Tick() == nil; i++ {
+		l.join.load(l.short, i)
+		each[i] = in.locate(allOf(others...))
+	}
+	s.intersect(unite(each))
+	return s
+}
+
+// values returns the distinct values that e has for the short side. ok is false after an error, which the join has too
+// if it gets to that row.
+func (l *link) values(e expr) (values []Value, ok bool) {
+	var seen rowIndex
+	var key []byte
+	for i := range l.short.rows {
+		l.join.load(l.short, i)
+		v, err := e.eval(&l.join.f)
+		if err != nil {
+			return nil, false
+		}
+		if key = datum.AppendKey(key[:0], e.typ(), v); seen.add(key) {
+			values = append(values, v)
+		}
+	}
+	return values, true
+}
+
+// load puts a row of a source into the join's frame.
+func (it *joinRows) load(s joinSource, i int) {
+	row := s.unpacked(i)
+	for joined, own := range s.places {
+		it.out[joined] = row[own]
+	}
+	it.f.row = it.out
+}

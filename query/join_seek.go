@@ -1,0 +1,152 @@
+package query
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/walle-log/walle/query/datum"
+)
+
+// seek narrows the scans below a join that is about to begin. Of all links of the join and of those below it, it takes
+// the one whose short side is the cheapest to read, reads that side, and narrows the link's scan. That makes another
+// side cheaper, and so on.
+//
+// A scan that has begun cannot be narrowed, so the choice may be wrong. But any other choice would have read a side that
+// costs at least as much. So neither the written order nor an index that finds too much makes a join much slower.
+func (it *joinRows) seek() {
+	for all, compared := it.allLinks(), 0.0; ; {
+		links := slices.DeleteFunc(slices.Clone(all), func(l *link) bool {
+			return l.isIdle() || l.scan == nil && l.thinningBudget(all) <= compared
+		})
+		if len(links) == 0 {
+			return
+		}
+		l := slices.MinFunc(links, func(a, b *link) int { return cmp.Compare(a.cost(all), b.cost(all)) })
+		if had := len(l.short.rows); l.short.rest != nil {
+			l.tried = !l.short.readAhead(it.f.run, all)
+			retry(all, func(again *link) bool {
+				return again.target.joinSide == l.short.joinSide && again.scan == nil && len(l.short.rows) > had
+			})
+			continue
+		}
+		l.tried = true
+		switch {
+		case l.scan == nil:
+			compared += l.thin(all, l.thinningBudget(all)-compared, l.conds...)
+		case l.mayThin():
+			for _, cond := range l.conds { // the error of one must not keep a row that another drops
+				l.thin(all, math.Inf(1), cond)
+			}
+		case l.scan.guard == l && !l.join.node.inferred && !l.short.resumed:
+			l.scan.narrow(l.locate())
+		default:
+			l.scan.narrowInferred(l.locate())
+		}
+		if l.short.joinSide == l.long.other && l.long.join() != nil {
+			l.join.fillSieves(l.long.other, l.long)
+		}
+	}
+}
+
+// isIdle reports whether a link is of no use now. A join that has begun may have moved the rows of its sides to files.
+func (l *link) isIdle() bool {
+	prepares := l.scan == nil && l.short.rest != nil && l.target.mayTry() // to thin the target while that is read
+	return l.tried || l.short.begun || !prepares && !l.mayThin() && (l.scan == nil || !l.scan.mayNarrow())
+}
+
+// mayThin reports whether the target has rows to thin. A guard needs all of them.
+func (l *link) mayThin() bool {
+	return l.target.joinSide != nil && len(l.target.rows) > 0 && !l.target.begun && (l.scan == nil || l.target.rest == nil)
+}
+
+func retry(links []*link, isOutdated func(*link) bool) {
+	for _, l := range links {
+		l.tried = l.tried && !isOutdated(l)
+	}
+}
+
+// allLinks returns the links of a join, which may be nil, and of the joins below it.
+func (it *joinRows) allLinks() []*link {
+	if it == nil {
+		return nil
+	}
+	links := slices.Clone(it.links)
+	for _, side := range it.sides {
+		if !side.follows {
+			links = append(links, side.join().allLinks()...)
+		}
+	}
+	return links
+}
+
+// connect gives a join that has just been opened its links and sieves.
+func (it *joinRows) connect() {
+	sources := [][]joinSource{it.sources(it.sides[0]), it.sources(it.sides[1])}
+	for i, side := range it.sides {
+		if !side.follows && !side.other.all {
+			for _, short := range sources[i] {
+				it.addLinks(short, sources[1-i])
+			}
+			it.addSieves(side.other)
+		}
+	}
+	it.addGuards()
+}
+
+// These costs put a side after all that can be counted, since one of those may narrow it.
+const (
+	costGuarded = 1e30 // it may fail unless it is narrowed
+	costRewound = 1e60 // it has failed
+	costLong    = 1e90 // it will not end
+)
+
+// cost returns about how many small entries have to be read for the link. Rows at hand go first, and thin before they narrow.
+func (l *link) cost(all []*link) float64 {
+	switch {
+	case l.short.rest == nil && l.mayThin():
+		return -2
+	case l.short.rest == nil:
+		return -1
+	case l.short.isLong() && !slices.ContainsFunc(all, func(by *link) bool { return by.isReadyToThin(l.short.joinSide) }):
+		return costLong
+	}
+	return l.short.cost(l.short.mayTry())
+}
+
+// isLong reports whether a side is a scan without a filter that has more rows than a join reads ahead.
+func (s *joinSide) isLong() bool {
+	scan := s.scan(hasSubquery)
+	return scan != nil && scan.dense && scan.candidates()*float64(joinRowSize+int64(s.width)*datum.Null.Size()) > joinAhead
+}
+
+// cost returns about how many small entries a side reads in scans that can still be narrowed. All others are read anyway.
+func (s *joinSide) cost(onTrial bool) (entries float64) {
+	switch scan, join := s.scan(nil), s.join(); {
+	case s.rewound && scan != nil && scan.mayNarrow():
+		return costRewound
+	case !onTrial && (slices.ContainsFunc(s.guards, (*link).isAwaited) || scan != nil && scan.guard.isAwaited()):
+		return costGuarded
+	case scan != nil && scan.candidates() > 0:
+		return scan.candidates() * float64(entryCost(scan.rel, scan.f.run))
+	case join != nil:
+		for _, side := range join.sides {
+			entries += side.cost(false)
+		}
+	}
+	return entries + min(entries, 1) // a join comes after its last relation, which may have fewer rows
+}
+
+// readAhead reports whether the side may be of use to a link: it has ended without an error, or was on trial. Under a LIMIT,
+// the join may never get to the row with the error, so the side returns that after the rows before it.
+func (s *joinSide) readAhead(r *run, all []*link) bool {
+	if s.mayTry() {
+		s.try(r, all)
+		return true
+	}
+	ended, err := s.read(r, joinAhead)
+	if ended && err != nil { // else the statement was cancelled, which the next read finds too
+		s.rest = &valuesRows{base: base{err: err}}
+	}
+	return ended && err == nil
+}

@@ -1,0 +1,81 @@
+package query
+
+import (
+	"hash/maphash"
+	"math/bits"
+	"slices"
+	"sync/atomic"
+
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/relation"
+)
+
+// sieve tells a scan below a join which values of a key the other side has. The scan drops most other rows before it
+// decodes their columns, and before lower joins work on them. So a condition on the last relation of a query thins out the
+// first one, whatever the order of the joins.
+//
+// A scan takes its prefilters when it begins, which is before the join knows the side that it keeps. So both sides get
+// sieves that admit everything, and the join fills those of the passing side. Workers may be reading them.
+type sieve struct {
+	key  int                      // among those of the join
+	bits atomic.Pointer[[]uint64] // one for each hash; the length is a power of two
+}
+
+// addSieves is called before the side is read. No step up to the join may fail for a row, or else the statement's error
+// would depend on when the sieve is filled.
+func (it *joinRows) addSieves(s *joinSide) {
+	for i, key := range s.keys {
+		scan, e := scanOf(s.rest, key, mayFail)
+		c := bareColumn(e)
+		if it.merge != nil || c == nil || !isExact(c.t) || !scan.rel.Desc().IsDeclared(c.index) {
+			continue
+		}
+		if s.join() != nil { // it is worth filling before that join begins
+			it.addLink(&link{join: it, long: s, short: joinSource{joinSide: s.other}, scan: scan})
+		}
+		added := &sieve{key: i}
+		s.sieves = append(s.sieves, added)
+		scan.spec.Prefilters = append(scan.spec.Prefilters, relation.Prefilter{Column: c.index, Kind: relation.PrefilterTest, Test: added.admits})
+	}
+}
+
+// fillSieves is called when all rows of the kept side are in memory.
+func (it *joinRows) fillSieves(kept, passing *joinSide) {
+	for _, s := range passing.sieves {
+		set := make([]uint64, 1<<bits.Len(uint(len(kept.rows)/4)))
+		for i := range kept.rows {
+			if it.f.run.Tick() != nil {
+				return
+			}
+			it.f.row = kept.unpacked(i)
+			if v, err := kept.keys[s.key].eval(&it.f); err == nil { // else the join fails, or an earlier key of the row is null
+				word, bit := bitOf(v, set)
+				*word |= bit
+			}
+		}
+		s.bits.Store(&set)
+	}
+	passing.sieves, passing.filled = nil, append(passing.filled, passing.sieves...)
+}
+
+// isSievedOut reports whether a sieve would have dropped the frame's row, had the row not been read ahead.
+func (s *joinSide) isSievedOut(f *frame) bool {
+	return slices.ContainsFunc(s.filled, func(by *sieve) bool { v, err := s.keys[by.key].eval(f); return err == nil && !by.admits(v) })
+}
+
+func (s *sieve) admits(v Value) bool {
+	set := s.bits.Load()
+	if set == nil {
+		return true
+	}
+	word, bit := bitOf(v, *set)
+	return *word&bit != 0
+}
+
+func bitOf(v Value, set []uint64) (word *uint64, bit uint64) {
+	hash := uint64(v.Int()) * 0x9e3779b97f4a7c15 >> 28
+	if v.Kind() == datum.KindString {
+		hash = maphash.String(keySeed, v.Str())
+	}
+	return &set[hash>>6&uint64(len(set)-1)], 1 << (hash & 63)
+}

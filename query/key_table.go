@@ -1,0 +1,77 @@
+package query
+
+import (
+	"bytes"
+	"hash/maphash"
+	"slices"
+
+	"github.com/walle-log/walle/query/datum"
+)
+
+// keyTable numbers distinct keys from 0, in the order in which they are added. Unlike a map, it hashes a new key once,
+// grows without hashing again, and allocates nothing for each key. The zero value is empty.
+type keyTable struct {
+	slots []keySlot // open addressing; the length is a power of two, and at most half are in use
+	keys  [][]byte
+	arena rowArena
+}
+
+type keySlot struct {
+	hash uint32
+	next uint32 // the key's number plus 1; 0 in a free slot
+}
+
+// keySize is about what a key takes beside its bytes.
+const keySize = 64
+
+var keySeed = maphash.MakeSeed()
+
+// find returns the number of a key, -1 if it has none, and its hash for add.
+func (t *keyTable) find(key []byte) (number int, hash uint32) {
+	hash = uint32(maphash.Bytes(keySeed, key))
+	mask := uint32(len(t.slots) - 1)
+	for i := hash & mask; t.slots != nil && t.slots[i].next != 0; i = (i + 1) & mask {
+		if s := t.slots[i]; s.hash == hash && bytes.Equal(t.keys[s.next-1], key) {
+			return int(s.next - 1), hash
+		}
+	}
+	return -1, hash
+}
+
+// add gives the next number to a copy of a key that find has not found.
+func (t *keyTable) add(key []byte, hash uint32) {
+	if 2*len(t.keys) >= len(t.slots) {
+		t.grow()
+	}
+	t.keys = append(t.keys, t.arena.bytes(key))
+	t.place(keySlot{hash, uint32(len(t.keys))})
+}
+
+func (t *keyTable) grow() {
+	old := t.slots
+	t.slots = make([]keySlot, max(2*len(old), 8))
+	t.keys = slices.Grow(t.keys, len(t.slots)/2-len(t.keys))
+	t.arena.size = min(8*len(t.slots), maxArena)
+	for _, s := range old {
+		if s.next != 0 {
+			t.place(s)
+		}
+	}
+}
+
+func (t *keyTable) place(s keySlot) {
+	mask := uint32(len(t.slots) - 1)
+	i := s.hash & mask
+	for t.slots[i].next != 0 {
+		i = (i + 1) & mask
+	}
+	t.slots[i] = s
+}
+
+// appendRowKey appends the hash key of a row's first columns, which have the given types.
+func appendRowKey(buf []byte, types []OID, row []Value) []byte {
+	for i, t := range types {
+		buf = datum.AppendKey(buf, t, row[i])
+	}
+	return buf
+}

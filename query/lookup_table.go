@@ -1,0 +1,169 @@
+package query
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sort"
+
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/relation"
+	"github.com/walle-log/walle/query/tempfile"
+)
+
+// lookupTable has the packed rows of a lookup, in memory or in a file.
+type lookupTable interface {
+	// rows returns those with a key, in the order in which they were read.
+	rows(key []byte) Rows
+	// drop frees the table's part of the temporary file.
+	drop()
+}
+
+// memoryTable is a lookupTable within work_mem.
+type memoryTable struct {
+	rowIndex
+	encoded [][]byte // as in a file, which takes a fraction of what values do
+}
+
+// encodedRowSize is about what a row of a memoryTable takes beside its bytes.
+const encodedRowSize = 40
+
+// errTableFull never reaches a client.
+var errTableFull = errors.New("the rows of a subquery exceed work_mem")
+
+// readIntoMemory takes over the memory of the previous table of the same step.
+func (n *lookupNode) readIntoMemory(r *run, outer *frame, of planNode) (*memoryTable, error) {
+	t, kept, arena := &memoryTable{}, r.NewBudget("subquery").At(of), rowArena{size: maxArena / 4}
+	var buf []byte
+	err := n.readAll(r, outer, func(key []byte, packed []Value) error {
+		buf = datum.AppendRow(buf[:0], packed)
+		t.encoded = append(t.encoded, arena.bytes(buf))
+		size := len(buf) + encodedRowSize
+		if t.add(key) {
+			size += len(key) + keySize
+		}
+		if !kept.Fits(int64(size)) {
+			return errTableFull
+		}
+		return nil
+	})
+	return t, err
+}
+
+func (t *memoryTable) rows(key []byte) Rows { return &chainedRows{of: t, next: t.first(key)} }
+
+func (t *memoryTable) drop() {}
+
+type chainedRows struct {
+	base
+	of   *memoryTable
+	next int32
+}
+
+func (it *chainedRows) Next(context.Context) bool {
+	if it.next < 0 {
+		return false
+	}
+	it.row, it.next = datum.ReadRow(it.of.encoded[it.next], it.row), it.of.next[it.next]
+	return true
+}
+
+func (it *chainedRows) Close() error { return nil }
+
+// fileTable is a lookupTable in the statement's temporary file, sorted by the hashes of the keys. Memory holds only the
+// first hash of each page, so a look-up costs one short read. A row of the file is
+//
+//	hash | key | packed columns
+//
+// A join would divide the outer rows into files too. That changes their order, and evaluates the subquery for rows that
+// CASE, OR or LIMIT would have spared.
+type fileTable struct {
+	space *tempfile.Space
+	file  *tempfile.RowFile
+	pages []filePage
+}
+
+// filePage has all rows of some hashes.
+type filePage struct{ firstHash, at int64 }
+
+const (
+	hashField = iota
+	keyField
+	packedFields
+)
+
+// filePageSize is the least size of a filePage in a file that is small beside work_mem.
+const filePageSize = 512
+
+func (n *lookupNode) readIntoFile(r *run, outer *frame) (lookupTable, error) {
+	t, kept := &fileTable{space: r.env.Temp, file: r.rowFile(n.spilled)}, r.NewBudget("subquery").At(n)
+	sorter := rowSorter{run: r, kept: &kept, spilled: n.spilled}
+	sorter.byColumns([]OID{datum.Int8OID})
+	var row []Value
+	var count int64
+	err := n.readAll(r, outer, func(key []byte, packed []Value) error {
+		count++
+		row = append(append(row[:0], datum.Int(t.hash(key)), datum.Bytes(key)), packed...)
+		return sorter.add(row)
+	})
+	if err != nil {
+		return nil, err
+	}
+	sorted, err := sorter.finish()
+	if err != nil {
+		return nil, err
+	}
+	return t, cmp.Or(t.write(r, sorted, count), sorted.Close())
+}
+
+func (t *fileTable) drop() { t.file.Drop() }
+
+func (t *fileTable) hash(key []byte) int64 { return int64(t.space.Hash(key)) }
+
+// write fills the file with count rows.
+func (t *fileTable) write(r *run, sorted Rows, count int64) error {
+	leastRows := int(count * 16 / r.WorkMem) // of a page, so that the list of pages stays within work_mem
+	var previous, fullAt int64
+	for fullCount := 0; sorted.Next(r.Ctx); {
+		hash, at := sorted.Row()[hashField].Int(), t.file.Size()
+		if at == 0 || (hash != previous && at >= fullAt && t.file.Count >= fullCount) {
+			t.pages = append(t.pages, filePage{hash, at})
+			fullAt, fullCount = at+filePageSize, t.file.Count+leastRows
+		}
+		previous = hash
+		if err := cmp.Or(r.Tick(), t.file.Add(sorted.Row())); err != nil {
+			return err
+		}
+	}
+	return sorted.Err()
+}
+
+func (t *fileTable) rows(key []byte) Rows {
+	hash, end := t.hash(key), t.file.Size()
+	next := sort.Search(len(t.pages), func(i int) bool { return t.pages[i].firstHash > hash })
+	if next == 0 {
+		return relation.RowsOf()
+	}
+	if next < len(t.pages) {
+		end = t.pages[next].at
+	}
+	return &pageRows{Rows: t.file.RowsBetween(t.pages[next-1].at, end), hash: hash, key: string(key)}
+}
+
+// pageRows are those of a filePage that have a key.
+type pageRows struct {
+	Rows
+	hash int64
+	key  string
+}
+
+func (it *pageRows) Next(ctx context.Context) bool {
+	for it.Rows.Next(ctx) && it.Rows.Row()[hashField].Int() <= it.hash {
+		if it.Rows.Row()[keyField].Str() == it.key {
+			return true
+		}
+	}
+	return false
+}
+
+func (it *pageRows) Row() []Value { return it.Rows.Row()[packedFields:] }

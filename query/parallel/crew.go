@@ -1,0 +1,157 @@
+package parallel
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+
+	"github.com/walle-log/walle/internal/turn"
+	"github.com/walle-log/walle/query/memory"
+	"github.com/walle-log/walle/query/relation"
+)
+
+const (
+	// partBytes is about the most memory that a part holds: its entries, and partValues values.
+	partBytes = 2 << 20
+	// partsPerReader lets a reader go on while the session has not taken its last parts yet.
+	partsPerReader = 3
+	// partsPerTurn is how many parts a worker reads before it ends its turn, so that other scans get workers too,
+	// and its processor is free for whatever has arrived from the network.
+	partsPerTurn = 16
+)
+
+// crew reads the entries ahead of a source in parts. All methods but work run on the session's goroutine.
+type crew struct {
+	*Config
+	source relation.Divisible
+	loan   *memory.Loan // for parts
+	parts  []*part      // a ring; part number n is at n % len(parts)
+	todo   chan *part   // scheduled parts that nobody reads yet; it has room for all
+
+	scheduled, returned int   // counts of parts
+	next, left          int64 // the first entry that is not scheduled, and how many there are
+	length              int64 // of a part
+
+	ctx     context.Context // of the workers, which go on between two calls of the session
+	cancel  context.CancelFunc
+	workers atomic.Int64
+	running sync.WaitGroup
+}
+
+// startCrew returns nil if parts are not worth it, or the node has no processors or memory for them now.
+func startCrew(ctx context.Context, c *Config, source relation.Divisible) *crew {
+	d, ok := source.Division()
+	workers := min(c.Workers, turn.Of(ctx).MostSpares())
+	if !ok || workers < 1 {
+		return nil
+	}
+	columns := c.usedColumns()
+	length := min(d.Length, int64(partValues/max(len(columns), 1)))
+	count := min(partsPerReader*(workers+1), int(source.Unread()/length/2))
+	loan := &memory.Loan{Account: c.Account, Purpose: memory.Ahead}
+	if count < 2 || !loan.Try(int64(count)*partBytes) {
+		return nil
+	}
+	w := &crew{Config: c, source: source, loan: loan, todo: make(chan *part, count),
+		next: d.Next, left: source.Unread(), length: length}
+	w.ctx, w.cancel = context.WithCancel(context.Background())
+	for range count {
+		p := &part{reader: source.NewPart(), columns: columns, done: make(chan bool, 1)}
+		if c.NewFilter != nil {
+			p.filter = c.NewFilter()
+		}
+		w.parts = append(w.parts, p)
+	}
+	return w
+}
+
+// advance returns the next part, and reuses the previous one. It returns nil if the source has to go on by itself.
+func (w *crew) advance(ctx context.Context) *part {
+	turn.Step(ctx)
+	turns := turn.Of(ctx)
+	if _, ok := w.source.Division(); !ok || turns.MostSpares() < 1 {
+		return nil
+	}
+	w.schedule()
+	if w.returned == w.scheduled {
+		return nil
+	}
+	w.hire(turns)
+	p := w.parts[w.returned%len(w.parts)]
+	if !w.await(ctx, p) {
+		return nil
+	}
+	w.source.Pass(p.reader)
+	w.returned++
+	return p
+}
+
+// schedule gives the next entries to the parts that are free.
+func (w *crew) schedule() {
+	for ; w.left > 0 && w.scheduled < w.returned+len(w.parts); w.scheduled++ {
+		p, n := w.parts[w.scheduled%len(w.parts)], min(w.length, w.left)
+		if w.Descending {
+			p.entries, w.next = relation.Span{From: w.next - n + 1, To: w.next}, w.next-n
+		} else {
+			p.entries, w.next = relation.Span{From: w.next, To: w.next + n - 1}, w.next+n
+		}
+		w.left -= n
+		w.todo <- p
+	}
+}
+
+// hire starts workers for the waiting parts, while the node has spare turns.
+func (w *crew) hire(turns *turn.Taker) {
+	for range min(len(w.todo), w.Workers-int(w.workers.Load())) {
+		spare, ok := turns.MaybeSpare()
+		if !ok {
+			return
+		}
+		w.workers.Add(1)
+		w.running.Go(func() { w.work(spare) })
+	}
+}
+
+// work is a worker. It never waits for the session, so an idle cursor has no workers.
+func (w *crew) work(spare turn.Spare) {
+	defer w.workers.Add(-1)
+	defer spare.End()
+	for range partsPerTurn {
+		select {
+		case p := <-w.todo:
+			p.read(w.ctx)
+		default:
+			return
+		}
+		if spare.Wanted() {
+			return
+		}
+	}
+}
+
+// await reports whether a part was read. Until that is known, the session reads waiting parts itself.
+func (w *crew) await(ctx context.Context, p *part) bool {
+	for len(p.done) == 0 {
+		select {
+		case ok := <-p.done:
+			return ok
+		case waiting := <-w.todo:
+			waiting.read(ctx)
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return <-p.done && ctx.Err() == nil
+}
+
+// stop waits for the workers, which end within a few rows or one read of the disk.
+func (w *crew) stop() {
+	w.cancel()
+	w.running.Wait()
+	for _, p := range w.parts {
+		if p.filter != nil {
+			p.filter.Close()
+		}
+	}
+	w.loan.Repay()
+}

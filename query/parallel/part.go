@@ -1,0 +1,68 @@
+package parallel
+
+import (
+	"context"
+	"slices"
+
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/relation"
+)
+
+// partValues limits the values of a part, for streams with many small columns.
+const partValues = 16 << 10
+
+// part is a range of entries, and the memory for their rows. It belongs to the goroutine that takes it from crew.todo,
+// and to the session again once that has received from done.
+type part struct {
+	reader  relation.Part
+	filter  Filter    // nil passes all rows
+	columns []int     // that the query uses
+	done    chan bool // says whether the part was read
+
+	entries relation.Span
+	values  []datum.Value // the columns of the rows that have passed, row after row
+	rows    int           // in values
+	taken   int           // of these rows
+}
+
+// read reads and filters the entries. A panic counts as a failure too: the session will meet it in its turn.
+func (p *part) read(ctx context.Context) {
+	ok := false
+	defer func() { p.done <- ok }()
+	defer pgerror.Recover(new(error))
+	p.values, p.rows, p.taken = p.values[:0], 0, 0
+	ok = ctx.Err() == nil && p.reader.Read(p.entries, func(rows [][]datum.Value) bool {
+		var err error
+		if p.filter != nil {
+			rows, err = p.filter.Passing(ctx, rows)
+		}
+		p.keep(rows)
+		return err == nil
+	})
+}
+
+func (p *part) keep(rows [][]datum.Value) {
+	values := p.values
+	if more := len(rows) * len(p.columns); more > cap(values)-len(values) {
+		values = slices.Grow(values, max(more, len(values)))
+	}
+	for _, row := range rows {
+		for _, column := range p.columns {
+			values = append(values, row[column])
+		}
+	}
+	p.values, p.rows = values, p.rows+len(rows)
+}
+
+// take copies the next rows of the part into rows.
+func (p *part) take(rows [][]datum.Value) {
+	values := p.values[p.taken*len(p.columns):]
+	for _, row := range rows {
+		for i, column := range p.columns {
+			row[column] = values[i]
+		}
+		values = values[len(p.columns):]
+	}
+	p.taken += len(rows)
+}

@@ -1,0 +1,186 @@
+package query
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/overload"
+	"github.com/walle-log/walle/query/pgerror"
+)
+
+// maxParams is the most that Bind can carry.
+const maxParams = 65535
+
+// A parameter without a given type takes it from the first use that wants one. If it has several uses, the order in
+// which they are analyzed therefore decides about its value: $1::date before $1::timestamptz loses the time of day.
+//
+// WALLE accepts more statements than PostgreSQL does, which refuses uses that want different types (42P08). So a
+// statement that repeats such a parameter is analyzed twice. If it is valid in PostgreSQL's order, that plan counts,
+// unless it takesFewerNumbers. Otherwise the lenient one does, provided that no use suffers from the type of another: see
+// keepsValue.
+
+// typing is a way to give parameters their types.
+type typing uint8
+
+const (
+	// plainTyping is for the later parts of a statement: the first use decides, and the others are casts.
+	plainTyping typing = iota
+	// lenientTyping takes WHERE before the select list, and each value of VALUES together with its column.
+	lenientTyping
+	// strictTyping is PostgreSQL's. A use that is analyzed before the type is known must come to want that very type.
+	strictTyping
+)
+
+// params are the types of $1, $2 …
+type params struct {
+	types []OID
+	cast  bool // see Prepared.CastsParams
+
+	typing   typing
+	inferred map[int]bool // the numbers of those that had no type at their first use
+	repeated bool         // one of them has a second use
+	open     int          // counts the uses that are open: see paramRef
+}
+
+func newParams(env Env) *params {
+	return &params{types: slices.Clone(env.ParamTypes)}
+}
+
+// inBestTyping analyzes a part of a statement.
+func inBestTyping[T any](p *Planner, analyze func(*analyzer) (T, error)) (T, error) {
+	if p.begun {
+		return analyze(p.a)
+	}
+	p.begun, p.a.params.typing = true, lenientTyping
+	defer func() { p.a.params.typing = plainTyping }()
+	lenient, err := analyze(p.a)
+	if used := p.a.params; !used.repeated && (err == nil || used.inferred == nil) {
+		return lenient, err
+	}
+	second := newAnalyzer(p.a.env)
+	second.codec, second.params.typing = p.a.codec, strictTyping
+	strict, refusal := analyze(second)
+	if refusal == nil && second.params.open == 0 && (err != nil || !second.params.takesFewerNumbers(p.a.params)) {
+		p.a = second
+		return strict, nil
+	}
+	return lenient, err
+}
+
+// takesFewerNumbers reports whether a parameter is an integer that cannot hold all numbers of its other type. In
+// SELECT $1 + 1 … WHERE entry_id > $1, PostgreSQL makes it an int4, and so refuses the ids from 2^31 on.
+func (p *params) takesFewerNumbers(other *params) bool {
+	widths := []OID{datum.Int2OID, datum.Int4OID, datum.Int8OID, datum.NumericOID, datum.Float4OID, datum.Float8OID}
+	for i, t := range p.types[:min(len(p.types), len(other.types))] {
+		if datum.IsInteger(t) && slices.Index(widths, t) < slices.Index(widths, other.types[i]) {
+			return true
+		}
+	}
+	return false
+}
+
+func (p *params) isStrict() bool { return p.typing == strictTyping }
+
+func (p *params) typeOf(n int) OID {
+	if t := p.types[n-1]; t != 0 {
+		return t
+	}
+	return datum.UnknownOID
+}
+
+// use returns a new use of $n.
+func (p *params) use(n int) (*paramRef, error) {
+	if n < 1 || n > maxParams {
+		return nil, pgerror.Newf(pgerrcode.UndefinedParameter, "there is no parameter $%d", n)
+	}
+	for len(p.types) < n {
+		p.types = append(p.types, 0)
+	}
+	ref := &paramRef{params: p, number: n, open: p.typing == lenientTyping && p.inferred[n]}
+	p.repeated = p.repeated || p.inferred[n]
+	if p.typeOf(n) == datum.UnknownOID && p.typing != plainTyping {
+		if p.inferred == nil {
+			p.inferred = map[int]bool{}
+		}
+		p.inferred[n], ref.open = true, true
+	}
+	if ref.open {
+		p.open++
+	}
+	return ref, nil
+}
+
+// anyType is unknownToText for a place that takes any type. PostgreSQL gives a parameter no type there.
+func (a *analyzer) anyType(e expr) (expr, error) {
+	if a.params.isStrict() && isOpenParam(e) {
+		return nil, pgerror.Newf(pgerrcode.IndeterminateDatatype, "could not determine data type of parameter %s", e)
+	}
+	return a.unknownToText(e)
+}
+
+// coerceOpen is coerceType for an open use of a parameter.
+func (a *analyzer) coerceOpen(ref *paramRef, t OID, typmod int32, ctx overload.CastContext, at int32) (expr, error) {
+	ref.open = false
+	a.params.open--
+	source := ref.typ()
+	if a.params.isStrict() && source != datum.UnknownOID && source != t {
+		return nil, errInconsistent(ref, source, t)
+	}
+	cast, err := a.coerceType(ref, t, typmod, ctx, at)
+	if cast == nil || err != nil {
+		return nil, err
+	}
+	if source != datum.UnknownOID && !keepsValue(source, cast.typ()) {
+		return nil, errInconsistent(ref, source, cast.typ())
+	}
+	return cast, nil
+}
+
+// widthOrders are series of types in which each holds all that those before it would read from the same text.
+var widthOrders = [][]OID{
+	{datum.Int2OID, datum.Int4OID, datum.Int8OID, datum.Float8OID, datum.NumericOID},
+	{datum.Float4OID, datum.Float8OID, datum.NumericOID},
+	{datum.DateOID, datum.TimestampOID, datum.TimestamptzOID},
+	{datum.JSONBOID, datum.JSONOID},
+}
+
+// keepsValue reports whether a parameter of one type still has all that a use as another type wants. A driver converts
+// the program's value to the parameter's type, so a date has lost its time of day, and an integer the zeros of '007'.
+func keepsValue(source, target OID) bool {
+	from, to := cmp.Or(datum.ElemType(source), source), cmp.Or(datum.ElemType(target), target)
+	if from == to || from == datum.TextOID || from == datum.VarcharOID || (datum.IsInteger(from) && datum.IsInteger(to)) {
+		return true
+	}
+	return slices.ContainsFunc(widthOrders, func(order []OID) bool {
+		return slices.Contains(order[:max(slices.Index(order, from), 0)], to)
+	})
+}
+
+func errInconsistent(ref *paramRef, source, target OID) error {
+	return pgerror.Newf(pgerrcode.AmbiguousParameter, "inconsistent types deduced for parameter %s", ref).
+		WithDetail("%s versus %s", datum.TypeName(source), datum.TypeName(target)).
+		WithHint("Give each use a parameter of its own.")
+}
+
+// finish returns all types; a parameter that no context gave a type is an error.
+func (p *params) finish() ([]OID, error) {
+	for i, t := range p.types {
+		if t == 0 || t == datum.UnknownOID {
+			return nil, pgerror.Newf(pgerrcode.IndeterminateDatatype, "could not determine data type of parameter $%d", i+1)
+		}
+	}
+	return p.types, nil
+}
+
+// IsParam reports whether expression i is a parameter as it was sent, but for the modifier of its target.
+func (e *Exprs) IsParam(i int) bool {
+	arg := e.exprs[i]
+	if m, ok := arg.(*modifier); ok && !m.explicit {
+		arg = m.arg
+	}
+	_, is := arg.(*paramRef)
+	return is
+}

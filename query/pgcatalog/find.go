@@ -1,0 +1,140 @@
+package pgcatalog
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/walle-log/walle/internal/pgname"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/relation"
+)
+
+// Most statements of tools ask the catalogs for one relation. Where a condition gives its name or
+// OID, the rows of this relation alone are made.
+
+// relationColumns are the columns by which a row of a catalog belongs to a relation: its name or that
+// of its index, or an OID that is made of the relation's.
+var relationColumns = map[string]bool{
+	"oid": true, "relid": true, "attrelid": true, "indrelid": true, "indexrelid": true, "conrelid": true, "conindid": true,
+	"adrelid": true, "prrelid": true, "prpubid": true, "pubname": true, "seqrelid": true, "refobjid": true,
+	"relname": true, "conname": true, "tablename": true, "viewname": true, "indexname": true, "table_name": true, "constraint_name": true,
+}
+
+// systemTable is a relation of pg_catalog or information_schema.
+type systemTable struct {
+	desc *relation.Desc
+	cat  Catalog
+	list lister
+}
+
+func (t *systemTable) Desc() *relation.Desc { return t.desc }
+
+// HasIndex is relation.Indexed's.
+func (t *systemTable) HasIndex(column int) bool {
+	name := t.desc.Columns[column].Name
+	if name == "oid" { // a stream's OID cannot be recovered from that of a default or a check
+		return t.desc.Name != "pg_attrdef" && t.desc.Name != "pg_constraint"
+	}
+	return relationColumns[name]
+}
+
+func (t *systemTable) Scan(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
+	if err := t.checkSubscription(ctx, spec.Keys); err != nil {
+		return nil, err
+	}
+	cat := t.cat
+	if cat.Resolver != nil && len(spec.Keys) > 0 && !t.asksForChecks(spec.Keys[0]) {
+		if found, ok := cat.find(spec.Keys[0].Values); ok {
+			cat.Resolver = &foundRelations{cat.Resolver, found}
+		}
+	}
+	return relation.TableFunc(t.desc, func(context.Context) ([][]Value, error) {
+		return layOut(t.desc, t.list(cat)), nil
+	}).Scan(ctx, spec)
+}
+
+// asksForChecks reports whether a key asks for the constraints without an index, which may belong to any relation.
+func (t *systemTable) asksForChecks(key relation.IndexKey) bool {
+	isZero := func(v Value) bool { return v.Int() == 0 }
+	return t.desc.Columns[key.Column].Name == "conindid" && slices.ContainsFunc(key.Values, isZero)
+}
+
+// foundRelations is a resolver for the lister of a catalog that needs few relations.
+type foundRelations struct {
+	relation.Resolver
+	found []*relation.Desc
+}
+
+// keysOfStreams narrows walle.streams, whose first column is the name, to what was found.
+func (cat Catalog) keysOfStreams() []relation.IndexKey {
+	few, ok := cat.Resolver.(*foundRelations)
+	if !ok {
+		return nil
+	}
+	var names []Value
+	for _, d := range few.found {
+		names = append(names, text(d.Name))
+	}
+	return []relation.IndexKey{{Column: 0, Values: names}}
+}
+
+// StreamsOfIndex lists the stream names from which the name of an automatic index or a sequence may have been derived.
+func StreamsOfIndex(name string) (streams []string) {
+	if stream, ok := strings.CutSuffix(name, "_pkey"); ok {
+		return []string{stream}
+	}
+	if strings.HasSuffix(name, "_key") || strings.HasSuffix(name, "_idx") || strings.HasSuffix(name, pgname.SequenceSuffix) {
+		// The suffix follows the stream's name and the column's.
+		for i, c := range name[:len(name)-len("_key")] {
+			if c == '_' {
+				streams = append(streams, name[:i])
+			}
+		}
+	}
+	return streams
+}
+
+// find returns the relations to which some OIDs or names belong; ok is false if they cannot
+// be told from the values.
+func (cat Catalog) find(values []Value) (found []*relation.Desc, ok bool) {
+	var oids []OID
+	var names []string
+	for _, v := range values {
+		switch v.Kind() {
+		case datum.KindNull:
+		case datum.KindString:
+			streams := StreamsOfIndex(v.Str())
+			if streams != nil && len(v.Str()) > datum.NameLen-2*utf8.UTFMax {
+				return nil, false // the name of the stream may have been cut
+			}
+			names = append(append(names, v.Str()), streams...)
+		default:
+			oid := OID(v.Int())
+			if _, created := CreatedIndexID(oid); !created {
+				oid = StreamOID(oid)
+			}
+			oids = append(oids, oid)
+		}
+	}
+	slices.Sort(oids)
+	slices.Sort(names)
+	oids, names = slices.Compact(oids), slices.Compact(names)
+	for _, rel := range cat.Resolver.Find(oids, names) {
+		found = append(found, rel.Desc())
+	}
+	for _, oid := range oids {
+		if d := systemByOID()[oid]; d != nil {
+			found = append(found, d)
+		}
+	}
+	for _, name := range names {
+		for _, schema := range []string{"pg_catalog", "information_schema"} {
+			if d := systemDescs()[relationKey{schema, name}]; d != nil {
+				found = append(found, d)
+			}
+		}
+	}
+	return found, true
+}

@@ -1,0 +1,88 @@
+package pgcatalog
+
+import (
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/internal/pgname"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/relation"
+)
+
+// Clients that do not know RETURNING ask for the number of the row that they have inserted with lastval(), or with
+// currval() of a sequence. So the numbers of a stream's entries count as a sequence, orders_entry_id_seq, by which
+// currval() can be asked. It is in no catalog: a number is only drawn by an append.
+//
+// The sequence of a table with a counter is that counter instead. Its name follows those of the table and the column.
+
+// SequenceColumn returns the index of the column that the sequence of a stream numbers.
+func SequenceColumn(d *relation.Desc) int {
+	if d.Counter != nil {
+		return d.Counter.Column
+	}
+	return d.EntryID
+}
+
+// SequenceName names the sequence of a column.
+func SequenceName(stream, column string) string {
+	return pgname.Derive(stream, column, pgname.SequenceSuffix)
+}
+
+// SequenceOf describes the sequence of a stream; nil if the relation is not a stream.
+func SequenceOf(d *relation.Desc) *relation.Desc {
+	if d.EntryID < 0 {
+		return nil
+	}
+	return &relation.Desc{Schema: d.Schema, Name: SequenceName(d.Name, d.Columns[SequenceColumn(d)].Name),
+		OID: d.OID | sequenceBit, Kind: relation.KindSequence, EntryID: -1, AppendedAt: -1}
+}
+
+// sequenceByName finds a sequence, nil if there is none. Renames can give the counters of two tables the same name.
+func (cat Catalog) sequenceByName(schema, name string) (*relation.Desc, error) {
+	var found *relation.Desc
+	for _, d := range cat.streamsOfSequence(schema, name) {
+		switch {
+		case found == nil, found.Counter == nil && d.Counter != nil:
+			found = d
+		case d.Counter != nil:
+			return nil, pgerror.Newf(pgerrcode.AmbiguousAlias, "the counters of tables \"%s\" and \"%s\" are both called \"%s\"", found.Name, d.Name, name).
+				WithHint("Rename one of the tables, or its column.")
+		}
+	}
+	if found == nil {
+		return nil, nil
+	}
+	return SequenceOf(found), nil
+}
+
+// streamsOfSequence lists the streams whose sequence has a name.
+func (cat Catalog) streamsOfSequence(schema, name string) (streams []*relation.Desc) {
+	both, ok := strings.CutSuffix(name, pgname.SequenceSuffix)
+	if !ok {
+		return nil
+	}
+	if stream, ok := strings.CutSuffix(both, "_entry_id"); ok { // tried first, since each miss below asks the catalog
+		if rel := cat.tableOrView(schema, stream); rel != nil && rel.Desc().EntryID >= 0 && !rel.Desc().IsListedAsTable() {
+			return []*relation.Desc{rel.Desc()}
+		}
+	}
+	for i, c := range both {
+		if c != '_' {
+			continue
+		}
+		if rel := cat.tableOrView(schema, both[:i]); rel != nil {
+			streams = append(streams, rel.Desc())
+		}
+	}
+	if len(name) > datum.NameLen-2*utf8.UTFMax { // the stream's name may have been cut
+		streams = slices.Clone(cat.relations())
+	}
+	return slices.DeleteFunc(streams, func(d *relation.Desc) bool {
+		s := SequenceOf(d)
+		return s == nil || s.Name != name || (schema != s.Schema && (schema != "" || !cat.Visible(s)))
+	})
+}

@@ -1,0 +1,274 @@
+package query
+
+import (
+	"cmp"
+	"container/heap"
+	"math"
+	"slices"
+
+	"github.com/jackc/pgerrcode"
+	pg_query "github.com/pganalyze/pg_query_go/v5"
+
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/syntax"
+	"github.com/walle-log/walle/query/tempfile"
+)
+
+// sortKey is one expression of ORDER BY.
+type sortKey struct {
+	e          expr
+	desc       bool
+	nullsFirst bool
+}
+
+// sortKeysOf reads an ORDER BY clause, whose expressions analyze resolves.
+func sortKeysOf(clause []*pg_query.Node, analyze func(*pg_query.Node) (expr, error)) (keys []sortKey, _ error) {
+	for _, n := range clause {
+		e, err := analyze(n.GetSortBy().Node)
+		if err != nil {
+			return nil, err
+		}
+		key, err := newSortKey(e, n.GetSortBy())
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, key)
+	}
+	return keys, nil
+}
+
+// distinctKeys drops the keys whose expression an earlier key has.
+func distinctKeys(keys []sortKey) (distinct []sortKey) {
+	var have exprIndex
+	for _, key := range keys {
+		if have.find(key.e) < 0 {
+			have.add(key.e, len(distinct))
+			distinct = append(distinct, key)
+		}
+	}
+	return distinct
+}
+
+func newSortKey(e expr, by *pg_query.SortBy) (sortKey, error) {
+	k := sortKey{e: e}
+	switch by.SortbyDir {
+	case pg_query.SortByDir_SORTBY_DESC:
+		k.desc = true
+	case pg_query.SortByDir_SORTBY_USING:
+		names := syntax.Names(by.UseOp)
+		switch names[len(names)-1] {
+		case "<":
+		case ">":
+			k.desc = true
+		default:
+			return k, pgerror.Newf(pgerrcode.WrongObjectType, "operator %s is not a valid ordering operator", names[len(names)-1]).
+				WithHint("Ordering operators must be \"<\" or \">\" members of btree operator families.").At(by.Location)
+		}
+	}
+	k.nullsFirst = k.desc
+	if by.SortbyNulls != pg_query.SortByNulls_SORTBY_NULLS_DEFAULT {
+		k.nullsFirst = by.SortbyNulls == pg_query.SortByNulls_SORTBY_NULLS_FIRST
+	}
+	if !datum.Comparable(e.typ()) {
+		return k, pgerror.Newf(pgerrcode.UndefinedFunction, "could not identify an ordering operator for type %s", datum.TypeName(e.typ())).
+			WithHint("Use an explicit ordering operator or modify the query.").At(syntax.Location(by.Node))
+	}
+	return k, nil
+}
+
+func (k sortKey) String() string {
+	s := k.e.String()
+	if k.desc {
+		s += " DESC"
+	}
+	if k.nullsFirst != k.desc {
+		if k.nullsFirst {
+			s += " NULLS FIRST"
+		} else {
+			s += " NULLS LAST"
+		}
+	}
+	return s
+}
+
+// compare orders two values of the key.
+func (k *sortKey) compare(a, b Value) int {
+	an, bn := a.IsNull(), b.IsNull()
+	switch {
+	case an && bn:
+		return 0
+	case an || bn:
+		if an == k.nullsFirst {
+			return -1
+		}
+		return 1
+	}
+	c := datum.Compare(k.e.typ(), a, b)
+	if k.desc {
+		return -c
+	}
+	return c
+}
+
+// compareKeys orders two lists of key values.
+func compareKeys(keys []sortKey, a, b []Value) int {
+	for i := range keys {
+		if c := keys[i].compare(a[i], b[i]); c != 0 {
+			return c
+		}
+	}
+	return 0
+}
+
+// sortNode sorts. With a limit right above it, it keeps only that many rows.
+type sortNode struct {
+	input   planNode
+	keys    []sortKey
+	limit   []expr            // LIMIT and OFFSET, nil if there is none
+	on      []expr            // the columns of a DISTINCT ON right above, which needs only the first row of each key; or nil
+	spilled *tempfile.Spilled // for EXPLAIN ANALYZE; or nil
+}
+
+func (n *sortNode) children() []planNode       { return []planNode{n.input} }
+func (n sortNode) with(in []planNode) planNode { n.input = in[0]; return &n }
+func (n *sortNode) pass(h hint) (hint, bool)   { return h, n.limit == nil }
+
+func (n *sortNode) needs(columns columnSet) columnSet {
+	return columns.with(keyExprs(n.keys)...).with(n.on...)
+}
+
+func (n *sortNode) estimate(x *explainer) Estimate {
+	e := n.input.estimate(x)
+	e.Startup = e.Total + 2*operatorCost*e.Rows*math.Log2(max(e.Rows, 2))
+	e.Total = e.Startup + operatorCost*e.Rows
+	return e
+}
+
+func (n *sortNode) explain(x *explainer) *ExplainNode {
+	out := &ExplainNode{Type: "Sort"}
+	var keys []string
+	for _, k := range n.keys {
+		k.e = x.shown(unprojected(k.e, n.input))
+		keys = append(keys, k.String())
+	}
+	out.detail("Sort Key", keys...)
+	if n.limit != nil {
+		out.detail("Sort Method", "top-N heapsort")
+		out.detail("Sort Index", n.indexOfOrder(x.run))
+	}
+	if n.on != nil {
+		out.detail("Sort Method", "first row of each key")
+	}
+	x.files(out, &n.spilled)
+	x.input(out, &n.input)
+	return out
+}
+
+func (n *sortNode) open(r *run, outer *frame) (Rows, error) {
+	f := frame{outer: outer, run: r}
+	limit, err := (&scanNode{limit: n.limit}).limitHint(&f)
+	if err != nil {
+		return nil, err
+	}
+	in, err := n.input.open(r, outer)
+	if err != nil {
+		return nil, err
+	}
+	b := r.rowBudget("sort", n)
+	s := &firstRows{rowSorter: rowSorter{by: n.keys, run: r, kept: &b, spilled: n.spilled}, most: int(limit)}
+	width, err := n.collect(in, &f, s)
+	if err := cmp.Or(err, in.Close()); err != nil {
+		return nil, err
+	}
+	rows, err := s.finish()
+	return &dropColumnsRows{Rows: rows, width: width}, err
+}
+
+// collect hands the rows over, and behind each the keys that are no columns of it.
+func (n *sortNode) collect(in Rows, f *frame, s *firstRows) (width int, err error) {
+	var computed []expr
+	var wide []Value // a row with computed behind it
+	offer := s.offer
+	if n.on != nil {
+		offer = newFirstOfEachKey(&s.rowSorter, n.on).offer
+	}
+	if s.most > 0 && n.on == nil {
+		seekFirstRows(in, s)
+	}
+	var cut *cutoff
+	if s.most > 0 && !slices.ContainsFunc(n.keys, func(k sortKey) bool { return bareColumn(k.e) == nil }) {
+		cut = newCutoff(in, n.keys[0])
+	}
+	batched := !slices.ContainsFunc(n.keys, func(k sortKey) bool { return mayHaveEffects(k.e) })
+	err = feed(f.run, in, batched, func(rows [][]Value) error {
+		if s.at == nil {
+			width = len(rows[0])
+			s.at, computed = n.keyColumns(width)
+			wide = make([]Value, width+len(computed))
+		}
+		for _, row := range rows {
+			if computed != nil {
+				copy(wide, row)
+				f.row, row = row, wide
+				if err := evalAll(computed, f, wide[width:]); err != nil {
+					return atEntry(err, in, f.row)
+				}
+			}
+			if err := f.run.Tick(); err != nil {
+				return err
+			}
+			if err := offer(row); err != nil {
+				return err
+			}
+		}
+		cut.follow(s)
+		return nil
+	})
+	return width, cmp.Or(err, in.Err())
+}
+
+// keyColumns returns the column of each key, and the keys that have to be computed behind a row of some width.
+func (n *sortNode) keyColumns(width int) (at []int, computed []expr) {
+	for _, k := range n.keys {
+		if c, ok := k.e.(*column); ok {
+			at = append(at, c.index)
+		} else {
+			at, computed = append(at, width+len(computed)), append(computed, k.e)
+		}
+	}
+	return at, computed
+}
+
+// firstRows is a sorter that keeps only as many rows as will be read, in a heap with the last one
+// on top. If not even those fit into memory, it sorts all that come.
+type firstRows struct {
+	rowSorter
+	most int // 0 for all
+}
+
+func (s *firstRows) Len() int           { return len(s.rows) }
+func (s *firstRows) Less(i, j int) bool { return s.compare(s.rows[i], s.rows[j]) > 0 }
+func (s *firstRows) Swap(i, j int)      { s.rows[i], s.rows[j] = s.rows[j], s.rows[i] }
+func (s *firstRows) Push(any)           {} // add has done it
+func (s *firstRows) Pop() any           { s.rows = s.rows[:len(s.rows)-1]; return nil }
+
+func (s *firstRows) offer(row []Value) error {
+	if s.most == 0 || s.runs != nil {
+		return s.add(row)
+	}
+	if len(s.rows) == s.most {
+		last := s.rows[0].row
+		if s.compareRows(row, last) >= 0 {
+			return nil
+		}
+		s.forget(datum.RowSize(last))
+		heap.Pop(s)
+	}
+	s.arena = rowArena{} // rows are dropped one by one
+	if err := s.add(row); err != nil || s.runs != nil {
+		return err
+	}
+	heap.Push(s, nil)
+	return nil
+}

@@ -1,0 +1,80 @@
+package relation
+
+import "github.com/walle-log/walle/query/datum"
+
+// Index is an index that CREATE INDEX has made, or that is derived from a unique key. One on several columns is an Index for
+// each, in a row and with one name.
+type Index struct {
+	ID           uint32
+	Name         string
+	Method       string // as in pg_am
+	Value, Where string // as SQL; Where is "" unless the index is partial
+	IndexedValue
+
+	// Hashes says that it finds equal values, and Ranks that it finds ranges.
+	Hashes, Ranks bool
+	Fingerprint   uint64
+	// Invalid is why its expressions do not fit the stream's columns any more, or nil. An invalid index finds nothing.
+	Invalid error
+}
+
+// IsDerived reports whether the index serves the ranges of Desc.Key, whose name it has. The catalogs show only the key.
+func (x *Index) IsDerived() bool { return x.ID == 0 }
+
+// CreatedIndexes returns the indexes without the derived one, which comes last.
+func (d *Desc) CreatedIndexes() []Index {
+	if last := len(d.Indexes) - 1; last >= 0 && d.Indexes[last].IsDerived() {
+		return d.Indexes[:last]
+	}
+	return d.Indexes
+}
+
+// IndexedValue is what the planner knows of the expressions of an index.
+type IndexedValue struct {
+	Type   datum.OID
+	Column int    // if the value is a plain column; otherwise -1
+	Used   []bool // the columns that the value and the conditions read
+	// Signature is equal for expressions that are the same, whatever their columns are called. Conditions has those
+	// of the index's WHERE.
+	Signature  string
+	Conditions []string
+}
+
+// Searchable is implemented by a relation that takes a Lookup.
+type Searchable interface {
+	// TakesLookups reports whether a scan would use one now.
+	TakesLookups() bool
+	// IndexBytes returns the size of one of its indexes on this node.
+	IndexBytes(*Index) int64
+}
+
+// Lookup describes rows by what indexes know of them. The zero value is all rows.
+type Lookup struct {
+	Kind  LookupKind
+	Parts []Lookup // of LookupAll and LookupAny
+	Span  Span     // of LookupEntries and LookupTimes
+
+	Index     *Index        // of LookupEqual, LookupRange and LookupNull
+	Values    []datum.Value // of LookupKey and LookupEqual
+	Low, High datum.Value   // of LookupRange, both included; null is no bound
+}
+
+// LookupKind says which fields of a Lookup count.
+type LookupKind uint8
+
+const (
+	LookupAll LookupKind = iota
+	LookupAny
+	LookupEntries
+	LookupTimes
+	LookupKey
+	LookupEqual
+	LookupRange
+	LookupNull
+)
+
+// KeyLeads reports whether a scan of some keys has to do without other indexes. A tail shares the reader of all
+// followers of keys, and a reader of versions has to see where each history begins.
+func (s *ScanSpec) KeyLeads(key *Key) bool {
+	return s.Follow || key.Version > 0 && (s.Columns == nil || s.Columns[key.Version])
+}

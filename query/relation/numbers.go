@@ -1,0 +1,49 @@
+package relation
+
+import "github.com/walle-log/walle/query/datum"
+
+// Inside a node, a column has one number, whoever asks. Clients are told an attnum, in the catalogs and with each result.
+// Only this file knows how the two differ. For a table (id, item) with a key:
+//
+//	                       entry_id  term  appended_at  version  id  item
+//	number                        1     2            3        4   5     6
+//	attnum                       -7    -8           -9      -10   1     2
+//	attnum, all Exposed           1     2            3        4   5     6
+//
+// The last line cannot become like the second. Package client remembers the attnums that one node has told it, and takes
+// other attnums from the next node for a dropped column.
+
+// Number returns the number of the column with an index, from 1. A column keeps it when others are dropped.
+func (d *Desc) Number(index int) int {
+	number := index + 1
+	for _, dropped := range d.Dropped {
+		if dropped <= number {
+			number++
+		}
+	}
+	return number
+}
+
+// AttnumOf translates a column's number for the client. Unlisted columns come below PostgreSQL's system columns.
+func (d *Desc) AttnumOf(number int) int {
+	const tableoid = -6
+	if number <= d.Unlisted() {
+		return tableoid - number
+	}
+	return number - d.Unlisted()
+}
+
+// Attnum is AttnumOf for the column with an index.
+func (d *Desc) Attnum(index int) int { return d.AttnumOf(d.Number(index)) }
+
+// Origin says which column of a relation a column of a result is. It is zero for any other expression.
+type Origin struct {
+	TableOID datum.OID
+	Number   int16
+	Attnum   int16 // only to be sent to the client
+}
+
+// Origin returns that of the column with an index.
+func (d *Desc) Origin(index int) Origin {
+	return Origin{TableOID: d.OID, Number: int16(d.Number(index)), Attnum: int16(d.Attnum(index))}
+}

@@ -1,0 +1,133 @@
+package relation
+
+import (
+	"context"
+
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
+)
+
+// Resolver finds the relations that the engine offers: streams (schema public) and the
+// system relations (schema walle). pg_catalog and information_schema are made from what
+// Relations lists.
+type Resolver interface {
+	// Relation returns the relation schema.name; ok is false if there is none.
+	Relation(schema, name string) (rel Relation, ok bool)
+	// Relations lists everything that Relation would find.
+	Relations() []Relation
+	// RelationByOID returns the one of them that has an OID; ok is false if there is none.
+	RelationByOID(oid datum.OID) (rel Relation, ok bool)
+	// Find returns those of Relations that have one of some OIDs or names, or an Index with one.
+	Find(oids []datum.OID, names []string) []Relation
+	// Databases lists the clusters of the deployment, for pg_database.
+	Databases() []string
+}
+
+// Relation is something rows can be read from.
+type Relation interface {
+	Desc() *Desc
+	Scan(ctx context.Context, spec ScanSpec) (Rows, error)
+}
+
+// Snapshot keeps relations from changing during one execution of a statement.
+type Snapshot interface {
+	// View returns what is to be read in place of rel. It is Indexed and RangeStats if rel is.
+	View(rel Relation) Relation
+	// Pinned is like View, but does not grow in a statement with a tail. If it is followed without a first entry, it
+	// continues where it ends.
+	Pinned(rel Relation) Relation
+	// Add pins a relation that was not known when the statement began, unless the snapshot has it.
+	Add(ctx context.Context, rel Relation) error
+	// TailPages rises whenever a tail reads a page of entries. Until then, a View need not be read again for their sake.
+	TailPages() uint64
+}
+
+// Followed marks a stream that a snapshot needs only to tell where a tail begins.
+type Followed struct{ Relation }
+
+// Indexed is implemented by a relation that has an index on some of its columns.
+type Indexed interface {
+	// HasIndex tells whether a key for the column saves reading all rows.
+	HasIndex(column int) bool
+}
+
+// RangeStats is implemented by a relation that can count without scanning.
+type RangeStats interface {
+	// CountRange returns the number of rows within entries, and the lowest and highest
+	// entry_id among them if there are any.
+	CountRange(ctx context.Context, entries Span) (RangeCount, error)
+}
+
+// Log is implemented by the view of a stream, for a scan that wants to read fewer entries than it has asked for.
+type Log interface {
+	// MaySkip reports whether a scan may leave out entries that its reader would drop anyway.
+	MaySkip(ctx context.Context, spec ScanSpec) bool
+	// EntriesDuring returns the ids within entries whose appended_at may be among times. It must follow a CountRange.
+	EntriesDuring(ctx context.Context, entries Span, times Spans) (Spans, error)
+	// Candidates estimates how many entries a scan of some spans would read. It does not count as a read.
+	Candidates(ctx context.Context, spec ScanSpec, spans []Span) int64
+	// EntrySize estimates the bytes of an entry. It does not count as a read either.
+	EntrySize(ctx context.Context) int
+}
+
+// Pending is implemented by a view whose last rows may have null as their entry_id, because they are not committed.
+// CountRange leaves those out.
+type Pending interface {
+	// CountPending counts those that a scan would return. Min and Max are 0 unless they have got their ids since the
+	// snapshot. It must follow a CountRange.
+	CountPending(ctx context.Context, spec ScanSpec) (RangeCount, error)
+}
+
+// Verifier is implemented by a relation of which this node may have a copy, which
+// it can check: walle.verify().
+type Verifier interface {
+	// Verified is a relation of what is found, in runs that end at multiples of
+	// border at the latest.
+	Verified(border int64) Relation
+	// VerifiedArchive is the same for the archived entries, with a run for each object: walle.verify_archive().
+	VerifiedArchive() Relation
+}
+
+// Archive is implemented by a relation that can be copied with all that is stored of
+// it: walle.backup().
+type Archive interface {
+	// Backup is a relation of the rows from first on, for a caller that knows a format of backups.
+	// With local, it leaves out the rows that are only in the archive.
+	Backup(first, format int64, local bool) Relation
+}
+
+// Sized is implemented by a relation of which this node may have a copy on its disk.
+type Sized interface {
+	// DiskUsage estimates what the copy takes; ok is false if there is none here.
+	DiskUsage() (bytes int64, ok bool, err error)
+}
+
+// RangeCount is the answer of CountRange.
+type RangeCount struct {
+	Count    int64
+	Min, Max int64 // valid if Count > 0
+	Lost     int64 // how many of the counted ids have lost their rows
+}
+
+// TableFunc makes a relation from a function that lists its rows, for system relations.
+func TableFunc(desc *Desc, list func(ctx context.Context) ([][]datum.Value, error)) Relation {
+	return &tableFunc{desc: desc, list: list}
+}
+
+type tableFunc struct {
+	desc *Desc
+	list func(ctx context.Context) ([][]datum.Value, error)
+}
+
+func (t *tableFunc) Desc() *Desc { return t.desc }
+
+func (t *tableFunc) Scan(ctx context.Context, spec ScanSpec) (Rows, error) {
+	if spec.Follow {
+		return nil, pgerror.Unsupported("following %s.%s", t.desc.Schema, t.desc.Name)
+	}
+	rows, err := t.list(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return RowsOf(rows...), nil
+}

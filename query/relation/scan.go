@@ -1,0 +1,84 @@
+package relation
+
+import (
+	"math"
+
+	"github.com/walle-log/walle/query/datum"
+)
+
+// Span is a range of int64 with both ends included. It is empty if From > To.
+type Span struct{ From, To int64 }
+
+// FullSpan is the span without bounds.
+func FullSpan() Span { return Span{From: math.MinInt64, To: math.MaxInt64} }
+
+func (s Span) Empty() bool { return s.From > s.To }
+func (s Span) Full() bool  { return s == FullSpan() }
+
+// Intersect returns what is in both spans.
+func (s Span) Intersect(t Span) Span {
+	return Span{From: max(s.From, t.From), To: min(s.To, t.To)}
+}
+
+// ScanSpec says which rows of a relation are wanted, and how.
+type ScanSpec struct {
+	// Entries bounds entry_id. A relation with EntryID >= 0 must keep to it.
+	Entries Span
+	// AppendedAt bounds appended_at in µs since 2000-01-01 (datum.TimeOf converts). It is a
+	// hint: rows outside are filtered again.
+	AppendedAt Span
+	// Descending reverses the order of entry_id.
+	Descending bool
+	// Arrange sorts the Pending rows, and returns how many of them come before the committed ones. If it is nil, they
+	// continue the log.
+	Arrange func(pending [][]datum.Value) (before int)
+	// Limit is the number of rows after which the reader will stop, 0 if unknown. It is a hint: rows outside of
+	// AppendedAt do not count.
+	Limit int64
+	// Columns says which columns will be looked at; the others may be left null, except entry_id, which errors name.
+	// Nil is all.
+	Columns []bool
+	// Needed says on which of them the result depends. It only lists the others. Nil is the same as Columns.
+	Needed []bool
+	// Prefilters are conditions of the reader: it will look at no row that fails one. They are a
+	// hint: the reader filters again.
+	Prefilters []Prefilter
+	// Keys are the values of indexed columns, for an Indexed relation. They are a hint, too.
+	Keys []IndexKey
+	// Lookups all hold for the rows that the reader will look at, for a Searchable relation. They are a hint, too.
+	Lookups []Lookup
+	// Cutoff returns one more, which gets stricter as the reader sees rows. It may be nil.
+	Cutoff func() Lookup
+	// Versions bounds the version if Keys has a single value of the relation's Key. It is a hint, too; nil is no bound.
+	Versions *Span
+	// FirstName is the lowest name that the reader will look at, if the relation is ByName. It is a hint, too.
+	FirstName string
+	// Follow goes on beyond the tail and waits for new entries until ctx is done.
+	Follow bool
+	// AsksEarlier says that the reader of such a scan filters by entry_id or time, and so expects entries that exist already.
+	AsksEarlier bool
+	// Continues says that it is a later range of a tail, which may lie beyond the stream's end.
+	Continues bool
+	// Returned says that each row that passes the reader's conditions is a row of the statement's result before the scan
+	// goes on. Rows that are aggregated or sorted are not.
+	Returned bool
+}
+
+// Uses reports whether the reader looks at a column.
+func (s *ScanSpec) Uses(column int) bool { return s.Columns == nil || s.Columns[column] }
+
+// Needs reports whether the reader does more with a column than to list it.
+func (s *ScanSpec) Needs(column int) bool {
+	if s.Needed == nil {
+		return s.Uses(column)
+	}
+	return s.Needed[column]
+}
+
+// IndexKey says that the reader will look only at rows whose column has one of some values.
+type IndexKey struct {
+	Column int
+	Values []datum.Value
+	// Inferred says that the planner has derived the values. A shorter list may take their place.
+	Inferred bool
+}

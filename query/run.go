@@ -1,0 +1,292 @@
+package query
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"iter"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/query/builtins"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/memory"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/relation"
+	"github.com/walle-log/walle/query/tempfile"
+)
+
+// defaultWorkMem is used when Env.WorkMem is 0.
+const defaultWorkMem = 64 << 20
+
+// run is one execution of a plan: what is fixed while it lasts.
+type run struct {
+	builtins.Statement // what functions see of it
+	args               []Value
+	env                Env
+	shared             map[any]any       // materialized CTEs and uncorrelated subqueries, by their plan node
+	temp               *tempfile.File    // what work_mem does not hold; nil before there is any
+	spillPanic         error             // fails this statement, and not the one that has made it spill
+	hashWidth          int               // see hashedBits; 0 before the first call
+	snapshot           relation.Snapshot // nil: relations are read as they are
+	follows            bool              // the statement reads a tail
+	atSnapshot         bool              // the part of the plan that is running reads the snapshot: see tail_snapshot.go
+	keepsRows          bool              // it has begun a step that does: see rowBudget
+	openedCTEs         int
+}
+
+func newRun(ctx context.Context, env Env, args []Value) *run {
+	r := &run{args: args, env: env}
+	r.Statement = builtins.Statement{Ctx: ctx, Catalog: env.catalog(), Codec: NewCodec(env), Memory: env.Memory, WorkMem: env.WorkMem}
+	r.Ledger.Account, r.Workspace.Account = env.Account, env.Account
+	if s, ok := env.Session.(MemorySetting); ok && r.WorkMem == 0 {
+		r.WorkMem = s.WorkMem()
+	}
+	r.WorkMem = cmp.Or(r.WorkMem, defaultWorkMem)
+	if env.Session != nil {
+		r.Now = env.Session.TransactionTime()
+	}
+	return r
+}
+
+// view returns a relation of the plan as this execution sees it.
+func (r *run) view(rel relation.Relation) relation.Relation {
+	if r.snapshot == nil {
+		return rel
+	}
+	if w, ok := rel.(*instrumentedRelation); ok {
+		return &instrumentedRelation{Relation: r.view(w.Relation), read: w.read, node: w.node}
+	}
+	if r.atSnapshot {
+		return r.snapshot.Pinned(rel)
+	}
+	return r.snapshot.View(rel)
+}
+
+// share returns what was stored under key, or stores what build returns. It stores an error too: a hint ignores
+// the error of its subquery, which must neither run again for each row nor succeed for the condition itself.
+func share[T any](r *run, key any, build func() (T, error)) (none T, _ error) {
+	switch stored := r.shared[key].(type) {
+	case T:
+		return stored, nil
+	case error:
+		return none, stored
+	}
+	v, err := build()
+	if err != nil {
+		if err != relation.ErrPaused && r.Ctx.Err() == nil {
+			r.keep(key, err)
+		}
+		return none, err
+	}
+	r.keep(key, v)
+	return v, nil
+}
+
+// keep stores v under key. If v is an io.Closer, it is closed with the run.
+func (r *run) keep(key, v any) {
+	if r.shared == nil {
+		r.shared = map[any]any{}
+	}
+	r.shared[key] = v
+}
+
+// close ends what the statement's shared parts still read from.
+func (r *run) close() error {
+	var err error
+	for _, v := range r.shared {
+		if c, ok := v.(io.Closer); ok {
+			err = cmp.Or(err, c.Close())
+		}
+	}
+	r.shared = nil
+	r.Ledger.Close()
+	r.Workspace.Repay()
+	if r.temp != nil {
+		err = cmp.Or(err, r.temp.Close())
+		r.temp = nil
+	}
+	return err
+}
+
+// rowBudget returns the budget of a step that keeps the rows of its input. From now on a long scan needs a workspace.
+func (r *run) rowBudget(what string, site any) memory.Budget {
+	r.keepsRows = true
+	return r.yieldingBudget(what, site)
+}
+
+// yieldingBudget returns the budget of a step that spills early if the node is short of memory.
+func (r *run) yieldingBudget(what string, site any) memory.Budget {
+	b := r.NewBudget(what).At(site)
+	b.MaySpill = r.maySpill
+	return b
+}
+
+// maySpill reports whether rows that fit into work_mem could go to a file instead, without a risk of an error.
+func (r *run) maySpill() bool {
+	ample := 4 * r.WorkMem // for several steps, and for the runs that a sort merges
+	return !r.follows && r.tempFile().HasRoom(ample)
+}
+
+func (r *run) tempFile() *tempfile.File {
+	if r.temp == nil {
+		limit := int64(-1)
+		if l, ok := r.env.Session.(TempSetting); ok {
+			limit = l.TempFileLimit()
+		}
+		r.temp = tempfile.NewFile(r.env.Temp, limit, r.Workspace.Take)
+		r.offerToSpill(r.NewBudget("buffers"), (*tempfile.File).FreeBuffers)
+	}
+	return r.temp
+}
+
+// rowFile makes a list of rows in the statement's temporary file. What is written is counted in s.
+func (r *run) rowFile(s *tempfile.Spilled) *tempfile.RowFile { return r.tempFile().NewRowFile(s) }
+
+// offerToSpill lets the node free what b counts while the statement waits for its client: see memory.Budget.Offer.
+func (r *run) offerToSpill(b memory.Budget, spill func(*tempfile.File) error) {
+	file := r.tempFile()
+	b.Offer(func(bytes int64) bool {
+		defer pgerror.Recover(&r.spillPanic)
+		defer r.Workspace.Repay()
+		return !r.follows && file.HasRoom(2*bytes) && spill(file) == nil && file.FreeBuffers() == nil
+	})
+}
+
+// maxRow bounds the values of one row together.
+const maxRow = datum.MaxText
+
+// smallValue is the size up to which a text does not count for maxRow.
+const smallValue = 1 << 16
+
+// evalRow evaluates a row into out. Every value is bounded (datum.MaxText), a row of 1664 of them
+// would not be.
+func evalRow(list []expr, f *frame, out []Value) error {
+	total := int64(0)
+	var others memory.Tally
+	for i, e := range list {
+		v, err := e.eval(f)
+		if err == nil && len(list) > 1 && v.Kind() != datum.KindString && large(v) {
+			others.Room = f.run.Room()
+			err = others.Add(v)
+		}
+		if err != nil {
+			return err
+		}
+		out[i] = v
+		if n := int64(len(v.Str())); n > smallValue {
+			total += n
+			if total > maxRow {
+				return pgerror.Newf(pgerrcode.ProgramLimitExceeded, "row is too large").WithDetail("A row may have %d bytes.", maxRow)
+			}
+		}
+	}
+	return nil
+}
+
+// Execute runs the statement. The rows hold what they read from until Close. ctx bounds
+// the opening; the rows are bounded by the contexts given to Next.
+func (p *Prepared) Execute(ctx context.Context, args []Value) (rows Rows, err error) {
+	defer pgerror.Recover(&err)
+	if err := p.MayRun(); err != nil {
+		return nil, err
+	}
+	r := newRun(ctx, p.env, args)
+	r.Ledger.Resume()
+	r.follows = p.ReadsAnew()
+	if (len(p.reads) > 0 || p.hasTail) && p.env.Snapshot != nil {
+		if r.snapshot, err = p.env.Snapshot(ctx, p.snapshotTables(), r.follows); err != nil {
+			return nil, err
+		}
+	}
+	it, err := r.open(p.root)
+	if err != nil {
+		return nil, cmp.Or(err, r.close())
+	}
+	return &result{run: r, it: it}, nil
+}
+
+// open turns a panic into an error, so that the run is closed after that too.
+func (r *run) open(root planNode) (rows Rows, err error) {
+	defer pgerror.Recover(&err)
+	return root.open(r, nil)
+}
+
+// result hands the context of each call down to the plan.
+type result struct {
+	run *run
+	it  Rows
+	err error
+}
+
+func (r *result) Next(ctx context.Context) (more bool) {
+	defer func() { more = more && r.err == nil }()
+	defer pgerror.Recover(&r.err)
+	return r.resume(ctx) && r.it.Next(ctx)
+}
+
+// resume reports whether the statement can go on.
+func (r *result) resume(ctx context.Context) bool {
+	r.run.Ledger.Resume()
+	r.run.Ctx = ctx
+	if r.err == nil {
+		r.err = r.run.spillPanic
+	}
+	return r.err == nil
+}
+
+func (r *result) Row() []Value { return r.it.Row() }
+
+func (r *result) Err() error {
+	if r.err != nil {
+		return r.err
+	}
+	return r.it.Err()
+}
+
+func (r *result) Close() (err error) {
+	defer pgerror.Recover(&err)
+	r.run.Ledger.Resume()
+	err = r.it.Close()
+	return cmp.Or(err, r.run.close())
+}
+
+// Eval evaluates the list over row, a row of the relation of RETURNING (nil for Exprs).
+func (e *Exprs) Eval(ctx context.Context, args []Value, row []Value) ([]Value, error) {
+	return e.eval(ctx, args, row, evalAll)
+}
+
+// EvalInOrder evaluates the expressions with some indexes, each as soon as order yields it. The others are null.
+func (e *Exprs) EvalInOrder(ctx context.Context, args []Value, order iter.Seq[int]) ([]Value, error) {
+	return e.eval(ctx, args, nil, func(list []expr, f *frame, out []Value) (err error) {
+		tally := memory.Tally{Room: f.run.Room()}
+		for i := range order {
+			if out[i], err = list[i].eval(f); err == nil && mayBeLarge(out[i]) {
+				err = tally.Add(out[i])
+			}
+			if err != nil {
+				break
+			}
+		}
+		return err
+	})
+}
+
+func (e *Exprs) eval(ctx context.Context, args, row []Value, evalList func([]expr, *frame, []Value) error) (out []Value, err error) {
+	defer pgerror.Recover(&err)
+	if err := e.MayRun(); err != nil {
+		return nil, err
+	}
+	out = make([]Value, len(e.exprs))
+	f := &frame{row: row, run: newRun(ctx, e.env, args)}
+	if len(e.reads) > 0 && e.env.Snapshot != nil {
+		if f.run.snapshot, err = e.env.Snapshot(ctx, e.tables, false); err != nil {
+			return nil, err
+		}
+	}
+	defer func() { err = cmp.Or(err, f.run.close()) }()
+	if err := evalList(e.exprs, f, out); err != nil {
+		return nil, err
+	}
+	return out, nil
+}

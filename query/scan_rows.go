@@ -1,0 +1,223 @@
+package query
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/parallel"
+	"github.com/walle-log/walle/query/relation"
+)
+
+// scanRows reads span after span of a relation. The first scan begins with the first Next.
+//
+// Of many spans, those that lie close together are read as one scan, which skips the entries between
+// them: to begin a scan takes as long as to read some KiB. The first spans are read one by one, to
+// measure how many entries that is.
+type scanRows struct {
+	rel    relation.Relation
+	spec   relation.ScanSpec
+	spans  []relation.Span // still to be read
+	conds  []expr          // of the plan
+	filter expr            // all of conds
+	f      frame
+	in     Rows
+	parts  *parallel.Scan // the same as in, or nil
+	err    error
+
+	ordered  bool // the scan replaces an ORDER BY
+	indexes  indexSet
+	ordering *relation.Index // of spec.Cutoff
+	guard    *link           // see join_guard.go; or nil
+	estimate *int64          // of its candidates; nil until it is needed
+	batched  bool            // see batch.go
+	dense    bool            // the rows that pass the filter follow each other: see skip.go
+	sample   *sample         // whose gaps are skipped, or nil
+
+	listed bool // its bounds name single entries
+	many   bool
+	joined []relation.Span // of the present scan, if it is for more than one
+	rows   int64           // that other scans have read
+	bytes  int64           // in these rows
+}
+
+const (
+	// manySpans is the number of spans from which that is worth it.
+	manySpans = 32
+	// singleRows is how many rows of these are read one by one.
+	singleRows = 16
+	// scanCost is how many bytes are read in the time that it takes to begin a scan.
+	scanCost = 16 << 10
+)
+
+func (it *scanRows) Next(ctx context.Context) bool {
+	if it.err == relation.ErrPaused {
+		it.err = nil
+	}
+	for it.err == nil {
+		switch {
+		case it.in == nil && len(it.spans) == 0:
+			return false
+		case it.in == nil:
+			it.begin(ctx)
+		case it.nextRow(ctx):
+			return true
+		case it.err == nil:
+			it.end(ctx)
+		}
+	}
+	return false
+}
+
+// begin begins the scan of the next span, or of several.
+func (it *scanRows) begin(ctx context.Context) {
+	if it.err = it.beginSample(); it.err != nil {
+		return
+	}
+	spec, n := it.spec, 1
+	switch {
+	case !it.many:
+	case it.rows < singleRows:
+		spec.Columns, spec.Prefilters = nil, nil // all rows count, with their size
+	default:
+		n = it.closeTogether()
+	}
+	spec.Entries, it.joined = it.spans[0], nil
+	if n > 1 {
+		last := it.spans[n-1]
+		spec.Entries = relation.Span{From: min(spec.Entries.From, last.From), To: max(spec.Entries.To, last.To)}
+		spec.Columns, spec.Limit = slices.Clone(spec.Columns), 0
+		spec.Columns[it.rel.Desc().EntryID] = true
+		it.joined = it.spans[:n]
+	}
+	it.spans, it.spec.Continues = it.spans[n:], true
+	if it.in, it.err = it.rel.Scan(ctx, spec); it.err != nil {
+		it.in = nil
+		it.separate(ctx)
+		return
+	}
+	it.f.run.Catalog.CountScan(it.rel.Desc(), &spec, it.ordering)
+	it.err = it.prepareLong()
+}
+
+// end is called when the present scan has no more rows.
+func (it *scanRows) end(ctx context.Context) {
+	if it.err = it.in.Err(); it.err == relation.ErrPaused {
+		return
+	}
+	it.err = cmp.Or(it.err, it.closeInput())
+	it.separate(ctx)
+}
+
+// separate goes on with single spans after an error that may be about an entry between them.
+func (it *scanRows) separate(ctx context.Context) {
+	if it.err == nil || it.joined == nil || ctx.Err() != nil {
+		return
+	}
+	it.spans = append(it.joined[:len(it.joined):len(it.joined)], it.spans...)
+	it.err, it.joined, it.many = nil, nil, false
+}
+
+// closeTogether counts the next spans that are cheaper to read as one.
+func (it *scanRows) closeTogether() int {
+	const overhead = 64 // of an entry, in bytes
+	most := scanCost * it.rows / (it.bytes + overhead*it.rows + 1)
+	n := 1
+	for ; n < len(it.spans); n++ {
+		low, high := it.spans[n-1], it.spans[n]
+		if it.spec.Descending {
+			low, high = high, low
+		}
+		if low.From < 1 || high.From-low.To > most {
+			break
+		}
+	}
+	return n
+}
+
+// nextRow advances within the scan to a row that passes the filter.
+func (it *scanRows) nextRow(ctx context.Context) bool {
+	in, filter, f := it.in, it.filter, &it.f
+	for in.Next(ctx) {
+		err := f.run.Tick()
+		f.row = in.Row()
+		if err == nil && it.many && !it.wanted() {
+			continue
+		}
+		if err == nil && it.parts.Filtered() {
+			return true
+		}
+		var pass Value
+		if filter != nil && err == nil {
+			if pass, err = filter.eval(f); err != nil && it.failsPrefilter() {
+				continue
+			}
+		}
+		if err != nil {
+			it.err = atEntry(err, it, f.row)
+			return false
+		}
+		if filter == nil || pass.IsTrue() {
+			return true
+		}
+		if it.sample != nil {
+			it.skipGap()
+		}
+	}
+	return false
+}
+
+// failsPrefilter reports whether the row fails a prefilter whose condition may be null for it. A relation leaves out most
+// such rows, but not the first of a page. AND goes on after a null, and its error must not depend on where pages begin.
+func (it *scanRows) failsPrefilter() bool {
+	return slices.ContainsFunc(it.spec.Prefilters, func(p relation.Prefilter) bool {
+		v := it.f.row[p.Column]
+		return (v.IsNull() || p.Kind == relation.PrefilterExcerpt) && !p.Admits(v)
+	})
+}
+
+// wanted tells whether the row is of a span and not from between two. It takes the row out of its
+// span, and measures it if that is read alone.
+func (it *scanRows) wanted() bool {
+	if it.joined == nil {
+		it.rows++
+		it.bytes += datum.RowSize(it.f.row)
+		return true
+	}
+	id := it.f.row[it.rel.Desc().EntryID].Int()
+	for len(it.joined) > 0 {
+		s := &it.joined[0]
+		switch {
+		case !it.spec.Descending && id > s.To, it.spec.Descending && id < s.From:
+			it.joined = it.joined[1:]
+			continue
+		case id < s.From || id > s.To:
+			return false
+		case it.spec.Descending:
+			s.To = id - 1
+		default:
+			s.From = id + 1
+		}
+		return true
+	}
+	return false
+}
+
+func (it *scanRows) Row() []Value { return it.f.row }
+func (it *scanRows) Err() error   { return it.err }
+
+func (it *scanRows) Close() error {
+	if it.in == nil {
+		return nil
+	}
+	it.spans = nil
+	return it.closeInput()
+}
+
+func (it *scanRows) closeInput() error {
+	in := it.in
+	delete(it.f.run.shared, it.parts)
+	it.in, it.parts = nil, nil
+	return in.Close()
+}

@@ -1,0 +1,550 @@
+package query
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgerrcode"
+	pg_query "github.com/pganalyze/pg_query_go/v5"
+
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/relation"
+)
+
+// scope is what names mean within one query level. Expressions of the level are over rows
+// of width columns, in the order in which FROM brought them in.
+type scope struct {
+	outer *scope
+	names namespace
+	// beyond is what there is in FROM that this part of the query cannot refer to, or, with lenient,
+	// refers to only by names that nothing else has.
+	beyond  namespace
+	lenient bool
+	width   int
+	ctes    map[string]*cte
+	level   *levelState
+	// usesOuter says that something below refers to an enclosing query, so that the plan
+	// must be opened anew for each row of that query.
+	usesOuter bool
+	// innerReads are the columns of this level that subqueries and LATERAL items read. Copies of a scope have none.
+	innerReads []expr
+	// copyOf is the scope of which this is one for a part of its expressions.
+	copyOf *scope
+	// nearest, if set, is how many queries out the nearest is to which a name has referred.
+	nearest *int
+	clause  clause
+	// lateral marks the scope that shows the left siblings to a LATERAL item; referenced
+	// says that the item made use of it.
+	lateral    bool
+	referenced bool
+	// joined says that outer is of the same FROM: this is the scope of a side of a JOIN.
+	joined bool
+	// padded says that the join may fill up names with nulls: a LATERAL item cannot have them.
+	padded bool
+	// partOf is set in the scope of a query, and in that around an item of its FROM.
+	partOf *pg_query.SelectStmt
+}
+
+// clause is the part of a statement that is being analyzed; it decides what is allowed.
+type clause string
+
+const (
+	clauseSelect  clause = "SELECT"
+	clauseWhere   clause = "WHERE"
+	clauseOn      clause = "JOIN conditions"
+	clauseGroup   clause = "GROUP BY"
+	clauseHaving  clause = "HAVING"
+	clauseOrder   clause = "ORDER BY"
+	clauseLimit   clause = "LIMIT"
+	clauseOffset  clause = "OFFSET"
+	clauseFrom    clause = "functions in FROM"
+	clauseValues  clause = "VALUES"
+	clauseIndex   clause = "index expressions"
+	clauseReturn  clause = "RETURNING"
+	clauseFilter  clause = "FILTER"
+	clauseAggArgs clause = "aggregate arguments"
+	clauseWindow  clause = "window definitions"
+)
+
+// clauseName is the clause in messages: a scope of siblings in FROM has none.
+func (s *scope) clauseName() clause {
+	if s.lateral {
+		return "FROM clause of their own query level"
+	}
+	return s.clause
+}
+
+// namespace is what FROM makes visible.
+type namespace struct {
+	columns []nameColumn // by unqualified name, and in the order of *
+	entries []*rangeEntry
+}
+
+// nameColumn is a name and what it stands for. used, if set, is marked when the name is
+// looked up, so that a scan reads only the columns that something needs.
+type nameColumn struct {
+	name   string
+	e      expr
+	used   *bool
+	hidden bool // it is not part of * and of the whole row
+	// synonym is the alias of a function that names its one result, as in jsonb_array_elements(doc) AS item. Programs
+	// call that column item.item, which PostgreSQL does not know. So it counts only where PostgreSQL finds no such name.
+	// The column also yields its own name to any other, where PostgreSQL would find that ambiguous.
+	synonym string
+	exposure
+}
+
+// withSynonyms returns the columns among which a name is looked up.
+func withSynonyms(list []nameColumn, name string) []nameColumn {
+	i := slices.IndexFunc(list, func(c nameColumn) bool { return c.synonym == name })
+	if i < 0 || slices.ContainsFunc(list, func(c nameColumn) bool { return c.name == name }) {
+		return list
+	}
+	return []nameColumn{{name: name, e: list[i].e}}
+}
+
+// shown returns the columns that are not hidden.
+func shown(list []nameColumn) (out []*nameColumn) {
+	for i := range list {
+		if !list[i].hidden {
+			out = append(out, &list[i])
+		}
+	}
+	return out
+}
+
+func (c *nameColumn) rename(table, name string) {
+	c.name, c.synonym, c.exposure = name, "", exposure{}
+	if e, ok := c.e.(*column); ok {
+		renamed := *e
+		renamed.name = qualified(table, name)
+		c.e = &renamed
+	}
+}
+
+func (c nameColumn) mark() {
+	if c.used != nil {
+		*c.used = true
+	}
+}
+
+// rangeEntry is a relation, subquery, function or join with an alias.
+type rangeEntry struct {
+	schema  string
+	alias   string
+	columns []nameColumn
+	// desc and first are set for a relation: where its columns start in the row.
+	desc  *relation.Desc
+	first int
+	// scalar functions and whole rows: alias alone may stand for the row.
+	scalar bool
+	// padded says that an outer join may fill the row up with nulls.
+	padded  bool
+	witness expr // or nil: see addWitness
+}
+
+func (n *namespace) add(o namespace) {
+	n.columns = append(n.columns, o.columns...)
+	n.entries = append(n.entries, o.entries...)
+}
+
+// pad marks the entries of the sides that an outer join fills up. left and right count the entries of each side.
+func (n *namespace) pad(left, right int, kind joinKind) {
+	for i, e := range n.entries[:left+right] {
+		if kind == fullJoin || kind == leftJoin && i >= left || kind == rightJoin && i < left {
+			padded := *e
+			padded.padded = true
+			n.entries[i] = &padded
+		}
+	}
+}
+
+// shift moves all columns by delta.
+func (n namespace) shift(delta int) namespace {
+	move := func(list []nameColumn) []nameColumn {
+		return mapped(list, func(c nameColumn) nameColumn {
+			c.e = rebase(c.e, delta)
+			return c
+		})
+	}
+	out := namespace{columns: move(n.columns)}
+	for _, e := range n.entries {
+		moved := *e
+		moved.columns, moved.first = move(e.columns), e.first+delta
+		moved.witness = rebase(e.witness, delta)
+		out.entries = append(out.entries, &moved)
+	}
+	return out
+}
+
+// entry finds the entry of an alias, or of schema.relation.
+func (n *namespace) entry(schema, alias string, at int32) (*rangeEntry, error) {
+	var found *rangeEntry
+	for _, e := range n.entries {
+		if e.alias == alias && (schema == "" || e.schema == schema) {
+			if found != nil {
+				return nil, pgerror.Newf(pgerrcode.AmbiguousAlias, "table reference \"%s\" is ambiguous", alias).At(at)
+			}
+			found = e
+		}
+	}
+	return found, nil
+}
+
+func findColumn(list []nameColumn, name string, at int32) (expr, error) {
+	var found expr
+	owns := func(c nameColumn) bool { return c.name == name && c.synonym == "" }
+	for _, c := range list {
+		if owns(c) || (c.name == name && !slices.ContainsFunc(list, owns)) {
+			if found != nil {
+				return nil, pgerror.Newf(pgerrcode.AmbiguousColumn, "column reference \"%s\" is ambiguous", name).At(at)
+			}
+			c.mark()
+			found = c.e
+		}
+	}
+	return found, nil
+}
+
+// within is the scope for a part of an expression in which other rules apply.
+func (s *scope) within(part clause) *scope {
+	inner := *s
+	inner.copyOf, inner.clause = s, part
+	return &inner
+}
+
+func (s *scope) original() *scope {
+	for s.copyOf != nil {
+		s = s.copyOf
+	}
+	return s
+}
+
+func (s *scope) noteInnerRead(column expr) {
+	s = s.original()
+	s.innerReads = append(s.innerReads, column)
+}
+
+func (s *scope) useOuter() {
+	for ; s != nil; s = s.copyOf {
+		s.usesOuter = true
+	}
+}
+
+// outward turns an expression of the scope level levels out into one seen from here.
+func (s *scope) outward(e expr, level int) expr {
+	for at, n := s, level; n >= 0; at, n = at.outer, n-1 {
+		if at.nearest != nil {
+			*at.nearest = min(*at.nearest, n)
+		}
+	}
+	if level == 0 {
+		return e
+	}
+	at := s
+	for range level {
+		at.useOuter()
+		at = at.outer
+	}
+	for copied := at; copied != nil; copied = copied.copyOf {
+		copied.referenced = true
+	}
+	at.level.noteOuterUse(e)
+	return rewrite(e, func(e expr) expr {
+		switch e := e.(type) {
+		case *column:
+			at.noteInnerRead(e)
+			return &outerColumn{level: level, index: e.index, t: e.t, typmod: e.typmod, name: e.name, shape: e.shape}
+		case *outerColumn:
+			return deepen(e, level)
+		}
+		return nil
+	})
+}
+
+// column resolves a reference of one to three parts. outermost is the analyzer's.
+func (s *scope) column(parts []string, at int32, outermost *pg_query.SelectStmt) (expr, error) {
+	if len(parts) == 1 {
+		return s.unqualified(parts[0], at, outermost)
+	}
+	name := parts[len(parts)-1]
+	entry, level, err := s.table(parts[:len(parts)-1], at)
+	if err != nil {
+		return nil, err
+	}
+	e, err := findColumn(withSynonyms(preferDeclared(entry.columns, name), name), name, at)
+	if err != nil {
+		return nil, err
+	}
+	if e == nil {
+		if e, err = entry.systemColumn(name, at); err != nil {
+			return nil, err
+		}
+	}
+	if e == nil {
+		return nil, pgerror.Newf(pgerrcode.UndefinedColumn, "column %s.%s does not exist", entry.alias, name).At(at)
+	}
+	return s.variable(e, level, at)
+}
+
+// variable is outward for the name of a column. LIMIT is not computed for each row, and
+// has none of its own query.
+func (s *scope) variable(e expr, level int, at int32) (expr, error) {
+	found := s
+	for range level {
+		found = found.outer
+	}
+	switch {
+	case found.clause == clauseLimit, found.clause == clauseOffset:
+		return nil, pgerror.Newf(pgerrcode.InvalidColumnReference, "argument of %s must not contain variables", found.clause).At(at)
+	case found.padded:
+		return nil, pgerror.Newf(pgerrcode.InvalidColumnReference, "invalid reference to FROM-clause entry for table \"%s\"", found.tableOf(e)).
+			WithDetail("The combining JOIN type must be INNER or LEFT for a LATERAL reference.").At(at)
+	}
+	return s.outward(e, level), nil
+}
+
+// tableOf is the alias of the table that has a column, "" if there is none.
+func (s *scope) tableOf(column expr) string {
+	for _, e := range slices.Concat(s.names.entries, s.beyond.entries) {
+		if slices.ContainsFunc(e.columns, func(c nameColumn) bool { return c.e == column }) {
+			return e.alias
+		}
+	}
+	return ""
+}
+
+// noTable is the error for a table that is not in reach.
+func (s *scope) noTable(name string, at int32) error {
+	for sc := s; sc != nil; sc = sc.outer {
+		for _, e := range sc.names.entries {
+			if e.desc != nil && e.desc.Name == name {
+				return pgerror.Newf(pgerrcode.UndefinedTable, "invalid reference to FROM-clause entry for table \"%s\"", name).
+					WithHint("Perhaps you meant to reference the table alias \"%s\".", e.alias).At(at)
+			}
+		}
+		for _, e := range sc.beyond.entries {
+			if e.alias == name || e.desc != nil && e.desc.Name == name {
+				return pgerror.Newf(pgerrcode.UndefinedTable, "invalid reference to FROM-clause entry for table \"%s\"", name).
+					WithHint("There is an entry for table \"%s\", but it cannot be referenced from this part of the query.", e.alias).At(at)
+			}
+		}
+	}
+	return pgerror.Newf(pgerrcode.UndefinedTable, "missing FROM-clause entry for table \"%s\"", name).At(at)
+}
+
+// apart is s for what cannot refer to the items of FROM beside it: an item without LATERAL. PostgreSQL
+// refuses that in a condition of JOIN too; such a condition is lenient here.
+func (s *scope) apart(lenient bool) *scope {
+	out := *s
+	out.copyOf, out.names, out.beyond, out.lenient = s, namespace{}, s.names, lenient
+	if s.joined {
+		out.outer = s.outer.apart(lenient)
+	}
+	return &out
+}
+
+// search calls find with the names of each level, from the inside out, until one has what is looked
+// for. It returns how many levels out that is.
+func (s *scope) search(find func(*namespace) (found bool, err error)) (level int, err error) {
+	for _, beyond := range []bool{false, true} {
+		level = 0
+		for sc := s; sc != nil; sc = sc.outer {
+			names := &sc.names
+			if beyond {
+				names = &sc.beyond
+			}
+			if !beyond || sc.lenient {
+				if found, err := find(names); found || err != nil {
+					return level, err
+				}
+			}
+			level++
+		}
+	}
+	return 0, nil
+}
+
+// entry finds an alias here or further out.
+func (s *scope) entry(schema, alias string, at int32) (entry *rangeEntry, level int, err error) {
+	level, err = s.search(func(n *namespace) (_ bool, err error) {
+		entry, err = n.entry(schema, alias, at)
+		return entry != nil, err
+	})
+	return entry, level, err
+}
+
+// table is like entry for the name [schema.]alias, but fails if there is none.
+func (s *scope) table(parts []string, at int32) (entry *rangeEntry, level int, err error) {
+	schema, alias := "", parts[len(parts)-1]
+	if len(parts) > 1 {
+		schema = parts[len(parts)-2]
+	}
+	if entry, level, err = s.entry(schema, alias, at); entry == nil && err == nil {
+		err = s.noTable(alias, at)
+	}
+	return entry, level, err
+}
+
+func (s *scope) unqualified(name string, at int32, outermost *pg_query.SelectStmt) (e expr, err error) {
+	level, err := s.search(func(n *namespace) (_ bool, err error) {
+		if e, err = findColumn(n.columns, name, at); e == nil && err == nil {
+			e, err = n.systemColumn(name, at)
+		}
+		return e != nil, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if e != nil {
+		return s.variable(e, level, at)
+	}
+	// The name of a relation stands for its row.
+	entry, level, err := s.entry("", name, at)
+	if err != nil {
+		return nil, err
+	}
+	if entry != nil {
+		return s.variable(entry.wholeRow(outermost, at), level, at)
+	}
+	level, _ = s.search(func(n *namespace) (_ bool, err error) {
+		e, err = findColumn(withSynonyms(n.columns, name), name, at)
+		return e != nil, err
+	})
+	if e == nil {
+		return nil, s.noColumn(name, at)
+	}
+	return s.variable(e, level, at)
+}
+
+// noColumn is the error for an unknown column, with the hint of a near name.
+func (s *scope) noColumn(name string, at int32) error {
+	err := pgerror.Newf(pgerrcode.UndefinedColumn, "column \"%s\" does not exist", name)
+	for sc := s; sc != nil; sc = sc.outer {
+		for _, e := range sc.beyond.entries {
+			if slices.ContainsFunc(e.columns, func(c nameColumn) bool { return c.name == name }) {
+				return err.WithHint("There is a column named \"%s\" in table \"%s\", but it cannot be referenced from this part of the query.", name, e.alias).At(at)
+			}
+		}
+	}
+	for _, e := range s.names.entries {
+		for _, c := range e.columns {
+			if strings.EqualFold(c.name, name) {
+				return err.WithHint("Perhaps you meant to reference the column \"%s.%s\".", e.alias, c.name).At(at)
+			}
+		}
+	}
+	return err.At(at)
+}
+
+// systemColumn finds a system column by its bare name, which may stand for that of one relation only.
+func (n *namespace) systemColumn(name string, at int32) (expr, error) {
+	var found []nameColumn
+	for _, entry := range n.entries {
+		e, err := entry.systemColumn(name, at)
+		if err != nil {
+			return nil, err
+		}
+		if e != nil {
+			found = append(found, nameColumn{name: name, e: e})
+		}
+	}
+	return findColumn(found, name, at)
+}
+
+// systemColumn is a column that tables have beside those that * lists; nil if there is none of
+// that name. Since no row ever changes, each is the same for all rows of a table, but null
+// where an outer join has filled in the row. There is no ctid: rows have no place.
+func (e *rangeEntry) systemColumn(name string, at int32) (expr, error) {
+	if e.desc == nil || e.desc.Kind != relation.KindTable {
+		return nil, nil
+	}
+	if isStream := e.desc.EntryID >= 0; isStream && (name == "xmin" || name == "cmin" || name == "cmax") {
+		return nil, pgerror.Unsupported("the system column %s", name).At(at).
+			WithDetail("The rows of \"%s\" do not record their transaction.", e.desc.Name).
+			WithHint("Use the column entry_id, which rises in the order of the commits.")
+	}
+	value := newConstant(datum.Int(0), datum.XidOID)
+	switch name {
+	case "tableoid":
+		value = newConstant(datum.Int(int64(e.desc.OID)), datum.OIDOID)
+	case "xmin":
+		value.value = datum.Int(2) // PostgreSQL's id for the transaction of rows that are visible to all
+	case "xmax":
+	case "cmin", "cmax":
+		value.t = datum.CidOID
+	default:
+		return nil, nil
+	}
+	for i, c := range e.desc.Columns {
+		if c.NotNull {
+			e.columns[i].mark()
+			there := &nullTest{arg: e.columns[i].e, not: true}
+			return &caseExpr{conds: []expr{there}, results: []expr{value}, fallback: newConstant(Value{}, value.typ()), t: value.typ()}, nil
+		}
+	}
+	return value, nil
+}
+
+// levelState collects what the expressions of one query level need computed before them.
+type levelState struct {
+	aggs    []*aggCall
+	windows []*windowCall
+	sets    []*setCall
+	// namedWindows are those of the WINDOW clause.
+	namedWindows map[string]*pg_query.WindowDef
+	windowKeys   map[*pg_query.Node]expr
+	// after says that expressions are evaluated after aggregation; outerUses are the columns
+	// that subqueries refer to from there.
+	after     bool
+	outerUses []expr
+	grouping  bool // there is a call of GROUPING
+	// subqueries has the first subquery with each text, if the level has a GROUP BY: see noteTwin.
+	subqueries map[string]*query
+}
+
+func (l *levelState) noteOuterUse(e expr) {
+	if l != nil && l.after {
+		l.outerUses = append(l.outerUses, e)
+	}
+}
+
+func (l *levelState) countOuterUses() int {
+	if l == nil {
+		return 0
+	}
+	return len(l.outerUses)
+}
+
+// keepOuterUses returns a function that forgets what has been noted of enclosing queries since.
+func (s *scope) keepOuterUses() func() {
+	uses := map[*levelState]int{}
+	for at := s; at != nil; at = at.outer {
+		if at.level != nil {
+			uses[at.level] = len(at.level.outerUses)
+		}
+	}
+	return func() {
+		for level, n := range uses {
+			clear(level.outerUses[n:]) // subqueries keep their places in the list
+		}
+	}
+}
+
+// computed is the result of an aggregate, a window function or a set-returning function:
+// a column that is appended to the row before the expression is evaluated.
+type computed struct {
+	leaf
+	slot  *int // where, known when the plan is built
+	t     OID
+	text  string
+	shape []outColumn // of a record, nil if unknown
+	// volatile says that another call with the same text may have another result.
+	volatile bool
+}
+
+func (c *computed) typ() OID                     { return c.t }
+func (c *computed) eval(f *frame) (Value, error) { return f.row[*c.slot], nil }
+func (c *computed) String() string               { return c.text }
+func (c *computed) with([]expr) expr             { return c }

@@ -1,0 +1,447 @@
+package query
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgerrcode"
+	pg_query "github.com/pganalyze/pg_query_go/v5"
+
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/syntax"
+)
+
+// selectBuilder turns the clauses of one SELECT, whose FROM, WHERE and list are analyzed,
+// into a plan:
+//
+//	from+where -> group -> having -> windows -> set-returning functions -> project
+//	  -> distinct -> sort -> limit
+//
+// Each step up to the projection appends columns to the row and leaves those before in
+// their places, so that expressions need not be rewritten between them.
+type selectBuilder struct {
+	a          *analyzer
+	s          *scope
+	stmt       *pg_query.SelectStmt
+	plan       planNode
+	targets    []target
+	having     expr
+	groupBy    []expr
+	groupIndex exprIndex // of groupBy
+	sets       [][]int
+	order      []sortKey
+	on         []expr // DISTINCT ON
+	chosen     bool   // it is in the plan
+	keySlot    int    // where the first group key is
+	// groupings are the keys that each GROUPING is about; from groupingSlot on are their values.
+	groupings    [][]int
+	groupingSlot int
+	keyCalls     []*setCall // the set-returning calls that the keys need, which come before the grouping
+	kept         []bool     // the columns of the input that each group keeps
+	limit        expr
+	offset       expr
+}
+
+func (b *selectBuilder) build() (*query, error) {
+	steps := []func() error{b.separateTargets, b.group, b.analyzeHaving, b.settleTargets, b.orderBy}
+	if b.a.params.isStrict() {
+		steps = []func() error{b.separateTargets, b.analyzeHaving, b.orderBy, b.group, b.settleTargets}
+	}
+	steps = append(steps, b.settleKeys, b.distinctOn, b.analyzeLimits, b.aggregate, b.windows, b.expand)
+	for _, step := range steps {
+		if err := step(); err != nil {
+			return nil, err
+		}
+	}
+	return b.finish()
+}
+
+// listReference analyzes an expression of GROUP BY, ORDER BY or DISTINCT ON that may name a
+// column of the select list. inputFirst says that a column of FROM wins (GROUP BY).
+func (b *selectBuilder) listReference(n *pg_query.Node, clause string, inputFirst bool) (expr, error) {
+	b.a.work.step(1)
+	i, ok, err := position(n, len(b.targets), clause)
+	if err != nil {
+		return nil, err
+	}
+	if ok {
+		return b.target(i, clause, inputFirst, syntax.Location(n))
+	}
+	if ref := n.GetColumnRef(); ref != nil && len(ref.Fields) == 1 && ref.Fields[0].GetString_() != nil {
+		name := ref.Fields[0].GetString_().Sval
+		renames := func(t target) bool { return t.name == name && t.node != nil && !syntax.Mentions(name, t.node) }
+		if inputFirst && !(b.s.names.findsHidden(name) && slices.ContainsFunc(b.targets, renames)) {
+			if e, err := findColumn(preferDeclared(b.s.names.columns, name), name, 0); err == nil && e != nil {
+				return e, nil
+			}
+		}
+		found := -1
+		for i, t := range b.targets {
+			if t.name != name {
+				continue
+			}
+			b.a.work.step(1)
+			if found >= 0 && asWritten(b.targets[found].e).String() != asWritten(t.e).String() {
+				return nil, pgerror.Newf(pgerrcode.AmbiguousColumn, "%s \"%s\" is ambiguous", clause, name).At(ref.Location)
+			}
+			if found < 0 {
+				found = i
+			}
+		}
+		if found >= 0 {
+			return b.target(found, clause, inputFirst, ref.Location)
+		}
+	}
+	return b.a.typedExpr(n, b.s)
+}
+
+func (b *selectBuilder) target(i int, clause string, grouping bool, at int32) (expr, error) {
+	e := b.targets[i].e
+	b.a.work.reuse(e)
+	if grouping {
+		for _, agg := range b.s.level.aggs {
+			if readsSlot(e, &agg.slot) {
+				return nil, pgerror.Newf(pgerrcode.GroupingError, "aggregate functions are not allowed in %s", clause).At(at)
+			}
+		}
+		for _, w := range b.s.level.windows {
+			if readsSlot(e, &w.slot) {
+				return nil, pgerror.Newf(pgerrcode.WindowingError, "window functions are not allowed in %s", clause).At(at)
+			}
+		}
+	}
+	settled, err := b.a.unknownToText(e)
+	if err == nil {
+		b.targets[i].e = settled
+		if grouping { // what its subqueries refer to is read before the grouping
+			clear(b.s.level.outerUses[b.targets[i].firstUse:b.targets[i].lastUse])
+			b.targets[i].isKey = true
+		}
+	}
+	return settled, err
+}
+
+func readsSlot(e expr, slot *int) bool {
+	return reads(e, func(e expr) bool { c, ok := e.(*computed); return ok && c.slot == slot })
+}
+
+func (b *selectBuilder) analyzeHaving() (err error) {
+	if b.stmt.HavingClause == nil {
+		return nil
+	}
+	b.s.clause = clauseHaving
+	b.having, err = b.a.condition(b.stmt.HavingClause, b.s, "HAVING")
+	return err
+}
+
+// settleTargets leaves literals of unknown type to what uses the query, but gives them a
+// type for the plan.
+func (b *selectBuilder) settleTargets() error {
+	for i := range b.targets {
+		if _, isLiteral := b.targets[i].e.(*constant); isLiteral {
+			continue
+		}
+		e, err := b.a.unknownToText(b.targets[i].e)
+		if err != nil {
+			return err
+		}
+		b.targets[i].e = e
+	}
+	return nil
+}
+
+func (b *selectBuilder) orderBy() error {
+	b.s.clause = clauseOrder
+	keys, err := sortKeysOf(b.stmt.SortClause, func(n *pg_query.Node) (expr, error) { return b.listReference(n, "ORDER BY", false) })
+	b.order = keys
+	return err
+}
+
+// settleKeys follows GROUP BY and ORDER BY, which are analyzed in either order.
+func (b *selectBuilder) settleKeys() error {
+	if len(b.sets) > 1 {
+		b.separateConstants()
+	}
+	b.order = distinctKeys(b.order)
+	return nil
+}
+
+// distinctOn analyzes DISTINCT ON, whose expressions must lead ORDER BY.
+func (b *selectBuilder) distinctOn() (err error) {
+	if !b.hasDistinctOn() {
+		return nil
+	}
+	b.on, err = tryMapped(b.stmt.DistinctClause, func(n *pg_query.Node) (expr, error) { return b.listReference(n, "DISTINCT ON", false) })
+	if err != nil {
+		return err
+	}
+	on := indexExprs(b.on)
+	for i, k := range b.order {
+		if i < len(b.on) && on.find(k.e) < 0 {
+			return pgerror.Newf(pgerrcode.InvalidColumnReference, "SELECT DISTINCT ON expressions must match initial ORDER BY expressions")
+		}
+	}
+	return nil
+}
+
+func (b *selectBuilder) hasDistinctOn() bool {
+	return len(b.stmt.DistinctClause) > 0 && b.stmt.DistinctClause[0].GetNode() != nil
+}
+
+func (b *selectBuilder) analyzeLimits() (err error) {
+	b.limit, b.offset, err = b.a.limits(b.stmt, b.s)
+	return err
+}
+
+// windows puts the window functions into the plan.
+func (b *selectBuilder) windows() error {
+	calls := b.s.level.windows
+	if len(calls) == 0 {
+		return nil
+	}
+	var keys []*expr
+	for _, c := range calls {
+		keys = append(keys, placesOf(c.partition, c.order)...)
+	}
+	b.expandFor(mapped(keys, func(key *expr) expr { return *key }))
+	b.drawKeys(keys)
+	for i, c := range calls {
+		c.slot = b.s.width + i
+	}
+	b.plan = &windowNode{input: b.plan, width: b.s.width, calls: calls, passes: windowPasses(calls)}
+	b.s.width += len(calls)
+	b.a.work.build(len(calls) * b.s.width / 4) // each window may have a row of its own
+	return nil
+}
+
+// expand puts the set-returning functions of the list into the plan. As in PostgreSQL, DISTINCT ON
+// with an ORDER BY that needs none of them chooses among the rows before.
+func (b *selectBuilder) expand() error {
+	calls, keys := b.s.level.sets, append(keyExprs(b.order), b.on...)
+	if len(calls) > 0 && b.on != nil && len(b.order) > 0 && !slices.ContainsFunc(keys, readsSet(calls)) {
+		b.drawKeys(placesOf(b.on, b.order))
+		b.plan = &distinctNode{input: &sortNode{input: b.plan, keys: alsoBy(b.order, b.on)}, on: b.on, sorted: true}
+		b.on, b.chosen = nil, true
+	}
+	b.expandCalls(calls)
+	return nil
+}
+
+func readsSet(calls []*setCall) func(expr) bool {
+	isResult := func(e expr) bool {
+		c, ok := e.(*computed)
+		return ok && slices.ContainsFunc(calls, func(set *setCall) bool { return c.slot == &set.slot })
+	}
+	return func(e expr) bool { return contains(e, isResult) }
+}
+
+// expandFor puts the set-returning calls that list reads into the plan now, for the step that comes next, and returns
+// them. Calls that are written alike go with them, so that they make their rows in step.
+func (b *selectBuilder) expandFor(list []expr) (now []*setCall) {
+	if len(b.s.level.sets) == 0 {
+		return nil
+	}
+	needed := map[string]bool{}
+	for _, c := range b.s.level.sets {
+		b.a.work.step(1)
+		needed[c.text] = needed[c.text] || slices.ContainsFunc(list, func(e expr) bool { return readsSlot(e, &c.slot) })
+	}
+	var later []*setCall
+	for _, c := range b.s.level.sets {
+		if needed[c.text] {
+			now = append(now, c)
+		} else {
+			later = append(later, c)
+		}
+	}
+	b.s.level.sets = later
+	b.expandCalls(now)
+	return now
+}
+
+func (b *selectBuilder) expandCalls(calls []*setCall) {
+	if len(calls) == 0 {
+		return
+	}
+	for i, c := range calls {
+		c.slot = b.s.width + i
+	}
+	b.a.work.build(b.s.width)
+	b.plan = &projectSetNode{input: b.plan, width: b.s.width, calls: calls}
+	b.s.width += len(calls)
+}
+
+// finish projects, removes duplicates, sorts and limits.
+func (b *selectBuilder) finish() (*query, error) {
+	q := &query{}
+	for i, t := range b.targets {
+		e, err := b.a.unknownToText(t.e)
+		if err != nil {
+			return nil, err
+		}
+		c := columnOf(t.name, e, b.s)
+		c.synonym, c.exposure = t.synonym, t.exposure
+		if lit, ok := t.e.(*constant); ok && lit.t == datum.UnknownOID {
+			c.literal = lit
+		}
+		q.columns, b.targets[i].e = append(q.columns, c), e
+	}
+	distinct := len(b.stmt.DistinctClause) > 0 && !b.chosen
+	if distinct {
+		if err := b.checkDistinct(q); err != nil {
+			return nil, err
+		}
+	}
+	if b.chosen && b.stmt.LimitOption != pg_query.LimitOption_LIMIT_OPTION_WITH_TIES {
+		b.order = nil // the rows are sorted, and only WITH TIES needs the keys again
+	}
+	b.useScanOrder(distinct)
+	b.useNameOrder(distinct)
+	sorted := b.chosen || b.sortBeforeEffects(distinct)
+	exprs := mapped(b.targets, func(t target) expr { return t.e })
+	p := &projection{exprs: exprs, index: &exprIndex{}}
+	if len(b.order) > 0 || len(b.on) > 0 {
+		p.index = indexExprs(exprs)
+	}
+	keys, on := b.placeKeys(p), b.placeOn(p)
+	q.plan = &projectNode{input: b.plan, exprs: p.exprs}
+	if distinct && on == nil {
+		q.plan = &distinctNode{input: q.plan, types: columnTypes(q.columns)}
+	}
+	if len(keys) > 0 && !sorted {
+		sort := &sortNode{input: q.plan, keys: keys, on: on, limit: sortLimit(b.stmt, b.limit, b.offset)}
+		if on != nil {
+			sort.keys, sort.limit = alsoBy(keys, on), nil
+		}
+		q.plan = sort
+	}
+	if on != nil && !sorted {
+		q.plan = &distinctNode{input: q.plan, on: on, sorted: len(keys) > 0}
+	}
+	q.plan = limited(q.plan, b.stmt, b.limit, b.offset, keys)
+	if len(p.exprs) > len(q.columns) {
+		q.plan = &dropColumnsNode{input: q.plan, width: len(q.columns)}
+	}
+	return q, nil
+}
+
+// alsoBy sorts by all of on, so that rows which are equal in them follow each other.
+func alsoBy(keys []sortKey, on []expr) []sortKey {
+	by, have := slices.Clone(keys), indexExprs(keyExprs(keys))
+	for _, e := range on {
+		if have.find(e) < 0 {
+			by = append(by, sortKey{e: e})
+		}
+	}
+	return by
+}
+
+func columnTypes(columns []outColumn) []OID {
+	return mapped(columns, func(c outColumn) OID { return c.t })
+}
+
+func (b *selectBuilder) checkDistinct(q *query) error {
+	if b.on != nil {
+		return nil
+	}
+	for _, c := range q.columns {
+		if !datum.Comparable(c.t) {
+			return noEquality(c.t, 0)
+		}
+	}
+	listed := indexExprs(mapped(b.targets, func(t target) expr { return t.e }))
+	for _, k := range b.order {
+		if listed.find(k.e) < 0 {
+			return pgerror.Newf(pgerrcode.InvalidColumnReference, "for SELECT DISTINCT, ORDER BY expressions must appear in select list")
+		}
+	}
+	return nil
+}
+
+// useScanOrder drops ORDER BY where the scan delivers the order anyway. A limit may then stop the
+// scan itself.
+func (b *selectBuilder) useScanOrder(distinct bool) {
+	scans := scansOf(b.plan)
+	if scans == nil {
+		stopsEarly := b.limit != nil && !distinct && b.stmt.LimitOption != pg_query.LimitOption_LIMIT_OPTION_WITH_TIES
+		volatile := slices.ContainsFunc(b.targets, func(t target) bool { return isVolatile(t.e) })
+		if ordered, ok := maybeInEntryOrder(b.plan, b.order); ok && stopsEarly && !volatile {
+			b.plan, b.order = ordered, nil
+		}
+		return
+	}
+	scan := scans[0]
+	if len(b.order) > 0 {
+		otherOrder := func(s *scanNode) bool { return !followsEntries(b.order, s) }
+		if slices.ContainsFunc(scans, otherOrder) || b.on != nil || distinct {
+			return
+		}
+		if b.order[0].desc && scan.follow {
+			return
+		}
+		for _, s := range scans {
+			s.desc = s.desc || b.order[0].desc
+			s.order = slices.Clone(b.order)
+		}
+		if b.stmt.LimitOption != pg_query.LimitOption_LIMIT_OPTION_WITH_TIES {
+			b.order = nil
+		}
+	}
+	if b.plan == planNode(scan) && !distinct && len(b.order) == 0 {
+		scan.limit = sortLimit(b.stmt, b.limit, b.offset)
+	}
+}
+
+// followsEntries reports whether rows have the order of keys when they have that of entry_id, or
+// its reverse. It is unique, so whatever comes behind it does not matter. appended_at goes the same
+// way, but several rows may have one. The version of a single key is as good as entry_id.
+func followsEntries(keys []sortKey, scan *scanNode) bool {
+	if !scan.follow && slices.ContainsFunc(keys, func(k sortKey) bool { return isVolatile(k.e) }) {
+		return false // the sort must evaluate it
+	}
+	d := scan.rel.Desc()
+	for _, k := range keys {
+		c, ok := k.e.(*column)
+		switch {
+		case !ok || k.desc != keys[0].desc:
+			return false
+		case c.index == d.EntryID, c.index == scan.versionColumn():
+			return true
+		case c.index != d.AppendedAt:
+			return false
+		}
+	}
+	return true
+}
+
+// projection is a list of projected expressions, each of which is found by what it is.
+type projection struct {
+	exprs []expr
+	index *exprIndex
+}
+
+// place returns the column of e, which is appended if it has none.
+func (p *projection) place(e expr) expr {
+	i := p.index.find(e)
+	if i < 0 {
+		i = len(p.exprs)
+		p.exprs = append(p.exprs, e)
+		p.index.add(e, i)
+	}
+	return &column{index: i, t: e.typ(), typmod: typmodOf(e), name: strings.TrimSpace(e.String())}
+}
+
+// placeKeys finds each sort key among the projected columns, or appends it to them.
+func (b *selectBuilder) placeKeys(p *projection) []sortKey {
+	return mapped(b.order, func(k sortKey) sortKey {
+		return sortKey{e: p.place(k.e), desc: k.desc, nullsFirst: k.nullsFirst}
+	})
+}
+
+func (b *selectBuilder) placeOn(p *projection) (on []expr) {
+	for _, e := range b.on {
+		on = append(on, p.place(e))
+	}
+	return on
+}

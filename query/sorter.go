@@ -1,0 +1,222 @@
+package query
+
+import (
+	"cmp"
+	"container/heap"
+	"context"
+	"slices"
+
+	"github.com/walle-log/walle/internal/turn"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/memory"
+	"github.com/walle-log/walle/query/tempfile"
+)
+
+// rowSorter sorts rows by some of their columns: in memory if they fit into work_mem, else in runs, which
+// are files of sorted rows, and are merged. Equal rows keep their order.
+type rowSorter struct {
+	by      []sortKey // only their types and directions count
+	at      []int     // the column of each key
+	run     *run
+	kept    *memory.Budget // which others may use, too
+	stays   bool           // in memory, or it is an error
+	arena   rowArena
+	rows    []sorted
+	size    int64 // of rows, in kept
+	added   int
+	runs    [][]*tempfile.RowFile // runs of level n are merged from those of level n-1, and are older
+	spilled *tempfile.Spilled
+}
+
+// byColumns sorts by the first columns of a row, so that rows which are equal in them follow each other.
+func (s *rowSorter) byColumns(types []OID) {
+	for i, t := range types {
+		s.by, s.at = append(s.by, sortKey{e: &column{index: i, t: t}}), append(s.at, i)
+	}
+}
+
+// mergeWidth is how many runs are merged at a time.
+const mergeWidth = 32
+
+// sorted is a row with its place in the input.
+type sorted struct {
+	row []Value
+	seq int
+}
+
+func (s *rowSorter) compare(a, b sorted) int {
+	if c := s.compareRows(a.row, b.row); c != 0 {
+		return c
+	}
+	return a.seq - b.seq
+}
+
+func (s *rowSorter) compareRows(a, b []Value) int {
+	for i, at := range s.at {
+		if c := s.by[i].compare(a[at], b[at]); c != 0 {
+			return c
+		}
+	}
+	return 0
+}
+
+func (s *rowSorter) add(row []Value) error {
+	s.rows = append(s.rows, sorted{s.arena.clone(row), s.added})
+	s.added++
+	return s.grow(datum.RowSize(row))
+}
+
+// grow counts more bytes in the rows, and writes a run if they no longer fit.
+func (s *rowSorter) grow(size int64) error {
+	s.size += size
+	if s.kept.Fits(size) {
+		return nil
+	}
+	if s.stays || s.run.env.Temp == nil {
+		return s.kept.Refusal()
+	}
+	return s.flush()
+}
+
+// sort sorts the rows in memory, in turns.
+func (s *rowSorter) sort() {
+	var steps turn.Counter
+	slices.SortFunc(s.rows, func(a, b sorted) int {
+		steps.Tick(s.run.Ctx)
+		return s.compare(a, b)
+	})
+}
+
+// flush makes a run of the rows in memory.
+func (s *rowSorter) flush() error {
+	s.sort()
+	file := s.run.rowFile(s.spilled)
+	for _, r := range s.rows {
+		if err := cmp.Or(s.run.Tick(), file.Add(r.row)); err != nil {
+			return err
+		}
+	}
+	clear(s.rows)
+	s.rows, s.arena = s.rows[:0], rowArena{size: s.arena.size}
+	s.forget(s.size)
+	return s.keep(file, 0)
+}
+
+// forget counts bytes that are not in memory any more.
+func (s *rowSorter) forget(size int64) {
+	s.size -= size
+	s.kept.Used -= size
+}
+
+// keep adds a run to those of its level. If they are many, they become one of the next level.
+func (s *rowSorter) keep(file *tempfile.RowFile, level int) error {
+	if level == len(s.runs) {
+		s.runs = append(s.runs, nil)
+	}
+	s.runs[level] = append(s.runs[level], file)
+	if len(s.runs[level]) < mergeWidth {
+		return nil
+	}
+	merged, err := s.merge(s.runs[level])
+	if err != nil {
+		return err
+	}
+	s.runs[level] = nil
+	larger := s.run.rowFile(s.spilled)
+	for merged.Next(s.run.Ctx) {
+		if err := cmp.Or(s.run.Tick(), larger.Add(merged.Row())); err != nil {
+			return err
+		}
+	}
+	if err := cmp.Or(merged.Err(), merged.Close()); err != nil {
+		return err
+	}
+	return s.keep(larger, level+1)
+}
+
+// finish returns the rows in their order. Nothing is added any more.
+func (s *rowSorter) finish() (Rows, error) {
+	if s.runs == nil {
+		s.sort()
+		rows := s.rows
+		s.rows, s.arena = nil, rowArena{}
+		ready := tempfile.NewBacklog(len(rows), func(i int) ([]Value, error) { return rows[i].row, nil })
+		if s.kept.IsCounted() && !s.stays {
+			s.run.offerToSpill(*s.kept, ready.Spill)
+		}
+		return ready, nil
+	}
+	if err := s.flush(); err != nil {
+		return nil, err
+	}
+	slices.Reverse(s.runs) // the oldest first
+	runs := slices.Concat(s.runs...)
+	s.rows = nil
+	s.kept.Spilled(int64(len(runs)) * 2 * tempfile.BlockSize) // the end of each run, and the block that is being read
+	s.run.offerToSpill(*s.kept, (*tempfile.File).FreeBuffers)
+	return s.merge(runs)
+}
+
+// mergedRows merges runs: it returns the least of their first rows, again and again.
+type mergedRows struct {
+	by    *rowSorter
+	runs  []sortedRun // a heap
+	begun bool
+	err   error
+}
+
+type sortedRun struct {
+	*tempfile.RowReader
+	age int // of equal rows, those of the oldest run come first
+}
+
+func (s *rowSorter) merge(files []*tempfile.RowFile) (*mergedRows, error) {
+	m := &mergedRows{by: s}
+	for i, f := range files {
+		r := sortedRun{f.LastRows(), i}
+		if r.Next(s.run.Ctx) {
+			m.runs = append(m.runs, r)
+		} else if r.Err() != nil {
+			return nil, r.Err()
+		}
+	}
+	heap.Init(m)
+	return m, nil
+}
+
+func (m *mergedRows) Len() int      { return len(m.runs) }
+func (m *mergedRows) Swap(i, j int) { m.runs[i], m.runs[j] = m.runs[j], m.runs[i] }
+func (m *mergedRows) Push(any)      {}
+func (m *mergedRows) Pop() any      { m.runs = m.runs[:len(m.runs)-1]; return nil }
+func (m *mergedRows) Less(i, j int) bool {
+	a, b := m.runs[i], m.runs[j]
+	return cmp.Or(m.by.compareRows(a.Row(), b.Row()), a.age-b.age) < 0
+}
+
+func (m *mergedRows) Row() []Value { return m.runs[0].Row() }
+func (m *mergedRows) Err() error   { return m.err }
+
+func (m *mergedRows) Next(ctx context.Context) bool {
+	switch {
+	case len(m.runs) == 0 || m.err != nil:
+		return false
+	case !m.begun:
+		m.begun = true
+	case m.runs[0].Next(ctx):
+		heap.Fix(m, 0)
+	default:
+		if m.err = cmp.Or(m.runs[0].Err(), m.runs[0].Close()); m.err != nil {
+			return false
+		}
+		heap.Pop(m)
+	}
+	return len(m.runs) > 0
+}
+
+func (m *mergedRows) Close() error {
+	for _, r := range m.runs {
+		r.Close()
+	}
+	m.runs = nil
+	return nil
+}

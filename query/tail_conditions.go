@@ -1,0 +1,95 @@
+package query
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/walle-log/walle/query/pgerror"
+)
+
+// Two kinds of conditions keep the rule of tail_rule.go, and yet would silently lose entries:
+//
+//	SELECT * FROM tail('s') WHERE appended_at > now() - interval '1 hour'   -- the tail begins after these entries
+//	SELECT * FROM tail('s') WHERE k NOT IN (SELECT k FROM s)                -- each entry finds itself
+
+var errFindsItself = pgerror.Unsupported("a search for missing rows in the stream of a tail, in which an entry can find itself,").
+	WithHint("Say which entries count, as in NOT EXISTS (SELECT FROM s WHERE s.k = t.k AND s.entry_id < t.entry_id).")
+
+// checkConditions refuses the second kind. The first kind fails when the tail begins, if its stream has earlier entries.
+func (c *tailRule) checkConditions(root planNode, w *work) {
+	t := tracer{work: w, rows: map[planNode][]sources{}, outer: map[any]sources{}, avoided: map[*scanNode]bool{}}
+	t.plan(root, true)
+	for _, x := range t.tests {
+		tail, other := x.column.scan, x.other.scan
+		if !tail.follow {
+			continue
+		}
+		w.step(len(t.tests))
+		c.refuse(c.positions[other], errLeftOfTail)
+		tail.asksEarlier = tail.asksEarlier || (t.asksEarlier(x) && !c.isContinued(tail, t.united))
+		beatsItself := x.other.isExtreme && x.other.name == x.column.name && (x.op == "<" || x.op == ">")
+		if c.forEachEntry[other] && (t.avoided[other] || beatsItself) && !t.separates(tail, other) {
+			tail.avoids = append(tail.avoids, other.rel.Desc().OID)
+			c.refuse(tail.name == nil && tail.mayFollow(other), errFindsItself)
+		}
+	}
+}
+
+// mayFollow reports whether a tail may be that of another scan's stream.
+func (n *scanNode) mayFollow(other *scanNode) bool {
+	return !other.follow && (n.name != nil || n.rel.Desc().OID == other.rel.Desc().OID)
+}
+
+// isContinued reports whether a tail shares a column of some union with its history.
+func (c *tailRule) isContinued(tail *scanNode, united []sources) bool {
+	return slices.ContainsFunc(united, func(s sources) bool {
+		return slices.ContainsFunc(s, func(h scanColumn) bool {
+			return tail.mayFollow(h.scan) && !c.forEachEntry[h.scan] && slices.Contains(s, scanColumn{scan: tail, name: h.name})
+		})
+	})
+}
+
+// asksEarlier reports whether a test chooses the entries of a tail by their position.
+func (t *tracer) asksEarlier(x columnTest) bool {
+	isUpperLimit := !x.negated && strings.HasPrefix(x.op, "<") && bareColumn(x.left) != nil
+	isKey := func(k columnTest) bool { return k.other.scan == x.other.scan && k.op == "=" && !k.column.isPosition() }
+	switch {
+	case !x.filters || !x.column.isPosition() || isUpperLimit || x.op == "<>" || x.right == nil:
+		return false
+	case x.other.scan == nil:
+		return x.op != "=" || x.column.name == "entry_id" || x.column.name == "appended_at"
+	}
+	// Beside a key, a time or a version chooses among the matches.
+	return x.other.name != x.column.name && (x.column.name == "entry_id" || !slices.ContainsFunc(t.tests, isKey))
+}
+
+// separates reports whether the conditions on a scan keep an entry of a tail from finding itself there.
+func (t *tracer) separates(tail, other *scanNode) bool {
+	isFixedEnd := func(b bound) bool { return b.isLast() && !variesByOuterRow(b.value) }
+	return slices.ContainsFunc(other.bounds, isFixedEnd) || slices.ContainsFunc(t.tests, func(x columnTest) bool {
+		contradicts := func(y columnTest) bool { return y.column.scan == other && y.required && x.contradicts(y) }
+		return x.column.scan == tail && x.required &&
+			((x.other.scan == other && x.excludesItself()) || slices.ContainsFunc(t.tests, contradicts))
+	})
+}
+
+// excludesItself recognizes t.parent = o.id, t.entry_id > o.entry_id, t.version - 1 = o.version and the like.
+func (x columnTest) excludesItself() bool {
+	calls := func(e expr, name string) bool { c, ok := e.(*call2); return ok && c.name == name }
+	switch {
+	case x.column.name != x.other.name || x.other.isExtreme:
+		return x.column.name != x.other.name
+	case calls(x.left, "-") || calls(x.right, "+"):
+		return x.op == "=" || x.op == ">=" || x.op == ">"
+	case calls(x.left, "+") || calls(x.right, "-"):
+		return x.op == "=" || x.op == "<=" || x.op == "<"
+	}
+	return x.op == "<" || x.op == ">" || x.op == "<>"
+}
+
+// contradicts recognizes two different filters on one column, of which one leaves a single value, as kind = 'paid' does.
+func (x columnTest) contradicts(y columnTest) bool {
+	areFilters := x.column.name == y.column.name && x.other.scan == nil && y.other.scan == nil
+	isSame := x.op == y.op && (x.right == nil || x.right.String() == y.right.String())
+	return areFilters && !isSame && (x.op == "=" || y.op == "=" || x.op == isNullOp || y.op == isNullOp)
+}

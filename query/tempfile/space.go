@@ -1,0 +1,92 @@
+package tempfile
+
+import (
+	"hash/maphash"
+	"sync/atomic"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/query/pgerror"
+)
+
+// Space is where all statements of a process put the rows for which they have no memory: files
+// without a name, which are gone with their statement or the process. Any goroutine may use it.
+type Space struct {
+	dir    string
+	room   func() (int64, error) // how much is free for such files and all else
+	bytes  atomic.Int64
+	seed   maphash.Seed // of the keys by which rows are divided
+	totals *totals      // shared with all parts
+
+	whole *Space       // of which this is one role's part; nil if it is the whole
+	files atomic.Int64 // that are open in a part
+}
+
+type totals struct{ files, bytes atomic.Int64 }
+
+// Totals returns how many files were ever created, and how many bytes were written to them. s may be nil.
+func (s *Space) Totals() (files, bytes int64) {
+	if s == nil {
+		return 0, 0
+	}
+	return s.totals.files.Load(), s.totals.bytes.Load()
+}
+
+// filesOfRole is how many files one role may have open. They come from the same limit of the process as the store's.
+const filesOfRole = 1000
+
+// ForRole returns the part of s for one role, which cannot take the last fifth of it.
+func (s *Space) ForRole() *Space {
+	if s == nil {
+		return nil
+	}
+	return &Space{dir: s.dir, room: s.room, seed: s.seed, totals: s.totals, whole: s}
+}
+
+// add counts bytes more, or fewer. It returns how much of the disk must stay free for them.
+func (s *Space) add(bytes int64) (free int64) {
+	own := s.bytes.Add(bytes)
+	if s.whole == nil {
+		return own
+	}
+	return s.whole.add(bytes) + own/2
+}
+
+// addFile counts a file that is about to be opened.
+func (s *Space) addFile() error {
+	if s.files.Add(1) <= filesOfRole || s.whole == nil {
+		return nil
+	}
+	s.files.Add(-1)
+	return pgerror.Newf(pgerrcode.ConfigurationLimitExceeded, "a role cannot have more than %d temporary files on a node", filesOfRole).
+		WithHint("Close cursors, or raise work_mem.")
+}
+
+// NewSpace puts files into dir, which is there. They take no more than room leaves besides: half of what
+// was free before.
+func NewSpace(dir string, room func() (int64, error)) *Space {
+	return &Space{dir: dir, room: room, seed: maphash.MakeSeed(), totals: new(totals)}
+}
+
+// hasRoom reports whether so many bytes more would stay well within the limits.
+func (s *Space) hasRoom(bytes int64) bool {
+	room, err := s.room()
+	return err == nil && s.add(0)+3*bytes < room
+}
+
+// Used is what all files take.
+func (s *Space) Used() int64 { return s.bytes.Load() }
+
+// Hash is that of a key by which rows are divided among files.
+func (s *Space) Hash(key []byte) uint64 { return maphash.Bytes(s.seed, key) }
+
+const (
+	// BlockSize is what is written and read at a time. Each file of rows has one in memory.
+	BlockSize = 8 << 10
+	// growBlocks is how many blocks a file grows by.
+	growBlocks = 64
+)
+
+func tempError(op string, err error) error {
+	return pgerror.Newf(pgerrcode.IOError, "could not %s temporary file: %v", op, err)
+}

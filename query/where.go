@@ -1,0 +1,180 @@
+package query
+
+import (
+	"slices"
+
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/relation"
+)
+
+// This file decides where to read. The planner makes a term of each condition (where_term.go). When a scan is opened, or
+// a join has read its short side, locator.locate turns the terms into a selection, and the scan reads only that
+// (scan_narrow.go). A selection may have too many rows, since the condition itself is still evaluated.
+
+// access is a way in which a relation finds the rows that satisfy a comparison.
+type access uint8
+
+const (
+	noAccess access = iota
+	byEntry
+	byTime
+	byVersion // among the entries of one key
+	byKey
+)
+
+func accessOf(rel relation.Relation, c comparison) access {
+	desc := rel.Desc()
+	isNumbered := isNumber(c.t) && isNumber(c.operand.typ())
+	switch {
+	case c.column < 0:
+		return noAccess
+	case c.column == desc.EntryID && isNumbered:
+		return byEntry
+	case c.column == desc.AppendedAt && datum.IsMoment(c.t):
+		return byTime
+	case desc.Key != nil && desc.Key.Version > 0 && c.column == desc.Key.Version && isNumbered:
+		return byVersion
+	}
+	lists := c.isPattern() || (c.op == "=" && datum.HashCompatible(c.operand.typ(), c.t))
+	if indexed, ok := implements[relation.Indexed](rel); ok && lists && bareColumn(c.operand) != nil && indexed.HasIndex(c.column) {
+		return byKey
+	}
+	return noAccess
+}
+
+// selection is a set of rows: those that are in all of its spans, keys and look-ups. The zero selection has all rows.
+type selection struct {
+	spans   [byKey]relation.Spans // by access; nil is no limit
+	keys    []relation.IndexKey
+	lookups []relation.Lookup // see where_index.go
+}
+
+func selectionOf(by access, spans ...relation.Span) (s selection) {
+	s.spans[by] = relation.Union(spans...)
+	return s
+}
+
+func (s selection) isEmpty() bool {
+	return slices.ContainsFunc(s.spans[:], func(spans relation.Spans) bool { return spans != nil && len(spans) == 0 }) ||
+		slices.ContainsFunc(s.keys, func(key relation.IndexKey) bool { return len(key.Values) == 0 })
+}
+
+// along returns the ids, times or versions that the rows may have.
+func (s selection) along(by access) relation.Spans {
+	if s.spans[by] == nil {
+		return relation.Spans{relation.FullSpan()}
+	}
+	return s.spans[by]
+}
+
+func (s *selection) intersect(t selection) {
+	for by, spans := range t.spans {
+		if s.spans[by] == nil {
+			s.spans[by] = spans
+		} else if spans != nil {
+			s.spans[by] = s.spans[by].Intersect(spans)
+		}
+	}
+	s.keys = append(s.keys, t.keys...)
+	s.lookups = append(s.lookups, t.lookups...)
+}
+
+// unite returns a selection with all rows of the alternatives, which it uses up. It keeps the kinds of limit that each of
+// them has, and leaves a mixture to a look-up.
+func unite(alternatives []selection) selection {
+	if alternatives = slices.DeleteFunc(alternatives, selection.isEmpty); len(alternatives) == 0 {
+		return selectionOf(byEntry)
+	}
+	all := alternatives[0]
+	if len(alternatives) > 1 {
+		all.lookups = eitherOf(alternatives)
+	}
+	for _, s := range alternatives[1:] {
+		for by, spans := range s.spans {
+			if spans == nil || all.spans[by] == nil {
+				all.spans[by] = nil
+			} else {
+				all.spans[by] = append(all.spans[by], spans...)
+			}
+		}
+		all.keys = uniteKeys(all.keys, s.keys)
+	}
+	for by, spans := range all.spans {
+		if spans != nil {
+			all.spans[by] = relation.Union(spans...)
+		}
+	}
+	return all
+}
+
+// locator finds rows in one relation.
+type locator struct {
+	rel     relation.Relation
+	f       *frame // has the known values
+	indexes indexSet
+}
+
+// finds reports whether a comparison, by itself, saves reading rows.
+func (l locator) finds(c comparison) bool {
+	by := accessOf(l.rel, c)
+	return by != byVersion && (by != noAccess || l.indexes.answering(c) != nil)
+}
+
+// locate returns a selection with all rows that satisfy a term. A value that fails limits nothing: the condition has the
+// same error if a row reaches it.
+func (l locator) locate(t term) (s selection) {
+	switch t.kind {
+	case knownTerm:
+		if v, err := t.cond.eval(l.f); err == nil && !v.IsTrue() {
+			return selectionOf(byEntry)
+		}
+	case comparedTerm:
+		s, _ = l.compare(t.comparison)
+	case andTerm:
+		for i := 0; i < len(t.parts) && !s.isEmpty(); i++ {
+			s.intersect(l.locate(t.parts[i]))
+		}
+	case orTerm:
+		return unite(mapped(t.parts, l.locate))
+	}
+	return s
+}
+
+// compare is locate for one comparison. With an error, it returns all rows.
+func (l locator) compare(c comparison) (selection, error) {
+	if accessOf(l.rel, c) == noAccess && l.indexes.answering(c) == nil {
+		return selection{}, nil
+	}
+	v, err := c.value.eval(l.f)
+	if err != nil {
+		return selection{}, err
+	}
+	if c.isList && !v.IsNull() {
+		return l.among(c, v.Array().Elems), nil
+	}
+	return l.among(c, []Value{v}), nil
+}
+
+// among returns the rows that satisfy a comparison with any of some values.
+func (l locator) among(c comparison, values []Value) selection {
+	by := accessOf(l.rel, c)
+	if by == byKey {
+		if s := keysOf(c, values); s.keys != nil {
+			return s
+		}
+	}
+	if by == byKey || by == noAccess {
+		return l.indexes.among(c, values)
+	}
+	spans := make([]relation.Span, 0, len(values))
+	for _, v := range values {
+		switch {
+		case v.IsNull():
+		case by == byTime:
+			spans = append(spans, timesOf(c, v, l.f.run))
+		default:
+			spans = append(spans, entriesOf(c.op, v))
+		}
+	}
+	return selectionOf(by, spans...)
+}

@@ -60,7 +60,7 @@ const (
 	// leave the format alone, because their releases know none above journalFormat.
 	FirstClusterFormat = 11
 	// NewestFormat is the newest cluster version that this program supports.
-	NewestFormat = 12
+	NewestFormat = 13
 )
 
 const stampTitle = "WALLE data directory, format "

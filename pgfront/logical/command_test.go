@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/walle-log/walle/query/datum"
 	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/tools/fuzztest"
 )
@@ -97,7 +98,7 @@ func TestOptions(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		plugin, err := NewPlugin(name, cmd.(Start).Options, nil)
+		plugin, err := NewPlugin(name, cmd.(Start).Options, datum.NewCodec(datum.DefaultStyle(), nil))
 		if err != nil && codeOf(err) != c[1] || err == nil && plugin.Publication() != c[1] {
 			t.Errorf("%s: %+v, %v, want %s", c[0], plugin, err, c[1])
 		}

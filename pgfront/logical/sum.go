@@ -1,5 +1,11 @@
 package logical
 
+import (
+	"slices"
+
+	"github.com/walle-log/walle/replication"
+)
+
 // Many clients confirm, or store, a message's position plus its length. In PostgreSQL such a sum stays near the
 // message. Here 16 bytes are a whole entry, so at face value it would pass entries that the client has not received.
 // Others add 1 to a position. So each message is sent where its sum cannot be taken for either (R5):
@@ -14,8 +20,11 @@ package logical
 // If pgoutput's commit message were sent at the end, its sum would be one beyond the commit of a later entry, which
 // is what other clients report. Nothing that a client sends tells these two apart.
 //
-// A length that is a multiple of 16 keeps the digit, so such a row is sent at a vague position. One doubt remains: a
-// commit of test_decoding has to be at its end, and if it has 16 bytes or more, its sum may be an exact position.
+// A length that is a multiple of 16 keeps the digit, so such a row is sent at a vague position.
+//
+// A commit of test_decoding is sent at its end, since it has no other way to name that. But if it has 16 bytes or more,
+// as with include-timestamp, its sum may mean a later entry. Then it is sent at a spare position, which counts as the end.
+// These are 9 and A for an even entry, C and D for an odd one, so that the sum of 16 or 48 bytes is at none.
 
 // commitLengthMax is at least the length of any plugin's commit message.
 const commitLengthMax = 64
@@ -39,17 +48,34 @@ func resolve(p Plugin, l LSN) LSN {
 			return EndOf(e)
 		}
 	}
+	if e := l.Entry(); slices.Contains(spare(p, e), l-changeOf(e)) {
+		return EndOf(e)
+	}
 	return l
+}
+
+var spareDigits = [2][]LSN{{0x9, 0xA}, {0xC, 0xD}}
+
+// spare returns the last digits of the spare position of an entry's commit message and of the next, if it needs one.
+func spare(p Plugin, e replication.EntryID) []LSN {
+	if at, length := p.commitSpan(e); length < perEntry || !(at + length).isExact() {
+		return nil
+	}
+	return spareDigits[e%2]
 }
 
 // shift returns the position at which to send a message that belongs at another. Both mean the same entry.
 func shift(p Plugin, at LSN, length int) (sent LSN) {
+	e := at.Entry()
 	if at%perEntry == endOffset {
-		sent, _ = p.commitSpan(at.Entry())
+		if digits := spare(p, e); digits != nil {
+			return changeOf(e) + digits[0]
+		}
+		sent, _ = p.commitSpan(e)
 		return sent
 	}
 	for _, try := range [...]LSN{at, at + 1, at + 4, at + 6} {
-		if sum := resolve(p, try+LSN(length)); sum.isSum() || sum.Entry() <= at.Entry() {
+		if sum := resolve(p, try+LSN(length)); sum.isSum() || sum.Entry() <= e {
 			return try
 		}
 	}

@@ -1,6 +1,7 @@
 package logical
 
 import (
+	"math"
 	"strings"
 	"testing"
 	"time"
@@ -15,12 +16,15 @@ import (
 func TestSums(t *testing.T) {
 	codec := datum.NewCodec(datum.Style{Location: time.UTC}, nil)
 	timed, _ := newTestDecoding([]Option{{Name: "include-timestamp"}}, codec)
+	bare, _ := newTestDecoding([]Option{{Name: "include-timestamp"}, {Name: "include-xids", Value: "off"}}, codec)
+	zoned, _ := newTestDecoding([]Option{{Name: "include-timestamp"}}, datum.NewCodec(datum.Style{Location: time.FixedZone("", 19800)}, nil))
 	plugins := map[string]Plugin{
+		"test_decoding with only times": bare, "test_decoding in India": zoned,
 		"pgoutput": &pgOutput{codec: codec}, "test_decoding": &testDecoding{codec: codec, xids: true},
 		"test_decoding without xids": &testDecoding{codec: codec}, "test_decoding with times": timed,
 	}
 	for name, plugin := range plugins {
-		for _, first := range []replication.EntryID{1, 80, 980, 99_999_980, 999_999_980} { // the commit messages of test_decoding grow on the way
+		for _, first := range []replication.EntryID{1, 80, 980, 9980, 99_980, 999_980, 9_999_980, 99_999_980, 999_999_980} { // the commit messages of test_decoding grow on the way
 			for size := range 3 * perEntry {
 				checkSums(t, name, plugin, first, size)
 			}
@@ -34,7 +38,8 @@ func checkSums(t *testing.T, name string, plugin Plugin, first replication.Entry
 	close(l.reading)
 	page := make([]replication.Entry, 40)
 	for i := range page {
-		page[i] = replication.Entry{ID: first + replication.EntryID(i), AppendedAt: 1, GroupEnd: true, Data: []byte(strings.Repeat("x", size))}
+		at := int64(math.Pow10((i + size) % 7)) // fractions that end in zeros
+		page[i] = replication.Entry{ID: first + replication.EntryID(i), AppendedAt: at, GroupEnd: true, Data: []byte(strings.Repeat("x", size))}
 	}
 	s := &Sender{Client: l, Plugin: plugin}
 	table := *testTable
@@ -53,6 +58,10 @@ func checkSums(t *testing.T, name string, plugin Plugin, first replication.Entry
 		isCommit := message[0] == 'C'
 		if isCommit {
 			received++
+			want := time.UnixMicro(page[received-first].AppendedAt).Format(":05.000000")
+			if strings.Contains(string(message), " (at ") && !strings.Contains(string(message), want) {
+				t.Fatalf("%s: %q lacks %s", name, message, want)
+			}
 		}
 		exact := []LSN{at}
 		if isCommit {
@@ -64,7 +73,9 @@ func checkSums(t *testing.T, name string, plugin Plugin, first replication.Entry
 		for _, reported := range exact {
 			after, err := Slot{}.Resume(stream, Start{From: reported}.Asked(plugin))
 			confirmed := s.reachedLocked(reported).Entry()
-			if at > Origin && !at.IsVague() && (err != nil || after != received || confirmed > received || isCommit && confirmed != received) {
+			isCommitSum := !isCommit && resolve(plugin, at) < at // so the row counts for less
+			if at > Origin && !at.IsVague() && (err != nil || after > received || after < received && !isCommitSum ||
+				confirmed > received || isCommit && confirmed != received) {
 				t.Fatalf("%s: %v for %q at %v confirms entry %d, and starts after %d (%v); the subscriber has %d",
 					name, reported, message, at, confirmed, after, err, received)
 			}
@@ -75,7 +86,7 @@ func checkSums(t *testing.T, name string, plugin Plugin, first replication.Entry
 		right := confirmed <= received && after <= received
 		if isCommit {
 			_, length := plugin.commitSpan(max(after, confirmed, received))
-			right = confirmed == received && after == received || !plugin.Binary() && length >= perEntry // see sum.go
+			right = right && (confirmed == received && after == received || !plugin.Binary() && length >= perEntry)
 		}
 		if err != nil || !right {
 			t.Fatalf("%s: the sum of %q at %v confirms entry %d, and starts after %d (%v); the subscriber has %d",

@@ -3,6 +3,7 @@ package logical
 import (
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/walle-log/walle/query/datum"
 	"github.com/walle-log/walle/replication"
@@ -18,8 +19,9 @@ type testDecoding struct {
 	publication string
 	xids, times bool
 	binary      bool
-	timeLength  int    // of the time in a commit message, with all digits of its fraction
-	value       []byte // scratch space
+	timeLength  int       // of the time in a commit message
+	opened      time.Time // in the zone of the session
+	value       []byte    // scratch space
 }
 
 // testDecodingOptions are PostgreSQL's, and publication_names.
@@ -29,7 +31,7 @@ var testDecodingOptions = []string{
 }
 
 func newTestDecoding(options []Option, codec *datum.Codec) (Plugin, error) {
-	p := &testDecoding{codec: codec, xids: true}
+	p := &testDecoding{codec: codec, xids: true, opened: time.Now().In(codec.Style().Location)}
 	for _, o := range options {
 		var err error
 		switch o.Name {
@@ -48,7 +50,7 @@ func newTestDecoding(options []Option, codec *datum.Codec) (Plugin, error) {
 			return nil, err
 		}
 	}
-	p.timeLength = len(p.appendTime(nil, int64(clock())/10*10+1))
+	p.timeLength = len(p.appendTime(nil, int64(clock())))
 	return p, nil
 }
 
@@ -74,7 +76,19 @@ func (p *testDecoding) appendTime(buf []byte, at int64) []byte {
 	if !p.times {
 		return buf
 	}
-	return append(p.codec.AppendText(append(buf, " (at "...), datum.TimestamptzOID, datum.Micros(at)), ')')
+	// Each time has the same length, so that a commit's is known from the entry's id: see sum.go.
+	t := time.UnixMicro(at + pgEpoch).In(p.opened.Location())
+	if timeLayout(t) != timeLayout(p.opened) {
+		t = t.In(time.FixedZone(p.opened.Zone()))
+	}
+	return t.AppendFormat(buf, timeLayout(t))
+}
+
+func timeLayout(t time.Time) string {
+	if _, offset := t.Zone(); offset%3600 != 0 {
+		return " (at 2006-01-02 15:04:05.000000-07:00)"
+	}
+	return " (at 2006-01-02 15:04:05.000000-07)"
 }
 
 func (p *testDecoding) appendXID(buf []byte, e replication.EntryID) []byte {

@@ -79,6 +79,11 @@ func (a *analyzer) namedPages(c *pg_query.FuncCall) (relation.Pages, error) {
 	if schema != "" && schema != "public" {
 		return nil, pgerror.Newf(pgerrcode.WrongObjectType, "\"%s.%s\" is not a stream", schema, name).At(c.Location)
 	}
+	if schema == "" && !slices.Contains(a.catalog.SearchPath(), "public") {
+		return nil, pgerror.Newf(pgerrcode.UndefinedTable, "relation \"%s\" does not exist", name).At(c.Location).
+			WithDetail("All streams and tables are in schema public, which is not in search_path.").
+			WithHint("Write public.%s, or put public into search_path.", datum.QuoteIdent(name))
+	}
 	return streams.Pages(name), nil
 }
 

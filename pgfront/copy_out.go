@@ -18,7 +18,7 @@ func (p *copyPlan) copyTo(ctx context.Context) error {
 		encoder: rowEncoder{p.codec(), s.server.memory}, encoding: p.options.LineEncoding(s.encoding.client.Load())}
 	out.writer = copyformat.Writer{Options: p.options, Columns: len(out.fields)}
 	begin := sync.OnceValue(out.begin)
-	n, err := repeatOvertaken(s, func() (int64, error) {
+	n, err := repeatOvertaken(s, p.source.prepared, func() (int64, error) {
 		r, err := p.source.run(ctx, nil)
 		if err != nil {
 			return 0, err

@@ -144,7 +144,7 @@ func (e *explainPlan) columns() []query.Field {
 func (e *explainPlan) run(ctx context.Context, args []query.Value) (*result, error) {
 	if e.execute != nil {
 		var err error
-		if args, err = e.execute.evalArgs(ctx); err != nil {
+		if args, err = e.execute.args.Eval(ctx, nil, nil); err != nil {
 			return nil, err
 		}
 	}

@@ -146,11 +146,8 @@ func (s *session) bindArgs(p *prepared, formats []int16, m *wire.Body) ([]query.
 			continue // null
 		}
 		v, err := s.codec.Parse(types[i], formatOf(formats, i), data)
-		if err == nil && types[i] == datum.ByteaOID && formatOf(formats, i) == datum.TextFormat && len(v.Str()) != len(data) {
-			err = checkJSONArgument(p.plan, string(data))
-		}
 		if err == nil && formatOf(formats, i) == datum.TextFormat {
-			err = checkJSONElements(p.plan, s.codec, types[i], data)
+			err = checkJSONArgument(p.plan, s.codec, types[i], data)
 		}
 		if err == nil {
 			err = tally.Add(v)
@@ -305,8 +302,8 @@ func (s *session) execute(p *portal, most int64) error {
 	}
 	s.meter.begin()
 	var err error
-	if _, isQuery := p.prepared.audited().plan.(*selectPlan); isQuery && p.result == nil {
-		err = s.executeFirst(ctx, p, most)
+	if selected, isQuery := p.prepared.audited().plan.(*selectPlan); isQuery && p.result == nil {
+		err = s.executeFirst(ctx, p, selected.prepared, most)
 	} else {
 		err = s.executeIn(ctx, p, most)
 	}

@@ -81,6 +81,7 @@ func planInsert(s *session, stmt *sql.Insert, types []query.OID, r *resolver) (s
 	}
 	env, known := s.env(r, types), len(r.used)
 	env.Snapshot = func(context.Context, []relation.Relation, bool) (relation.Snapshot, error) { return p.snapshot, nil }
+	env.CheckBytea = byteaCheck(p)
 	planner := query.NewPlanner(env)
 	if stmt.Query != nil {
 		err = p.planQuery(planner, stmt.Query)
@@ -91,7 +92,7 @@ func planInsert(s *session, stmt *sql.Insert, types []query.OID, r *resolver) (s
 	if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(p.checkIdentity(), p.checkJSONLiterals()); err != nil {
+	if err := p.checkIdentity(); err != nil {
 		return nil, err
 	}
 	p.rowCalls = planner.TakeCounterCalls()
@@ -231,7 +232,7 @@ func (p *insertPlan) run(ctx context.Context, args []query.Value) (*result, erro
 		return nil, err
 	}
 	in := new(insertion)
-	if _, err := repeatOvertaken(s, func() (int64, error) { return 0, p.addRows(ctx, in, args) }); err != nil {
+	if _, err := repeatOvertaken(s, p.query, func() (int64, error) { return 0, p.addRows(ctx, in, args) }); err != nil {
 		return nil, err
 	}
 	s.view.counters.noteAppend(&p.desc) // only now, since the rows may call lastval()

@@ -27,50 +27,22 @@ func checkJSONText(text string) error {
 			"In COPY, use FORMAT lines.")
 }
 
-// dataIndex returns the index of data among the values of a row, or -1 if the statement gives no such column of a stream.
-func (p *insertPlan) dataIndex() int {
-	if p.desc.Schema.IsTable() {
-		return -1
-	}
-	return slices.IndexFunc(p.given.targets, func(t query.Target) bool { return t.Name == "data" && t.Type == datum.ByteaOID })
-}
-
-// checkJSONLiterals is checkJSONText for the literals of a statement.
-func (p *insertPlan) checkJSONLiterals() error {
-	data := p.dataIndex()
-	if data < 0 {
-		return nil
-	}
-	for _, n := range p.expressions(data) {
-		if err := checkJSONText(withoutCasts(n).GetAConst().GetSval().GetSval()); err != nil {
-			return err
-		}
+// byteaCheck returns checkJSONText if the plan appends to the data of a stream, and otherwise nil.
+func byteaCheck(plan statementPlan) func(string) error {
+	isData := func(t query.Target) bool { return t.Name == "data" && t.Type == datum.ByteaOID }
+	if p, ok := plan.(*insertPlan); ok && !p.desc.Schema.IsTable() && slices.ContainsFunc(p.given.targets, isData) {
+		return checkJSONText
 	}
 	return nil
 }
 
-// checkJSONArgument is checkJSONText for a parameter of type bytea that is given as text.
-func checkJSONArgument(plan statementPlan, text string) error {
-	if insert, ok := plan.(*insertPlan); !ok || insert.dataIndex() < 0 {
+// checkJSONArgument checks a parameter that is given as text, and has a type with bytea.
+func checkJSONArgument(plan statementPlan, codec *query.Codec, t query.OID, text []byte) error {
+	if t != datum.ByteaOID && datum.ElemType(t) != datum.ByteaOID || !bytes.Contains(text, []byte(`\\`)) {
 		return nil
 	}
-	return checkJSONText(text)
-}
-
-// checkJSONElements is checkJSONArgument for the elements of a parameter of type bytea[], as in unnest($1::bytea[]).
-func checkJSONElements(plan statementPlan, codec *query.Codec, t query.OID, text []byte) error {
-	const doubled = `\\\\` // how an array writes the two backslashes that bytea reads as one
-	if datum.ElemType(t) != datum.ByteaOID || !bytes.Contains(text, []byte(doubled)) {
-		return nil
+	if check := byteaCheck(plan); check != nil {
+		return datum.CheckByteaInput(codec, t, string(text), check)
 	}
-	texts, err := codec.Parse(datum.TextArrayOID, datum.TextFormat, text)
-	if err != nil {
-		return err
-	}
-	for _, e := range texts.Array().Elems {
-		if err == nil && !e.IsNull() {
-			err = checkJSONArgument(plan, e.Str())
-		}
-	}
-	return err
+	return nil
 }

@@ -65,7 +65,7 @@ func (c *planCache) bind(g *genericQuery) *portal {
 	tally := memory.Tally{Room: memory.Room{Node: s.server.memory, Account: s.account}}
 	for i, t := range kept.params() {
 		text := g.Literals[i].Text
-		if t == datum.ByteaOID && strings.LastIndexByte(text, '\\') > 0 { // the planner may refuse it: see checkJSONText
+		if (t == datum.ByteaOID || datum.ElemType(t) == datum.ByteaOID) && strings.LastIndexByte(text, '\\') > 0 { // the planner may refuse it: see checkJSONText
 			return nil
 		}
 		v, err := s.codec.ParseArgument(t, text)

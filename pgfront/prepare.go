@@ -10,7 +10,6 @@ import (
 	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/query"
-	"github.com/walle-log/walle/query/datum"
 	"github.com/walle-log/walle/query/pgerror"
 )
 
@@ -82,7 +81,9 @@ func planArgs(s *session, stmt *sql.Execute, p *prepared) (*query.Exprs, error) 
 		nodes = append(nodes, a.Node)
 		targets = append(targets, query.Target{Name: fmt.Sprintf("$%d", i+1), Type: p.params()[i], Typmod: -1})
 	}
-	planner := query.NewPlanner(s.env(&resolver{session: s}, nil))
+	env := s.env(&resolver{session: s}, nil)
+	env.CheckBytea = byteaCheck(p.plan)
+	planner := query.NewPlanner(env)
 	args, err := planner.Exprs(nodes, targets)
 	if err != nil {
 		return nil, err
@@ -106,21 +107,9 @@ func (p *executePlan) run(ctx context.Context, _ []query.Value) (*result, error)
 	if err := p.inner.kind.admit(ctx, p.session, p.inner.stmt); err != nil {
 		return nil, err
 	}
-	args, err := p.evalArgs(ctx)
+	args, err := p.args.Eval(ctx, nil, nil)
 	if err != nil {
 		return nil, err
 	}
 	return p.inner.plan.run(ctx, args)
-}
-
-func (p *executePlan) evalArgs(ctx context.Context) ([]query.Value, error) {
-	for i, t := range p.inner.params() {
-		if t != datum.ByteaOID {
-			continue
-		}
-		if err := checkJSONArgument(p.inner.plan, p.stmt.Args[i].Text); err != nil {
-			return nil, err
-		}
-	}
-	return p.args.Eval(ctx, nil, nil)
 }

@@ -320,9 +320,9 @@ func TestOvertakenTailIsNotRepeated(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		writer, reader := tailScene(t)
 		exec(t, reader, "SET statement_timeout = '1h'")
-		defer execLater(t, writer, "TRIM STREAM s TO 3")()
-		_, err := reader.Exec(t.Context(), "SELECT k FROM tail('s', 1) WHERE entry_id <= 1 AND k < 0 UNION ALL "+
-			"SELECT (SELECT min(k) FROM s WHERE k > n) FROM (SELECT length(pg_sleep(18)::text) AS n) late")
+		defer execLater(t, writer, "TRIM STREAM s TO 3", "INSERT INTO done VALUES (2)")()
+		_, err := reader.Exec(t.Context(), "SELECT (SELECT min(k) FROM s WHERE k > n) "+
+			"FROM (SELECT length(pg_sleep(18)::text) AS n) late UNION ALL SELECT id FROM tail('done') LIMIT 1")
 		wantError(t, "a history that a trim has erased", err, "22023")
 	})
 }

@@ -52,6 +52,18 @@ type Env struct {
 	NoteRowType func()
 	// Running returns the context of the statement that is being planned. It may be nil, and may return nil.
 	Running func() context.Context
+	// CheckBytea may refuse a text that a literal or a cast of the statement reads as a bytea. It may be nil. Any goroutine
+	// may call it.
+	CheckBytea func(text string) error
+}
+
+// parseText reads a text as a value of a type, and asks CheckBytea for a bytea and for the elements of an array of them.
+func (e *Env) parseText(codec *Codec, t OID, text string) (Value, error) {
+	v, err := codec.ParseText(t, text)
+	if err != nil || e.CheckBytea == nil {
+		return v, err
+	}
+	return v, datum.CheckByteaInput(codec, t, text, e.CheckBytea)
 }
 
 // mayRead asks Env.MayRead for some relations.

@@ -79,7 +79,7 @@ func (a *analyzer) parseLiteral(t OID, typmod int32, s string) (Value, error) {
 		}
 		return datum.IntervalValue(iv), nil
 	}
-	return a.codec.ParseText(t, s)
+	return a.env.parseText(a.codec, t, s)
 }
 
 // castCall calls the function of pg_cast.

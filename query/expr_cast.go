@@ -67,11 +67,11 @@ func (c *textCast) eval(f *frame) (Value, error) {
 	if large(v) {
 		return c.large(f.run, v)
 	}
-	return f.run.Codec.ParseText(c.t, f.run.Codec.Text(source, v))
+	return f.run.env.parseText(f.run.Codec, c.t, f.run.Codec.Text(source, v))
 }
 
 func (c *textCast) large(r *run, v Value) (Value, error) {
-	cast := func() (Value, error) { return r.Codec.ParseText(c.t, r.Codec.Text(c.arg.typ(), v)) }
+	cast := func() (Value, error) { return r.env.parseText(r.Codec, c.t, r.Codec.Text(c.arg.typ(), v)) }
 	if hasNames(c.arg.typ()) || hasNames(c.t) {
 		return r.inSession(copySize(v), cast)
 	}

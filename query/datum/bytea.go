@@ -149,3 +149,24 @@ func ParseEscaped(s string) (string, error) {
 	}
 	return b.String(), nil
 }
+
+// CheckByteaInput calls check for each text that the input of a type would read as a bytea, if it has an escaped backslash.
+func CheckByteaInput(c *Codec, t OID, text string, check func(string) error) error {
+	switch {
+	case !strings.Contains(text, `\\`):
+	case t == ByteaOID:
+		return check(text)
+	case ElemType(t) == ByteaOID:
+		texts, err := c.ParseText(TextArrayOID, text)
+		if err != nil {
+			return err
+		}
+		for _, e := range texts.Array().Elems {
+			if err == nil && !e.IsNull() {
+				err = CheckByteaInput(c, ByteaOID, e.Str(), check)
+			}
+		}
+		return err
+	}
+	return nil
+}

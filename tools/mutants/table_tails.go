@@ -22,7 +22,7 @@ func tailMutants() []mutant {
 		{name: "tails: an INSERT has no snapshot for a computed name", dir: "pgfront", file: "insert.go", rests: meets,
 			test: test{"pgfront", "^TestTailWithComputedNameHasSnapshot$"}, old: " || planner.HasTail()", new: ""},
 		{name: "tails: an overtaken tail starts again", dir: "pgfront", file: "overtaken.go", rests: meets,
-			test: test{"pgfront", "^TestOvertakenTailIsNotRepeated$"}, old: "s.reads.TailPages() > followed", new: "followed < 0"},
+			test: test{"pgfront", "^TestOvertakenTailIsNotRepeated$"}, old: "q != nil && q.Follows()", new: "false"},
 		{name: "tails: a history grows beside its tail", dir: query, file: "interleave.go", rests: meets,
 			test: begins, old: "atSnapshot(in)(r, outer)", new: "in.open(r, outer)"},
 		{name: "tails: the left side computes a later start", dir: query, file: "join.go", rests: meets,

@@ -16,7 +16,6 @@ import (
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/query/pgerror"
-	"github.com/walle-log/walle/replication"
 )
 
 // eviction is the part of DROP and RENAME that concerns the leaders of other sessions. It refuses the statement while
@@ -113,13 +112,11 @@ func (e *eviction) explain(occupied *catalog.OccupiedError) error {
 func (e *eviction) judge(outcome error) error {
 	e.inDoubt = engine.KindOf(outcome) == engine.KindUnknown
 	unheard, ok := errors.AsType[*catalog.UnheardError](outcome)
-	if !ok || e.force {
-		return warnUnheard(e.session, outcome)
+	if ok && e.force {
+		noticeForced(e.session, unheard)
+		return nil
 	}
-	return &engine.Error{Op: "drop/alter", Stream: replication.SystemStream, Kind: engine.KindUnknown,
-		Detail: fmt.Sprintf("The catalog has the change, but %s, so some sessions may still use the name \"%s\".",
-			whyUnheard(unheard), quote.Line(unheard.Stream)),
-		Hint: "Do not use the old name again until walle.nodes shows all nodes alive, or you have stopped the others."}
+	return warnUnheard(e.session, outcome)
 }
 
 // end lets other sessions claim again.

@@ -84,11 +84,12 @@ type statedRights struct {
 
 // change is changeRights for such a statement.
 func (r statedRights) change(ctx context.Context, s Session, edit func(*rights.Edit) error) error {
-	if !r.revokes && isCutOff(s) && changesNothing(s, edit) {
+	restates := !r.revokes && changesNothing(s, edit)
+	if restates && isCutOff(s) {
 		warnUnconfirmed(s)
 		return nil
 	}
-	return changeRights(ctx, s, r.takes, func(e *rights.Edit) error {
+	return changeRights(ctx, s, r.takes && !restates, func(e *rights.Edit) error {
 		provideRoles(s, e, r.roles)
 		return edit(e)
 	})

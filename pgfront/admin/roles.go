@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/jackc/pgerrcode"
 
@@ -43,12 +42,8 @@ func changeRights(ctx context.Context, s Session, takes bool, edit func(*rights.
 		}
 		s.Notice(severity, rightsError(n))
 	}
-	if takes && len(unheard) > 0 {
-		s.Notice("WARNING", &pgerror.Error{
-			Code:    pgerrcode.Warning,
-			Message: "not all nodes know of the change yet",
-			Detail:  fmt.Sprintf("Sessions on these nodes may use the old rights until they can be reached: %s.", strings.Join(unheard, ", ")),
-		})
+	if takes {
+		return judgeUnheardRights(s, unheard)
 	}
 	return nil
 }
@@ -107,7 +102,8 @@ func roleNames(e *rights.Edit, roles []sql.Role) []string {
 // CreateRole runs CREATE ROLE.
 func CreateRole(ctx context.Context, s Session, stmt *sql.CreateRole) error {
 	// Without certificates, the first password locks out the clients that name no role.
-	locksOut := slices.ContainsFunc(stmt.Options, func(o sql.RoleOption) bool { return o.Name == "password" })
+	locksOut := slices.ContainsFunc(stmt.Options, func(o sql.RoleOption) bool { return o.Name == "password" }) &&
+		!slices.ContainsFunc(s.Cluster().Catalog.Snapshot().Rights().Roles(), func(r *rights.Role) bool { return r.Verifier != "" })
 	return changeRights(ctx, s, locksOut, func(e *rights.Edit) error {
 		o, err := roleOptions(s, e, stmt, stmt.Options)
 		if err != nil {

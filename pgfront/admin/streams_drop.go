@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -83,31 +82,4 @@ func dropByName(d state.Desc) string {
 		return fmt.Sprintf("first use DROP CONSUMER %s FORCE", quote.Name(d.Name))
 	}
 	return fmt.Sprintf("first use DROP STREAM %s CASCADE FORCE", quote.Name(d.Name))
-}
-
-// warnUnheard turns an error into a warning if the change is made, and only its writer may not know.
-func warnUnheard(s Session, err error) error {
-	unheard, ok := errors.AsType[*catalog.UnheardError](err)
-	if !ok {
-		return err
-	}
-	who := whyUnheard(unheard)
-	if unheard.Consumer {
-		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "the reader of consumer \"%s\" may not know of the change yet",
-			quote.Line(unheard.Stream)).WithDetail("The change is made, but %s. Its ACKs may still be answered.", who))
-		return nil
-	}
-	s.Notice("WARNING", &pgerror.Error{
-		Code:    pgerrcode.Warning,
-		Message: fmt.Sprintf("the writer of stream \"%s\" may not know of the change yet", quote.Line(unheard.Stream)),
-		Detail:  fmt.Sprintf("The change is made, but %s. Until that node learns of it, entries may be read or appended under the old name.", who),
-	})
-	return nil
-}
-
-func whyUnheard(unheard *catalog.UnheardError) string {
-	if unheard.Node == "" {
-		return "its replicas do not say whether a session has claimed it"
-	}
-	return fmt.Sprintf("node \"%s\" cannot be reached", unheard.Node)
 }

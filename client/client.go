@@ -23,8 +23,8 @@ type Client struct {
 	// leaves its node, and a debug message for each retry. If it is nil, slog.Default is used. Set it before you use the Client.
 	Logger *slog.Logger
 	// BatchInterval lets a node collect new entries for up to this long before it sends them to a follower. On a busy
-	// stream that saves processor time on both sides. Nodes of release 0.4 ignore it. For [Partitions], zero means
-	// 100 ms. Set it before you use the Client.
+	// stream that saves processor time on both sides. For [Partitions], zero means 100 ms.
+	// Set it before you use the Client.
 	BatchInterval time.Duration
 	// MaxSnapshots is how many replicas of this Client take a snapshot or a checkpoint at a time, and also how many load
 	// one. The others wait, but not for one that has stalled. Calls of [Replica.Snapshot] are not limited. Zero means 4.

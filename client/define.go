@@ -17,7 +17,7 @@ var repeatable = regexp.MustCompile(`(?is)^(\s|--[^\n]*\n|/\*.*?\*/)*CREATE\s+(O
 // number of instances may do so at once. It retries until ctx ends. The Logger gets a warning for each stated value that
 // the cluster does not apply, such as a shorter retention.
 //
-// Each argument is one statement. For a cluster that is not fully upgraded, it may be a CREATE … IF NOT EXISTS.
+// Each argument is one statement, which may also be a CREATE … IF NOT EXISTS.
 func (c *Client) Define(ctx context.Context, statements ...string) error {
 	for i, statement := range statements {
 		if !repeatable.MatchString(statement) {

@@ -47,14 +47,10 @@ const (
 	codeExists     = "23505"
 	codeOutOfRange = "22003"
 	codeRepeat     = "40001"
-	codeBadValue   = "22023"
 	codeDiskFull   = "53100"
 	codeLost       = "XX001"
 	codeNoMemory   = "53200"
-
-	codeSyntax      = "42601"
-	codeUnsupported = "0A000"
-	codeLimit       = "54000"
+	codeLimit      = "54000"
 )
 
 // serverError shows the DETAIL and the HINT, which the message of a PgError leaves out.

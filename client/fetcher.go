@@ -133,7 +133,6 @@ func (f *fetcher) replaceState(ctx context.Context, from mark) error {
 	}
 	m.applied, m.previous, m.resumed = m.at, mark{}, true
 	m.snapshot.Store(nil)
-	m.importing.Store(false)
 	m.publishLocked()
 	return nil
 }

@@ -90,9 +90,8 @@ func checkEmpty(r *Replica) error {
 //
 //	1 opening │ 2 anchor │ 3 part │ 4 part │ 5 end (entry 2)
 //
-// It then trims the opening, because instances of release 0.5 look for a snapshot only after a trim. One that
-// reads kindImport stops, and does not go on without the data. Commands wait meanwhile, since another instance would
-// apply them to an empty state.
+// It then trims the opening, so that a new instance starts at the snapshot. Commands wait meanwhile, since another
+// instance would apply them to an empty state.
 func (g *reign) importState(ctx context.Context, opening []byte) (mark, error) {
 	if err := g.acquire(ctx, g.snapshotting); err != nil {
 		return mark{}, err
@@ -114,16 +113,4 @@ func (g *reign) importState(ctx context.Context, opening []byte) (mark, error) {
 		return mark{}, err
 	}
 	return taken, g.trim(ctx, taken)
-}
-
-// trimFailedImport removes the opening of an import that has failed, once the service has begun without the data.
-// No instance of release 0.5 could start otherwise.
-func (g *reign) trimFailedImport(ctx context.Context) {
-	r, m := g.replica, g.replica.machine
-	if !m.importing.Load() || m.progress.await(ctx, func() bool { return m.logged.bytes() > 0 }) != nil {
-		return
-	}
-	if err := r.Snapshot(ctx); err != nil && ctx.Err() == nil {
-		r.client.log().Warn("walle: cannot trim the remains of a failed import", "stream", string(r.stream), "error", err)
-	}
 }

@@ -19,9 +19,9 @@ type InstancePartition struct {
 	Stream  string
 	Leading bool
 	Ready   bool  // it has caught up, and could take over at once
-	Lag     int64 // see [Replica.Lag]; -1 on an instance of release 0.6
+	Lag     int64 // see [Replica.Lag]
 
-	// Checkpoint has times where the instance leads, and only the text of an error. It is zero before release 0.8.
+	// Checkpoint has times where the instance leads, and only the text of an error.
 	Checkpoint CheckpointStatus
 }
 
@@ -47,10 +47,6 @@ func (ps *Partitions) describe(name string, i *instance) Instance {
 	for _, s := range slices.Sorted(maps.Keys(i.streams)) {
 		p := InstancePartition{Stream: string(s), Leading: leads[s], Ready: i.isReady(s), Lag: i.Lags[s]}
 		p.Checkpoint = CheckpointStatus{Age: i.elapsed(i.AgesMS[s]), Overdue: i.elapsed(i.OverdueMS[s]), Err: failures[s]}
-		if i.Lags == nil {
-			own := ps.Replica(p.Stream)
-			p.Lag, p.Leading = -1, own != nil && own.Leader().Name == name
-		}
 		described.Partitions = append(described.Partitions, p)
 	}
 	return described
@@ -60,7 +56,7 @@ func (ps *Partitions) describe(name string, i *instance) Instance {
 type details struct {
 	Version string           `json:"version,omitempty"`
 	Leads   []stream         `json:"leads,omitempty"`
-	Lags    map[stream]int64 `json:"lags"` // those that are not zero; nil from release 0.6
+	Lags    map[stream]int64 `json:"lags"` // those that are not zero; never nil, which 0.10 takes for unknown
 	needs
 	checkpointReport
 }

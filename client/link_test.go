@@ -47,7 +47,7 @@ func TestRefusalForSpace(t *testing.T) {
 
 	next := send(new(series))
 	sent := l.nextBatch()
-	reply(refusal(codeBadValue))
+	reply(refusal("22023"))
 	reply(answer{term: 1})
 	if !claim.Valid() || sent[0].first != 5 || next.position.Entry != 5 {
 		t.Errorf("the next command was sent as %d, and is at %v; the claim: %v", sent[0].first, next.position, claim.ctx.Err())

@@ -15,7 +15,6 @@ import (
 //
 // The parts of a snapshot lie between its position and the mark, among later commands. Each begins with the ID, so that
 // the parts of an abandoned snapshot are ignored. A checkpoint has no parts, and its mark is an anchor with a body.
-// Release 0.6 passes over that, so it follows the commands, but never takes a reference for a state.
 type mark struct {
 	ID          uint64
 	Entry, Term int64 // of the last command that the state contains, or of a later anchor

@@ -6,7 +6,7 @@ import (
 )
 
 // needs is the part of an announcement that asks something of the leaders. Like the rest it is only a hint: an instance
-// that is not heard, or whose leader is of release 0.7, may have to fetch again.
+// that is not heard may have to fetch again.
 type needs struct {
 	After     map[stream]int64  `json:"needs_after,omitempty"`  // it is catching up, and needs the log after this entry
 	Unfetched map[stream]uint64 `json:"cannot_fetch,omitempty"` // it wants a checkpoint in place of the one with this ID

@@ -137,7 +137,6 @@ func (g *reign) run(ctx context.Context) {
 	workers.Go(func() { g.trimmer.trimLater(ctx) })
 	workers.Go(func() { g.trimmer.trimWhenFull(ctx) })
 	workers.Go(func() { g.guardSnapshot(ctx) })
-	workers.Go(func() { g.trimFailedImport(ctx) })
 	<-ctx.Done()
 	_ = g.claim.resignSoon() // otherwise its lease expires
 	g.turn <- struct{}{}

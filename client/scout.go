@@ -111,9 +111,9 @@ func (s *scout) movePays(ctx context.Context, next *conn, silent suspect) bool {
 	return false
 }
 
-// step returns how long a sync and a round trip between the nodes take. It is zero for a node before release 0.8.
+// step returns how long a sync and a round trip between the nodes take.
 func (c *conn) step() (time.Duration, error) {
-	shown, err := c.query("SELECT current_setting('walle.step_ms', true)")
+	shown, err := c.query("SELECT current_setting('walle.step_ms')")
 	if err != nil {
 		return 0, err
 	}

@@ -137,7 +137,7 @@ func (s *siding) send(batch []sidingRequest) (rest []sidingRequest) {
 		}
 		batch[0].result <- result
 	}
-	if !worked { // a balancer may have chosen another node, and one of release 0.4 lacks the statement
+	if !worked { // a balancer may have chosen another node
 		s.hangUp()
 	}
 	return batch

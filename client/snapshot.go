@@ -27,7 +27,6 @@ func (r *Replica) Snapshot(ctx context.Context) error {
 		return err
 	}
 	if r.machine.state.Checkpoint == nil {
-		// The state may simply be empty, so this must not stop the instances of release 0.5, as Import does.
 		if _, err := g.importState(ctx, anchor()); err != ErrNotEmpty {
 			return err
 		}

@@ -55,7 +55,7 @@ func TestImport(t *testing.T) {
 	at, err := c.Import(f.ctx, f.stream, writing("old", nil), client.Options{})
 	f.ok(err)
 	if first, err := c.Oldest(f.ctx, f.stream); first < 2 {
-		t.Errorf("release 0.5 would not look for the snapshot: the stream begins at %d (%v)", first, err)
+		t.Errorf("the opening is not trimmed: the stream begins at %d (%v)", first, err)
 	}
 	source := text{data: []byte("old"), at: at}
 	f.propose(f.lead(&source, client.Options{}), "a")
@@ -107,15 +107,4 @@ func TestCloseAfterTrim(t *testing.T) {
 		var next text
 		f.wantState(f.replicate(&next, client.Options{}), &next, "ab")
 	}
-}
-
-// TestFailedImportIsTrimmed fails if a service keeps the opening of a failed import, at which release 0.5 would stop.
-func TestFailedImportIsTrimmed(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t)
-	c := f.client()
-	_, err := c.Import(f.ctx, f.stream, writing("x", context.Canceled), client.Options{})
-	f.fails(err, context.Canceled, "")
-	f.propose(f.lead(new(text), client.Options{}), "a")
-	f.poll("the opening is trimmed", func() bool { first, _ := c.Oldest(f.ctx, f.stream); return first > 1 })
 }

@@ -93,8 +93,8 @@ const (
 	kindLastPart        = 0xfb
 	kindSnapshot        = 0xfc // a part of a snapshot, an anchor, or the mark of a checkpoint
 	kindSnapshotEnd     = 0xfd
-	kindImport          = 0xfe // begins an import; release 0.5 stops at it
-	kindImportReference = 0xff // begins the import of a checkpoint; release 0.6 stops at it
+	kindImport          = 0xfe // begins an import
+	kindImportReference = 0xff // begins the import of a checkpoint
 )
 
 // partBytes is the size of the parts of large commands and of snapshots.
@@ -138,14 +138,13 @@ type machine struct {
 	doubted   atomic.Uint64                // the ID of a checkpoint that another instance has failed to fetch
 	unfetched atomic.Pointer[fetchFailure] // of the newest checkpoint; nil once that is fetched or replaced
 
-	reached   atomic.Int64 // at.Entry, or -1 if the state is unusable; for those who must not wait for the state
-	progress  event        // reached has changed
-	logged    tally        // the commands since the last snapshot
-	spanned   atomic.Int64 // bytes of commands between the last two checkpoints
-	markedAt  atomic.Int64 // when the last mark was appended, in Unix microseconds; zero if that is unknown
-	tail      atomic.Int64 // the last entry that is known to be in the log
-	importing atomic.Bool  // it has met the opening of an import, and no snapshot since
-	imported  atomic.Int64 // the entry of an imported snapshot that the machine has met in the log
+	reached  atomic.Int64 // at.Entry, or -1 if the state is unusable; for those who must not wait for the state
+	progress event        // reached has changed
+	logged   tally        // the commands since the last snapshot
+	spanned  atomic.Int64 // bytes of commands between the last two checkpoints
+	markedAt atomic.Int64 // when the last mark was appended, in Unix microseconds; zero if that is unknown
+	tail     atomic.Int64 // the last entry that is known to be in the log
+	imported atomic.Int64 // the entry of an imported snapshot that the machine has met in the log
 }
 
 // raise sets v to at least n.
@@ -292,8 +291,6 @@ func (m *machine) decodeLocked(data []byte) (command []byte, complete bool, err 
 		}
 		m.partial = append(before, body...)
 		return m.partial, kind == kindLastPart, nil
-	case kindImport, kindImportReference:
-		m.importing.Store(true)
 	}
 	return nil, false, nil
 }
@@ -321,7 +318,6 @@ func (m *machine) noteSnapshotLocked(data []byte, appended time.Time) error {
 	}
 	m.snapshot.Store(&end)
 	m.markedAt.Store(appended.UnixMicro())
-	m.importing.Store(false)
 	if f := m.unfetched.Load(); f != nil && end.ID != f.mark.ID && end.Entry >= f.mark.Entry {
 		m.unfetched.Store(nil)
 	}

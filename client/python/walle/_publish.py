@@ -95,7 +95,7 @@ class Publication:
     def find(self, stream: Stream, row: Row) -> Receipt:
         """Get the receipt of a row that the node has skipped."""
         assert stream.key
-        stored = f"%s::{key_type(self.session, stream, rounding=True)}"  # what the INSERT has made of the key
+        stored = f"%s::{key_type(self.session, stream)}"  # what the INSERT has made of the key
         condition = f"{quote(stream.key)} = {stored} AND version = %s::bigint"
         sql = f"SELECT entry_id, version FROM {quote(self.name)} WHERE {condition}"
         found = self.session.query(sql, encode(row.get(stream.key), stream.types.get(stream.key)), row["version"])

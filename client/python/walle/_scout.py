@@ -63,7 +63,7 @@ class Scout:
         return spare
 
     def _has_time_for(self, spare: Session) -> bool:
-        """Report whether a move would end in time. Nodes before release 0.8 tell no step.
+        """Report whether a move would end in time.
 
         If the node has to test an idle disk first, that wait counts as the move's first step, since the CLAIM then
         finds no sync under way.
@@ -71,12 +71,12 @@ class Scout:
         asked = now()
         spare.deadline = asked + self.lease / 4  # the next node may be quicker
         try:
-            [row] = spare.query("SELECT current_setting('walle.step_ms', true) AS step")
+            [row] = spare.query("SELECT current_setting('walle.step_ms') AS step")
         except (Temporary, psycopg.Error):
             return False
         finally:
             spare.deadline = float("inf")
-        step = int(row["step"] or 0) / 1000
+        step = int(row["step"]) / 1000
         cost = MOVE_STEPS * step + MOVE_TRIPS * spare.trip
         if MIN_LEASE_STEPS * step <= self.lease and cost - min(now() - asked, step) < self.left():
             return True

@@ -11,7 +11,7 @@ MAX_PARAMETERS = 65535
 
 # The fingerprint is that of the Go client, so programs can exchange their positions.
 FINGERPRINT = "((extract(epoch FROM created_at) - 946684800) * 1000000)::bigint # (stream_id::bigint << 32)"
-DESCRIBE = f"""SELECT name, stream_id AS id, first_entry_id AS first, tail_entry_id AS tail, key,
+DESCRIBE = f"""SELECT name, stream_id AS id, tail_entry_id AS tail, key,
     writers = 'any' AS shared, key_constraint IS NOT NULL AS unique, {FINGERPRINT} AS fingerprint
     FROM walle.streams WHERE name = %s"""
 
@@ -39,14 +39,12 @@ class Stream:
     name: str
     id: int
     fingerprint: int  # unlike the id, it does not repeat in other clusters
-    first: int
     tail: int
     key: str | None
     shared: bool
     unique: bool
     types: dict[str, int]  # of the columns
     modifiers: dict[str, int]  # their lengths and precisions, as PostgreSQL encodes them
-    unbounded: list[str]  # the columns whose values may be large
 
     def knows(self, rows: Sequence[Row]) -> bool:
         return all(column in self.types for row in rows for column in row)
@@ -73,7 +71,6 @@ def describe(session: Session, name: str) -> Stream:
             **row,
             types={column.name: column.type_code for column in columns},
             modifiers={column.name: result.fmod(i) for i, column in enumerate(columns)},
-            unbounded=[column.name for column in columns if column.internal_size is None],
         )
     raise Temporary(f"{name!r} is not listed in walle.streams")
 
@@ -89,9 +86,9 @@ def keeps_name(session: Session, stream: Stream) -> bool:
             session.execute("SET read_consistency = 'linearizable'")
 
 
-def key_type(session: Session, stream: Stream, rounding: bool) -> str:
-    """Return the key's type for a cast. With rounding, it has the column's length or precision."""
+def key_type(session: Session, stream: Stream) -> str:
+    """Return the key's type for a cast, with the column's length or precision."""
     if stream.key not in stream.types:
         raise Temporary("the key has just been renamed")
-    modifier = stream.modifiers[stream.key] if rounding else -1
+    modifier = stream.modifiers[stream.key]
     return str(session.query(f"SELECT format_type({stream.types[stream.key]}, {modifier}) AS name")[0]["name"])

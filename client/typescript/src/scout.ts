@@ -49,14 +49,14 @@ export class Scout {
   }
 
   /**
-   * Reports whether a move would end in time. Nodes before release 0.8 tell no step. If the node has to test an idle
-   * disk first, that wait counts as the move's first step, since the CLAIM then finds no sync under way.
+   * Reports whether a move would end in time. If the node has to test an idle disk first, that wait counts as the
+   * move's first step, since the CLAIM then finds no sync under way.
    */
   async #hasTimeFor(spare: Session): Promise<boolean> {
     const asked = now();
     spare.deadline = asked + this.leaseMs / 4; // the next node may be quicker
     try {
-      const [row] = await spare.query("SELECT current_setting('walle.step_ms', true) AS step");
+      const [row] = await spare.query("SELECT current_setting('walle.step_ms') AS step");
       const step = Number(row!.step);
       const cost = MOVE_STEPS * step + MOVE_TRIPS * spare.tripMs;
       if (MIN_LEASE_STEPS * step <= this.leaseMs && cost - Math.min(now() - asked, step) < this.leftMs()) return true;

@@ -10,7 +10,7 @@ const MAX_PARAMETERS = 65535;
 
 // The fingerprint is that of the Go client, so programs can exchange their positions.
 const FINGERPRINT = "((extract(epoch FROM created_at) - 946684800) * 1000000)::bigint # (stream_id::bigint << 32)";
-const DESCRIBE = `SELECT name, stream_id::bigint AS id, first_entry_id AS first, tail_entry_id AS tail, key,
+const DESCRIBE = `SELECT name, stream_id::bigint AS id, tail_entry_id AS tail, key,
   writers = 'any' AS shared, key_constraint IS NOT NULL AS unique, ${FINGERPRINT} AS fingerprint
   FROM walle.streams WHERE name = $1`;
 
@@ -19,7 +19,6 @@ export interface Stream {
   name: string;
   id: bigint;
   fingerprint: bigint; // unlike the id, it does not repeat in other clusters
-  first: bigint;
   tail: bigint;
   key: string | null;
   shared: boolean;

@@ -177,7 +177,7 @@ func TestDemo_Slow(t *testing.T) {
 func walleSQL(t *testing.T, bin, url, statements string) string {
 	t.Helper()
 	installed.Client(t, "psql")
-	cmd := exec.Command(bin, "sql", "--url", url, "--", "-X")
+	cmd := exec.Command(bin, "sql", "--dsn", url, "--", "-X")
 	cmd.Stdin = strings.NewReader(statements)
 	out, err := cmd.CombinedOutput()
 	if err != nil {

@@ -120,13 +120,13 @@ func TestSecureCluster_Slow(t *testing.T) {
 		t.Fatal(err)
 	}
 	backup := filepath.Join(t.TempDir(), "backup")
-	launch(t, "sql", "--url", dsn, "--", "-X", "-c", "CREATE STREAM orders").wantExit(exitOK)
+	launch(t, "sql", "--dsn", dsn, "--", "-X", "-c", "CREATE STREAM orders").wantExit(exitOK)
 	launch(t, "load", "orders", lines, "--dsn", dsn).wantExit(exitOK)
 	launch(t, "node", "list", "--dsn", dsn).wantExit(exitOK, "n4")
 	launch(t, "backup", backup, "--dsn", dsn).wantExit(exitOK)
 	launch(t, "restore", backup, "--dsn", dsn, "--stream", "orders", "--as", "orders_again").wantExit(exitOK)
-	launch(t, "verify", "--cluster", dsn).wantExit(exitOK)
-	launch(t, "sql", "--url", dsn, "--", "-X", "-c", "SELECT count(*) FROM orders_again").wantExit(exitOK, "2")
+	launch(t, "verify", "--dsn", dsn).wantExit(exitOK)
+	launch(t, "sql", "--dsn", dsn, "--", "-X", "-c", "SELECT count(*) FROM orders_again").wantExit(exitOK, "2")
 	launch(t, "node", "list", "--dsn", "postgres://walle@"+list[0].sql+"/walle").wantExit(exitRefused, "password authentication failed")
 
 	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, "user.walle.crt"), filepath.Join(dir, "user.walle.key"))
@@ -138,14 +138,14 @@ func TestSecureCluster_Slow(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	launch(t, "sql", "--url", dsn, "--", "-X", "-c", "CREATE ROLE app LOGIN").wantExit(exitOK)
+	launch(t, "sql", "--dsn", dsn, "--", "-X", "-c", "CREATE ROLE app LOGIN").wantExit(exitOK)
 	if code, body := fetch(list[0].http, "/metrics", app); code != http.StatusForbidden || !strings.Contains(body, `GRANT pg_monitor TO app`) {
 		t.Errorf("a role without rights: %d %s", code, body)
 	}
 	// What covers the whole cluster must not pass over what the role does not see.
 	appDSN := list[1].secureDSN(dir, "app")
 	launch(t, "backup", "--prune", backup, "--dsn", appDSN).wantExit(exitRefused, `role "app" must be able to read all streams`)
-	launch(t, "verify", "--cluster", appDSN).wantExit(verify.ExitUnverified, `role "app" must be able to read all streams`)
+	launch(t, "verify", "--dsn", appDSN).wantExit(verify.ExitUnverified, `role "app" must be able to read all streams`)
 	launch(t, "node", "list", "--dsn", appDSN).wantExit(exitOK, "n4")
 	for _, page := range []string{"/metrics", "/debug/pprof/"} {
 		if code, body := fetch(list[0].http, page); code != http.StatusForbidden {

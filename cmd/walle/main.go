@@ -63,7 +63,6 @@ func run(args []string, stdout, stderr io.Writer) int {
 	defer stop()
 
 	root := rootCommand()
-	postgres.PreferStream(root, args)
 	root.SetArgs(args)
 	root.SetOut(stdout)
 	root.SetErr(stderr)

@@ -23,10 +23,9 @@ func TestSQL_Slow(t *testing.T) {
 		t.Fatal(err)
 	}
 	launch(t, "sql").wantExit(exitOK, "walle at 127.0.0.1:7442/walle, options: \n")
-	for _, flag := range []string{"--dsn", "--url", "--"} {
+	for _, flag := range []string{"--dsn", "--"} {
 		launch(t, "sql", flag, "postgres://:secret@h/d").wantExit(exitOK, "options: --dbname dbname='d' host='h'\n")
 	}
-	launch(t, "sql", "--url", "eu", "--", "-c", "SELECT 1").wantExit(exitOK, "options: --dbname eu -c SELECT 1\n")
 	launch(t, "sql", "--dsn", "postgres://h:port").wantExit(exitNoConnection, "expected host:port")
 	launch(t, "sql", "-c", "SELECT 1", "--", "-At").wantExit(exitOK, "options: -At -c SELECT 1\n")
 	launch(t, "sql", "-c", "BAD", "-c", "GOOD", "--", "-At").wantExit(exitOK, "options: --set=ON_ERROR_STOP=1 -At -c BAD -c GOOD\n")

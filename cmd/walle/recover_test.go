@@ -70,7 +70,7 @@ func TestRecover_Slow(t *testing.T) {
 	// One copy of three must not look healthy.
 	dsn := "postgres://walle@" + list[0].sql + "/walle"
 	launch(t, "node", "list", "--dsn", dsn).wantExit(exitOK, "too few copies of 2 streams: (catalog) (1 of 3), orders (1 of 3)")
-	launch(t, "verify", "--cluster", dsn).wantExit(verify.ExitUnverified, `stream "orders" has 1 of its 3 copies`)
+	launch(t, "verify", "--dsn", dsn).wantExit(verify.ExitUnverified, `stream "orders" has 1 of its 3 copies`)
 	// The lost nodes come back with their old data. They are a majority of the cluster as they know it.
 	for i, n := range list[1:] {
 		running[i+1] = n.launch(t)

@@ -101,7 +101,7 @@ func TestVerify_Slow(t *testing.T) {
 	})
 	fill(t, conn, "orders", 300)
 	fill(t, conn, "bills", 300)
-	cluster := []string{"verify", "--cluster", list[0].dsn()}
+	cluster := []string{"verify", "--dsn", list[0].dsn()}
 	launch(t, cluster...).wantExit(exitOK, "verified 2 streams, 600 entries")
 	n2 := list[1]
 	launch(t, "verify", n2.data).wantExit(verify.ExitUnverified, "in use", "--dsn")

@@ -69,8 +69,7 @@ func quotaLeft(ctx context.Context, conn *pgx.Conn, stream string) (left int64, 
 	if err = conn.QueryRow(ctx, "SELECT max_stored_bytes"+ofOwner, stream).Scan(&limit); err == nil {
 		err = conn.QueryRow(ctx, "SELECT coalesce(stored_bytes, 0)"+ofOwner, stream).Scan(&stored)
 	}
-	refusal, refused := errors.AsType[*pgconn.PgError](err)
-	if errors.Is(err, pgx.ErrNoRows) || (refused && refusal.Code == "42703") { // release 0.6 lacks the columns
+	if errors.Is(err, pgx.ErrNoRows) {
 		return math.MaxInt64, nil
 	}
 	return max(0, limit-stored), err

@@ -36,20 +36,9 @@ type Answer struct {
 	Error string `json:"error,omitempty"`
 }
 
-// CheckRevision fails unless the server takes requests.
-func (s Server) CheckRevision() error {
-	if s.Revision < Revision {
-		return fmt.Errorf("%q runs an older release of walle postgres: upgrade it first", s.Name)
-	}
-	return nil
-}
-
 // Ask sends a request, and waits for its answer for as long as the server keeps reporting from the same run of PostgreSQL.
 // It fills in the request's ID and Server, and returns its position.
 func (r Roster) Ask(ctx context.Context, s Server, request Request) (client.Position, error) {
-	if err := s.CheckRevision(); err != nil {
-		return client.Position{}, err
-	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	silence := time.AfterFunc(2*Stale, func() { cancel(fmt.Errorf("%q does not answer", s.Name)) })

@@ -21,7 +21,7 @@ const (
 	// Stale is the age from which a report no longer counts.
 	Stale = 10 * time.Second
 
-	// Revision is that of this release's reports. Those of release 0.4 have none, and its servers take no Request.
+	// Revision is in each report. Release 0.10 sends no Request to a server without it.
 	Revision = 1
 
 	recent = 2000 // entries that Servers reads
@@ -74,7 +74,7 @@ type Switch struct {
 	To       string       `json:"to"`
 }
 
-// Message is an entry of the stream. Release 0.4 fails on an entry that has neither Server nor Switch. So a Request
+// Message is an entry of the stream. Readers fail on an entry that has neither Server nor Switch. So a Request
 // comes with a Switch for timeline 0, which no primary has, and an Answer comes with a report.
 type Message struct {
 	Server  *Server   `json:"server,omitempty"`
@@ -127,9 +127,6 @@ func (r Roster) decode(entries iter.Seq2[client.Entry, error]) iter.Seq2[Message
 			m := Message{Time: e.Time}
 			if err == nil && (json.Unmarshal(e.Data, &m) != nil || m.Server == nil && m.Switch == nil) {
 				err = fmt.Errorf("entry %d of stream %q was not written by walle postgres", e.Entry, r.stream)
-			}
-			if s := m.Server; s != nil && s.Revision == 0 {
-				s.Priority, s.Ready = 1, s.Role == Standby
 			}
 			if !yield(m, err) {
 				return

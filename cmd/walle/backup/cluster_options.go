@@ -32,7 +32,7 @@ func (c *cluster) options(ctx context.Context) (clusterOptions, error) {
 	} {
 		var value *string
 		err := c.QueryRow(ctx, query).Scan(&value)
-		if err != nil && !errors.Is(err, pgx.ErrNoRows) && !hasCode(err, undefinedTable) { // an older node lacks the view
+		if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 			return nil, fmt.Errorf("the cluster's %s: %w", name, err)
 		}
 		if value != nil {

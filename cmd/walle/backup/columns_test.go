@@ -60,7 +60,7 @@ func TestColumns(t *testing.T) {
 	wantSays(t, n.restore(dir, "--stream", "s"), "is there already")
 	wantSays(t, n.fails(RestoreCommand(), dir, "--stream", "s", "--as", "then0", "--until", "1"), "with other columns")
 
-	if _, err := n.conn.Exec(t.Context(), "SELECT * FROM walle.backup('s', 1)"); !hasCode(err, featureNotSupported) {
+	if _, err := n.conn.Exec(t.Context(), "SELECT * FROM walle.backup('s', 1)"); !hasCode(err, "0A000") {
 		t.Errorf("a program of format 1 gets: %v", err)
 	}
 	testMalformedRows(t, n)

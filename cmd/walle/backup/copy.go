@@ -153,7 +153,7 @@ func (c *copier) peek(ctx context.Context, id replication.EntryID) (position, er
 }
 
 func (c *copier) extract(from replication.EntryID, limit uint64) extract {
-	return extract{name: c.run.names[c.ID], from: from, limit: limit, columns: c.Schema != nil, local: c.local}
+	return extract{name: c.run.names[c.ID], from: from, limit: limit, local: c.local}
 }
 
 // begin takes the first row of an answer.

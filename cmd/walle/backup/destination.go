@@ -37,7 +37,7 @@ func checkMounted(ctx context.Context, c *cluster, name string) error {
 	}
 	var last *time.Time
 	err := c.QueryRow(ctx, "SELECT as_of FROM walle.last_backup").Scan(&last)
-	if err != nil && !hasCode(err, undefinedTable) { // an older node
+	if err != nil {
 		return err
 	}
 	if last == nil || !changed.Add(clockSkew).Before(*last) || last.After(time.Now().Add(clockSkew)) {

@@ -15,12 +15,9 @@ func TestQueues(t *testing.T) {
 	}
 	n.exec("ALTER STREAM s RENAME COLUMN kind TO sort")
 	n.backup(dir)
-	const refusedBy04 = "SELECT count(*) FROM walle.backup_catalog WHERE dump LIKE '%SelectiveConsumers%'"
-	n.want(refusedBy04, "1")
 
 	const receive = "RECEIVE entry_id, delivery.attempt FROM c LIMIT 9"
 	n.exec("DROP STREAM s CASCADE")
-	n.want(refusedBy04, "0")
 	n.restore(dir)
 	n.want("SELECT filter, due, retry_for_ms, max_in_flight, grantees, parked, scheduled, waiting FROM walle.consumers",
 		"sort IN ('it''s') run_at 86400000 9 {anna} 1 1 1")

@@ -100,7 +100,7 @@ func (c *comparison) lackingEntries(ctx context.Context, from *cluster) (lacking
 			continue
 		}
 		b, entries, err := from.peek(ctx,
-			extract{name: d.Name, from: saved.Last.ID, limit: 1, columns: d.Schema != nil, local: d.Archived})
+			extract{name: d.Name, from: saved.Last.ID, limit: 1, local: d.Archived})
 		if err != nil && from.gone(ctx) {
 			return nil, err
 		}

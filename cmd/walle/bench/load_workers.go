@@ -189,7 +189,6 @@ func (s *site) newQueue(ctx context.Context, p params, kind queueKind) (q queue,
 		}
 	}
 	q.conn, q.workers = conns[0], conns[1:]
-	s.cascade = " CASCADE"
 	const create = "CREATE CONSUMER %[1]s ON %[1]s WITH (readers = 'any', timeout = '1d'%s)"
 	if _, err := q.conn.Exec(ctx, fmt.Sprintf(create, q.name, kind.consumer)); err != nil {
 		return q, err

@@ -17,18 +17,17 @@ import (
 // site is the cluster under load. It closes the sessions that it opened, and drops the
 // streams that it created.
 type site struct {
-	cfg     *pgx.ConnConfig
-	demo    *demo                // nil if the cluster is not a demo
-	nodes   []client.Node        // the first is the one that answered
-	routes  map[int]client.Route // to the nodes that have been reached
-	stream  string               // the stream of --stream; "" if there is none
-	run     string               // random, to distinguish the streams of this run from those of others
-	peak    map[sizes]float64
-	filled  map[string]string // streams for reading, by their content
-	made    []string          // streams to drop at the end
-	cascade string            // " CASCADE" if they may have consumers; old releases lack the word
-	open    []*pgx.Conn
-	pipes   []net.Conn // connections taken from sessions
+	cfg    *pgx.ConnConfig
+	demo   *demo                // nil if the cluster is not a demo
+	nodes  []client.Node        // the first is the one that answered
+	routes map[int]client.Route // to the nodes that have been reached
+	stream string               // the stream of --stream; "" if there is none
+	run    string               // random, to distinguish the streams of this run from those of others
+	peak   map[sizes]float64
+	filled map[string]string // streams for reading, by their content
+	made   []string          // streams to drop at the end
+	open   []*pgx.Conn
+	pipes  []net.Conn // connections taken from sessions
 }
 
 // openSite connects to the first node that answers, and asks it for the others.
@@ -148,7 +147,7 @@ func terminate(conn net.Conn) {
 // drop drops a stream of this run. A session that has not ended cleanly leaves a lease, which only FORCE waits for. The
 // first try lacks that word, because release 0.10 does not know it.
 func (s *site) drop(ctx context.Context, conn *pgx.Conn, name string) error {
-	statement := "DROP STREAM IF EXISTS " + name + s.cascade
+	statement := "DROP STREAM IF EXISTS " + name + " CASCADE"
 	_, err := conn.Exec(ctx, statement)
 	if client.Code(err) == "55006" {
 		_, err = conn.Exec(ctx, statement+" FORCE")

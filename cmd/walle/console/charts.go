@@ -126,12 +126,6 @@ func appendLines(l timeline) []line {
 			}
 			return new(*s.Failed - *s.Rejected)
 		})},
-		{"failed or rejected", "--line-3", l.sum(func(s sample) *float64 {
-			if s.Rejected != nil {
-				return nil
-			}
-			return s.Failed
-		})},
 	} {
 		if slices.ContainsFunc(rare.Values, positive) {
 			lines = append(lines, rare)

@@ -46,12 +46,11 @@ func TestChartsOfFailover(t *testing.T) {
 	}
 }
 
-// A conflict of versions must not be drawn as a failure, even if an older node cannot tell the two apart.
+// A conflict of versions must not be drawn as a failure.
 func TestChartsOfConflicts(t *testing.T) {
 	for want, s := range map[string]sample{
 		"rejected: 3":           {Failed: new(3.0), Rejected: new(3.0)},
 		"rejected: 1 failed: 2": {Failed: new(3.0), Rejected: new(1.0)},
-		"failed or rejected: 3": {Failed: new(3.0)},
 	} {
 		if got := linesOf(chartsOf([]sample{s}, nil).Charts[0]); got != "entries: _ appends: _ "+want {
 			t.Errorf("%s; want %s", got, want)

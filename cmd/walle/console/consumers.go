@@ -52,11 +52,10 @@ func (c consumer) Blocked() int64 {
 	return max(0, *c.Overdue()-*c.Parked-orZero(c.Waiting)-orZero(c.InFlight)-orZero(c.Delayed))
 }
 
-// byUrgency puts the consumers that need a person first, and then sorts by Overdue. It uses JSON for the same reason as
-// selectConsumers.
+// byUrgency puts the consumers that need a person first, and then sorts by Overdue.
 const byUrgency = `state IN ('lost', 'unavailable', 'unconfirmed') DESC,
-  coalesce((to_json(c)->>'parked')::bigint, 0) > 0 DESC,
-  coalesce((to_json(c)->>'unfinished')::bigint - (to_json(c)->>'scheduled')::bigint, lag) DESC NULLS LAST, name`
+  coalesce(parked, 0) > 0 DESC,
+  coalesce(unfinished - scheduled, lag) DESC NULLS LAST, name`
 
 func (c consumer) Condition() condition {
 	if c.State == "idle" && orZero(c.Waiting) > 0 {
@@ -109,7 +108,7 @@ func loadConsumers(ctx context.Context, s *session, q params) (any, error) {
 	return some(view, err)
 }
 
-// selectConsumers reads rows of walle.consumers as JSON, because release 0.3 lacks the columns of workers.
+// selectConsumers reads rows of walle.consumers as JSON, so that T can take any of their columns.
 func selectConsumers[T any](ctx context.Context, s *session, clauses string) ([]T, error) {
 	rows, _ := s.conn.Query(ctx, s.note("SELECT to_json(c) FROM walle.consumers c "+clauses)) // CollectRows returns the error
 	return pgx.CollectRows(rows, pgx.RowTo[T])

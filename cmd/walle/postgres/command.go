@@ -6,12 +6,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
 	"os"
 	"os/signal"
-	"slices"
 	"strconv"
 	"syscall"
 	"time"
@@ -43,7 +41,8 @@ each machine. The first server creates the database, or adopts the one in
 A commit is acknowledged when a majority of the stream's replicas have its WAL.
 If the primary fails, a standby takes over with every acknowledged commit. Base
 backups go into the stream STREAM_backups, and reports into STREAM_servers.
-SIGHUP makes PostgreSQL reload its configuration.`,
+SIGHUP makes PostgreSQL reload its configuration. If STREAM is also the name of
+a subcommand, write -- before it.`,
 		Example: `  walle postgres --data pg1 --port 5441 --password-file password shop
   walle postgres list shop
   walle postgres switch shop`,
@@ -94,20 +93,6 @@ SIGHUP makes PostgreSQL reload its configuration.`,
 	cmd.AddCommand(listCommand(), switchCommand(), restartCommand(), pauseCommand(), resumeCommand(),
 		backupCommand(), backupsCommand(), restoreCommand(), resolveCommand(), guardCommand())
 	return cmd
-}
-
-// PreferStream removes a subcommand from root if args start a supervisor for a stream of the same name. Release 0.4 had
-// only three subcommands, so such streams exist.
-func PreferStream(root *cobra.Command, args []string) {
-	found, _, err := root.Find(args)
-	if err != nil || !found.HasParent() || found.Parent().Name() != "postgres" || slices.Contains([]string{"list", "switch", "restore"}, found.Name()) {
-		return
-	}
-	flags := Command().Flags()
-	flags.SetOutput(io.Discard)
-	if flags.Parse(args) == nil && flags.NArg() == 2 && flags.Changed("data") {
-		found.Parent().RemoveCommand(found)
-	}
 }
 
 func oneStream(cmd *cobra.Command, args []string) error {

@@ -53,15 +53,14 @@ func TestChooseSuccessor(t *testing.T) {
 	}
 }
 
-// A supervisor must still start for a stream whose name has become that of a subcommand.
-func TestPreferStream(t *testing.T) {
+// After --, a supervisor must start for a stream that has the name of a subcommand.
+func TestStreamNamedLikeSubcommand(t *testing.T) {
 	for line, want := range map[string]string{
-		"postgres --data d backup": "postgres", "postgres resume --data d": "postgres", "postgres backup backup": "backup",
+		"postgres --data d -- backup": "postgres", "postgres --data d -- list": "postgres", "postgres backup backup": "backup",
 		"postgres backup --help": "backup", "postgres resolve --data d shop": "resolve", "postgres restore --data d": "restore",
 	} {
 		root := &cobra.Command{Use: "walle"}
 		root.AddCommand(Command())
-		PreferStream(root, strings.Fields(line))
 		if got, _, _ := root.Find(strings.Fields(line)); got.Name() != want {
 			t.Errorf("%s: runs %s", line, got.Name())
 		}

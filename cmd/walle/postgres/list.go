@@ -62,7 +62,7 @@ func (s serverRow) Cells() []output.Cell {
 
 func (s serverRow) readiness() output.Cell {
 	switch {
-	case s.Role == roster.Primary || s.Revision == 0:
+	case s.Role == roster.Primary:
 		return output.Unknown
 	case s.Ready:
 		return output.Text("yes")

@@ -27,16 +27,6 @@ func resumeCommand() *cobra.Command {
 }
 
 func pause(ctx context.Context, d database) error {
-	servers, err := d.servers(ctx)
-	if err != nil {
-		return err
-	}
-	for _, s := range servers {
-		// A server of an older release would ignore the pause.
-		if err := s.CheckRevision(); err != nil && s.Role != roster.Stopped {
-			return err
-		}
-	}
 	if err := d.askPrimary(ctx, roster.Pause); err != nil {
 		return err
 	}

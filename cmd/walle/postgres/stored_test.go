@@ -62,7 +62,7 @@ func TestStoreDatabase(t *testing.T) {
 		done
 		pg_resetwal "$0"
 		postgres --single -F -D "$0" postgres </dev/null # to record wal_level again`, a.data)
-	a.start().listed(roster.Primary)
+	a.start().is("/primary")
 	a.sql(create, "CREATE TABLE before_two AS SELECT clock_timestamp() AS at", "INSERT INTO t VALUES (2)")
 	a.crashAhead(3)
 	node := d.cluster.Nodes[0]

@@ -49,10 +49,9 @@ func switchOver(ctx context.Context, d database, to string, emptyUnlogged bool) 
 	if err != nil || successor.Name == primary.Name {
 		return primary, err
 	}
-	if successor.CheckRevision() == nil { // its last report may be out of date, for better or worse
-		if _, err := d.roster.Ask(ctx, successor, roster.Request{Action: roster.Check, EmptyUnlogged: emptyUnlogged}); err != nil {
-			return primary, fmt.Errorf("the standby could not take over: %w", err)
-		}
+	// Its last report may be out of date, for better or worse.
+	if _, err := d.roster.Ask(ctx, successor, roster.Request{Action: roster.Check, EmptyUnlogged: emptyUnlogged}); err != nil {
+		return primary, fmt.Errorf("the standby could not take over: %w", err)
 	}
 	d.warnOfDifferences(successor, primary)
 	sent, err := d.roster.Send(ctx, roster.Message{Switch: &roster.Switch{Timeline: primary.Timeline, To: successor.Name}})

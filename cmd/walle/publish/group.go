@@ -143,8 +143,6 @@ func (w *writer) findShared(ctx context.Context, g group) (last int64, err error
 	}
 	last, err = w.Find(ctx, g.search)
 	switch {
-	case err == nil && last == 0 && g.search.Writer == "":
-		return 0, errors.New("the rows are not in the stream, but this cluster is too old to rule out that they still arrive")
 	case err == nil && last == 0:
 		return 0, w.checkTypes(ctx, g)
 	case last > 0 && !g.identified:

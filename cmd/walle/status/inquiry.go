@@ -64,7 +64,7 @@ func (q *inquiry) complete(ctx context.Context, r *report) {
 }
 
 // compare adds a finding if the hosts belong to several clusters. Each of them may be well, but a client that lists these
-// hosts uses whichever answers first. A host of a release before 0.10 does not name its cluster.
+// hosts uses whichever answers first.
 func (r *report) compare(answers []answer) {
 	hosts := make(map[string][]string) // by cluster
 	for _, a := range answers {

@@ -10,7 +10,7 @@ import (
 )
 
 // addSurvival asks the host that has given the verdict what the cluster survives.
-// No failure changes the verdict: the host may run an older release, or need longer for a large cluster.
+// No failure changes the verdict: the host may need longer for a large cluster.
 func (r *report) addSurvival(ctx context.Context) {
 	if r.Status == down {
 		return

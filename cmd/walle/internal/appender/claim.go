@@ -61,9 +61,6 @@ func (a *Appender) Claim(ctx context.Context, c *Claimant, wait bool) error {
 	var term, leaseMillis int64
 	row := []any{nil, &term, nil, &a.Stream.Tail, &leaseMillis, nil}
 	err := a.Conn.QueryRow(ctx, statement+", token = $1, attempt = $2)", c.token, c.attempt).Scan(row...)
-	if code := client.Code(err); code == "0A000" || code == "22023" || code == "42601" { // the cluster is too old for tokens
-		err = a.Conn.QueryRow(ctx, statement+")").Scan(row...)
-	}
 	a.Stream.Term, a.Stream.Lease = replication.Term(term), time.Duration(leaseMillis)*time.Millisecond
 	return err
 }

@@ -8,15 +8,13 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
-
-	"github.com/walle-log/walle/cmd/walle/internal/client"
 )
 
 // In a shared stream, each session appends under a random name. After a COMMIT without an answer, the next session
 // settles that name, so that the rows cannot arrive any more, and then searches the newer entries for their values. Rows
 // that are found may be another program's, unless the stream allows their values only once.
 
-// Writer is the name under which a session appends. It is empty if the cluster is too old for names.
+// Writer is the name under which a session appends. It is empty unless the stream is shared.
 type Writer string
 
 func (w Writer) set() string { return fmt.Sprintf("SET LOCAL shared_writer = '%s'", w) }
@@ -25,10 +23,7 @@ func (w Writer) set() string { return fmt.Sprintf("SET LOCAL shared_writer = '%s
 func (a *Appender) enterShared(ctx context.Context) error {
 	s := &a.Stream
 	s.Shared, a.Writer = true, Writer(rand.Text())
-	switch _, err := a.Conn.Exec(ctx, a.Writer.set()+"; SELECT 1"); {
-	case client.Code(err) == "42704", client.Code(err) == "0A000":
-		a.Writer = ""
-	case err != nil:
+	if _, err := a.Conn.Exec(ctx, a.Writer.set()+"; SELECT 1"); err != nil {
 		return err
 	}
 	return a.Conn.QueryRow(ctx, `SELECT coalesce(min(key::text), ''),

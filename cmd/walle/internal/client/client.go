@@ -30,6 +30,17 @@ const (
 // Connect connects to the first host of cfg that answers and is not cut off, or else to one that is. cfg is from
 // Flags.Config, which gives each host its own timeout: one deadline for all would be used up by the first host that hangs.
 func Connect(ctx context.Context, cfg *pgx.ConnConfig) (*pgx.Conn, error) {
+	conn, err := connectToBest(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	if err := pghost.CheckRelease(conn.PgConn()); err != nil {
+		return nil, errors.Join(err, conn.Close(ctx))
+	}
+	return conn, nil
+}
+
+func connectToBest(ctx context.Context, cfg *pgx.ConnConfig) (*pgx.Conn, error) {
 	cfg = pghost.Reread(cfg)
 	conn, err := pgx.ConnectConfig(ctx, cfg)
 	if second := pghost.WithoutCertificate(&cfg.Config, err); second != nil {

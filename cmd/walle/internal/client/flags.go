@@ -35,12 +35,6 @@ func (f *Flags) Register(set *pflag.FlagSet) {
 		"`directory` with ca.crt and the certificate of the role, as written by walle cert")
 }
 
-// RegisterAlias lets a command accept another name for --dsn, which its help does not list.
-func (f *Flags) RegisterAlias(set *pflag.FlagSet, name string) {
-	set.StringVar(&f.DSN, name, f.DSN, "the same as --dsn")
-	set.Lookup(name).Hidden = true
-}
-
 // Config returns the configuration of a session. What the flags leave open comes from libpq's environment variables;
 // without an address in either, it is that of walle demo. notice, unless nil, receives the session's notices.
 func (f Flags) Config(notice func(string)) (*pgx.ConnConfig, error) {

@@ -12,21 +12,52 @@ import "slices"
 // acknowledged, and by now the last copy. So its node sets them aside, and they fill gaps where the chain proves them.
 //
 // After damage, the storage needs the history to tell a log's entries from older ones that a writer has replaced. It
-// can do without the history if no entry was ever replaced, or if another member has the entries. So a sole member of
-// a stream that once had other members forgets no further terms (testdata/history/sole).
+// can do without the history if no entry was ever replaced, or if another member has the entries. Neither holds for a
+// sole member of a stream that once had other members. But every claim chooses the sole member's own log, so no entry is
+// replaced after its first term alone has begun. It stores the history of that moment as State.Alone, which does not
+// grow, and may then forget terms like any other replica (testdata/history/sole).
 
 // KeepTerms lets a Replica forget all but the last N terms of its history, once that has twice as many. Until it gets this
 // input, it forgets only the terms of trimmed entries.
-type KeepTerms struct{ N int }
+type KeepTerms struct {
+	N     int
+	Alone bool // the storage's format has State.Alone; otherwise a replica that needs it forgets nothing
+}
 
 func (KeepTerms) input() {}
 
 // NeverShared reports whether the stream has always had this one member. No writer has then replaced an entry.
 func (c Configuration) NeverShared() bool { return c.Number == 1 && len(c.Members) == 1 }
 
+// Unverifiable returns the lowest entry for which Replaced knows the answer, if the log begins below it; otherwise 0.
+func (s *State) Unverifiable() EntryID {
+	if s.Alone != nil {
+		return s.Alone.Forgotten(s.First)
+	}
+	return s.History.Forgotten(s.First)
+}
+
+// Replaced reports whether the state shows that e, an entry from First on, is not the one that the log has under its id.
+func (s *State) Replaced(e *Entry) bool {
+	if e.ID >= s.History.Forgotten(s.First) {
+		return e.Term != s.History.TermAt(e.ID)
+	}
+	switch i := s.Alone.segmentAt(e.ID); i {
+	case -1:
+		return false
+	case len(s.Alone) - 1:
+		return e.Term < s.Alone[i].Term
+	default:
+		return e.Term != s.Alone[i].Term
+	}
+}
+
+// needsAlone reports whether a replica in c has to store State.Alone before it forgets a term.
+func (c Configuration) needsAlone() bool { return len(c.Nodes()) == 1 && !c.NeverShared() }
+
 // forgetting is what a replica needs to shorten its history.
 type forgetting struct {
-	keep     int        // see KeepTerms; 0: all
+	keep     KeepTerms  // with an N of 0: all
 	complete []complete // of other members, in the current configuration
 }
 
@@ -37,7 +68,7 @@ type complete struct {
 }
 
 // long reports whether h has terms to forget.
-func (f *forgetting) long(h History) bool { return f.keep > 0 && len(h) > 2*f.keep }
+func (f *forgetting) long(h History) bool { return f.keep.N > 0 && len(h) > 2*f.keep.N }
 
 // heard records a member's answer.
 func (f *forgetting) heard(from NodeID, m Status) {
@@ -47,14 +78,21 @@ func (f *forgetting) heard(from NodeID, m Status) {
 	}
 }
 
+// noteAlone stores h, the history of a Begin, if that begins the replica's first term as a sole member.
+func (r *Replica) noteAlone(h History) {
+	if r.state.Alone == nil && r.state.Config.needsAlone() && r.forgetting.keep.Alone {
+		r.state.Alone = h
+	}
+}
+
 // shortened returns h without the terms that no member needs. If the result is still long, the replica asks the other
 // members again how far they are.
 func (r *Replica) shortened(h History, out *Output) History {
 	f := &r.forgetting
-	if !f.long(h) || len(r.config.Nodes()) == 1 && !r.config.NeverShared() {
+	if !f.long(h) || r.config.needsAlone() && r.state.Alone == nil {
 		return h
 	}
-	h = h.Trimmed(min(r.completeOnAll(), h[len(h)-f.keep].Start))
+	h = h.Trimmed(min(r.completeOnAll(), h[len(h)-f.keep.N].Start))
 	if f.long(h) {
 		r.probeOthers(out)
 	}

@@ -128,6 +128,9 @@ type State struct {
 	// Frozen says that a recovery has compared this log with others, and that no term was promised since. Config is
 	// from before that recovery, so it does not tell which other replicas are void.
 	Frozen bool
+	// Alone is the history with which a sole member began its first term in Config, if the stream has had other members
+	// or configurations; otherwise nil. Its last segment stands for that term and all later ones: see forget.go.
+	Alone History
 }
 
 // Gap is a range of committed entries that a replica does not hold. Back-fill closes it from

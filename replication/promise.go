@@ -75,6 +75,9 @@ func (r *Replica) promise(now Time, env Envelope, m Prepare, out *Output) {
 	former, live := r.state.Claim, !r.state.Claim.IsZero() && !r.state.Released
 	oldTerm := r.state.Promised
 	r.raisePromise(now, m.Term, env.Claim, m.Holder, m.Lease)
+	if r.state.Config.Number != r.config.Number {
+		r.state.Alone = nil // the claim may choose another log
+	}
 	r.state.Config = r.config
 	r.state.Frozen = false
 	r.contested = false

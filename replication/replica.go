@@ -204,7 +204,7 @@ func (r *Replica) Step(now Time, in Input, out *Output) {
 	case Nearness:
 		r.setNearness(in)
 	case KeepTerms:
-		r.forgetting.keep = in.N
+		r.forgetting.keep = in
 	case Tick:
 	default:
 		violated("I0", "input that is not for a replica")

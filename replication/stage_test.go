@@ -239,6 +239,9 @@ func (n *stageNode) show(now Time) string {
 	} else {
 		up = " " + n.replica.status(now).String()
 	}
+	if alone := n.durable.state.Alone; alone != nil {
+		up += fmt.Sprint(" alone ", alone)
+	}
 	return fmt.Sprintf("%v%s history %v log %v gaps %v", n.id, up, n.durable.state.History, log, n.durable.state.Gaps)
 }
 

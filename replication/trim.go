@@ -119,6 +119,7 @@ func (r *Replica) trimAt(k mark, out *Output) {
 func (r *Replica) setFirst(k mark) {
 	r.state.First, r.state.Base, r.state.BaseAt = k.ID+1, k.Position, k.at
 	r.state.History = r.state.History.Trimmed(k.ID) // the history covers the base as well
+	r.state.Alone = r.state.Alone.Trimmed(k.ID)
 }
 
 // trimTo has the writer's next Appends ask for a trim, as far as the entries are committed.

@@ -48,8 +48,7 @@ type entryCopier struct {
 // copiedLog is what the copier knows of one stream.
 type copiedLog struct {
 	stream    replication.StreamID
-	history   replication.History
-	forgotten replication.EntryID // see History.Forgotten
+	state     replication.State
 	stateLost bool
 	neverCut  bool                // this has always been the stream's only replica, so no writer has replaced an entry
 	extent    extent              // no entries outside it belong to the log
@@ -227,7 +226,7 @@ func (c *entryCopier) copy(r *tableReader) error {
 	if slices.ContainsFunc(c.damaged, func(d *tableReader) bool { return d.mayHaveReplaced(r.key) }) {
 		deleted := slices.ContainsFunc(c.damaged, func(d *tableReader) bool { return d.mayHaveDeleted(r.key) })
 		if deleted && !c.log.neverCut {
-			low = max(low, c.log.forgotten) // the history cannot tell whether those below it were replaced
+			low = max(low, c.log.state.Unverifiable()) // the state cannot tell whether those below it were replaced
 		}
 		low, high = c.log.verified(&p, low)
 	}
@@ -249,7 +248,7 @@ func (c *entryCopier) copy(r *tableReader) error {
 }
 
 // verified returns the entries of a pack, from low on, that belong to the log: they are not trimmed, and have the term
-// that the history gives them, if it still has one. Two entries with the same id and term are the same (I4). A replica
+// that the state gives them, if it still has one. Two entries with the same id and term are the same (I4). A replica
 // without its state never runs again, so all its entries are kept.
 func (l *copiedLog) verified(p *format.Pack, low replication.EntryID) (from, to replication.EntryID) {
 	if l.stateLost {
@@ -263,7 +262,7 @@ func (l *copiedLog) verified(p *format.Pack, low replication.EntryID) (from, to 
 			l.unsure = min(p.Last, l.extent.high) // it may stand for a lost end
 			break
 		}
-		if e.ID >= l.forgotten && e.Term != l.history.TermAt(e.ID) {
+		if l.state.Replaced(&e) {
 			break
 		}
 	}
@@ -296,8 +295,8 @@ func newCopiedLog(s *Store, stream replication.StreamID) (*copiedLog, error) {
 	if err != nil && !errors.Is(err, node.ErrDamaged) {
 		return nil, err
 	}
-	l := &copiedLog{stream: stream, history: st.History, stateLost: err != nil, extent: extent{max(st.First, 1), format.LastEntryID}}
-	l.forgotten, l.neverCut = st.History.Forgotten(st.First), st.Config.NeverShared()
+	l := &copiedLog{stream: stream, state: st, stateLost: err != nil, extent: extent{max(st.First, 1), format.LastEntryID}}
+	l.neverCut = st.Config.NeverShared()
 	if e, known := s.extents[stream]; known {
 		l.extent.high, l.exact = e.high, true
 	} else if v, err := s.storedCommit(stream); err == nil && v.End != format.UnknownEnd {

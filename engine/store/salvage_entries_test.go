@@ -244,8 +244,40 @@ func TestReplacedEntriesWithForgottenTerms(t *testing.T) {
 	})
 }
 
-// That also holds if the replacing pack was written again, and a compaction has merged its two versions, but has not
-// reached the replaced one.
+// A sole member that has forgotten its terms must lose no intact entry to damage in a newer table, and get no replaced
+// entry back: it has no other member to ask.
+func TestSoleMemberWithForgottenTerms(t *testing.T) {
+	for name, alone := range map[string]replication.History{
+		"replaced before its first term alone": inTerms(1, 39, 41).History,
+		"replaced by its first term alone":     inTerms(1, 39).History,
+	} {
+		test := func(t *testing.T, fs vfs.FS) {
+			old := (&storetest.Log{Term: 1}).Sized(40, 1000)
+			writeTable(t, fs, replication.Write{Stream: 1, State: inTerms(1), Entries: old})
+			log := storetest.Log{Term: 2, Prev: old[37].Position()}
+			replacing := log.Marked(2, 100)
+			writeTable(t, fs, replication.Write{Stream: 1, Truncate: true, Above: 38, State: inTerms(1, 39), Entries: replacing})
+			log.Term = 3
+			st := inTerms(1, 39, 41)
+			st.Config = replication.Configuration{Number: 3, Members: []replication.NodeID{1}}
+			st.History, st.Alone = st.History[2:], alone
+			writeTable(t, fs, replication.Write{Stream: 1, State: st, Entries: log.Sized(1, 100), Commit: 41})
+			damageEntry(t, fs, replacing[0])
+
+			s := open(t, fs)
+			defer closeStore(t, s)
+			if s.Read(replication.Read{Stream: 1, From: 39, To: 39, MaxBytes: 1}).Err == nil {
+				t.Fatal("the damage is not found")
+			}
+			writeSoon(t, s, replication.Write{Stream: 77, State: inTerms()})
+			wantEntries(t, s, 1, "1-38 41")
+		}
+		t.Run(name, func(t *testing.T) { inBothLayouts(t, test) })
+	}
+}
+
+// A replaced entry must not come back either if the replacing pack was written again, and a compaction has merged
+// its two versions, but has not reached the replaced one.
 func TestReplacedEntriesBelowRewrittenPack(t *testing.T) {
 	for name, rewrite := range map[string]func(*store.Store) error{
 		"merge": func(s *store.Store) error { return s.CopyPacks(2) },

@@ -27,6 +27,8 @@ type Config struct {
 	// KeptTerms returns how many terms of a stream's history must stay: see replication.KeepTerms. Nil, or a result
 	// of 0, keeps all, as release 0.3 requires of the replicas that it talks to or opens.
 	KeptTerms func() int
+	// StoresAlone reports whether the storage's format has replication.State.Alone. Nil if it has not.
+	StoresAlone func() bool
 	// Nearness returns how near the other nodes are. It must not block. Nil, or a result of nil, prefers none.
 	Nearness func() replication.Nearness
 	// Pace returns how slow the nodes are. It is called for every step of a machine. Nil is the usual speed.

@@ -32,6 +32,7 @@ type image struct {
 	commit  replication.EntryID
 	low     replication.EntryID // id of entries[0]
 	entries []replication.Entry // ID is 0 where none is stored
+	cutOff  []replication.Entry // those that truncations have dropped
 	stored  int
 	bytes   int // size of all stored entries, as Entry.Size
 }
@@ -138,6 +139,7 @@ func (m *image) cut(above replication.EntryID) {
 		n = int(above - m.low + 1)
 	}
 	for len(m.entries) > n {
+		m.cutOff = append(m.cutOff, m.entries[len(m.entries)-1])
 		m.drop(&m.entries[len(m.entries)-1])
 		m.entries = m.entries[:len(m.entries)-1]
 	}
@@ -180,7 +182,7 @@ func (m *image) put(e *replication.Entry) {
 
 func (m *image) clone() image {
 	c := *m
-	c.entries = slices.Clone(m.entries)
+	c.entries, c.cutOff = slices.Clone(m.entries), slices.Clip(m.cutOff)
 	c.state.Gaps = slices.Clone(m.state.Gaps)
 	c.state.History = slices.Clone(m.state.History)
 	return c

@@ -297,9 +297,33 @@ func (h *host) aimAtHistory(env replication.Envelope) bool {
 	switch keep := int(h.world.options.Seed % 3); {
 	case !ok || h.replica == nil:
 	case f != nil:
-		h.stepReplica(replication.KeepTerms{N: f.kept(m.History)})
+		h.stepReplica(replication.KeepTerms{N: f.kept(m.History), Alone: true})
 	case keep > 0:
-		h.stepReplica(replication.KeepTerms{N: keep})
+		h.stepReplica(replication.KeepTerms{N: keep, Alone: h.world.options.Seed%5 > 0})
 	}
 	return h.replica != nil
+}
+
+// checkReplaced fails unless the state of h tells the entries of its log from those that writers have replaced there, as
+// the storage has to after damage. A sole member must be able to do so for as many entries as when it was left alone.
+func (h *host) checkReplaced(before *replication.State) {
+	w, m := h.world, &h.disk.visible
+	from := max(m.state.First, m.state.Unverifiable())
+	if before.Alone != nil && before.Config.Number == m.state.Config.Number && from > max(m.state.First, before.Unverifiable()) {
+		w.fail(CheckStorage, "%v is alone, and can verify its entries only from %d on, after %+v", h.id, from, *before)
+	}
+	if m.state.Alone == nil {
+		return
+	}
+	for i := range m.entries {
+		if e := &m.entries[i]; e.ID != 0 && m.state.Replaced(e) {
+			w.fail(CheckStorage, "%v takes its entry %v for replaced: %+v", h.id, e, m.state)
+		}
+	}
+	for i := range m.cutOff {
+		old := &m.cutOff[i]
+		if e := m.entry(old.ID); e != nil && e.Term != old.Term && old.ID >= from && !m.state.Replaced(old) {
+			w.fail(CheckStorage, "%v would take %v for its entry %v: %+v", h.id, old, e, m.state)
+		}
+	}
 }

@@ -333,7 +333,11 @@ func (h *host) perform(out *replication.Output) {
 		if w.weights.vigilant {
 			h.disk.given = append(h.disk.given, writes[i])
 		}
+		before := h.disk.visible.state
 		h.disk.write(writes[i])
+		if writes[i].State != nil {
+			h.checkReplaced(&before)
+		}
 		if !h.void {
 			h.checkTail(&writes[i])
 			h.checkPending()

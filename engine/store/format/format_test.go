@@ -17,6 +17,7 @@ func exampleState() replication.State {
 		Promised: 12, Claim: replication.ClaimID{Node: 6, Nonce: 99}, Holder: "app@10.0.0.1",
 		Lease: 10 * time.Second, Wait: -1, Released: true, Frozen: true,
 		History: replication.History{{Term: 1, Start: 1}, {Term: 12, Start: 40}},
+		Alone:   replication.History{{Term: 1, Start: 1}, {Term: 3, Start: 9}},
 		First:   7, Base: replication.Position{ID: 6, Chain: 1 << 63}, BaseAt: -5,
 		Gaps: []replication.Gap{{Lo: 10, Hi: 20, LoChain: 1, HiChain: 2, HiAt: 3}},
 	}
@@ -28,10 +29,12 @@ func TestStateFields(t *testing.T) {
 	st := exampleState()
 	checkNoZero(t, reflect.ValueOf(st), "State")
 	settled := st
-	settled.Config.Old, settled.Frozen = nil, false
+	settled.Config.Old, settled.Frozen, settled.Alone = nil, false, nil
 	frozen := st
-	frozen.Config.Old, frozen.Config.Recovered = nil, 0
-	for _, want := range []replication.State{st, settled, frozen} {
+	frozen.Config.Old, frozen.Config.Recovered, frozen.Alone = nil, 0, nil
+	alone := frozen
+	alone.Frozen, alone.Alone = false, st.Alone
+	for _, want := range []replication.State{st, settled, frozen, alone} {
 		got, err := DecodeState(5, EncodeState(5, &want))
 		if err != nil || !reflect.DeepEqual(got, want) {
 			t.Fatalf("%v\n got %+v\nwant %+v", err, got, want)
@@ -117,10 +120,10 @@ func FuzzDecodeState(tf *testing.F) {
 	f.Add(EncodeState(5, &st)[1:])
 	f.Add([]byte{})
 	// Later fields that are there, but have no value.
-	st.Config.Old, st.Config.Recovered, st.Frozen = nil, 0, false
+	st.Config.Old, st.Config.Recovered, st.Frozen, st.Alone = nil, 0, false, nil
 	first := EncodeState(5, &st)[1:]
 	first = first[:len(first)-sealSize]
-	for _, size := range []int{4, 4 + 8, 4 + 8 + 1} {
+	for _, size := range []int{4, 4 + 8, 4 + 8 + 1, 4 + 8 + 1 + 4} {
 		f.Add(append(bytes.Clone(first), make([]byte, size+sealSize)...))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {

@@ -26,7 +26,7 @@ var (
 
 // EncodeState returns the value of a stream's state.
 func EncodeState(stream replication.StreamID, st *replication.State) []byte {
-	b := make([]byte, 0, 160+len(st.Holder)+8*len(st.Config.Members)+16*len(st.History)+40*len(st.Gaps))
+	b := make([]byte, 0, 160+len(st.Holder)+8*len(st.Config.Members)+16*len(st.History)+16*len(st.Alone)+40*len(st.Gaps))
 	b = append(b, stateVersion)
 	b = appendWord(b, st.Config.Number)
 	b = appendCount(b, len(st.Config.Members))
@@ -40,16 +40,8 @@ func EncodeState(stream replication.StreamID, st *replication.State) []byte {
 	b = append(b, st.Holder...)
 	b = appendWord(b, st.Lease)
 	b = appendWord(b, st.Wait)
-	if st.Released {
-		b = append(b, 1)
-	} else {
-		b = append(b, 0)
-	}
-	b = appendCount(b, len(st.History))
-	for _, s := range st.History {
-		b = appendWord(b, s.Term)
-		b = appendWord(b, s.Start)
-	}
+	b = appendFlag(b, st.Released)
+	b = appendHistory(b, st.History)
 	b = appendWord(b, st.First)
 	b = appendWord(b, st.Base.ID)
 	b = appendWord(b, st.Base.Chain)
@@ -63,19 +55,38 @@ func EncodeState(stream replication.StreamID, st *replication.State) []byte {
 		b = appendWord(b, g.HiAt)
 	}
 	// The first releases do not know what follows, and store nothing here.
-	if st.Config.Old != nil || st.Config.Recovered > 0 || st.Frozen {
+	hasFlag := st.Frozen || st.Alone != nil
+	if st.Config.Old != nil || st.Config.Recovered > 0 || hasFlag {
 		b = appendCount(b, len(st.Config.Old))
 		for _, m := range st.Config.Old {
 			b = appendWord(b, m)
 		}
 	}
-	if st.Config.Recovered > 0 || st.Frozen {
+	if st.Config.Recovered > 0 || hasFlag {
 		b = appendWord(b, st.Config.Recovered)
 	}
-	if st.Frozen {
-		b = append(b, 1)
+	if hasFlag {
+		b = appendFlag(b, st.Frozen)
+	}
+	if st.Alone != nil {
+		b = appendHistory(b, st.Alone)
 	}
 	return appendSeal(b, stream)
+}
+
+func appendHistory(b []byte, h replication.History) []byte {
+	b = appendCount(b, len(h))
+	for _, s := range h {
+		b = appendWord(b, s.Term)
+		b = appendWord(b, s.Start)
+	}
+	return b
+}
+
+func decodeHistory(f *codec.Decoder) replication.History {
+	return list(f, 16, func(f *codec.Decoder) replication.Segment {
+		return replication.Segment{Term: word[replication.Term](f), Start: word[replication.EntryID](f)}
+	})
 }
 
 // DecodeState is the inverse of EncodeState. It keeps nothing of value.
@@ -94,9 +105,7 @@ func DecodeState(stream replication.StreamID, value []byte) (st replication.Stat
 	st.Lease = word[time.Duration](&f)
 	st.Wait = word[time.Duration](&f)
 	st.Released = decodeFlag(&f)
-	st.History = list(&f, 16, func(f *codec.Decoder) replication.Segment {
-		return replication.Segment{Term: word[replication.Term](f), Start: word[replication.EntryID](f)}
-	})
+	st.History = decodeHistory(&f)
 	st.First = word[replication.EntryID](&f)
 	st.Base.ID = word[replication.EntryID](&f)
 	st.Base.Chain = word[replication.Chain](&f)
@@ -130,6 +139,10 @@ func decodeLater(f *codec.Decoder, st *replication.State) {
 	if f.More() {
 		st.Frozen = decodeFlag(f)
 		there = st.Frozen
+	}
+	if f.More() {
+		st.Alone = decodeHistory(f)
+		there = st.Alone != nil
 	}
 	if f.Err() == nil && (!there || f.More()) {
 		f.Fail(errTrailing)
@@ -187,6 +200,13 @@ func decodeCount(f *codec.Decoder, size int) int {
 		return 0
 	}
 	return int(n)
+}
+
+func appendFlag(b []byte, set bool) []byte {
+	if set {
+		return append(b, 1)
+	}
+	return append(b, 0)
 }
 
 // decodeFlag reads a byte that is 0 or 1.

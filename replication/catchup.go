@@ -14,9 +14,15 @@ func (r *Replica) leftBehind() bool {
 }
 
 // writerTimeout is how long the replica waits for a writer before it catches up with the other replicas.
+//
+// A trim of entries that the replica does not know to be committed shows that it is behind. Default reads fail until a
+// majority has that trim, so the replica waits only as long as for an uncommitted entry (testdata/commit/missed_trim).
 func (r *Replica) writerTimeout() time.Duration {
-	if r.leftBehind() {
+	switch {
+	case r.leftBehind():
 		return pollSoon
+	case r.trim.asked > r.heardCommit+1:
+		return measureAfter
 	}
 	return pollAfter
 }

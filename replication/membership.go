@@ -69,7 +69,7 @@ func (r *Replica) configure(c Configuration) {
 		return
 	}
 	if c.Recovered > r.config.Recovered {
-		r.trim.wanted = min(r.trim.wanted, r.heardCommit+1)
+		r.trim.wanted, r.trim.asked = min(r.trim.wanted, r.heardCommit+1), 0
 	}
 	r.config, r.forgetting.complete = c, nil
 	r.resumeBackfill()

@@ -5,6 +5,7 @@ package replication
 type trimming struct {
 	wanted  EntryID    // entries below it are to be dropped; 0 at first
 	early   EntryID    // a request that may have overtaken a delayed commit; 0 if there is none
+	asked   EntryID    // the furthest request; its sender knows the entries below it to be committed
 	seq     uint64     // number of the last trim's write
 	waiting []Envelope // Trims to answer when that write is durable
 	retryAt Time       // earliest time to try again, after a failed read
@@ -16,6 +17,9 @@ func (r *Replica) trimTo(env Envelope, m Trim, out *Output) {
 	// Forget the part of a request that lies beyond the current commit. Later it would drop entries that did not
 	// exist when the request was made.
 	r.trim.wanted = max(r.trim.wanted, min(m.First, r.heardCommit+1))
+	if m.First > max(r.trim.asked, r.heardCommit+1) {
+		r.trim.asked, r.measure.at, r.measure.pause = m.First, 0, 0
+	}
 	if r.unread { // the writer delays commits, so heardCommit may be behind
 		r.trim.early = max(r.trim.early, min(m.First, r.tail.ID+1))
 	}

@@ -30,7 +30,7 @@ func membersMutants() []mutant {
 			test: test{"replication", "TestConversations/members/void_fills_gap"},
 			old:  "m.First = 0\n", new: "\n"},
 		{name: "a trim of lost entries is kept for their successors", file: "membership.go", rests: "I5",
-			old: "r.trim.wanted = min(r.trim.wanted, r.heardCommit+1)", new: ""},
+			old: "min(r.trim.wanted, r.heardCommit+1), 0", new: "r.trim.wanted, 0"},
 		{name: "a writer keeps its members", file: "writer.go", rests: "progress", quick: true,
 			old: "w.configure(now, in.Config)", new: "_ = in"},
 		{name: "a releasing writer does not finish its rise", file: "membership.go", rests: "progress", hunter: scripts,

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/walle-log/walle/archive/object"
 	"github.com/walle-log/walle/internal/progress"
 )
@@ -16,8 +18,8 @@ import (
 // of the same key share one request. Failures are not kept.
 type cache struct {
 	limit   int64
-	slots   chan struct{}   // one element for each request under way
-	closing context.Context // ends at close
+	room    *semaphore.Weighted // for the requests under way: see weigh
+	closing context.Context     // ends at close
 	stop    context.CancelFunc
 	loads   sync.WaitGroup
 
@@ -60,6 +62,8 @@ type part struct {
 const (
 	// loadsAtOnce limits a node's requests for readers. Further ones wait. Reading ahead may use aheadMax of them.
 	loadsAtOnce = 96
+	// leastLoadBytes is how much those requests may load together even if the cache is smaller.
+	leastLoadBytes = 32 << 20
 	// loadTimeout limits the time without progress, including that wait.
 	loadTimeout = 30 * time.Second
 	// itemOverhead is about the memory of an item without its value.
@@ -67,9 +71,18 @@ const (
 )
 
 func newCache(limit int64) *cache {
-	c := &cache{limit: limit, slots: make(chan struct{}, loadsAtOnce), items: make(map[any]*item)}
+	c := &cache{limit: limit, items: make(map[any]*item)}
+	c.room = semaphore.NewWeighted(c.loadBytes())
 	c.closing, c.stop = context.WithCancel(context.Background())
 	return c
+}
+
+// loadBytes limits the size of the parts that are being loaded. A frame may have one entry of many megabytes.
+func (c *cache) loadBytes() int64 { return max(c.limit, leastLoadBytes) }
+
+// weigh returns the share of loadBytes that a request for a part takes.
+func (c *cache) weigh(p part) int64 {
+	return min(max(p.bytes, c.loadBytes()/loadsAtOnce), c.loadBytes())
 }
 
 func (c *cache) close() {
@@ -119,12 +132,10 @@ var errSlow = errors.New("the store has not answered in time")
 func (c *cache) load(ctx context.Context, it *item, p part) {
 	ctx, cancel := progress.WithTimeoutCause(ctx, loadTimeout, errSlow)
 	defer cancel()
-	select {
-	case c.slots <- struct{}{}:
+	it.err = c.room.Acquire(ctx, c.weigh(p))
+	if it.err == nil {
 		it.value, it.err = p.load(ctx)
-		<-c.slots
-	case <-ctx.Done():
-		it.err = ctx.Err()
+		c.room.Release(c.weigh(p))
 	}
 	if it.err != nil {
 		it.err = cmp.Or(context.Cause(ctx), it.err)

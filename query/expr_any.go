@@ -15,8 +15,9 @@ type quantified struct {
 	fixed bool // all rows of a run have the same array
 
 	// What is kept from one row to the next.
-	run   *run              // in which list was made, if the array is fixed
-	list  Value             // the array
+	run   *run  // in which it is evaluated
+	list  Value // the array, if that is fixed and known
+	known bool
 	last  *datum.Array      // with which left was compared last
 	index *datum.ValueIndex // of last
 }
@@ -42,12 +43,16 @@ func (q *quantified) eval(f *frame) (Value, error) {
 
 // elements evaluates the array, or takes that of the row before.
 func (q *quantified) elements(f *frame) (Value, error) {
-	if q.run == f.run {
+	if q.run != f.run {
+		q.run, q.known = f.run, false
+		f.run.addLeftover(q)
+	}
+	if q.known {
 		return q.list, nil
 	}
 	v, err := q.array.eval(f)
 	if err == nil && q.fixed {
-		q.run, q.list = f.run, v
+		q.list, q.known = v, true
 	}
 	return v, err
 }
@@ -89,14 +94,13 @@ func (q *quantified) find(left Value) Value {
 
 // search compares left with one element after the other.
 func (q *quantified) search(f *frame, left Value, a *datum.Array) (Value, error) {
-	q.compare.info.Statement = &f.run.Statement
-	unknown := false
+	info, unknown := q.compare.in(f.run), false
 	for _, e := range a.Elems {
 		if q.compare.strict && (left.IsNull() || e.IsNull()) {
 			unknown = true
 			continue
 		}
-		v, err := q.compare.fn(&q.compare.info, left, e)
+		v, err := q.compare.fn(info, left, e)
 		switch {
 		case err != nil:
 			return Value{}, err

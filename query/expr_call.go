@@ -23,6 +23,7 @@ type callExpr struct {
 	// usesSession calls look at the session or its catalog, expensive ones may take long for small values.
 	usesSession, expensive bool
 	info                   builtins.Call
+	scratch                []Value // for the arguments of a callN
 }
 
 func (c *callExpr) typ() OID { return c.info.Result }
@@ -48,10 +49,12 @@ func newCall(name string, fn any, strict, volatile bool, args []expr, result OID
 	case builtins.Fn3:
 		if len(args) == 3 {
 			three := func(c *builtins.Call, v []Value) (Value, error) { return fn(c, v[0], v[1], v[2]) }
-			return &callN{callExpr: head, fn: three, args: args, scratch: make([]Value, 3)}, nil
+			head.scratch = make([]Value, 3)
+			return &callN{callExpr: head, fn: three, args: args}, nil
 		}
 	case builtins.FnN:
-		return &callN{callExpr: head, fn: fn, args: args, scratch: make([]Value, len(args))}, nil
+		head.scratch = make([]Value, len(args))
+		return &callN{callExpr: head, fn: fn, args: args}, nil
 	}
 	return nil, pgerror.Newf(pgerrcode.InternalError, "builtin %s does not take %d arguments", name, len(args))
 }
@@ -111,8 +114,7 @@ func (c *call1) eval(f *frame) (Value, error) {
 	if c.slowWith(v) {
 		return c.large(f.run, v)
 	}
-	c.info.Statement = &f.run.Statement
-	return c.fn(&c.info, v)
+	return c.fn(c.in(f.run), v)
 }
 
 func (c *call1) large(r *run, arg Value) (Value, error) {
@@ -183,8 +185,7 @@ func (c *call2) eval(f *frame) (l Value, err error) {
 	if c.slowWith(l) || c.slowWith(r) {
 		return c.large(f.run, l, r)
 	}
-	c.info.Statement = &f.run.Statement
-	return c.fn(&c.info, l, r)
+	return c.fn(c.in(f.run), l, r)
 }
 
 func (c *call2) large(r *run, left, right Value) (Value, error) {
@@ -207,12 +208,12 @@ func (c *call2) with(in []expr) expr {
 
 type callN struct {
 	callExpr
-	fn      builtins.FnN
-	args    []expr
-	scratch []Value
+	fn   builtins.FnN
+	args []expr
 }
 
 func (c *callN) eval(f *frame) (Value, error) {
+	info := c.in(f.run)
 	for i, a := range c.args {
 		v, err := a.eval(f)
 		if err != nil && c.strict && slices.ContainsFunc(c.args[i+1:], func(e expr) bool { return isNullFixed(e, f) }) {
@@ -225,11 +226,10 @@ func (c *callN) eval(f *frame) (Value, error) {
 	}
 	if slices.ContainsFunc(c.scratch, c.slowWith) {
 		args := slices.Clone(c.scratch)
-		clear(c.scratch) // the plan would keep them in memory
+		clear(c.scratch) // a cursor would keep them in memory
 		return c.detach(f.run, copySize(args...), func(info *builtins.Call) (Value, error) { return c.fn(info, args) })
 	}
-	c.info.Statement = &f.run.Statement
-	return c.fn(&c.info, c.scratch)
+	return c.fn(info, c.scratch)
 }
 
 func (c *callN) String() string { return c.name + "(" + joinStrings(c.args) + ")" }

@@ -111,6 +111,7 @@ func (c *arrayCast) eval(f *frame) (Value, error) {
 	}
 	a := v.Array()
 	out := &datum.Array{Elem: datum.ElemType(c.t), Dims: a.Dims, Elems: make([]Value, len(a.Elems))}
+	defer clearSlots(c.slot)
 	tally := memory.Tally{Room: f.run.Room()}
 	for i, e := range a.Elems {
 		if err := f.run.Tick(); err != nil {

@@ -82,8 +82,7 @@ func bounded(v Value, err error) (Value, error) {
 // while this one goes on.
 func (c *callExpr) detach(r *run, bytes int64, fn func(*builtins.Call) (Value, error)) (Value, error) {
 	if c.usesSession {
-		c.info.Statement = &r.Statement
-		return r.inSession(bytes, func() (Value, error) { return fn(&c.info) })
+		return r.inSession(bytes, func() (Value, error) { return fn(c.in(r)) })
 	}
 	own := c.info
 	own.Statement, c.info.Memo = &r.Statement, builtins.Memo{}

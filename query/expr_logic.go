@@ -205,8 +205,7 @@ func (d *distinctTest) eval(f *frame) (Value, error) {
 	if l.IsNull() || r.IsNull() {
 		return datum.Bool((l.IsNull() != r.IsNull()) != d.not), nil
 	}
-	d.equal.info.Statement = &f.run.Statement
-	v, err := d.equal.fn(&d.equal.info, l, r)
+	v, err := d.equal.fn(d.equal.in(f.run), l, r)
 	return datum.Bool(v.IsTrue() == d.not), err
 }
 

@@ -76,5 +76,9 @@ func (d *drawingForm) eval(f *frame) (Value, error) {
 	for i, shared := range d.draws {
 		shared.operand, shared.known = d.operands[i], false
 	}
-	return d.expr.eval(f)
+	v, err := d.expr.eval(f)
+	for _, shared := range d.draws {
+		shared.value, shared.known = Value{}, false
+	}
+	return v, err
 }

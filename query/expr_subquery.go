@@ -239,6 +239,7 @@ func (x *rowQuery) eval(f *frame) (Value, error) {
 	if err != nil || row.IsNull() {
 		return Value{}, err
 	}
+	defer clearSlots(x.slots...)
 	for i, s := range x.slots {
 		s.value = row.Record().Fields[i]
 	}
@@ -247,6 +248,7 @@ func (x *rowQuery) eval(f *frame) (Value, error) {
 
 // search compares with one row after the other.
 func (x *quantifiedQuery) search(f *frame, each func(func([]Value) (bool, error)) error) (Value, error) {
+	defer clearSlots(x.slots...)
 	result, unknown := datum.Bool(x.all), false
 	err := each(func(row []Value) (bool, error) {
 		for i, s := range x.slots {

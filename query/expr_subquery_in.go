@@ -80,6 +80,7 @@ func (x *quantifiedQuery) hash(h *hashedRows, plan planNode, replaces bool, f *f
 	if replaces {
 		*h = hashedRows{keys: map[string]struct{}{}, empty: true, kept: f.run.NewGrowingBudget("subquery").At(x), fresh: h.fresh}
 	}
+	defer clearSlots(x.slots...)
 	return eachRow(plan, f.run, f, func(row []Value) (bool, error) {
 		for i, s := range x.slots {
 			s.value = row[i]

@@ -159,7 +159,10 @@ func (n *lookupNode) maybeFind(table lookupTable, r *run, outer *frame) (_ Rows,
 	if !ok {
 		return relation.RowsOf(), err == nil
 	}
-	n.key, it.packed = key, table.rows(key)
+	it.packed = table.rows(key)
+	if cap(key) <= minArena { // the plan outlives the run
+		n.key = key
+	}
 	return it, true
 }
 

@@ -33,6 +33,8 @@ type run struct {
 	atSnapshot         bool              // the part of the plan that is running reads the snapshot: see tail_snapshot.go
 	keepsRows          bool              // it has begun a step that does: see rowBudget
 	openedCTEs         int
+	leftovers          []leftover
+	fewLeftovers       [4]leftover // the first array of leftovers
 }
 
 func newRun(ctx context.Context, env Env, args []Value) *run {
@@ -100,6 +102,7 @@ func (r *run) close() error {
 		}
 	}
 	r.shared = nil
+	r.forgetLeftovers()
 	r.Ledger.Close()
 	r.Workspace.Repay()
 	if r.temp != nil {

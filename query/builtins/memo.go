@@ -41,7 +41,7 @@ func memoized[T any](m *Memo, text, flags string, compile func(text, flags strin
 		return compiled, err
 	}
 	last = &compilation{text, flags, compiled}
-	if len(text) <= shortText {
+	if len(text)+len(flags) <= shortText {
 		*m = Memo{short: last}
 	} else {
 		*m = Memo{long: weak.Make(last)}

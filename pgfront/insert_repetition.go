@@ -45,7 +45,7 @@ func (c *repetitionCheck) checkRow(row []query.Value, isDefault []bool) error {
 	p, s := c.plan, c.plan.session
 	has := func(i int) bool { return i >= 0 && (isDefault == nil || !isDefault[i]) && !row[i].IsNull() }
 	switch {
-	case p.onConflict != sequencer.Fail && (s.settings.Strict || s.released.likePackage) && c.generatesKey(isDefault):
+	case p.onConflict != sequencer.Fail && (s.settings.Strict || s.goPackage) && c.generatesKey(isDefault):
 		return errKeyGenerated
 	case !s.settings.Strict:
 		return nil

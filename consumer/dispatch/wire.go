@@ -34,9 +34,9 @@ const (
 	SkipTrimmed
 	countWorkers
 	load // the state from a backup
-	// CancelRunning is Cancel, also for entries in flight. It needs state.Version10.
+	// CancelRunning is Cancel, also for entries in flight.
 	CancelRunning
-	// writeSnapshot makes the round's record a snapshot. It needs state.Version11, as every purge does.
+	// writeSnapshot makes the round's record a snapshot.
 	writeSnapshot
 )
 

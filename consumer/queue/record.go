@@ -30,7 +30,7 @@ const (
 	flagHandled
 	flagLane
 	flagPutOff
-	flagCancelled // from state.Version10 on
+	flagCancelled
 )
 
 // Decided reports whether there are changes that have to be committed before anybody hears of them (W3).

@@ -53,7 +53,7 @@ func agree(current, own origin, readings []reading, nodes int) (_ origin, ok boo
 	machines := []measured{{own, own, own}}
 	for _, r := range readings {
 		machines = append(machines, r.machine)
-		if r.corrects && r.agreed.low > current {
+		if r.known && r.agreed.low > current {
 			current = r.agreed.best
 		}
 	}

@@ -90,20 +90,6 @@ func TestStepOfOneClock(t *testing.T) {
 	})
 }
 
-// A node of release 0.8 keeps its own time. That must count as skew, and lead no other node astray.
-func TestPeerThatDoesNotCorrect(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(0, time.Second, 0)
-		c[1].uncorrected = true
-		c[2].down.Store(true)
-		c.run(t)
-		c[0].wantOff(t, 0)
-		if left := c[0].clock.Skew().Left; left.Round(time.Millisecond) != time.Second {
-			t.Errorf("the skew is %v", left)
-		}
-	})
-}
-
 // After a power cut, a peer whose clock is behind must not take a node back before its own entries.
 func TestStartAfterStoredDates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

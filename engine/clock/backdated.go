@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"slices"
 
 	"github.com/walle-log/walle/internal/rpc"
@@ -104,7 +103,7 @@ func (c *Clock) learnBackdated(ctx context.Context, answered map[replication.Nod
 		if err == nil {
 			err = json.Unmarshal(answer, &periods)
 		}
-		answered[p.ID] = err == nil || errors.Is(err, rpc.ErrUnsupported)
+		answered[p.ID] = err == nil
 		c.mu.Lock()
 		for _, period := range periods {
 			c.addBackdatedLocked(period)

@@ -3,7 +3,6 @@ package clock_test
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -23,20 +22,18 @@ const decade = 10 * 365 * 24 * time.Hour
 
 // machine is a node in simulated time, whose clock is off by some duration.
 type machine struct {
-	off         atomic.Int64
-	paused      atomic.Int64 // for how long its monotonic clock has stood still
-	down        atomic.Bool
-	older       bool          // it runs an older release
-	uncorrected bool          // it runs release 0.8
-	slow        atomic.Int64  // how long its answers take
-	gains       time.Duration // both its clocks run fast, by so much in a second
-	late        atomic.Int64  // how long requests to it take
-	hold        time.Duration
-	saved       atomic.Pointer[[]clock.Period]
-	started     time.Time
-	clock       *clock.Clock
-	stop        context.CancelFunc
-	log         sharedLog
+	off     atomic.Int64
+	paused  atomic.Int64 // for how long its monotonic clock has stood still
+	down    atomic.Bool
+	slow    atomic.Int64  // how long its answers take
+	gains   time.Duration // both its clocks run fast, by so much in a second
+	late    atomic.Int64  // how long requests to it take
+	hold    time.Duration
+	saved   atomic.Pointer[[]clock.Period]
+	started time.Time
+	clock   *clock.Clock
+	stop    context.CancelFunc
+	log     sharedLog
 }
 
 // sharedLog may be read while the clock runs.
@@ -114,16 +111,12 @@ func (c cluster) start(i int) {
 
 func (c cluster) call(_ context.Context, to replication.NodeID, method string, body []byte) ([]byte, error) {
 	switch m := c[to]; {
-	case method == rpc.Backdated && !m.older && !m.uncorrected:
+	case method == rpc.Backdated:
 		return m.clock.ServeBackdated(context.Background(), body)
-	case m.uncorrected && method == rpc.Clock:
-		return rpc.Encode(uint64(m.Wall()), uint64(m.Wall()), 1), nil
-	case !m.older && method == rpc.Clock:
+	case method == rpc.Clock:
 		time.Sleep(time.Duration(m.late.Load()))
 		defer time.Sleep(time.Duration(m.slow.Load()))
 		return m.clock.ServeCall(context.Background(), body)
-	case m.older && method == "engine/wall":
-		return binary.BigEndian.AppendUint64(nil, uint64(m.Wall())), nil
 	}
 	return nil, errors.New("no such method")
 }
@@ -145,22 +138,17 @@ func TestMajorityDecides(t *testing.T) {
 		{[]time.Duration{decade, 0}, decade, "no majority"},
 		{[]time.Duration{decade, 0, -decade}, decade, "no majority"},
 	} {
-		for _, older := range []bool{false, true} {
-			synctest.Test(t, func(t *testing.T) {
-				c := newCluster(test.offs...)
-				for _, m := range c[1:] {
-					m.older = older
-				}
-				c[0].clock.EnsureCompared(t.Context())
-				c[0].wantOff(t, test.want)
-				if log := c[0].log.String(); !strings.Contains(log, test.warning) || test.warning == "" && log != "" {
-					t.Errorf("%v: the log has %q, want %q", test.offs, log, test.warning)
-				}
-				if got := c[0].clock.Offsets(); len(got) != len(c)-1 || len(c) > 1 && got["n1"] != test.offs[1]-test.offs[0] {
-					t.Errorf("%v: the offsets are %v", test.offs, got)
-				}
-			})
-		}
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(test.offs...)
+			c[0].clock.EnsureCompared(t.Context())
+			c[0].wantOff(t, test.want)
+			if log := c[0].log.String(); !strings.Contains(log, test.warning) || test.warning == "" && log != "" {
+				t.Errorf("%v: the log has %q, want %q", test.offs, log, test.warning)
+			}
+			if got := c[0].clock.Offsets(); len(got) != len(c)-1 || len(c) > 1 && got["n1"] != test.offs[1]-test.offs[0] {
+				t.Errorf("%v: the offsets are %v", test.offs, got)
+			}
+		})
 	}
 }
 

@@ -32,10 +32,10 @@ func (s slew) left(now replication.Time) origin {
 	return max(0, s.lead-origin(max(0, now.Sub(s.at)).Microseconds()/slewRatio))
 }
 
-// peerLeadsLocked returns how far each peer that slews like this node is surely ahead of the agreed time.
+// peerLeadsLocked returns how far each peer is surely ahead of the agreed time.
 func (c *Clock) peerLeadsLocked(readings []reading, now replication.Time) (leads []origin) {
 	for _, r := range readings {
-		if shown := r.agreed.low + r.slew.left(now); r.corrects && shown.agrees(c.agreed) {
+		if shown := r.agreed.low + r.slew.left(now); r.known && shown.agrees(c.agreed) {
 			leads = append(leads, max(0, shown-c.agreed))
 		}
 	}

@@ -65,13 +65,13 @@ const (
 	Announce = "catalog/announce" // the node, encoded as in an entry →
 	// System asks which nodes hold the system stream.
 	System = "catalog/system" // → its configuration, its recovery and all nodes, encoded as in an entry
-	// ReachedOn makes the node ask a third one for Reached. Since state.Version9.
+	// ReachedOn makes the node ask a third one for Reached.
 	ReachedOn = "catalog/reached-on" // node, version →
 	// Reached is answered once the node's snapshot of the catalog has a version.
 	Reached = "catalog/reached" // the version, as a uvarint →
-	// Unchanged asks a member of an independent log whether it knows no more of that log than the caller. Since state.Version9.
+	// Unchanged asks a member of an independent log whether it knows no more of that log than the caller.
 	Unchanged = "catalog/unchanged" // the lineage and version of the caller's catalog, stream, configuration → 1 if so, else 0
-	// Informed is like Reached, but a node that has not caught up since its start says no. Since state.Version9.
+	// Informed is like Reached, but a node that has not caught up since its start says no.
 	Informed = "catalog/informed" // lineage, version → 1 if the node's catalog has that version, else 0
 	// Saved asks for the version of the catalog that a node has on disk.
 	Saved = "catalog/saved" // → the version, as a uvarint
@@ -84,14 +84,14 @@ const (
 
 	// Keys asks a member for the next part of a look-up by key.
 	Keys = "keys/read" // see keys/member.go
-	// KeysOrIDs is Keys for an archived stream. The member returns only the ids of evicted entries. Since state.Version8.
+	// KeysOrIDs is Keys for an archived stream. The member returns only the ids of evicted entries.
 	KeysOrIDs = "keys/ids" // see keys/member.go
 	// KeySegment asks for the segment of the index of keys that covers entry. Unless after is 0, it must begin after
 	// that.
 	KeySegment = "keys/segment" // stream, entry, after → the name of its file
 	// KeyFile asks for a piece of such a file.
 	KeyFile = "keys/file" // offset, and the name → bytes
-	// IndexSegment is KeySegment for any index. It and the next two exist since state.Version10.
+	// IndexSegment is KeySegment for any index.
 	IndexSegment = "index/segment" // stream, entry, after, fingerprint → the name of its file
 	// IndexLookUp asks a member for the next candidates of a filter.
 	IndexLookUp = "index/read" // see keys/filter_member.go
@@ -110,7 +110,7 @@ const (
 	ArchiveOwned = "archive/owned" // JSON → JSON
 	// ArchiveAcquired tells a node that the cluster has created or adopted a location.
 	ArchiveAcquired = "archive/acquired" // JSON → JSON
-	// Purge asks a node to purge its files, or how far it is. Since state.Version11.
+	// Purge asks a node to purge its files, or how far it is.
 	Purge = "purge" // JSON → JSON
 	// Health asks a node about its own state.
 	Health = "health" // JSON → JSON

@@ -50,7 +50,7 @@ func snapshotMutants() []mutant {
 		{name: "snapshots: a slow answer undoes a correction", dir: clock, file: "agree.go", rests: "A1", test: lasts,
 			old: "current > end.high", new: "current > end.best"},
 		{name: "snapshots: a node ignores the time of its peers", dir: clock, file: "agree.go", rests: "A2", test: lasts,
-			old: "r.corrects &&", new: "false &&"},
+			old: "r.known &&", new: "false &&"},
 		{name: "snapshots: the first nodes keep a time that is ahead", dir: clock, file: "compare.go", rests: "A3", test: first,
 			old: "current = earliest", new: "current = shown"},
 		{name: "snapshots: a node starts before its stored dates", dir: clock, file: "compare.go", rests: "A3",

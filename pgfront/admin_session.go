@@ -7,9 +7,12 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/admin"
 	"github.com/walle-log/walle/pgfront/cluster"
+	"github.com/walle-log/walle/pgfront/keycheck"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/memory"
 	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/tempfile"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -18,7 +21,7 @@ type adminSession struct{ *session }
 
 func (s adminSession) Cluster() *cluster.View                   { return s.server.cluster }
 func (s adminSession) Notice(severity string, e *pgerror.Error) { s.out.notice(severity, e) }
-func (s adminSession) Strict() bool                             { return s.settings.Strict }
+func (s adminSession) Explain(err error) *pgerror.Error         { return s.server.explain(err) }
 func (s adminSession) User() string                             { return s.user }
 func (s adminSession) Database() string                         { return s.database }
 func (s adminSession) Role() rights.OID                         { return s.access.Role() }
@@ -93,4 +96,20 @@ func (s adminSession) WillDrop(name state.Ref) {
 			c.dropping.Store(true)
 		}
 	}
+}
+
+func (s adminSession) Uninterrupted(ctx context.Context) (context.Context, context.CancelFunc) {
+	return s.unlimited.uninterrupted(ctx)
+}
+
+func (s adminSession) NewKeyCheck(ctx context.Context) (*keycheck.Check, func(), error) {
+	loan := &memory.Loan{Account: s.account, Purpose: memory.Copy}
+	if err := loan.Await(ctx, keycheck.Bytes); err != nil {
+		return nil, nil, err
+	}
+	spool := tempfile.NewSpool(s.temp, s.settings.TempFileLimit())
+	return keycheck.New(spool), func() {
+		_ = spool.Close() // nothing depends on its content any more
+		loan.Repay()
+	}, nil
 }

@@ -85,7 +85,10 @@ const rowOverhead = 32
 func (in *copyIn) appendSpooled(ctx context.Context, loan *memory.Loan) copyOutcome {
 	s, like := in.session, *in.group
 	*in.group, like.payloads, like.spooled = group{}, nil, 0
-	hasKeys, need := in.plan.mayConflict(), copyAppendCost*int64(in.spool.largestChunk)
+	if now, exists := s.server.cfg.Catalog.Snapshot().StreamByID(in.plan.desc.ID); exists {
+		like.learnKeys(now.Schema)
+	}
+	hasKeys, need := in.plan.mayConflict(&like), copyAppendCost*int64(in.spool.largestChunk)
 	if hasKeys {
 		need += keycheck.Bytes
 	}

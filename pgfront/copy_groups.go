@@ -32,15 +32,14 @@ type copyOutcome struct {
 // appendAll goes on after the statement's cancellation, and without its client, since to stop would leave a part.
 func (c *copyGroups) appendAll(ctx context.Context, spool *copySpool) copyOutcome {
 	s := c.plan.session
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	ctx, cancel := s.unlimited.uninterrupted(ctx)
 	defer cancel()
-	defer context.AfterFunc(s.unlimited.over, cancel)()
 	defer func() { s.shared.outlivesClient = false }()
 	for number, chunk := range spool.chunks {
 		payloads, err := spool.read(chunk)
 		s.server.turns.NoteLogUse(time.Now())
 		s.life.turns.Pause() // the group may have to wait for those in flight
-		if c.plan.mayConflict() {
+		if c.plan.mayConflict(&c.next) {
 			c.running.Wait() // or a refused group would leave a hole
 		}
 		if c.hasFailed() {

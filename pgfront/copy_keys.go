@@ -22,8 +22,8 @@ type copyKeys struct {
 
 // mayConflict reports whether the sequencer can refuse a group because of its keys or versions. Unlike a failure, such a
 // conflict does not stop the session's later appends.
-func (p *copyPlan) mayConflict() bool {
-	return p.desc.Schema.HasUniqueKey() || slices.Contains(p.given.places, p.given.version)
+func (p *copyPlan) mayConflict(g *group) bool {
+	return g.desc().Schema.HasUniqueKey() || slices.Contains(p.given.places, p.given.version)
 }
 
 // check returns the error that one of the groups would get, unless another session appends meanwhile.

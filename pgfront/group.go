@@ -107,7 +107,16 @@ func (g *group) openShared(to *sharedStream, began time.Time) error {
 		return errRowsOutdated(to.desc.Name)
 	}
 	g.planned = g.planned.Then(began, to.desc.Schema)
+	g.learnKeys(to.desc.Schema)
 	return nil
+}
+
+// learnKeys gives the group of a shared stream the keys that have been added since its first row.
+func (g *group) learnKeys(now *state.Schema) {
+	if known := g.desc().Schema; known.IsTable() && len(now.Keys) > len(known.Keys) {
+		g.shared, g.keyed = new(*g.shared), nil
+		g.shared.desc.Schema = now
+	}
 }
 
 func (g *group) errOtherStream(other *state.Desc) error {

@@ -38,7 +38,7 @@ func (p *insertPlan) planConflict() error {
 		case target.is():
 			p.onConflict = sequencer.SkipSame
 			return nil
-		case target.is(k.ColumnNames()...):
+		case target.is(k.ColumnNames()...) && !k.Building:
 			p.onConflict = sequencer.SkipFurther(k.Number)
 			return nil
 		}
@@ -112,7 +112,7 @@ func (p *insertPlan) arbiters() (list [][]int) {
 		list = append(list, []int{schema.Visible(schema.Key - 1)})
 	}
 	anyKey = anyKey && (p.given.version < 0 || !slices.Contains(p.given.places, p.given.version))
-	for _, k := range schema.FurtherKeys() {
+	for _, k := range schema.EnforcedKeys() {
 		if anyKey || p.onConflict.Further() == k.Number {
 			var places []int
 			for _, position := range k.Columns {

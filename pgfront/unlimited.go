@@ -50,6 +50,16 @@ func (u *unlimitedWaits) sessionEnded() {
 	})
 }
 
+// uninterrupted returns a context that outlasts a cancel, statement_timeout and a lost client, but not these waits.
+func (u *unlimitedWaits) uninterrupted(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	disarm := context.AfterFunc(u.over, cancel)
+	return ctx, func() {
+		disarm()
+		cancel()
+	}
+}
+
 // end stops the session, and leaves the outcomes of its appends unknown. Any goroutine may call it.
 func (u *unlimitedWaits) end() {
 	u.session.life.stop()

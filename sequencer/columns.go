@@ -3,6 +3,7 @@ package sequencer
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -24,7 +25,9 @@ import (
 //
 // For a new check, this grace ends when the check becomes Fenced, because the validation must see all rows that were
 // made without the check.
-// A new key or NOT NULL has no grace.
+//
+// The sequencer itself can test a key, NOT NULL, and a check that only refuses nulls. So these need no grace, and only
+// the rows that violate them are refused.
 
 // Planned tells whether rows were made with outdated columns. It is the period from the last change of columns that
 // the statement knew of, until shortly before the statement began. A change within the period is one that the
@@ -52,13 +55,26 @@ func (p Planned) Then(began time.Time, columns *state.Schema) Planned {
 	return next
 }
 
-func (p Planned) lacks(c state.Check) bool { return c.Since > p.after && !c.Dropped }
+// lacks reports whether the rows were made without a check that the sequencer cannot test.
+func (p Planned) lacks(c state.Check) bool {
+	if c.Since <= p.after || c.Dropped {
+		return false
+	}
+	_, isNotNull := c.NotNullColumn()
+	return !isNotNull
+}
 
-// Misses reports whether one of the columns was redefined in the period, or a check or a key was added.
+// lacksKeyOf reports whether err is a conflict in a key that the statement did not know. That has to be a failure, which
+// stops the session's later appends (S7): unaware of any key, the session has not waited for this answer.
+func (p Planned) lacksKeyOf(err error, columns *state.Schema) bool {
+	conflict, ok := errors.AsType[*VersionError](err)
+	return ok && p != (Planned{}) && conflict.Further > 0 && columns.FurtherKey(conflict.Further).Since > p.after
+}
+
+// Misses reports whether one of the columns was redefined in the period, or a check was added.
 func (p Planned) Misses(columns *state.Schema) bool {
 	isMissed := func(c state.Check) bool { return p.lacks(c) && (c.Fenced || c.Since < p.before) }
-	isNew := func(k state.UniqueKey) bool { return k.Since > p.after && !k.Dropped }
-	if p != (Planned{}) && columns != nil && (slices.ContainsFunc(columns.Checks, isMissed) || slices.ContainsFunc(columns.Keys, isNew)) {
+	if p != (Planned{}) && columns != nil && slices.ContainsFunc(columns.Checks, isMissed) {
 		return true
 	}
 	for i := 0; columns != nil && i < len(columns.Columns); i++ {
@@ -74,12 +90,16 @@ func (p Planned) Misses(columns *state.Schema) bool {
 
 // misses reports whether a request does not fit the present columns.
 func (r *Request) misses(columns *state.Schema) bool {
-	if !columns.IsTable() {
-		return r.Planned.Misses(columns)
+	if columns == nil {
+		return false
 	}
-	for i := range columns.Columns {
-		isNull := func(data []byte) bool { return columns.IsNull(data, i) }
-		if columns.Columns[i].BecameNotNull() && slices.ContainsFunc(r.Rows, isNull) {
+	for _, c := range columns.Checks {
+		if i, isNotNull := c.NotNullColumn(); isNotNull && !c.Dropped && r.hasNull(columns, i) {
+			return true
+		}
+	}
+	for i := 0; columns.Table && i < len(columns.Columns); i++ {
+		if columns.Columns[i].BecameNotNull() && r.hasNull(columns, i) {
 			return true
 		}
 	}
@@ -88,6 +108,14 @@ func (r *Request) misses(columns *state.Schema) bool {
 		return n > 0 && (n > len(columns.Keys) || columns.FurtherKey(n).Dropped)
 	}
 	return r.Planned.Misses(columns) || slices.ContainsFunc(r.OnConflict, lacksTarget)
+}
+
+func (r *Request) hasNull(columns *state.Schema, column int) bool {
+	return slices.ContainsFunc(r.Rows, func(data []byte) bool { return columns.IsNull(data, column) })
+}
+
+func outdatedColumns() *engine.Error {
+	return refusal(engine.KindMoving, "The stream's columns have changed.")
 }
 
 // changeKeys resets the sequencer's state after a further key was added or dropped. The undecided requests were parsed

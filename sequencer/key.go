@@ -34,15 +34,20 @@ func newKeys(q *sequencer) (list []*key) {
 	if field, keyed := q.columns.KeyIndex(); keyed {
 		add(log{sequencer: q, keyField: field, countField: q.columns.Version - 1}, q.columns.IsUnique(), SkipKnown)
 	}
-	for _, further := range keys.FurtherOf(q.columns) {
+	for _, further := range enforcedOf(q.columns) {
 		add(log{sequencer: q, further: further}, true, SkipFurther(further.Number))
 	}
 	return list
 }
 
+// enforcedOf leaves out the keys that are Building. Without its index, each look-up of a key would scan the table.
+func enforcedOf(columns *state.Schema) []*keys.Further {
+	return slices.DeleteFunc(keys.FurtherOf(columns), func(f *keys.Further) bool { return f.Building })
+}
+
 func haveSameKeys(a, b *state.Schema) bool {
 	isSame := func(x, y *keys.Further) bool { return x.Number == y.Number && x.Fingerprint == y.Fingerprint }
-	return a == b || slices.EqualFunc(keys.FurtherOf(a), keys.FurtherOf(b), isSame)
+	return a == b || slices.EqualFunc(enforcedOf(a), enforcedOf(b), isSame)
 }
 
 // parsed is what the sequencer needs to know of one key of a row.

@@ -264,7 +264,7 @@ func (q *sequencer) decide(j *job) error {
 		return q.fail(d, fenced())
 	}
 	if j.misses(q.columns) { // S10
-		return q.fail(d, refusal(engine.KindMoving, "The stream's columns have changed."))
+		return q.fail(d, outdatedColumns())
 	}
 	if len(rows) == 0 && j.Unchanged == nil && j.signature.writer == 0 && !j.EndsBlock { // from awaitTaken, or a barrier
 		q.transfer.restart()
@@ -276,6 +276,9 @@ func (q *sequencer) decide(j *job) error {
 		var err error
 		if rows, err = q.versions.decide(q.ctx, j, &d.Result); err != nil {
 			return err
+		}
+		if j.Planned.lacksKeyOf(d.Err, q.columns) { // S10
+			return q.fail(d, outdatedColumns())
 		}
 	}
 	if outdated && d.Err == nil {

@@ -16,8 +16,11 @@ type UniqueKey struct {
 	Columns []int // their positions in the Schema, from 1
 	// Constraint is NotUnique for a key of CREATE UNIQUE INDEX, which SQL does not count as a constraint.
 	Constraint Uniqueness `json:",omitempty"`
-	NotValid   bool       `json:",omitempty"` // the rows that arrived while it was added have not been tested
-	Dropped    bool       `json:",omitempty"`
+	NotValid   bool       `json:",omitempty"` // not all rows have been tested
+	// Building is the first state of a NotValid key: the members index it, but the sequencer does not enforce it yet.
+	// It needs Version13.
+	Building bool `json:",omitempty"`
+	Dropped  bool `json:",omitempty"`
 
 	Since, Until int64 `json:",omitempty"` // as in Check
 }
@@ -46,6 +49,16 @@ func (s *Schema) FurtherKeys() (list []FurtherKey) {
 		}
 	}
 	return list
+}
+
+// EnforcedKeys is FurtherKeys without those that are Building.
+func (s *Schema) EnforcedKeys() []FurtherKey {
+	return slices.DeleteFunc(s.FurtherKeys(), func(k FurtherKey) bool { return k.Building })
+}
+
+// ValidKeys is FurtherKeys without those that are NotValid.
+func (s *Schema) ValidKeys() []FurtherKey {
+	return slices.DeleteFunc(s.FurtherKeys(), func(k FurtherKey) bool { return k.NotValid })
 }
 
 // HasFurtherKeys reports whether FurtherKeys would return any.
@@ -147,11 +160,11 @@ func (k UniqueKey) fits(s *Schema) bool {
 
 func (k UniqueKey) continues(old UniqueKey) bool {
 	return k.Name == old.Name && slices.Equal(k.Columns, old.Columns) && k.Constraint == old.Constraint &&
-		k.Since == old.Since && (k.Dropped || !old.Dropped)
+		k.Since == old.Since && (k.Dropped || !old.Dropped) && (old.Building || !k.Building)
 }
 
 func (k UniqueKey) equal(o UniqueKey) bool {
-	return k.continues(o) && k.Dropped == o.Dropped && k.NotValid == o.NotValid
+	return k.continues(o) && k.Dropped == o.Dropped && k.NotValid == o.NotValid && k.Building == o.Building
 }
 
 // checkKeys is the part of Check for this file.
@@ -159,6 +172,9 @@ func (s *Schema) checkKeys() error {
 	for i, k := range s.Keys {
 		if !s.Table || !k.fits(s) || len(k.Columns) > PartsMax || !slices.Contains(uniquenesses, k.Constraint) {
 			return Invalid(fmt.Sprintf("The unique key %q is not on the columns of a table.", k.Name), "")
+		}
+		if k.Building && !k.NotValid {
+			return Invalid(fmt.Sprintf("The unique key %q is valid before it is built.", k.Name), "")
 		}
 		if err := CheckName(k.Name); err != nil {
 			return err
@@ -206,11 +222,25 @@ func (c *coder) keys(s *Schema) {
 		c.string(&k.Name)
 		repeated(c, &k.Columns, 1, func(position *int) { uvarint(c, position) })
 		c.string((*string)(&k.Constraint))
-		c.bool(&k.NotValid)
+		c.validity(k)
 		c.bool(&k.Dropped)
 		uvarint(c, &k.Since)
 		uvarint(c, &k.Until)
 		c.require(k.fits(s))
 	})
 	c.require(len(s.Keys) > 0)
+}
+
+// validity is a byte: 0 for a valid key, 1 for one that is NotValid, and 2 if it is also Building.
+func (c *coder) validity(k *UniqueKey) {
+	var b uint8
+	if k.Building {
+		b = 2
+	} else if k.NotValid {
+		b = 1
+	}
+	fixed8(c, &b)
+	c.require(b <= 2)
+	store(c, &k.NotValid, b > 0)
+	store(c, &k.Building, b == 2)
 }

@@ -58,6 +58,20 @@ func (s *Schema) CheckIndex(name string) int {
 // Fits reports whether a schema has all columns of the check.
 func (c Check) Fits(s *Schema) bool { return Indexes{{Value: c.Condition}}.Fit(s) }
 
+// NotNullCondition returns the condition that the column with an index IS NOT NULL.
+func NotNullCondition(column int) Expression {
+	return Expression{{Text: "(", Column: entryColumns + column + 1}, {Text: " IS NOT NULL)"}}
+}
+
+// NotNullColumn is the inverse of NotNullCondition. A sequencer can test such a check without SQL.
+func (c Check) NotNullColumn() (column int, ok bool) {
+	if len(c.Condition) != 2 {
+		return 0, false
+	}
+	column = c.Condition[0].Column - entryColumns - 1
+	return column, column >= 0 && slices.Equal(c.Condition, NotNullCondition(column))
+}
+
 // ChangedAt returns when a column was last redefined or a check or a key added, in µs since 1970; 0 if never.
 func (s *Schema) ChangedAt() (at int64) {
 	for i := range s.Columns {

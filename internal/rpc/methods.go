@@ -97,6 +97,8 @@ const (
 	IndexLookUp = "index/read" // see keys/filter_member.go
 	// IndexProgress asks a node how far it has built its indexes.
 	IndexProgress = "index/progress" // → JSON
+	// KeyProgress asks the same for one further key.
+	KeyProgress = "keys/progress" // JSON → JSON
 	// ArchiveProbe asks a node to read and write at a location of the archive.
 	ArchiveProbe = "archive/probe" // JSON → JSON
 	// ArchiveVerify asks a node to read an object back, and to compare it with its replica.
@@ -146,7 +148,7 @@ var requests = map[string]sizes{
 	Unchanged: words(4, 4), Informed: words(2, 2),
 
 	KeySegment: words(3, 3), KeyFile: {min: wordSize, max: 1 << 10, unit: 1},
-	IndexSegment: words(4, 4), IndexLookUp: anySize, IndexProgress: anySize, Purge: anySize,
+	IndexSegment: words(4, 4), IndexLookUp: anySize, IndexProgress: anySize, KeyProgress: anySize, Purge: anySize,
 	ArchiveProbe: anySize, ArchiveVerify: anySize, ArchiveVerifying: anySize, ArchiveLacks: anySize,
 	ArchiveOwned: anySize, ArchiveAcquired: anySize,
 	Keys: anySize, KeysOrIDs: anySize, Health: anySize, Metrics: anySize, Sessions: anySize, Usage: anySize,

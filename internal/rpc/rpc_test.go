@@ -56,6 +56,7 @@ func TestReleasedMethods(t *testing.T) {
 		{IndexSegment, "index/segment", 32, 24},
 		{IndexLookUp, "index/read", 33, none},
 		{IndexProgress, "index/progress", 0, none},
+		{KeyProgress, "keys/progress", 2, none},
 		{ArchiveProbe, "archive/probe", 2, none},
 		{ArchiveVerify, "archive/verify", 2, none},
 		{ArchiveVerifying, "archive/verifying", 2, none},

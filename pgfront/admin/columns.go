@@ -145,7 +145,7 @@ func addVersion(schema *state.Schema) error {
 }
 
 // readAddedColumns is readColumns for a stream that may have entries.
-func readAddedColumns(ctx context.Context, s Session, defs []sql.ColumnDef, t *tightening) ([]state.Column, error) {
+func readAddedColumns(ctx context.Context, s Session, defs []sql.ColumnDef, isEmpty bool) ([]state.Column, error) {
 	columns, err := readColumns(ctx, s, defs)
 	for i := range columns {
 		c := &columns[i]
@@ -158,11 +158,8 @@ func readAddedColumns(ctx context.Context, s Session, defs []sql.ColumnDef, t *t
 			return nil, pgerror.Unsupported("ADD COLUMN with a counter").WithDetail("The existing rows would have no numbers.").
 				WithHint("Declare the column in CREATE TABLE, or use the column entry_id, which numbers all rows.")
 		}
-		if c.NotNull && t.isEmpty {
+		if c.NotNull && isEmpty {
 			continue
-		}
-		if c.NotNull && t.unknown != nil {
-			return nil, t.unknown
 		}
 		if c.Current().IsComputed() {
 			return nil, pgerror.Unsupported("ADD COLUMN with a DEFAULT that is not a constant").
@@ -191,7 +188,7 @@ func hasZonedDefault(s Session, c state.Column, def sql.ColumnDef) bool {
 func addColumns(ctx context.Context, s Session, name string, defs []sql.ColumnDef) error {
 	req := catalog.ColumnsRequest{Name: name}
 	var err error
-	if req.Add, err = readAddedColumns(ctx, s, defs, new(tightening)); err != nil {
+	if req.Add, err = readAddedColumns(ctx, s, defs, false); err != nil {
 		return err
 	}
 	if hasAllColumns(ctx, s, name, defs) {

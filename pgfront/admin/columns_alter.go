@@ -1,13 +1,14 @@
 package admin
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/rowrule"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/query/datum"
@@ -15,38 +16,85 @@ import (
 	"github.com/walle-log/walle/query/rowcodec"
 )
 
-// redefineColumns carries out an ALTER STREAM that drops or alters columns, and may add some too.
+// redefineColumns carries out an ALTER STREAM that changes columns or constraints. Its first attempt finds out whether
+// rows have to be tested, which takes too long for a change of the catalog. If the schema changes meanwhile, they are
+// tested again.
 func redefineColumns(ctx context.Context, s Session, name string, actions []sql.ColumnAction) error {
+	var tested *validation
+	for {
+		untested, err := attemptRedefinition(ctx, s, name, actions, tested)
+		if tested != nil {
+			tested.close()
+		}
+		if untested == nil {
+			return err
+		}
+		tested = untested
+		if err := tested.begin(ctx); err != nil {
+			tested.close()
+			return err
+		}
+	}
+}
+
+var errUntested = errors.New("the rows have not been tested")
+
+// attemptRedefinition either carries out the statement, or returns a validation that has to begin first. v may be nil.
+func attemptRedefinition(ctx context.Context, s Session, name string, actions []sql.ColumnAction, v *validation) (untested *validation, err error) {
 	var e columnsEdit
-	begun := beginTightening(ctx, s, name, actions)
-	changed, err := s.Cluster().Catalog.Statements.RedefineColumns(ctx, name, s.MustOwn, func(schema *state.Schema) error {
-		e = columnsEdit{session: s, stream: name, tightening: begun}
-		return e.applyAll(ctx, schema, actions)
+	var found state.Desc
+	guard := func(d state.Desc) error {
+		found = d
+		return s.MustOwn(d)
+	}
+	committing := ctx
+	if v != nil { // after a cancel, nothing would take the rules back
+		var cancel context.CancelFunc
+		committing, cancel = s.Uninterrupted(ctx)
+		defer cancel()
+	}
+	changed, err := s.Cluster().Catalog.Statements.RedefineColumns(committing, name, guard, func(schema *state.Schema) error {
+		e = columnsEdit{session: s, stream: name, canValidate: true}
+		if err := e.applyAll(ctx, schema, actions); err != nil || e.wanted.isEmpty() {
+			return err
+		}
+		if v == nil || !v.isFor(found) {
+			return cmp.Or(schema.Check(), errUntested)
+		}
+		v.prepare(schema)
+		return context.Cause(ctx)
 	})
+	if errors.Is(err, errUntested) {
+		return newValidation(s, found, e.schema, e.wanted), nil
+	}
 	if err := warnUnheard(s, explainColumns(name, err)); err != nil {
-		return err
+		return nil, err
 	}
 	e.report()
-	return e.tightening.finish(ctx, s, changed)
+	if e.wanted.isEmpty() {
+		return nil, nil
+	}
+	return nil, v.finish(ctx, changed)
 }
 
 // columnsEdit applies the actions of one statement to a copy of a stream's columns.
 type columnsEdit struct {
-	session Session
-	stream  string
-	schema  *state.Schema
+	session     Session
+	stream      string
+	schema      *state.Schema
+	canValidate bool // the statement goes on to validate the wanted rules
 
 	skipped     []string // the columns of ADD IF NOT EXISTS that exist
-	unvalidated []string // the checks that the statement wants the existing rows to satisfy
+	wanted      rules    // that the existing rows have to satisfy
 	droppedKeys []state.FurtherKey
-	tightening  tightening
+	lostKeys    []state.FurtherKey // the valid ones of those, unless the action says CASCADE
 
 	notices []*pgerror.Error // for the client, once the change is made
 }
 
 const hintOtherColumn = "Add another column, and drop this one."
 
-// applyAll changes schema. For a strict session, it refuses to drop a key for good.
+// applyAll changes schema.
 func (e *columnsEdit) applyAll(ctx context.Context, schema *state.Schema, actions []sql.ColumnAction) error {
 	actions = slices.Clone(actions)
 	slices.SortStableFunc(actions, func(a, b sql.ColumnAction) int { return a.Pass() - b.Pass() })
@@ -63,20 +111,13 @@ func (e *columnsEdit) applyAll(ctx context.Context, schema *state.Schema, action
 	if err := rowrule.Verify(s.Planner(), e.stream, schema); err != nil {
 		return err
 	}
-	if lost := e.errKeyLost(); lost != nil && s.Strict() {
-		lost.Code = pgerror.Unverifiable
-		return lost.WithHint("%s To drop it anyway, SET strict = off.", lost.Hint)
-	}
-	return nil
+	return e.checkLostKeys(ctx)
 }
 
-// report sends the notices and the warnings, once the change is made.
+// report sends the notices, once the change is made.
 func (e *columnsEdit) report() {
 	for _, notice := range e.notices {
 		e.session.Notice("NOTICE", notice)
-	}
-	if lost := e.errKeyLost(); lost != nil {
-		e.session.Notice("WARNING", lost)
 	}
 }
 
@@ -111,8 +152,10 @@ func (e *columnsEdit) apply(ctx context.Context, a sql.ColumnAction) error {
 	switch a.Verb {
 	case sql.DropColumn:
 		return e.drop(i)
-	case sql.SetNotNull, sql.DropNotNull:
-		return e.setNotNull(i, a.Verb == sql.SetNotNull)
+	case sql.SetNotNull:
+		return e.setNotNull(i)
+	case sql.DropNotNull:
+		return e.dropNotNull(i)
 	case sql.SetType:
 		return e.setType(ctx, &e.schema.Columns[i], a)
 	}
@@ -120,24 +163,45 @@ func (e *columnsEdit) apply(ctx context.Context, a sql.ColumnAction) error {
 }
 
 func (e *columnsEdit) add(ctx context.Context, def sql.ColumnDef) error {
-	if def.IfNotExists && e.schema.Index(def.Name) >= 0 {
+	if i := e.schema.Index(def.Name); def.IfNotExists && i >= 0 {
 		e.notices = append(e.notices, noticeColumnExists(e.stream, def.Name))
 		e.skipped = append(e.skipped, def.Name)
+		if e.canValidate && def.NotNull && e.schema.CheckIndex(notNullName(i)) >= 0 { // another statement has not finished
+			return e.setNotNull(i)
+		}
 		return nil
 	}
-	added, err := readAddedColumns(ctx, e.session, []sql.ColumnDef{def}, &e.tightening)
+	isEmpty, err := e.isEmptyFor(ctx, def)
 	if err != nil {
 		return err
 	}
-	added[0].Tag = state.TagOf(added[0])
-	if added[0].BecameNotNull() {
-		e.tightening.notNull = append(e.tightening.notNull, len(e.schema.Columns))
+	added, err := readAddedColumns(ctx, e.session, []sql.ColumnDef{def}, isEmpty)
+	if err != nil {
+		return err
 	}
+	needsTest := added[0].NotNull && added[0].Default == nil // rows may arrive during the statement
+	added[0].NotNull = added[0].NotNull && !needsTest
+	added[0].Tag = state.TagOf(added[0])
 	e.schema.Columns = append(e.schema.Columns, added[0])
+	if needsTest {
+		if err := e.setNotNull(len(e.schema.Columns) - 1); err != nil {
+			return err
+		}
+	}
 	if hasZonedDefault(e.session, added[0], def) { // its first definition serves only the existing rows
 		return e.setDefault(ctx, len(e.schema.Columns)-1, sql.ColumnAction{ColumnDef: def})
 	}
 	return e.checkDefaults()
+}
+
+// isEmptyFor reports whether a new column needs a table that has never had a row, and has one.
+func (e *columnsEdit) isEmptyFor(ctx context.Context, def sql.ColumnDef) (bool, error) {
+	if !e.canValidate || !e.schema.Table || !(sql.ColumnAction{Verb: sql.AddColumn, ColumnDef: def}).Tightens() {
+		return false, nil
+	}
+	d, _ := e.session.Cluster().Catalog.Snapshot().Stream(e.stream)
+	last, err := e.session.Cluster().Engine.ReadPoint(ctx, d.ID, d.Config)
+	return last == 0, d.Ref().Named(err)
 }
 
 func (e *columnsEdit) drop(i int) error {
@@ -157,29 +221,6 @@ func (e *columnsEdit) drop(i int) error {
 	e.notices = append(e.notices, pgerror.Newf(pgerrcode.SuccessfulCompletion,
 		"column \"%s\" of stream \"%s\" is hidden, not erased", c.Name, e.stream).
 		WithDetail("Its values stay in the existing entries until they are trimmed, and in backups. walle.backup() still returns them."))
-	return nil
-}
-
-func (e *columnsEdit) setNotNull(i int, notNull bool) error {
-	c := &e.schema.Columns[i]
-	switch {
-	case notNull && !c.NotNull:
-		refusal := pgerror.Unsupported("SET NOT NULL").
-			WithDetail("Entries of the stream may have a null in column \"%s\".", c.Name).
-			WithHint(hintOtherColumn+" Or use ADD CHECK (%s IS NOT NULL).", quote.Name(c.Name))
-		if err := e.tightening.allow(refusal); err != nil {
-			return err
-		}
-		e.tightening.notNull = append(e.tightening.notNull, i)
-	case !notNull && i+1 == e.schema.Key:
-		return pgerror.Newf(pgerrcode.InvalidTableDefinition, "column \"%s\" is the key of stream \"%s\"", c.Name, e.stream).
-			WithDetail("Every entry needs a key.")
-	case !notNull && slices.Contains(e.schema.PrimaryColumns(), i+1):
-		return pgerror.Newf(pgerrcode.InvalidTableDefinition, "column \"%s\" is in a primary key", c.Name)
-	}
-	d := c.Current()
-	d.NotNull = notNull
-	c.Redefine(d)
 	return nil
 }
 

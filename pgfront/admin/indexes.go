@@ -124,13 +124,13 @@ func DropIndex(ctx context.Context, s Session, stmt *sql.DropIndex) error {
 			return err
 		}
 	}
-	if err := checkKeyDrops(ctx, s, now, names); err != nil {
+	if err := checkKeyDrops(ctx, s, now, names, stmt.Cascade); err != nil {
 		return err
 	}
 	for _, name := range names {
 		d, _ := now.StreamOfIndex(name)
-		if k, isKey := d.ListedSchema().KeyNamed(name); isKey {
-			err = dropUniqueIndex(ctx, s, d, k.Number)
+		if drop, isKey := maybeDropKey(d, name, stmt.Cascade); isKey {
+			err = redefineColumns(ctx, s, d.Name, []sql.ColumnAction{drop})
 		} else {
 			err = c.Statements.ChangeIndexes(ctx, d.Name, &state.IndexDropped{ID: d.ID, Name: name})
 		}
@@ -141,23 +141,18 @@ func DropIndex(ctx context.Context, s Session, stmt *sql.DropIndex) error {
 	return nil
 }
 
-// checkKeyDrops returns the error that a strict session would meet while it drops some indexes one after the other.
-func checkKeyDrops(ctx context.Context, s Session, now *state.Snapshot, indexes []string) error {
-	if !s.Strict() {
-		return nil
-	}
+// checkKeyDrops returns the error that a statement would meet while it drops some indexes one after the other.
+func checkKeyDrops(ctx context.Context, s Session, now *state.Snapshot, indexes []string, cascade bool) error {
 	drops := make(map[string][]sql.ColumnAction) // by table
 	for _, name := range indexes {
 		d, _ := now.StreamOfIndex(name)
-		if k, isKey := d.ListedSchema().KeyNamed(name); isKey {
-			drop := sql.ColumnAction{Verb: sql.DropCheck, Key: sql.UniqueKey{Index: true}}
-			drop.Name = d.Schema.FurtherKey(k.Number).Name
+		if drop, isKey := maybeDropKey(d, name, cascade); isKey {
 			drops[d.Name] = append(drops[d.Name], drop)
 		}
 	}
 	for _, table := range slices.Sorted(maps.Keys(drops)) {
 		d, _ := now.Stream(table)
-		e := columnsEdit{session: s, stream: table, tightening: beginTightening(ctx, s, table, drops[table])}
+		e := columnsEdit{session: s, stream: table}
 		_, err := state.Redefined(d, func(schema *state.Schema) error { return e.applyAll(ctx, schema, drops[table]) })
 		if err != nil {
 			return explainColumns(table, err)

@@ -6,6 +6,7 @@ import (
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/cluster"
+	"github.com/walle-log/walle/pgfront/keycheck"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/pgerror"
@@ -17,8 +18,10 @@ type Session interface {
 	Cluster() *cluster.View
 	// Notice sends a "NOTICE" or a "WARNING", if the client wants it.
 	Notice(severity string, e *pgerror.Error)
-	// Strict returns the setting of that name.
-	Strict() bool
+	// Explain returns an error as the client would get it.
+	Explain(error) *pgerror.Error
+	// Uninterrupted returns a context that only a shutdown ends, for work that must not stop halfway.
+	Uninterrupted(context.Context) (context.Context, context.CancelFunc)
 
 	// User and Database are the names with which the client has connected.
 	User() string
@@ -50,6 +53,8 @@ type Session interface {
 	Codec() *query.Codec
 	// Planner returns a new planner, for the types and expressions of a statement.
 	Planner() *query.Planner
+	// NewKeyCheck waits for the memory of a check. end frees that, and its temporary file.
+	NewKeyCheck(context.Context) (_ *keycheck.Check, end func(), err error)
 	// RoleDefault checks a setting for ALTER ROLE … SET, and returns it as the catalog stores it.
 	RoleDefault(*sql.Set) (string, error)
 	// MayResetDefault returns an error unless the session may remove a parameter from a role.

@@ -34,7 +34,7 @@ func AlterStream(ctx context.Context, s Session, stmt *sql.AlterStream) error {
 	case sql.AddColumns:
 		err = addColumns(ctx, s, name, action.Columns)
 	case sql.AlterColumns:
-		err = alterColumnsAndChecks(ctx, s, stmt, action.Actions)
+		err = redefineColumns(ctx, s, name, action.Actions)
 	case sql.RenameStream:
 		err = renameStream(ctx, s, name, action)
 	case sql.RenameColumn:

@@ -35,26 +35,36 @@ func (e *columnsEdit) addKey(a sql.ColumnAction) error {
 	switch exists := isKey || (name != "" && isOtherRelation(e.session, e.stream, name)); {
 	case !e.schema.Table:
 		return errKeyOfStream("adding UNIQUE or PRIMARY KEY")
+	case isKey && existing.NotValid && !a.IfNotExists:
+		return errRelationExists(name).WithDetail("That key is not valid: its statement is still running, or was interrupted.").
+			WithHint("To finish it, run %s.", validateKeyText(e.stream, existing))
 	case exists && !a.IfNotExists:
 		return errRelationExists(name)
 	case exists:
 		e.notices = append(e.notices, pgerror.Newf(pgerrcode.DuplicateTable, "relation \"%s\" already exists, skipping", name))
-		if isKey && existing.NotValid { // its own statement is still running, or was interrupted
-			e.tightening.awaited = append(e.tightening.awaited, existing.Number)
+		if isKey {
+			return e.validateKey(existing)
 		}
 		return nil
 	}
 	if err := declareKey(e.session, e.stream, e.schema, a.Key); err != nil {
 		return err
 	}
-	if added := e.schema.FurtherKey(len(e.schema.Keys)); !hasTwin(added, e.droppedKeys) && !hasTwin(added, e.schema.FurtherKeys()) {
-		if err := e.tightening.allow(errKeyNeedsEmpty(e.stream)); err != nil {
-			return err
-		}
-		added.NotValid, e.tightening.keys = true, append(e.tightening.keys, added.Number)
+	added := e.schema.FurtherKey(len(e.schema.Keys))
+	allowsNull := func(position int) bool { return !e.schema.Columns[position-1].NotNull }
+	added.NotValid = !hasTwin(added, slices.Concat(e.droppedKeys, e.schema.FurtherKeys())) ||
+		(a.Key.Primary && slices.ContainsFunc(added.Columns, allowsNull))
+	return e.validateKey(added)
+}
+
+// validateKey has the rows tested for a key that is not valid.
+func (e *columnsEdit) validateKey(k state.FurtherKey) error {
+	if !k.NotValid {
+		return nil
 	}
-	for _, position := range e.schema.PrimaryColumns() {
-		if err := e.setNotNull(position-1, true); err != nil {
+	e.wanted.keys = withIndex(e.wanted.keys, k.Number-1)
+	for i := 0; k.Constraint == state.PrimaryKey && i < len(k.Columns); i++ {
+		if err := e.setNotNull(k.Columns[i] - 1); err != nil {
 			return err
 		}
 	}
@@ -68,36 +78,35 @@ func hasTwin(k state.FurtherKey, among []state.FurtherKey) bool {
 	})
 }
 
-func errKeyNeedsEmpty(table string) *pgerror.Error {
-	return pgerror.Unsupported("adding a unique key to a table that has had rows").
-		WithDetail("Table \"%s\" has only the keys that it had before.", table).
-		WithHint("Create another table with the key, fill it with INSERT … SELECT, and move any counter past the rows with setval(). " +
-			sql.HintImport)
-}
-
-// errKeyLost returns a warning if the statement drops a key that cannot be added again, and otherwise nil.
-func (e *columnsEdit) errKeyLost() *pgerror.Error {
-	for _, k := range e.droppedKeys {
-		if !e.tightening.isEmpty && !hasTwin(k, e.schema.FurtherKeys()) {
-			return pgerror.Newf(pgerrcode.Warning, "table \"%s\" loses the unique key \"%s\" for good", e.stream, k.Name).
-				WithDetail("A key cannot be added to a table that has had rows.").
-				WithHint("To replace a key by one on the same columns, add the new one first, or in the same statement.")
-		}
+// changeKey is DROP CONSTRAINT or VALIDATE CONSTRAINT.
+func (e *columnsEdit) changeKey(k state.FurtherKey, a sql.ColumnAction) error {
+	if a.Verb != sql.DropCheck {
+		return e.validateKey(k)
+	}
+	k.Dropped, e.droppedKeys = true, append(e.droppedKeys, k)
+	if !a.Cascade && !k.NotValid {
+		e.lostKeys = append(e.lostKeys, k)
 	}
 	return nil
 }
 
-// changeKey is DROP CONSTRAINT or VALIDATE CONSTRAINT.
-func (e *columnsEdit) changeKey(k state.FurtherKey, verb sql.ColumnVerb) {
-	if verb == sql.DropCheck {
-		k.Dropped, e.droppedKeys = true, append(e.droppedKeys, k)
-	} else if k.NotValid {
-		e.tightening.awaited = append(e.tightening.awaited, k.Number)
+// checkLostKeys refuses to drop a key that could not be added again: see errRowsMissing.
+func (e *columnsEdit) checkLostKeys(ctx context.Context) error {
+	i := slices.IndexFunc(e.lostKeys, func(k state.FurtherKey) bool { return !hasTwin(k, e.schema.FurtherKeys()) })
+	if i < 0 {
+		return nil
 	}
+	d, _ := e.session.Cluster().Catalog.Snapshot().Stream(e.stream)
+	b, err := e.session.Cluster().Engine.Latest(ctx, d.ID, d.Config)
+	if err != nil || (b.First <= 1 && len(d.Lost()) == 0) {
+		return d.Ref().Named(err)
+	}
+	return pgerror.Newf(pgerrcode.DependentObjectsStillExist, "table \"%s\" would lose the unique key \"%s\" for good", e.stream, e.lostKeys[i].Name).
+		WithDetail("A key cannot be added to a table with trimmed or abandoned rows.").
+		WithHint("To drop it anyway, add CASCADE. To replace it by a key on the same columns, add that one first.")
 }
 
-// mustBeInNoKey refuses to drop a column of a further key. PostgreSQL would drop the key too, but here it could never be
-// added again.
+// mustBeInNoKey refuses to drop a column of a further key. PostgreSQL would silently drop the key too.
 func (e *columnsEdit) mustBeInNoKey(column int) error {
 	for _, k := range e.schema.FurtherKeys() {
 		if slices.Contains(k.Columns, column+1) {
@@ -106,6 +115,13 @@ func (e *columnsEdit) mustBeInNoKey(column int) error {
 		}
 	}
 	return nil
+}
+
+func validateKeyText(table string, k state.FurtherKey) string {
+	if k.Constraint == state.NotUnique {
+		return "the statement with IF NOT EXISTS"
+	}
+	return "ALTER TABLE " + quote.Name(table) + " VALIDATE CONSTRAINT " + quote.Name(k.Name)
 }
 
 func dropKeyText(table string, k state.FurtherKey) string {
@@ -124,8 +140,12 @@ func mustBeNoConstraint(d state.Desc, index string) error {
 	return nil
 }
 
-func dropUniqueIndex(ctx context.Context, s Session, d state.Desc, number int) error {
-	drop := sql.ColumnAction{Verb: sql.DropCheck, Key: sql.UniqueKey{Index: true}}
-	drop.Name = d.Schema.FurtherKey(number).Name
-	return redefineColumns(ctx, s, d.Name, []sql.ColumnAction{drop})
+// maybeDropKey returns the action that drops an index of d, if that belongs to a key.
+func maybeDropKey(d state.Desc, index string, cascade bool) (drop sql.ColumnAction, isKey bool) {
+	k, isKey := d.ListedSchema().KeyNamed(index)
+	if isKey {
+		drop = sql.ColumnAction{Verb: sql.DropCheck, Key: sql.UniqueKey{Index: true}, Cascade: cascade}
+		drop.Name = d.Schema.FurtherKey(k.Number).Name
+	}
+	return drop, isKey
 }

@@ -144,9 +144,10 @@ func (c *comparison) missingNotNull(has state.Column) Difference {
 		return diff
 	}
 	name := quote.Name(has.Name)
-	diff.Instead = "Leave out NOT NULL. To refuse nulls, run " + c.alter(c.addCheck("CHECK ("+name+" IS NOT NULL)")) + "."
 	if c.desc.Schema.IsTable() {
-		diff.Instead += " If the table has never had a row, you can run " + c.alter("ALTER COLUMN "+name+" SET NOT NULL") + " instead."
+		diff.Alter = c.alter("ALTER COLUMN " + name + " SET NOT NULL")
+	} else {
+		diff.Instead = "Leave out NOT NULL. To refuse nulls, run " + c.alter(c.addCheck("CHECK ("+name+" IS NOT NULL)")) + "."
 	}
 	return diff
 }

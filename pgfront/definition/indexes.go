@@ -14,7 +14,7 @@ func (d *dump) addIndexes(stream state.Desc) {
 	for parts := range stream.Indexes.Created().Grouped() {
 		texts = append(texts, index.Statement(stream, parts...))
 	}
-	for _, k := range stream.Schema.FurtherKeys() {
+	for _, k := range stream.Schema.ValidKeys() {
 		if k.Constraint == state.NotUnique {
 			texts = append(texts, "CREATE UNIQUE INDEX IF NOT EXISTS "+quote.Name(k.Name)+" ON "+quote.Name(stream.Name)+" "+keyColumnsText(k))
 		}

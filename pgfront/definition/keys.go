@@ -8,9 +8,9 @@ import (
 	"github.com/walle-log/walle/internal/quote"
 )
 
-// constraintsOf returns the further keys that CREATE TABLE can declare.
+// constraintsOf returns the further keys that CREATE TABLE can declare. Like pg_dump, it leaves out those that are not valid.
 func constraintsOf(schema *state.Schema) []state.FurtherKey {
-	return slices.DeleteFunc(schema.FurtherKeys(), func(k state.FurtherKey) bool { return k.Constraint == state.NotUnique })
+	return slices.DeleteFunc(schema.ValidKeys(), func(k state.FurtherKey) bool { return k.Constraint == state.NotUnique })
 }
 
 func keyColumnsText(k state.FurtherKey) string {
@@ -31,7 +31,7 @@ func needsNull(schema *state.Schema, column int) bool {
 	return !schema.Columns[column].NotNull && slices.ContainsFunc(constraintsOf(schema), isOnIt)
 }
 
-// findUnique reports whether the table has a unique key on some stated columns, and whether it has dropped one.
+// findUnique reports whether the table has a valid unique key on some stated columns, and whether it has dropped one.
 func (c *comparison) findUnique(names ...string) (has, dropped bool) {
 	var positions []int
 	for _, name := range names {
@@ -41,7 +41,7 @@ func (c *comparison) findUnique(names ...string) (has, dropped bool) {
 	present := c.desc.Schema
 	has = present.IsUnique() && slices.Equal(positions, []int{present.Key})
 	for _, k := range present.Keys {
-		if slices.Equal(slices.Sorted(slices.Values(k.Columns)), positions) {
+		if !k.NotValid && slices.Equal(slices.Sorted(slices.Values(k.Columns)), positions) {
 			has, dropped = has || !k.Dropped, dropped || k.Dropped
 		}
 	}
@@ -57,7 +57,12 @@ func (c *comparison) compareFurtherKeys() {
 		case dropped:
 			c.note(Kept, "its unique key on "+keyColumnsText(k)+" was dropped", reasonFormerVersion)
 		default:
-			c.note(Impossible, "it lacks a unique key on "+keyColumnsText(k), "If it has never had a row, run "+c.alter("ADD "+constraintText(k))+".")
+			action := "ADD " + constraintText(k)
+			if begun, ok := c.desc.Schema.KeyNamed(k.Name); ok && begun.NotValid && begun.Constraint != state.NotUnique {
+				action = "VALIDATE CONSTRAINT " + quote.Name(k.Name)
+			}
+			c.found = append(c.found, Difference{Verdict: Impossible, Fact: "it lacks a unique key on " + keyColumnsText(k),
+				Reason: "Its rows may have duplicates.", Alter: c.alter(action)})
 		}
 	}
 }

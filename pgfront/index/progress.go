@@ -20,7 +20,10 @@ const askTimeout = 2 * time.Second
 type Report map[state.IndexID]keys.Progress
 
 // Register makes mux answer the calls of other nodes.
-func (r *Registry) Register(mux *rpc.Mux) { mux.Handle(rpc.IndexProgress, rpc.JSON(r.report)) }
+func (r *Registry) Register(mux *rpc.Mux) {
+	mux.Handle(rpc.IndexProgress, rpc.JSON(r.report))
+	mux.Handle(rpc.KeyProgress, rpc.JSON(r.keyProgress))
+}
 
 func (r *Registry) report(_ context.Context, streams []replication.StreamID) Report {
 	report, now := Report{}, r.cfg.Catalog.Snapshot()
@@ -60,10 +63,15 @@ func (r *Registry) Reports(ctx context.Context, streams []state.Desc) map[replic
 
 // ask returns the report of one node, which may be this one.
 func (r *Registry) ask(ctx context.Context, node replication.NodeID, streams []replication.StreamID) (Report, error) {
-	if self, _ := r.cfg.Catalog.Snapshot().Node(r.cfg.Node); node == self.ID {
+	if r.isSelf(node) {
 		return r.report(ctx, streams), nil
 	}
 	ctx, cancel := progress.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	return rpc.CallJSON[Report](ctx, r.cfg.Peers, node, rpc.IndexProgress, streams)
+}
+
+func (r *Registry) isSelf(node replication.NodeID) bool {
+	self, _ := r.cfg.Catalog.Snapshot().Node(r.cfg.Node)
+	return node == self.ID
 }

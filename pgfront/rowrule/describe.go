@@ -35,7 +35,8 @@ func Describe(name string, oid datum.OID, schema *state.Schema) *relation.Desc {
 	}
 	slices.SortFunc(d.Checks, func(a, b relation.Check) int { return cmp.Compare(a.Name, b.Name) }) // the order of PostgreSQL's tests
 	for _, k := range schema.FurtherKeys() {
-		key := relation.FurtherKey{Name: k.Name, Constraint: k.Constraint != state.NotUnique, Primary: k.Constraint == state.PrimaryKey, NotValid: k.NotValid}
+		key := relation.FurtherKey{Name: k.Name, Constraint: k.Constraint != state.NotUnique, Primary: k.Constraint == state.PrimaryKey,
+			NotValid: k.NotValid, Building: k.Building}
 		for _, position := range k.Columns {
 			key.Columns = append(key.Columns, entryColumns+schema.Visible(position-1))
 		}

@@ -26,6 +26,7 @@ type ColumnAction struct {
 	Verb ColumnVerb
 	ColumnDef
 	IfExists bool               // of DropColumn and DropCheck
+	Cascade  bool               // of DropCheck
 	Check    CheckDef           // of AddCheck
 	Key      UniqueKey          // of AddKey. With Index, DropCheck stands for DROP INDEX
 	Using    *pg_query.TypeName // of SetType: the type in USING name::type, or nil
@@ -34,7 +35,7 @@ type ColumnAction struct {
 // Pass returns when an action is carried out: the lowest first.
 func (a ColumnAction) Pass() int { return int(max(a.Verb, DropDefault)) }
 
-// Tightens reports whether an action adds a rule that only an empty table can get.
+// Tightens reports whether an action adds a key or NOT NULL, which the existing rows may violate.
 func (a ColumnAction) Tightens() bool {
 	return a.Verb == AddKey || a.Verb == SetNotNull || (a.Verb == AddColumn && a.NotNull && !IsConstant(a.Default))
 }
@@ -97,7 +98,7 @@ func (p *Parser) columnAction(cmd *pg_query.AlterTableCmd, at int32) (a ColumnAc
 			p.refuseConstraint(cmd.GetDef().GetConstraint())
 		}
 	case pg_query.AlterTableType_AT_DropConstraint:
-		a.Verb, a.IfExists = DropCheck, cmd.GetMissingOk()
+		a.Verb, a.IfExists, a.Cascade = DropCheck, cmd.GetMissingOk(), cmd.GetBehavior() == pg_query.DropBehavior_DROP_CASCADE
 	case pg_query.AlterTableType_AT_ValidateConstraint:
 		a.Verb = ValidateCheck
 	case pg_query.AlterTableType_AT_AddIdentity, pg_query.AlterTableType_AT_SetIdentity, pg_query.AlterTableType_AT_DropIdentity:

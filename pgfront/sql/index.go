@@ -27,6 +27,7 @@ type DropIndex struct {
 	Source
 	Indexes  []Name
 	IfExists bool
+	Cascade  bool
 }
 
 func (*CreateIndex) Tag() string      { return "CREATE INDEX" }
@@ -101,7 +102,7 @@ func hasOwnOrder(param *pg_query.Node) bool {
 }
 
 func dropIndex(src Source, n *pg_query.DropStmt) (Statement, *pgerror.Error) {
-	s := &DropIndex{Source: src, IfExists: n.GetMissingOk()}
+	s := &DropIndex{Source: src, IfExists: n.GetMissingOk(), Cascade: n.GetBehavior() == pg_query.DropBehavior_DROP_CASCADE}
 	for _, object := range n.GetObjects() {
 		var parts [3]string
 		items := object.GetList().GetItems()

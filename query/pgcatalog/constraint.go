@@ -273,7 +273,8 @@ func listIndexes(cat Catalog) []record {
 		list = append(list, k.withExpressions(record{
 			"indexrelid": oidValue(k.oid(indexBit)), "indrelid": oidValue(k.Stream.OID), "indnatts": count, "indnkeyatts": count,
 			"indisunique": datum.Bool(k.Unique), "indisprimary": datum.Bool(k.Primary),
-			"indimmediate": yes, "indisvalid": datum.Bool(k.Further == nil || !k.Further.NotValid), "indisready": yes, "indislive": yes,
+			"indimmediate": yes, "indislive": yes,
+			"indisvalid": datum.Bool(k.Further == nil || !k.Further.NotValid), "indisready": datum.Bool(k.Further == nil || !k.Further.Building),
 			"indisreplident": datum.Bool(k.Unique && k.Columns[0] == k.Stream.EntryID && hasOtherPrimaryKey(k.Stream)),
 			"indkey":         datum.VectorValue(datum.Int2OID, attnums(k.Stream, k.Columns)), "indcollation": datum.VectorValue(datum.OIDOID, collations),
 			"indclass": datum.VectorValue(datum.OIDOID, classes), "indoption": datum.VectorValue(datum.Int2OID, options),

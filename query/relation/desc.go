@@ -72,7 +72,8 @@ type FurtherKey struct {
 	Columns    []int
 	Constraint bool // false for CREATE UNIQUE INDEX
 	Primary    bool
-	NotValid   bool
+	NotValid   bool // rows may violate it
+	Building   bool // even new ones
 }
 
 // PrimaryColumns returns the columns of the declared PRIMARY KEY, or nil.

@@ -39,7 +39,7 @@ func (s *sharing) wantTaken(r sequencer.Result) {
 	}
 }
 
-// A running sequencer must apply a new key, and must refuse what was made without a rule, or for a dropped key.
+// A running sequencer must apply a new key, and must refuse what violates a rule that it was made without, or names a dropped key.
 func TestFurtherKeyComesAndGoes(t *testing.T) {
 	withShared(t, 2*time.Millisecond, func(s *sharing) {
 		wantOutdated := func(req sequencer.Request) {
@@ -48,11 +48,13 @@ func TestFurtherKeyComesAndGoes(t *testing.T) {
 				s.Fatalf("the answer is %+v, want outdated columns", r)
 			}
 		}
-		before := s.next(1)
+		before, harmless := s.next(0), s.next(1)
 		before.Planned = sequencer.PlannedAt(time.Now(), s.desc.Schema)
+		harmless.Planned = before.Planned
 		s.addKey(1 + payloadColumn)
 		s.wantTaken(s.append(3, s.next(0)))
 		wantOutdated(before)
+		s.must(s.append(3, harmless))
 
 		s.alterTable(func(schema *state.Schema) { schema.Keys[0].Dropped = true })
 		s.must(s.append(3, s.next(0)))
@@ -63,6 +65,47 @@ func TestFurtherKeyComesAndGoes(t *testing.T) {
 			schema.Columns = append(schema.Columns, state.Column{Name: "needed", Tag: 1, NotNull: true})
 		})
 		wantOutdated(withNull)
+	})
+}
+
+// A key must refuse nothing while it is Building, and afterwards must know the rows of that time, also after a failover.
+func TestKeyIsBuiltFirst(t *testing.T) {
+	for _, failsOver := range []bool{false, true} {
+		withDoubt(t, func(s doubting) {
+			s.alterTable(func(schema *state.Schema) {
+				schema.Keys = []state.UniqueKey{{Name: "late", Columns: []int{1 + payloadColumn}, NotValid: true, Building: true}}
+			})
+			s.must(s.append(3, s.rows(sequencer.Fail, s.row(1, 0, 77), s.row(1, 0, 77))))
+			s.alterTable(func(schema *state.Schema) { schema.Keys[0].Building = false })
+			if failsOver {
+				s.failOver()
+			}
+			s.wantTaken(s.append(3, s.rows(sequencer.Fail, s.row(1, 0, 77))))
+		})
+	}
+}
+
+// A check that stands for NOT NULL must stop the nulls of a writer that has not heard of it, and none of its other rows.
+func TestNotNullCheck(t *testing.T) {
+	withShared(t, 2*time.Millisecond, func(s *sharing) {
+		planned := sequencer.PlannedAt(time.Now(), s.desc.Schema)
+		for _, c := range []struct {
+			column  int
+			refused bool
+		}{{payloadColumn, false}, {len(s.desc.Schema.Columns), true}} {
+			req := s.next(1)
+			req.Planned = planned
+			s.alterTable(func(schema *state.Schema) {
+				if c.refused {
+					schema.Columns = append(schema.Columns, state.Column{Name: "needed", Tag: 1})
+				}
+				schema.Checks = append(schema.Checks,
+					state.Check{Name: schema.Columns[c.column].Name, Condition: state.NotNullCondition(c.column), NotValid: true, Fenced: true})
+			})
+			if err := s.append(3, req).Err; (err != nil) != c.refused || (c.refused && engine.KindOf(err) != engine.KindMoving) {
+				s.Errorf("with a check of column %d, the row gets %v", c.column, err)
+			}
+		}
 	})
 }
 

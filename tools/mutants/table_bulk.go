@@ -10,7 +10,7 @@ func bulkMutants() []mutant {
 		{name: "bulk: COPY does not compare its keys with the stream", dir: "pgfront", file: "copy_keys.go", rests: atomic, test: failed,
 			old: "if last != 0 {", new: "if last != 0 && false {"},
 		{name: "bulk: a cancellation stops a COPY that has begun to append", dir: "pgfront", file: "copy_groups.go", rests: atomic, test: begun,
-			old: "context.WithoutCancel(ctx)", new: "ctx"},
+			old: "s.unlimited.uninterrupted(ctx)", new: "context.WithCancel(ctx)"},
 		{name: "bulk: a long COPY lets its lease expire", dir: "pgfront", file: "copy_in.go", rests: "a COPY keeps its claim",
 			test: test{"pgfront", "^TestLongCopyKeepsClaim$"}, old: "return renewClaim(ctx, in.session, in.group.claim)", new: "return nil"},
 		{name: "bulk: a row with an unknown key is loaded as a document", dir: "cmd/walle/load/table", file: "fields.go",

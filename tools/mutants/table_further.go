@@ -4,6 +4,7 @@ package main
 func furtherMutants() []mutant {
 	const unique = "keys are unique"
 	changes, rivals := inSim("TestFurtherKeyComesAndGoes"), inSim("TestRivalWaits")
+	late := inSim("TestKeyIsBuiltFirst")
 	return []mutant{
 		{name: "a further key is forgotten with the cache", file: "lookup.go", rests: unique,
 			old: "version: max(p.given, 1)", new: "version: p.given"},
@@ -14,7 +15,13 @@ func furtherMutants() []mutant {
 		{name: "a new further key waits for the next claim", file: "sequencer.go", rests: unique, test: changes,
 			old: "!haveSameKeys(loaded, q.columns)", new: "!haveSameKeys(loaded, loaded)"},
 		{name: "a row misses a new further key", file: "columns.go", rests: "S10", test: changes,
-			old: "k.Since > p.after && !k.Dropped", new: "false"},
+			old: "FurtherKey(conflict.Further).Since > p.after", new: "FurtherKey(conflict.Further).Since < 0"},
+		{name: "a key is enforced before it is built", file: "key.go", rests: "a conflict has a reason", test: late,
+			old: "return f.Building", new: "return false"},
+		{name: "a built key waits for the next claim", file: "key.go", rests: unique, test: late,
+			old: "enforcedOf(a), enforcedOf(b)", new: "keys.FurtherOf(a), keys.FurtherOf(b)"},
+		{name: "a null passes the check that stands for NOT NULL", file: "columns.go", rests: "S10", test: inSim("TestNotNullCheck"),
+			old: "isNotNull && !c.Dropped &&", new: "isNotNull && false &&"},
 		{name: "a dropped further key stays a target", file: "columns.go", rests: "S10", test: changes,
 			old: " || columns.FurtherKey(n).Dropped", new: ""},
 		{name: "a row misses a new NOT NULL", file: "columns.go", rests: "S10", test: changes,

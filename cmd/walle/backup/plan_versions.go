@@ -15,7 +15,7 @@ import (
 
 // A key of a shared stream starts again at version 1 once all its entries are trimmed. A trim has no time, so a job may
 // have entries from both sides of it. But the new version 1 proves that the key's earlier entries were gone by then.
-// Each value of a further key counts as a version 1.
+// Each value of a further key counts as a version 1, unless that key is not valid, and may have duplicates.
 
 var errEnough = errors.New("the other entries are not needed")
 
@@ -60,7 +60,11 @@ func (j *job) firstVersions(ctx context.Context) (map[state.KeyValue]replication
 	return begun, j.folder.read(ctx, from, j.Last, func(e *replication.Entry) error {
 		version, _ := row.Field(e.Data, versionField)
 		for _, key := range j.Schema.KeyValues(e.Data) {
-			if key.Further != 0 || (len(version) == 8 && binary.BigEndian.Uint64(version) == 1) {
+			isFirst := len(version) == 8 && binary.BigEndian.Uint64(version) == 1
+			if key.Further != 0 {
+				isFirst = !j.Schema.FurtherKey(key.Further).NotValid
+			}
+			if isFirst {
 				begun[key] = e.ID
 			}
 		}

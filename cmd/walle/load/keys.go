@@ -20,7 +20,7 @@ type uniqueKey struct {
 
 func readKeys(ctx context.Context, conn *pgx.Conn, stream string) ([]uniqueKey, error) {
 	rows, _ := conn.Query(ctx, `SELECT relname, string_to_array(indkey::text, ' ')::int2[]
-		FROM pg_index JOIN pg_class ON pg_class.oid = indexrelid WHERE indrelid = to_regclass($1) AND indisunique ORDER BY 1`,
+		FROM pg_index JOIN pg_class ON pg_class.oid = indexrelid WHERE indrelid = to_regclass($1) AND indisunique AND indisvalid ORDER BY 1`,
 		pgx.Identifier{"public", stream}.Sanitize())
 	return pgx.CollectRows(rows, pgx.RowToStructByPos[uniqueKey])
 }

@@ -1,0 +1,159 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/turn"
+	"github.com/walle-log/walle/pgfront/keycheck"
+	"github.com/walle-log/walle/pgfront/rowrule"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/rowcodec"
+	"github.com/walle-log/walle/replication"
+)
+
+// rowTest tests the rows of a shared stream against some rules, in bounded memory. Each run continues the one before.
+type rowTest struct {
+	session Session
+	wanted  rules
+
+	last  replication.EntryID // of the runs so far
+	bytes int                 // of their entries
+
+	keys    *keycheck.Check // nil until a row has a key
+	endKeys func()
+}
+
+func (t *rowTest) close() {
+	if t.keys != nil {
+		t.endKeys()
+	}
+}
+
+// run tests the entries that d has gained. The schema of d must have the rules.
+func (t *rowTest) run(ctx context.Context, d state.Desc) error {
+	var notNull []int
+	var checks []state.Check
+	for _, i := range t.wanted.checks {
+		if column, ok := maybeNotNullOf(d.Schema.Checks[i]); ok {
+			notNull = append(notNull, column)
+		} else {
+			checks = append(checks, d.Schema.Checks[i])
+		}
+	}
+	testChecks, err := planChecks(t.session, d, checks)
+	if err != nil {
+		return err
+	}
+	needsAll := len(t.wanted.keys)+len(notNull) > 0
+	var steps turn.Counter
+	var scratch [256]byte
+	last, err := t.session.Cluster().Sequencer.Scan(ctx, d, t.last, func(e *replication.Entry) error {
+		steps.Tick(ctx)
+		if needsAll && e.ID != t.last+1 {
+			return errRowsMissing(d.Name)
+		}
+		t.last, t.bytes = e.ID, t.bytes+e.Size()
+		for _, i := range notNull {
+			if d.Schema.IsNull(e.Data, i) {
+				return errHasNulls(d, i, e.ID)
+			}
+		}
+		if err := t.noteKeys(ctx, d, e, scratch[:]); err != nil {
+			return err
+		}
+		return testChecks(ctx, e)
+	})
+	switch {
+	case err != nil:
+		return err
+	case needsAll && last > t.last:
+		return errRowsMissing(d.Name)
+	}
+	t.last = max(t.last, last)
+	return t.findDuplicate(ctx, d)
+}
+
+func (t *rowTest) noteKeys(ctx context.Context, d state.Desc, e *replication.Entry, scratch []byte) (err error) {
+	for _, i := range t.wanted.keys {
+		k := d.Schema.FurtherKey(i + 1)
+		value := k.Value(e.Data, scratch)
+		if value == nil {
+			continue
+		}
+		if len(value) > state.KeyMax {
+			return pgerror.Newf(pgerrcode.ProgramLimitExceeded, "could not create unique index \"%s\"", k.Name).
+				WithDetail("The key of the row with entry_id %d has %d bytes, and the limit is %d.", e.ID, len(value), state.KeyMax).
+				WithHint("Choose columns with shorter values.")
+		}
+		if t.keys == nil {
+			if t.keys, t.endKeys, err = t.session.NewKeyCheck(ctx); err != nil {
+				return err
+			}
+		}
+		if err := t.keys.Add(state.KeyValue{Further: k.Number, Value: string(value)}, int64(e.ID), 1, 0); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// findDuplicate returns the error for the first row that repeats a key.
+func (t *rowTest) findDuplicate(ctx context.Context, d state.Desc) error {
+	if t.keys == nil {
+		return nil
+	}
+	conflict, err := t.keys.First(ctx)
+	if conflict == nil {
+		return err
+	}
+	k, id := d.Schema.FurtherKey(conflict.Further), replication.EntryID(conflict.Row)
+	what := "A key"
+	_, _ = t.session.Cluster().Sequencer.Scan(ctx, d, id-1, func(e *replication.Entry) error { // only for the message
+		if e.ID == id {
+			what = rowcodec.DescribeKey(k, k.Value(e.Data, nil))
+		}
+		return errEnough
+	})
+	told := pgerror.Newf(pgerrcode.UniqueViolation, "could not create unique index \"%s\"", k.Name).WithDetail("%s is duplicated.", what).
+		WithHint("Rows cannot be deleted. Add a column to the key, or copy the distinct rows into another table that has it.")
+	told.Schema, told.Table, told.Constraint = "public", d.Name, k.Name
+	return told
+}
+
+var errEnough = errors.New("the other entries are not needed")
+
+// planChecks returns the test of an entry against some checks of d.
+func planChecks(s Session, d state.Desc, checks []state.Check) (func(context.Context, *replication.Entry) error, error) {
+	if checks == nil {
+		return func(context.Context, *replication.Entry) error { return nil }, nil
+	}
+	schema := *d.Schema
+	schema.Checks = checks
+	planned, err := rowrule.Plan(s.Planner, nil, rowrule.Describe(d.Name, 0, &schema))
+	decoder, row := rowcodec.NewDecoder(&schema, nil), make([]query.Value, schema.Visible(len(schema.Columns)))
+	return func(ctx context.Context, e *replication.Entry) error {
+		if err := decoder.Decode(e.Data, row); err != nil {
+			return err
+		}
+		err := planned.Check(ctx, s.Codec(), row)
+		if told, ok := errors.AsType[*pgerror.Error](err); ok && told.Code == pgerrcode.CheckViolation {
+			told.Message = fmt.Sprintf("check constraint \"%s\" of relation \"%s\" is violated by some row", told.Constraint, d.Name)
+			return told.WithDetail("The row has entry_id %d.", e.ID).WithHint("With NOT VALID, a check applies only to new rows.")
+		}
+		return err
+	}, err
+}
+
+// errRowsMissing refuses a rule that the rows of a restored table could violate. A restore marks a check as NOT VALID
+// instead, which has no counterpart for a key or NOT NULL.
+func errRowsMissing(table string) error {
+	return pgerror.Unsupported("adding a unique key or NOT NULL to a table with trimmed or abandoned rows").
+		WithDetail("Table \"%s\" has rows that cannot be tested, and a restore can bring them back.", table).
+		WithHint("Create another table with the constraint, fill it with INSERT … SELECT, and move any counter past the rows with setval().")
+}

@@ -1,0 +1,67 @@
+package index
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/progress"
+	"github.com/walle-log/walle/internal/rpc"
+	"github.com/walle-log/walle/keys"
+	"github.com/walle-log/walle/keys/segment"
+	"github.com/walle-log/walle/replication"
+)
+
+const (
+	keyPoll = 50 * time.Millisecond
+	// keyPatience is how long a member may make no progress. It allows for the merge of large segments.
+	keyPatience = time.Minute
+)
+
+// keyQuestion is a request of rpc.KeyProgress.
+type keyQuestion struct {
+	Stream replication.StreamID
+	Index  segment.Fingerprint
+}
+
+func (r *Registry) keyProgress(_ context.Context, q keyQuestion) keys.Progress {
+	return r.cfg.Keys.Progress(q.Stream, q.Index)
+}
+
+// AwaitKeys waits until the members of d have indexed its Building keys, at least up to an entry. An index only saves
+// time, so it passes over a member that does not answer, or cannot go on.
+func (r *Registry) AwaitKeys(ctx context.Context, d state.Desc, through replication.EntryID) {
+	var waiting sync.WaitGroup
+	for _, member := range d.Config.Nodes() {
+		for _, k := range keys.FurtherOf(d.Schema) {
+			if k.Building {
+				waiting.Go(func() { r.awaitKey(ctx, member, keyQuestion{d.ID, k.Fingerprint}, through) })
+			}
+		}
+	}
+	waiting.Wait()
+}
+
+func (r *Registry) awaitKey(ctx context.Context, member replication.NodeID, q keyQuestion, through replication.EntryID) {
+	var indexed replication.EntryID
+	for advanced := time.Now(); ctx.Err() == nil && time.Since(advanced) < keyPatience; backoff.Sleep(ctx, keyPoll) {
+		p, err := r.askKey(ctx, member, q)
+		if err != nil || p.Obstacle != "" || !p.Behind || p.Indexed >= through {
+			return
+		}
+		if p.Indexed > indexed {
+			indexed, advanced = p.Indexed, time.Now()
+		}
+	}
+}
+
+func (r *Registry) askKey(ctx context.Context, node replication.NodeID, q keyQuestion) (keys.Progress, error) {
+	if r.isSelf(node) {
+		return r.keyProgress(ctx, q), nil
+	}
+	ctx, cancel := progress.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	return rpc.CallJSON[keys.Progress](ctx, r.cfg.Peers, node, rpc.KeyProgress, q)
+}

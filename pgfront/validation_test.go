@@ -1,0 +1,157 @@
+package pgfront_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine/enginetest"
+)
+
+// lateTable makes a table t that is large enough for a new key to be Building. Its column n has the numbers 1 to 300.
+func lateTable(t *testing.T, conn *pgx.Conn) {
+	exec(t, conn, "DROP TABLE IF EXISTS t", "CREATE TABLE t (n int, padding text)",
+		"INSERT INTO t SELECT generate_series(1, 300), repeat('.', 1000)")
+}
+
+// lateRules lists the keys, checks and NOT NULL columns of t.
+const lateRules = `SELECT coalesce(string_agg(rule, ' ' ORDER BY rule), '') FROM (
+	SELECT indexrelid::regclass || CASE WHEN indisvalid THEN '' WHEN indisready THEN ':invalid' ELSE ':building' END
+		FROM pg_index WHERE indrelid = 't'::regclass AND indkey::text <> '' AND indkey[0] > 0
+	UNION ALL SELECT conname::text FROM pg_constraint WHERE conrelid = 't'::regclass AND contype = 'c'
+	UNION ALL SELECT attname || ':not-null' FROM pg_attribute WHERE attrelid = 't'::regclass AND attnum > 0 AND attnotnull) r (rule)`
+
+// outcomeOf starts a statement, whose SQLSTATE arrives later; "" for a success.
+func outcomeOf(conn *pgx.Conn, text string) <-chan string {
+	outcome := make(chan string, 1)
+	go func() {
+		_, err := conn.Exec(context.Background(), text)
+		if told, ok := errors.AsType[*pgconn.PgError](err); ok {
+			outcome <- told.Code
+		} else if err != nil {
+			outcome <- err.Error()
+		}
+		close(outcome)
+	}()
+	return outcome
+}
+
+// Whenever a violating row arrives, either that row or the new rule must fail, and leave nothing. Other rows never fail.
+func TestRuleRacesWithRow(t *testing.T) {
+	for _, c := range []struct{ name, action, row, rules, code string }{
+		{"key", "ADD UNIQUE (n)", "7", "t_n_key", "23505"},
+		{"not null", "ALTER n SET NOT NULL", "NULL", "n:not-null", "23502"},
+		{"primary key", "ADD PRIMARY KEY (n)", "NULL", "n:not-null t_pkey", "23502"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			enginetest.Run(t, func(t *testing.T) {
+				s := serve(t, 3)
+				admin, rival, writer := s.connect(0), s.connect(1), s.connect(2)
+				s.nodes.Separate(roundTrip)
+				for delay, isAdded := time.Duration(0), false; !isAdded; delay += roundTrip / 2 {
+					lateTable(t, admin)
+					altered := outcomeOf(admin, "ALTER TABLE t "+c.action)
+					<-time.After(delay)
+					inserted := outcomeOf(rival, "INSERT INTO t VALUES ("+c.row+")")
+					exec(t, writer, "INSERT INTO t VALUES (301)")
+					switch alter, insert := <-altered, <-inserted; {
+					case alter == c.code && insert == "":
+						eventually(t, admin, "", lateRules)
+					case alter == "" && insert != "":
+						isAdded = true
+						eventually(t, admin, c.rules, lateRules)
+						eventually(t, admin, "301 301", "SELECT count(*) || ' ' || count(DISTINCT n) FROM t")
+					default:
+						t.Fatalf("after %v, ALTER gets %q, and INSERT %q", delay, alter, insert)
+					}
+				}
+			})
+		})
+	}
+}
+
+// A statement that times out must leave nothing, or else go on to its end.
+func TestCancelledValidation(t *testing.T) {
+	for _, c := range []struct{ name, actions, rules string }{
+		{"only rules", "ADD PRIMARY KEY (n), ADD CHECK (n > 0)", "n:not-null t_n_check t_pkey"},
+		{"a column too", "ADD UNIQUE (n), ADD m int NOT NULL DEFAULT 1", "m:not-null t_n_key"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			enginetest.Run(t, func(t *testing.T) {
+				s := serve(t, 3)
+				admin, observer := s.connect(0), s.connect(0)
+				lateTable(t, admin)
+				s.nodes.Separate(roundTrip)
+				for timeout := 30; ; timeout += 60 {
+					exec(t, admin, fmt.Sprint("SET statement_timeout = ", timeout))
+					code := <-outcomeOf(admin, "ALTER TABLE t "+c.actions)
+					if code == "" {
+						break
+					}
+					if code != "57014" {
+						t.Fatalf("with a timeout of %d ms, ALTER gets %s", timeout, code)
+					}
+					eventually(t, observer, "", lateRules)
+				}
+				eventually(t, observer, c.rules, lateRules)
+			})
+		})
+	}
+}
+
+// If a racing row refutes a statement that has changed more than its rules, the error must not promise that nothing stays.
+func TestValidationFailsHalfway(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 3)
+		admin, rival := s.connect(0), s.connect(0)
+		lateTable(t, admin)
+		s.nodes.Separate(roundTrip)
+		altered := outcomeOf(admin, "ALTER TABLE t ADD UNIQUE (n), ADD m int NOT NULL DEFAULT 1")
+		eventually(t, rival, "m:not-null t_n_key:building", lateRules)
+		exec(t, rival, "INSERT INTO t VALUES (7)")
+		if code := <-altered; code != "08007" {
+			t.Errorf("ALTER gets %q", code)
+		}
+		eventually(t, rival, "m:not-null", lateRules)
+	})
+}
+
+// The rules of a statement whose node has crashed must not pass for valid, and another statement must be able to finish them.
+func TestInterruptedValidation(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 1)
+		conn := s.connect(0)
+		lateTable(t, conn)
+		_, err := s.catalogs[0].Statements.RedefineColumns(t.Context(), "t", nil, func(schema *state.Schema) error {
+			schema.Keys = []state.UniqueKey{{Name: "t_pkey", Columns: []int{1}, Constraint: state.PrimaryKey, NotValid: true, Building: true}}
+			schema.Checks = []state.Check{{Name: "walle_not_null_1", Condition: state.NotNullCondition(0), NotValid: true, Fenced: true}}
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, conn, "t_pkey:building walle_not_null_1", lateRules)
+		for text, code := range map[string]string{
+			"INSERT INTO t VALUES (7) ON CONFLICT (n) DO NOTHING":   "42P10",
+			"ALTER TABLE t ADD CONSTRAINT t_pkey PRIMARY KEY (n)":   "42P07",
+			"CREATE OR ALTER TABLE t (n int, m int, UNIQUE (n, m))": "0A000",
+			"INSERT INTO t VALUES (301) ON CONFLICT DO NOTHING":     "",
+			"BEGIN; INSERT INTO t VALUES (302), (303); COMMIT":      "",
+		} {
+			if got := <-outcomeOf(conn, text); got != code {
+				t.Errorf("%s gets %q, want %q", text, got, code)
+			}
+		}
+		exec(t, conn, "ALTER TABLE t VALIDATE CONSTRAINT t_pkey")
+		eventually(t, conn, "n:not-null t_pkey", lateRules)
+		if code := <-outcomeOf(conn, "INSERT INTO t VALUES (303)"); code != "23505" {
+			t.Errorf("a duplicate gets %q", code)
+		}
+	})
+}

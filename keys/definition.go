@@ -18,6 +18,8 @@ type Definition struct {
 	Summarized  int // as in segment.Segment
 	// NewEvaluator returns an evaluator for one goroutine. It is not used again once ctx has ended.
 	NewEvaluator func(ctx context.Context) Evaluator
+	// Plain says that an evaluation only decodes columns, so that a look-up may do it for the newest entries.
+	Plain bool
 	// InTurns returns the context in which a part of the index is built, and a function to call afterwards. With nil,
 	// building takes no turns.
 	InTurns func(context.Context) (_ context.Context, done func())
@@ -54,7 +56,7 @@ func keyDefinition(column int) Definition {
 	hash := func(e *replication.Entry, v *segment.Value) {
 		v.Hash, v.HasHash = segment.HashOf(keyOf(e, column)), true
 	}
-	return Definition{column: column, NewEvaluator: func(context.Context) Evaluator { return hash }}
+	return Definition{column: column, Plain: true, NewEvaluator: func(context.Context) Evaluator { return hash }}
 }
 
 // keyOf returns the stored bytes of an entry's key; nil if the entry is no row with a key, which no writer appends.

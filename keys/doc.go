@@ -2,11 +2,12 @@
 //
 // Each member follows the committed entries of its replica into an index: a chain of immutable files (package
 // segment), apart from the store. The index only saves time. A look-up takes candidates from it as far as it goes,
-// reads them as any entry is read, compares their keys, and scans the rest:
+// reads them as any entry is read, and compares their keys. Look-ups keep the values of the newest entries in memory,
+// and scan those entries only if that fails:
 //
 //	entries    first ........................................................ commit
 //	segments   |-------------------------|----------|---|--|
-//	look-up    <-------------- candidates ----------------> <---- scan ---->
+//	look-up    <-------------- candidates ----------------> <--- newest --->
 //
 // Two checks make sure that the index hides no entry:
 //
@@ -25,6 +26,7 @@
 //	evicted.go  segments of entries that are only in the archive; copy.go takes them from another member
 //	further.go  the further keys of a table
 //	search.go   candidates
+//	newest.go   the values of entries that wait for their segment
 //	scanner.go  a look-up; estimate.go tells the planner how many candidates it would have
 //	follow.go   its new entries, which package fanout finds for all followers at once
 //	archived.go its archived candidates

@@ -61,7 +61,8 @@ func (f *fixture) wantCandidates(x *Index, filter Filter, want ...span) {
 	}
 }
 
-// TestFilters: the candidates are the matches, the failed entry and those that are not indexed yet, on any node.
+// TestFilters: the candidates are the matches, the failed entry and those that are not indexed yet, on any node. A look-up
+// evaluates the keys of those itself.
 func TestFilters(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		dir := t.TempDir()
@@ -82,13 +83,13 @@ func TestFilters(t *testing.T) {
 			f.wantCandidates(x, tens(30), failed, span{300, 309}, unindexed)
 			f.wantCandidates(x, tens(50), failed, span{500, 1003})
 			f.wantCandidates(x, between(201, 610), failed, span{200, 611}, unindexed)
-			f.wantCandidates(x, Filter{Kind: All, Parts: []Filter{between(201, 610), key}}, span{406, 406}, unindexed)
+			f.wantCandidates(x, Filter{Kind: All, Parts: []Filter{between(201, 610), key}}, span{406, 406})
 			f.wantCandidates(x, Filter{Kind: Any, Parts: []Filter{key, {Kind: Entries, From: 700, To: 900}}},
-				span{6, 6}, span{406, 406}, span{700, 900}, unindexed)
+				span{6, 6}, span{406, 406}, span{700, 900})
 			f.wantCandidates(x, Filter{Kind: Equal, Index: testIndex + 1}, span{1, 1003})
 		}
 		for _, parts := range [][]Filter{{tens(50), key}, {key, tens(50)}} {
-			f.wantCandidates(f.index, AllOf(parts...), span{806, 806}, unindexed)
+			f.wantCandidates(f.index, AllOf(parts...), span{806, 806})
 			s := f.index.newScanner(Request{ReadRequest: engine.ReadRequest{Stream: testStream}}, span{1, 1003})
 			if got := s.rarestFirst(f.Context(), AllOf(parts...)); got.Parts[0].Index != segment.Key {
 				t.Errorf("the search begins with the common value: %+v", got)

@@ -24,7 +24,7 @@ func FurtherOf(schema *state.Schema) (list []*Further) {
 }
 
 func (f *Further) definition() Definition {
-	return Definition{Fingerprint: f.Fingerprint, NewEvaluator: func(context.Context) Evaluator {
+	return Definition{Fingerprint: f.Fingerprint, Plain: true, NewEvaluator: func(context.Context) Evaluator {
 		var value []byte
 		return func(e *replication.Entry, v *segment.Value) {
 			value = f.Value(e.Data, value)

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
@@ -15,7 +16,7 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// Config configures an index. All but Logger, Batch and CacheBytes are required.
+// Config configures an index. All but Logger and the sizes are required.
 type Config struct {
 	Self    replication.NodeID
 	Engine  *engine.Engine
@@ -27,6 +28,8 @@ type Config struct {
 	Batch int
 	// CacheBytes is the memory for blocks of the segments; 0 keeps none.
 	CacheBytes int
+	// NewestBytes is the memory for the values of entries that wait for their segment; 0 is 1 MiB.
+	NewestBytes int
 }
 
 // Index is all indexes of all streams on one node. Any goroutine may call it.
@@ -40,8 +43,9 @@ type Index struct {
 	keys, others *builder
 	defined      sync.Once // starts others
 
-	blocks    segment.Blocks
-	followers fanout.Hub
+	blocks      segment.Blocks
+	followers   fanout.Hub
+	newestBytes atomic.Int64 // that the windows of all indexes have reserved
 
 	mu      sync.Mutex                         // guards imports, and the maps of the builders
 	imports map[replication.StreamID][]*stream // see Import
@@ -57,7 +61,7 @@ func Open(cfg Config, c *catalog.Catalog) *Index {
 }
 
 func newIndex(cfg Config) *Index {
-	cfg.Batch = cmp.Or(cfg.Batch, 1024)
+	cfg.Batch, cfg.NewestBytes = cmp.Or(cfg.Batch, 1024), cmp.Or(cfg.NewestBytes, 1<<20)
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	x := &Index{cfg: cfg, imports: make(map[replication.StreamID][]*stream)}
 	x.closing, x.stop = context.WithCancel(context.Background())

@@ -186,7 +186,7 @@ func TestLifeOfAnIndex(t *testing.T) {
 }
 
 // TestReadersPayForSegment: a few new entries are indexed before their delay ends, but only once look-ups have scanned
-// as many as a segment costs.
+// as many as a segment costs. Only those of many keys scan them.
 func TestReadersPayForSegment(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		const batch, few = 64, 16
@@ -197,11 +197,50 @@ func TestReadersPayForSegment(t *testing.T) {
 			f.append(few, 7)
 			for range segmentCost * batch / few {
 				f.wantIndexed(indexed)
-				f.lookUp(f.index, engine.ReadRequest{}, 3)
+				f.lookUp(f.index, engine.ReadRequest{}, 0, 1, 2, 3, 4, 5, 6, 7, 8)
 				f.index.keys.round()
 			}
 			f.wantIndexed(indexed + few)
 			f.check(f.index, 1, 3)
+		}
+	})
+}
+
+// TestNewestAreReadOnce: look-ups evaluate an entry that waits for its segment only once, until they forget its value.
+func TestNewestAreReadOnce(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		const batch, few = 1024, 5
+		f := newFixture(t, 1, t.TempDir())
+		f.open(t.TempDir(), batch)
+		f.append(batch, 7)
+		counted, evaluated := keyDefinition(0), 0
+		hash := counted.NewEvaluator(t.Context())
+		counted.NewEvaluator = func(context.Context) Evaluator {
+			return func(e *replication.Entry, v *segment.Value) { evaluated++; hash(e, v) }
+		}
+		f.index.stream(testStream, segment.Key).plain.Store(&counted)
+		check := func(want int) {
+			t.Helper()
+			for key := range 8 {
+				f.check(f.index, 1, key)
+			}
+			if evaluated != want {
+				t.Fatalf("%d entries were evaluated, want %d", evaluated, want)
+			}
+		}
+		for i := 1; i <= 3; i++ {
+			f.append(few, 7)
+			check(i * few)
+		}
+		time.Sleep(2 * newestLifetime)
+		check(6 * few)
+		f.wantIndexed(batch)
+
+		time.Sleep(2 * newestLifetime)
+		f.index.cfg.NewestBytes = windowOverhead // without room, look-ups scan
+		check(6 * few)
+		if kept := f.index.newestBytes.Load(); kept != 0 {
+			t.Errorf("%d bytes are still reserved", kept)
 		}
 	})
 }

@@ -73,6 +73,11 @@ func (r Range) Intersect(o Range) Range {
 	return r
 }
 
+// Has reports whether a value may lie in the range.
+func (r *Range) Has(v *Value) bool {
+	return (v.Null && r.Null) || (v.HasRank && !v.Rank.below(&r.Low) && !r.High.below(&v.Rank))
+}
+
 type summary struct {
 	values intervals
 	null   bool

@@ -150,7 +150,7 @@ func (r *Registry) Definitions(d state.Desc) (list []keys.Definition) {
 		if x.Invalid != nil {
 			continue
 		}
-		definition := keys.Definition{Fingerprint: segment.Fingerprint(x.Fingerprint)}
+		definition := keys.Definition{Fingerprint: segment.Fingerprint(x.Fingerprint), Plain: x.Column >= 0 && x.Where == ""}
 		definition.InTurns = func(ctx context.Context) (context.Context, func()) { return r.inTurnsOfOwner(ctx, d.ID) }
 		if x.Ranks {
 			definition.Summarized = summarized

@@ -46,7 +46,7 @@ type Shares struct {
 	Statements int // the cache of parsed texts
 	Versions   int // the sequencers' cache
 	Deciding   int // the keys of the large appends that the sequencers decide at the same time
-	KeyBlocks  int // the cache of the index of keys
+	KeyBlocks  int // the cache of the index of keys; the values of its newest entries get half as much again
 	Packs      int // the cache of look-ups
 	Archiving  int // objects that are being written
 }

@@ -1,0 +1,202 @@
+package keys
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+	"unsafe"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/idle"
+	"github.com/walle-log/walle/keys/segment"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
+)
+
+const (
+	// newestBatches is how far an index may lag before look-ups scan again.
+	newestBatches = 4
+	// newestLifetime is how long the values stay in memory. The next look-up reads those of unindexed entries again.
+	newestLifetime = 10 * time.Second
+	// windowOverhead is about the memory of a window and its timer, without its values.
+	windowOverhead = 512
+	// noHash differs from every hash, whose low bits are zero.
+	noHash segment.Hash = 1
+)
+
+// newest keeps the values of the committed entries that wait for their segment, so that look-ups read each of those
+// entries once, and not each time. Look-ups fill it, so a stream without readers has none. Like a segment it yields only
+// candidates: pins, trims and the reader's comparison decide as they do in a scan.
+type newest struct {
+	now atomic.Pointer[window] // nil while nothing is reserved
+
+	mu        sync.Mutex // is held while the window grows; guards what follows
+	reserved  int64      // of Index.newestBytes; a call of forget is pending unless it is 0
+	evaluator idle.Buffer[Evaluator]
+}
+
+// window has the values of some consecutive entries. It never changes, but the next window may share its arrays.
+type window struct {
+	edition node.Edition
+	covered span
+	hashes  []segment.Hash  // for each entry
+	values  []segment.Value // likewise, if the index has ranks
+}
+
+var noWindow = window{covered: span{1, 0}}
+
+// window returns the values of the last committed entries, which need not include any of wanted. indexed are the entries
+// that have a segment. It never waits for another look-up, and never fails.
+func (s *stream) window(ctx context.Context, req *engine.ReadRequest, indexed, wanted span) window {
+	d := s.plain.Load()
+	replica, hosted := s.index.cfg.Engine.Progress(s.id)
+	if d == nil || !hosted {
+		return noWindow
+	}
+	edition, commit := replica.Edition(), replica.Commit()
+	// A summary cannot tell which of its entries are the latest rows, so the window includes the last summary's entries.
+	low := min(indexed.high, commit-min(commit, replication.EntryID(d.Summarized))) + 1
+	needed := span{max(low, replica.First()), commit}
+	if wanted.within(needed).empty() || needed.len() > newestBatches*s.index.cfg.Batch {
+		return noWindow
+	}
+	n := &s.newest
+	if w := n.from(edition, needed.low); w.covered.high >= min(wanted.high, commit) || !n.mu.TryLock() {
+		return w
+	}
+	defer n.mu.Unlock()
+	w := n.from(edition, needed.low)
+	if !s.reserveLocked(windowBytes(needed.len(), d)) {
+		return w
+	}
+	var evaluate Evaluator
+	n.evaluator.Take(&evaluate)
+	if evaluate == nil {
+		evaluate = d.NewEvaluator(s.index.closing)
+	}
+	// Follow keeps the picker from yielding to appends, which would make all other look-ups scan meanwhile.
+	picker := engine.NewPicker(s.index.cfg.Engine, engine.ReadRequest{Stream: s.id, Memory: req.Memory, Follow: true})
+	w.extend(ctx, &picker, evaluate, commit, d.Summarized > 0)
+	n.evaluator.Put(&evaluate)
+	n.now.Store(new(w))
+	return w
+}
+
+// windowBytes is the most memory that a window of so many entries takes, since append may double its arrays.
+func windowBytes(entries int, d *Definition) int64 {
+	each := unsafe.Sizeof(noHash)
+	if d.Summarized > 0 {
+		each += unsafe.Sizeof(segment.Value{})
+	}
+	return windowOverhead + 2*int64(entries)*int64(each)
+}
+
+// reserveLocked reports whether the window may have so many bytes until it is forgotten.
+func (s *stream) reserveLocked(bytes int64) bool {
+	n, all := &s.newest, &s.index.newestBytes
+	more := bytes - n.reserved
+	if more <= 0 {
+		return true
+	}
+	if all.Add(more) > int64(s.index.cfg.NewestBytes) {
+		all.Add(-more)
+		return false
+	}
+	if n.reserved == 0 {
+		time.AfterFunc(newestLifetime, s.forgetNewest)
+	}
+	n.reserved = bytes
+	return true
+}
+
+func (s *stream) forgetNewest() {
+	n := &s.newest
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	s.index.newestBytes.Add(-n.reserved)
+	n.reserved = 0
+	n.now.Store(nil)
+}
+
+// from returns the present window without the entries below low, or an empty one that is going to begin at low.
+func (n *newest) from(edition node.Edition, low replication.EntryID) window {
+	w := n.now.Load()
+	if w == nil || w.edition != edition || low > w.covered.high {
+		return window{edition: edition, covered: span{low, low - 1}}
+	}
+	low = max(low, w.covered.low) // another look-up may have seen a later segment
+	old := int(low - w.covered.low)
+	return window{edition, span{low, w.covered.high}, w.hashes[old:], w.values[min(old, len(w.values)):]}
+}
+
+// extend adds the entries up to one. Those that the picker leaves to a scan become candidates of every look-up.
+func (w *window) extend(ctx context.Context, picker *engine.Picker, evaluate Evaluator, to replication.EntryID, ranks bool) {
+	var ids []replication.EntryID
+	for id := w.covered.high + 1; id <= to; id++ {
+		ids = append(ids, id)
+	}
+	for len(ids) > 0 && ctx.Err() == nil {
+		entries := picker.Pick(ctx, ids)
+		if len(entries) == 0 {
+			w.add(&segment.Value{Failed: true}, ranks)
+		}
+		for i := range entries {
+			var v segment.Value
+			evaluate(&entries[i], &v)
+			w.add(&v, ranks)
+		}
+		ids = ids[max(len(entries), 1):]
+	}
+}
+
+func (w *window) add(v *segment.Value, ranks bool) {
+	hash := noHash
+	if v.Failed {
+		hash = segment.FailedHash
+	} else if v.HasHash {
+		hash = v.Hash
+	}
+	w.covered.high++
+	w.hashes = append(w.hashes, hash)
+	if ranks {
+		w.values = append(w.values, *v)
+	}
+}
+
+// appendHashed appends those of some entries that may have one of a few hashes, in ascending order.
+func (w *window) appendHashed(ids []replication.EntryID, hashes []segment.Hash, among span) []replication.EntryID {
+	for i, h := range w.hashes[among.low-w.covered.low:][:among.len()] {
+		if h == segment.FailedHash || slices.Contains(hashes, h) {
+			ids = append(ids, among.low+replication.EntryID(i))
+		}
+	}
+	return ids
+}
+
+// answers reports whether a window can find the candidates of a filter of the kind Equal or Within.
+func (w *window) answers(f *Filter) bool {
+	return !w.covered.empty() && (f.Kind == Equal || len(w.values) > 0)
+}
+
+// find returns the candidates of such a filter among some of the window's entries.
+func (w *window) find(f *Filter, among span) (found []span) {
+	if among.empty() {
+		return nil
+	}
+	for _, id := range w.appendHashed(nil, f.Hashes, among) {
+		found = append(found, span{id, id})
+	}
+	for id := among.low; f.Kind == Within && id <= among.high; id++ {
+		if !f.Range.Has(&w.values[id-w.covered.low]) {
+			continue
+		}
+		if last := len(found) - 1; last >= 0 && found[last].high+1 == id {
+			found[last].high = id
+		} else {
+			found = append(found, span{id, id})
+		}
+	}
+	return found
+}

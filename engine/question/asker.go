@@ -81,8 +81,10 @@ type Poll struct {
 	round  *round
 	stream replication.StreamID
 	nonce  uint64
+	writer replication.NodeID   // 0 if it is not known
 	nodes  []replication.NodeID // all that may be asked
 	far    []replication.NodeID // those that are asked when the round is overdue
+	spare  []replication.NodeID // likewise, or as soon as the writer's answer has not decided
 	tally  Tally
 	grace  *time.Timer // runs once a majority has answered without deciding
 	ended  chan struct{}
@@ -132,6 +134,7 @@ func (a *Asker) joinLocked(t Target) *Poll {
 		p.tally = Tally{Config: t.Config, Answers: make([]Answer, 0, len(p.nodes))}
 		r.index[about], r.polls = p, append(r.polls, p)
 	}
+	p.writer = t.Writer
 	if t.Writer != 0 && !slices.Contains(p.nodes, t.Writer) {
 		p.nodes = append(slices.Clip(p.nodes), t.Writer)
 	}
@@ -166,11 +169,14 @@ func (a *Asker) startLocked(p *Poll) {
 	a.nonce++
 	p.nonce, a.open[a.nonce] = a.nonce, p
 	question, nearSuffice := a.node.Question(p.stream), p.tally.Config.Majority(a.node.IsNear)
+	writerSuffices := a.writerSufficesLocked(p)
 	for _, n := range p.nodes {
 		switch {
 		case n == a.self:
 		case nearSuffice && !a.node.IsNear(n):
 			p.far = append(p.far, n)
+		case writerSuffices && n != p.writer:
+			p.spare = append(p.spare, n)
 		default:
 			a.askLocked(p, n, question)
 		}
@@ -178,6 +184,23 @@ func (a *Asker) startLocked(p *Poll) {
 	if slices.Contains(p.nodes, a.self) {
 		a.countLocked(p, a.node.Answer(p.stream, a.self, replication.AskEnd{}))
 	}
+}
+
+// writerSufficesLocked reports whether this node and the writer's are a majority, and that node has answered all questions.
+func (a *Asker) writerSufficesLocked(p *Poll) bool {
+	_, owes := a.debts[p.writer]
+	return p.writer != 0 && p.writer != a.self && !owes && a.node.IsNear(p.writer) &&
+		p.tally.Config.Majority(func(n replication.NodeID) bool { return n == a.self || n == p.writer })
+}
+
+// askMoreLocked asks the nodes of a list, unless the poll has ended, and empties the list.
+func (a *Asker) askMoreLocked(p *Poll, nodes *[]replication.NodeID) {
+	for _, n := range *nodes {
+		if a.open[p.nonce] == p {
+			a.askLocked(p, n, a.node.Question(p.stream))
+		}
+	}
+	*nodes = nil
 }
 
 func (a *Asker) askLocked(p *Poll, n replication.NodeID, question replication.Message) {
@@ -192,14 +215,11 @@ func (a *Asker) askLocked(p *Poll, n replication.NodeID, question replication.Me
 	a.debts[n] = debt{d.first, now}
 }
 
-// overdueLocked asks the far nodes too (Q3), and lets the next round leave.
+// overdueLocked asks the remaining nodes too (Q3), and lets the next round leave.
 func (a *Asker) overdueLocked(r *round) {
 	for _, p := range r.polls {
-		for _, n := range p.far {
-			if a.open[p.nonce] == p {
-				a.askLocked(p, n, a.node.Question(p.stream))
-			}
-		}
+		a.askMoreLocked(p, &p.spare)
+		a.askMoreLocked(p, &p.far)
 	}
 	r.timer = a.after(a.node.Timeout(), func() {
 		for _, p := range r.polls {
@@ -292,6 +312,7 @@ func (a *Asker) receive(nonce uint64, answer Answer) {
 	delete(a.debts, answer.From)
 	if p := a.open[nonce]; p != nil {
 		a.countLocked(p, answer)
+		a.askMoreLocked(p, &p.spare)
 	}
 }
 

@@ -98,6 +98,49 @@ func TestFarMembers(t *testing.T) {
 	})
 }
 
+// memberNode is a fakeNode with replicas that end at entry 1.
+type memberNode struct{ fakeNode }
+
+func (*memberNode) Answer(replication.StreamID, replication.NodeID, replication.AskEnd) Answer {
+	return Answer{From: 9, Config: 1, End: replication.End{Hosted: true, Flush: 1, Commit: 1}}
+}
+
+// A member asks only the writer, but a read never depends on that one node.
+func TestWriterIsAskedFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := new(memberNode)
+		a := New(9, n, 0)
+		target := on(1, 1, 2, 9)
+		target.Writer = 2
+		wantPoint := func(p *Poll, want replication.EntryID) {
+			t.Helper()
+			if tally := p.Wait(t.Context()); !tally.IsMajority() || tally.Point() != want {
+				t.Errorf("the answers are %+v, want entry %d", tally.Answers, want)
+			}
+			time.Sleep(2 * overdueAfter)
+			n.wantAsked(t)
+		}
+		p := a.Ask(target)[0]
+		answer(a, 3, n.wantAsked(t, 2)...)
+		wantPoint(p, 3)
+
+		p = a.Ask(target)[0] // the writer has an entry that may be committed
+		e := n.wantAsked(t, 2)[0]
+		e.From, e.To, e.Msg = e.To, e.From, replication.End{Hosted: true, Flush: 2, Commit: 1}
+		a.Deliver([]replication.Envelope{e})
+		answer(a, 1, n.wantAsked(t, 1)...)
+		wantPoint(p, 1)
+
+		p = a.Ask(target)[0] // the writer has failed
+		n.wantAsked(t, 2)
+		time.Sleep(overdueAfter)
+		answer(a, 4, n.wantAsked(t, 1)...)
+		wantPoint(p, 4)
+		a.Ask(target)
+		n.wantAsked(t, 1, 2)
+	})
+}
+
 func TestTally(t *testing.T) {
 	type nodes = []replication.NodeID
 	has := func(n replication.NodeID, config replication.ConfigNumber, flush replication.EntryID) Answer {

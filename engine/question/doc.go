@@ -12,7 +12,8 @@
 //	Q2  Questions about streams with the same members leave together, when a majority has answered the previous ones or
 //	    those are overdue. So streams whose members are slow or down delay no others.
 //	Q3  All near members are asked at once, and the first majority is enough. Members in other regions are asked if the
-//	    near ones are too few, or overdue.
+//	    near ones are too few, or overdue. If this node and the writer's are a majority, the others are asked only if the
+//	    writer's node is overdue, owes an earlier answer, or leaves the result open.
 //	Q4  A replica does not count if it has promised a term with newer members, or is left over from before a recovery.
 //
 // Start at Asker.Ask in asker.go. tally.go says what the answers prove.

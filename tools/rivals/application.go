@@ -70,7 +70,11 @@ type script struct {
 	values     func(events int) int64 // $1 is random, and below this
 	rows       int                    // that the statements must return together
 	mode       mode
+	metered    bool // the servers' processor time is a figure too, if the system tells it
 }
+
+// A meter is a system that tells how much processor time its servers have used.
+type meter interface{ processorTime() time.Duration }
 
 var keyEvents = script{title: "a key's 20 events", values: func(events int) int64 { return int64(events / eventsPerKey) }, rows: eventsPerKey,
 	statements: []string{"SELECT entry_id, body FROM events WHERE k = $1 ORDER BY entry_id"}}
@@ -111,8 +115,19 @@ func (s script) run(ctx context.Context, o *options, sys system, _ string) ([]fi
 	if err != nil {
 		return nil, err
 	}
+	m, metered := sys.(meter)
+	var before time.Duration
+	if metered {
+		before = m.processorTime()
+	}
 	latencies, took, err := runSessions(ctx, o, list)
-	return []figure{{contest.Rate(s.title + ", " + string(s.mode)), float64(len(latencies)) / took.Seconds()}}, err
+	title, count := s.title+", "+string(s.mode), float64(len(latencies))
+	figures := []figure{{contest.Rate(title), count / took.Seconds()}}
+	if metered && s.metered {
+		micros := float64((m.processorTime() - before).Microseconds())
+		figures = append(figures, figure{contest.Cost(title+", processor time", "%.1f µs"), micros / count})
+	}
+	return figures, err
 }
 
 // runOnce needs no context, since dial closes the connection.

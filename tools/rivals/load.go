@@ -32,19 +32,20 @@ var (
 	window   = appends{contest.Rate("1 KiB appends, 1,000 in flight"), 1, 1000}
 )
 
-var loadNames = []string{"one", "paced", "sessions", "window", "copy", "jobs", "locks", "queries", "statements", "keys", "busy", "followers"}
+var loadNames = []string{"one", "paced", "sessions", "window", "copy", "jobs", "locks", "queries", "statements", "keys", "quiet", "busy", "followers"}
 
 // loadsNamed returns all loads if there are no names.
 func loadsNamed(names []string) (list []load, err error) {
 	if len(names) == 0 {
 		names = loadNames
 	}
+	quiet, busy := shortReads()
 	for _, name := range names {
 		l := map[string][]load{
 			"one": {one}, "paced": {paced{}}, "sessions": {sessions}, "window": {window}, "copy": {bulk{}},
 			"jobs": {leasedJobs}, "locks": {lockedJobs},
 			"queries": queries(), "statements": scripts(), "keys": inEachMode(keyEvents), "followers": {followers{}},
-			"busy": {busyLookups{}},
+			"quiet": quiet, "busy": busy,
 		}[name]
 		if l == nil {
 			return nil, fmt.Errorf("there is no load %q: there are %s", name, strings.Join(loadNames, ", "))

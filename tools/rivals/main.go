@@ -13,7 +13,7 @@
 //	load      the loads; session: the loop that keeps appends in flight
 //	paced     single appends at a fixed rate, for their tail
 //	jobs      the load of workers, and how each system serves it
-//	application, busy, followers
+//	application, reads, followers
 //	          what applications send to streams with columns and keys
 //	walle, postgresql, nats, valkey
 //	          how each is started and appended to; sql: the client of the first two
@@ -51,7 +51,7 @@ func main() {
 	var o options
 	flag.StringVar(&o.walle, "walle", "walle", "the `program` to measure")
 	flag.StringVar(&o.old, "old", "", "another walle `program` to show beside it")
-	flag.StringVar(&o.against, "against", "postgresql,valkey,nats", "the other `systems`")
+	flag.StringVar(&o.against, "against", "postgresql,valkey,nats", "the other `systems`, if any")
 	flag.StringVar(&o.dir, "dir", os.TempDir(), "`directory` for the servers' data, on the disk to measure")
 	flag.IntVar(&o.rounds, "rounds", 3, "how often each system runs each load")
 	flag.DurationVar(&o.duration, "duration", 3*time.Second, "how long a turn of appends or statements lasts")
@@ -92,7 +92,7 @@ func (o *options) entrants() ([]entrant, error) {
 		list = append(list, entrant{system: &walle{program: o.old, old: true}, name: "old"})
 	}
 	rivals := []entrant{{new(postgresql), "PostgreSQL"}, {new(valkey), "Valkey"}, {new(nats), "NATS"}}
-	for name := range strings.SplitSeq(o.against, ",") {
+	for name := range strings.FieldsFuncSeq(o.against, func(r rune) bool { return r == ',' }) {
 		i := slices.IndexFunc(rivals, func(e entrant) bool { return strings.EqualFold(e.name, name) })
 		if i < 0 {
 			return nil, fmt.Errorf("-against %q: list postgresql, valkey or nats, each at most once", o.against)

@@ -2,6 +2,9 @@ package main
 
 import (
 	"context"
+	"time"
+
+	"github.com/prometheus/procfs"
 
 	"github.com/walle-log/walle/tools/rig"
 )
@@ -31,4 +34,21 @@ func (w *walle) start(ctx context.Context, s *rig.Site) (string, error) {
 		"CREATE STREAM events (" + eventColumns + ") WITH (writers = 'any', key = 'k')",
 	}
 	return versionWhenReady(ctx, func(ctx context.Context) error { return n.Do(ctx) }, w.program, "version")
+}
+
+func (w *walle) secondServer() system {
+	second, n := *w, w.nodes[1]
+	second.addr, second.url = n.SQL, n.URL()
+	return &second
+}
+
+// processorTime needs Linux, and is 0 elsewhere.
+func (w *walle) processorTime() (total time.Duration) {
+	for _, n := range w.nodes {
+		process, _ := procfs.NewProc(n.PID()) // Stat fails then too
+		if stat, err := process.Stat(); err == nil {
+			total += time.Duration(stat.CPUTime() * float64(time.Second))
+		}
+	}
+	return total
 }

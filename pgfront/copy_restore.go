@@ -112,6 +112,12 @@ func (p *copyPlan) restoreStream(ctx context.Context) error {
 	if err != nil {
 		return pgerror.Newf(pgerrcode.InvalidTableDefinition, "the columns cannot be restored: %v", err)
 	}
+	if p.inheritance.RemovedRetention != (state.Retention{}) {
+		err := s.server.cfg.Catalog.Versions.Requires(ctx, state.Version13, "Restoring a stream whose retention was removed")
+		if err != nil {
+			return ended(ctx, err)
+		}
+	}
 	restore, err := s.server.cfg.Catalog.Statements.BeginRestore(ctx, req, access)
 	if err != nil {
 		return ended(ctx, err)

@@ -16,11 +16,11 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// backupCatalogDesc is walle.backup_catalog: one row with a state.Dump as JSON. It serves the command walle backup,
-// and like walle.restore it is not listed among the relations of the schema.
+// backupCatalogDesc is walle.backup_catalog: one row with a state.Dump and its RemovedRetentions, as JSON. It serves the
+// command walle backup, and like walle.restore it is not listed among the relations of the schema.
 var backupCatalogDesc = &relation.Desc{
 	Schema: schemaWalle, Name: "backup_catalog", Kind: relation.KindView,
-	Columns: []relation.Column{text("dump")}, EntryID: -1, AppendedAt: -1,
+	Columns: []relation.Column{text("dump"), text("removed_retentions")}, EntryID: -1, AppendedAt: -1,
 }
 
 // dumpCatalog never settles for an old catalog, whatever read_consistency says: a backup would take the streams that it
@@ -35,7 +35,11 @@ func (s *session) dumpCatalog(ctx context.Context) ([][]query.Value, error) {
 		return nil, err
 	}
 	dump, err := json.Marshal(dispatch.DumpCatalog(snapshot, began))
-	return [][]query.Value{{datum.String(string(dump))}}, err
+	if err != nil {
+		return nil, err
+	}
+	removed, err := json.Marshal(snapshot.RemovedRetentions())
+	return [][]query.Value{{datum.String(string(dump)), datum.String(string(removed))}}, err
 }
 
 // mustReadAll refuses a view to the roles that may not read all data.

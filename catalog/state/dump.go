@@ -56,6 +56,9 @@ type StreamDump struct {
 
 	Abandoned LostRanges `json:",omitempty"`
 
+	// RemovedRetention is saved from Version13 on. Release 0.10 would refuse a Dump with it, so RemovedRetentions has it.
+	RemovedRetention Retention `json:",omitzero"`
+
 	// DumpStream leaves the counter out. A whole Dump has only its Counted, so that release 0.8 can still make backups.
 	SavedCounter
 }
@@ -77,12 +80,30 @@ func (s *Snapshot) Dump(began time.Time) *Dump {
 	s.byID.Scan(func(_ replication.StreamID, desc *Desc) bool {
 		if desc.Consumer == nil {
 			stream := s.DumpStream(desc)
-			stream.Counted = desc.Counted.Last
+			stream.Counted, stream.RemovedRetention = desc.Counted.Last, Retention{}
 			d.Streams = append(d.Streams, stream)
 		}
 		return true
 	})
 	return d
+}
+
+// RemovedRetentions completes a Dump.
+func (s *Snapshot) RemovedRetentions() map[replication.StreamID]Retention {
+	all := make(map[replication.StreamID]Retention)
+	for d := range s.Streams() {
+		if removed := s.savedRemoval(&d); removed != (Retention{}) {
+			all[d.ID] = removed
+		}
+	}
+	return all
+}
+
+func (s *Snapshot) savedRemoval(d *Desc) Retention {
+	if s.cluster < Version13 {
+		return Retention{}
+	}
+	return d.RemovedRetention()
 }
 
 // DumpStream returns what a backup keeps of a stream.
@@ -99,6 +120,7 @@ func (s *Snapshot) DumpStream(d *Desc) StreamDump {
 		Metrics: d.Metrics == On, RowRetries: d.RowRetries == On, FormerColumns: d.FormerColumns,
 		LocalRetentionMS: d.Local.Age.Milliseconds(), LocalBytes: d.Local.Bytes, Archived: !d.Extent().Empty(),
 		Indexes: d.Indexes.Created(), Abandoned: d.Lost(), Independent: d.Independent == On, ExpiringKeys: d.ExpiringKeys == On,
+		RemovedRetention: s.savedRemoval(d),
 	}
 }
 

@@ -173,6 +173,9 @@ func (ch *StreamRestored) format(c *coder) {
 			c.bool(&ch.Inheritance.CounterTrusted)
 		}
 	}
+	if c.as >= Version13 {
+		c.retention(&ch.Inheritance.RemovedRetention)
+	}
 }
 
 func (ch *ClusterRecovered) format(c *coder) {

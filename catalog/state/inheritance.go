@@ -18,6 +18,8 @@ type Inheritance struct {
 	// them: a reader's CREATE CONSUMER IF NOT EXISTS … FROM END would skip all entries after the position in the
 	// backup.
 	Awaited []string `json:",omitempty"`
+	// RemovedRetention becomes the stream's FormerRetention. It needs Version13.
+	RemovedRetention Retention `json:",omitzero"`
 }
 
 // Check returns an error unless a stream with a schema can have i.
@@ -36,6 +38,9 @@ func (i Inheritance) Check(s *Schema) error {
 	}
 	if i.Counted < 0 {
 		return Invalid("The counter is negative.", "")
+	}
+	if i.RemovedRetention.Age < 0 || i.RemovedRetention.Bytes < 0 {
+		return Invalid("The removed retention is negative.", "")
 	}
 	if err := i.Indexes.Check(); err != nil {
 		return err

@@ -96,7 +96,7 @@ func (f *Fold) finishRestore(e *replication.Entry, c *StreamRestored, r restorin
 		return out
 	}
 	out.Desc.FormerColumns, out.Desc.Awaited = c.Inheritance.FormerColumns, c.Inheritance.Awaited
-	out.Desc.Indexes = c.Inheritance.Indexes
+	out.Desc.Indexes, out.Desc.FormerRetention = c.Inheritance.Indexes, c.Inheritance.RemovedRetention
 	out.Desc.Counted = f.now.restoredCounter(c)
 	if c.Access != nil {
 		out.Desc.Access = *c.Access
@@ -145,6 +145,7 @@ func (c *StreamRestored) Preview(s *Snapshot, now time.Time) Desc {
 		Options: n.Options, CreatedAt: now.UTC(), Regions: n.Regions, Recovery: Recovery{TargetReplicas: n.Replicas},
 		Access: *cmp.Or(c.Access, new(s.rights.NewStream(n.owner()))), Schema: n.Schema, Shared: n.Shared,
 		FormerColumns: c.Inheritance.FormerColumns, Indexes: c.Inheritance.Indexes, Counted: s.restoredCounter(c),
+		FormerRetention: c.Inheritance.RemovedRetention,
 	}
 }
 

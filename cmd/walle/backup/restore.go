@@ -314,10 +314,12 @@ func (r *restore) options(j *job) ([]string, error) {
 // inheritance returns that option of COPY walle.restore, if the stream needs it.
 func (r *restore) inheritance(ctx context.Context, j *job) ([]string, error) {
 	awaited, err := r.awaited(ctx, j)
-	inherited := state.Inheritance{FormerColumns: j.formerColumns(), Indexes: j.Indexes, Awaited: awaited}
+	inherited := state.Inheritance{FormerColumns: j.formerColumns(), Indexes: j.Indexes, Awaited: awaited,
+		RemovedRetention: j.RemovedRetention}
 	r.inheritCounter(ctx, j, &inherited)
 	hasCounter := j.Schema != nil && j.Schema.Counter != nil
-	if err != nil || (len(inherited.FormerColumns)+len(j.Indexes)+len(awaited) == 0 && !hasCounter) {
+	hasRemoval := j.RemovedRetention != state.Retention{}
+	if err != nil || (len(inherited.FormerColumns)+len(j.Indexes)+len(awaited) == 0 && !hasCounter && !hasRemoval) {
 		return nil, err
 	}
 	text, err := json.Marshal(inherited)

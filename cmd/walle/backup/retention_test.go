@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/archive/place"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/server"
 )
 
 // TestRestoreFrom fails if entries that --list shows cannot be restored, or are left out in silence.
@@ -84,4 +86,27 @@ func TestUntilKeepsExpired(t *testing.T) {
 	target := startNode(t)
 	wantSays(t, target.restore(dir, "--until", timeText(r.Began)), "would delete 3 of the restored entries")
 	target.want("SELECT first_entry_id, retention_ms IS NULL FROM walle.streams", "1 t")
+}
+
+// An old definition must not bring a removed limit back to a restored stream, also after a second backup and restore.
+func TestRemovedRetention(t *testing.T) {
+	t.Parallel()
+	n := startNode(t)
+	n.exec("CREATE STREAM removed WITH (retention = '1d', retention_bytes = '1GB')", "CREATE STREAM never",
+		"ALTER STREAM removed RESET (retention)")
+	n.want("SELECT dump ~ 'Removed' FROM walle.backup_catalog", "f") // release 0.10 would refuse it
+	first := t.TempDir()
+	for _, dir := range []string{first, t.TempDir()} {
+		n.backup(dir)
+		n = startNode(t)
+		n.restore(dir)
+	}
+	n.exec("CREATE OR ALTER STREAM removed WITH (retention = '1d', retention_bytes = '2GB')",
+		"CREATE OR ALTER STREAM never WITH (retention = '1d')")
+	n.want("SELECT name, retention_ms IS NULL, retention_bytes > 1500000000 FROM walle.streams ORDER BY 1", "never f , removed t t")
+
+	held := startNodeWith(t, server.Config{Data: t.TempDir(), MaxClusterVersion: state.Version12})
+	wantSays(t, held.fails(RestoreCommand(), first), "whose retention was removed")
+	held.exec("CREATE STREAM s WITH (retention = '1d')", "ALTER STREAM s RESET (retention)")
+	held.want("SELECT removed_retentions FROM walle.backup_catalog", "{}")
 }

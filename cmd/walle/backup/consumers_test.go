@@ -61,7 +61,7 @@ func TestConsumers(t *testing.T) {
 		"late 7000 3 2000 0")
 
 	n.exec("ALTER STREAM s RESET (retention)", "DROP CONSUMER late")
-	if out := n.restore(dir); !strings.Contains(out, "SET (retention = '1h')") {
+	if out := n.restore(dir); !strings.Contains(out, "SET (retention = '1h', restored = true)") {
 		t.Errorf("no warning about the retention in %q", out)
 	}
 	n.want("SELECT retention_ms IS NULL FROM walle.streams", "t")

@@ -62,6 +62,17 @@ func (j *job) limitsWait() bool {
 	return j.forOldEntries || j.erasure != nil || slices.ContainsFunc(j.Consumers, func(o consumer) bool { return o.Hold })
 }
 
+// mayBeRefused reports whether a node might refuse the limits if they were new: they cut the histories of keys, or
+// the entries may look like those of Replicate or walle postgres.
+func (j *job) mayBeRefused() bool {
+	return (state.Desc{Schema: j.Schema, Options: j.Options()}).CutsHistories() || (j.Schema == nil && !j.Shared)
+}
+
+// isRelease010 reports whether the node is of that release. It refuses no limits, and lacks the option restored.
+func (c *cluster) isRelease010() bool {
+	return strings.Contains(c.PgConn().ParameterStatus("server_version"), "(WALLE v0.10.")
+}
+
 // retain gives a stream the limits that had to wait. Only the run that has made the stream does so, or that ends its
 // erasure. Later it may have other entries, and an operator may have chosen to keep them.
 func (r *restore) retain(ctx context.Context, j *job, existed bool) (err error) {
@@ -69,7 +80,7 @@ func (r *restore) retain(ctx context.Context, j *job, existed bool) (err error) 
 	if limits == nil || r.noRetention {
 		return nil
 	}
-	if (state.Desc{Schema: j.Schema, Options: j.Options()}).CutsHistories() { // as a new retention, it would be refused
+	if j.mayBeRefused() && !r.cluster.isRelease010() {
 		limits = append(limits, "restored = true")
 	}
 	statement := fmt.Sprintf("ALTER STREAM %s SET (%s)", qualified(j.as), strings.Join(limits, ", "))

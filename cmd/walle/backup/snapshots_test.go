@@ -60,4 +60,11 @@ func TestStateMachines(t *testing.T) {
 		t.Error(out)
 	}
 	ok(c.Replicate(ctx, "whole", state, client.Options{}))
+
+	// A retention that the source has must not be refused as a new one.
+	ok(r.Propose(ctx, nil))
+	n.exec("ALTER STREAM db SET (retention = '1d') FORCE")
+	n.backup(dir)
+	n.restore(dir, "--stream", "db", "--as", "limited", "--until", "5")
+	n.want("SELECT retention_ms FROM walle.streams WHERE name = 'limited'", "86400000")
 }

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,7 +40,7 @@ type run struct {
 	zip     *zstd.Encoder
 	failed  []error // one for each stream that could not be read or written
 
-	unreadable error // why reread could not fetch an old file
+	unsound error // an old file could not be fetched, or is damaged beyond repair
 
 	summary summary
 }
@@ -69,13 +70,7 @@ func (r *run) backup(ctx context.Context) (err error) {
 		err = &streamsError{"the backup lacks new entries of", r.failed,
 			"All other streams are backed up. Remove the cause, and run the command again."}
 	}
-	if err == nil {
-		err = r.unreadable
-	}
-	if err == nil {
-		err = r.removeDamaged(ctx)
-	}
-	return err
+	return cmp.Or(err, r.unsound)
 }
 
 func isDiskFull(err error) bool {
@@ -121,7 +116,7 @@ func (r *run) pass(ctx context.Context) (err error) {
 		if err := r.checkContinues(ctx, previous, dump); err != nil {
 			return err
 		}
-		r.unreadable = r.reread(ctx, previous.Began, dump.Began)
+		r.unsound = r.reread(ctx, previous.Began, dump.Began)
 	}
 	now := &record{Program: r.program, ClusterDump: dump.ClusterDump}
 	if previous != nil && previous.Began.Before(now.Began) {
@@ -225,7 +220,7 @@ func (r *run) survey(ctx context.Context, known map[streamKey]*stream) error {
 	return err
 }
 
-// commit writes the record, reports a complete backup to the cluster, and then prunes.
+// commit writes the record, prunes, and ends the repairs. If the backup can be restored, it then tells the cluster.
 func (r *run) commit(ctx context.Context, previous, now *record) error {
 	newGrace, err := r.applyGrace(ctx, previous, now)
 	if err != nil {
@@ -246,16 +241,20 @@ func (r *run) commit(ctx context.Context, previous, now *record) error {
 	if err == nil {
 		err = r.history.checkAlone(ctx)
 	}
-	if err == nil && r.failed == nil && r.unreadable == nil {
-		r.report(ctx, now.Began)
-	}
 	if err != nil {
 		return err
 	}
-	if r.prune {
-		if err := r.pruneFor(ctx, now); err != nil {
-			return fmt.Errorf("the backup is written, but pruning has failed: %w", err)
-		}
+	if r.prune { // first, since it may remove the last record that needs a damaged file
+		err = r.pruneFor(ctx, now)
+	}
+	if r.failed == nil && r.unsound == nil {
+		r.unsound = r.removeDamaged(ctx)
+	}
+	if r.failed == nil && r.unsound == nil {
+		r.report(ctx, now.Began)
+	}
+	if err != nil {
+		return fmt.Errorf("the backup is written, but pruning has failed: %w", err)
 	}
 	return saveClusterOptions(ctx, r.place, r.options)
 }

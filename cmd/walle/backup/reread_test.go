@@ -34,9 +34,33 @@ func TestRereadRepairs(t *testing.T) {
 
 	n.exec("DROP STREAM s")
 	flipBit(t, filesOf(t, dir, streamsPrefix+"*/*")[0])
+	const lastBackup = "SELECT as_of FROM walle.last_backup"
+	sound := n.query(lastBackup)
 	wantSays(t, n.fails(Command("test"), dir), "the backup is written", "is damaged")
+	n.want(lastBackup, sound)
 	if left := filesOf(t, dir, streamsPrefix+"*/*"); len(left) != 2 {
 		t.Errorf("the run has left %q", left)
+	}
+}
+
+// A damaged file must be gone before the cluster hears of the backup, since a restore might choose it.
+func TestRepairPrecedesReport(t *testing.T) {
+	t.Parallel()
+	n, dir := startNode(t), t.TempDir()
+	for range 2 {
+		n.fill("s", 100)
+		n.backup(dir)
+	}
+	for _, name := range filesOf(t, dir, streamsPrefix+"*/*") {
+		flipBit(t, name)
+	}
+	reported := false
+	must(t, n.newRun(during(dir, "put", reportedName, func() {
+		reported = true
+		wantFiles(t, dir, "1-200")
+	})).backup(t.Context()))
+	if !reported {
+		t.Error("the backup was not reported")
 	}
 }
 

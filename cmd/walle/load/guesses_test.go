@@ -246,6 +246,32 @@ func TestRowsThatAreNone(t *testing.T) {
 	})
 }
 
+// A first row of words must not be lost as a header, and a header that shows itself in any way must need no flag.
+func TestHeaderOrRow(t *testing.T) {
+	const doubt, people = "If it is the header, add --header-line 1", "Anna,Rome\nBo,Paris\nCy,Oslo\n"
+	const rows = "Anna|Rome\nBo|Paris\nCy|Oslo\n"
+	wantReadings(t, []reading{
+		{nil, people, "", "", doubt},
+		{nil, people, "--columns who,home", rows, "who text"},
+		{nil, "anna,rome\n", "", "", doubt},
+		{nil, "apple\npear\nplum\n", "", "", doubt},
+		{nil, "Anna,Kansas City\nBo,Paris\n", "", "", doubt},
+		{nil, "Anna,Rome\nBo,New York\nCy,San Jose\n", "", "", doubt},
+		{nil, "Anna,n/a\nBo,1\nCy,2\n", "", "", doubt},
+		{nil, "AB-1,red_wine\nCD-2,white_wine\n", "", "", doubt},
+		{nil, "Guest,Home\n" + people, "", "", doubt},
+		{nil, "Guest,Home\n" + people, "--header-line 1", rows, "guest text"},
+		{nil, "guest,home\n" + people, "", rows, "guest text"},
+		{nil, "GUEST,HOME\n" + people, "", rows, "guest text"},
+		{nil, "Guest,City\n" + people, "", rows, "guest text"},
+		{nil, "Guest Name,Home\n" + people, "", rows, "guest_name text"},
+		{nil, "Guest,Seat\nAnna,A1\nBo,C12\n", "", "Anna|A1\nBo|C12\n", "seat text"},
+		{nil, "Guest,From\nAnna,IT\nBo,FR\n", "", "Anna|IT\nBo|FR\n", "guest text"},
+		{nil, "Guest,Age\nAnna,31\n", "", "Anna|31\n", "age bigint"},
+		{nil, "Meal\n" + strings.Repeat("Fish\nVeal\n", 4), "", strings.Repeat("Fish\nVeal\n", 4), "meal text"},
+	})
+}
+
 // The first field of R and pandas has no name. It must not stop a load, and only row numbers may be left out.
 func TestRowNames(t *testing.T) {
 	wantReadings(t, []reading{

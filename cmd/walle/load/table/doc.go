@@ -6,7 +6,7 @@
 //
 //	lines.go                        text → lines
 //	elements.go                     a JSON array → lines
-//	file.go, header.go, json.go     lines → records: values with the names that the file gives them
+//	file.go, header*.go, json.go    lines → records: values with the names that the file gives them
 //	quotes.go, title.go, width.go   doubts about which lines are rows, and where their fields end
 //	totals.go, escapes.go           doubts about rows of sums, and about backslashes
 //	order.go                        exports that run backwards

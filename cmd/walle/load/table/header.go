@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -270,42 +269,14 @@ func (f *file) headerByShape(skip int) (candidate, error) {
 			return c, lineError(c.line, "this may be a title, since line %d looks like a header too. Name the header's "+
 				"line with --header-line", next)
 		}
-		return c, f.checkGuessedHeader(sample[:i], c, sample[i+1:])
+		if err := f.checkGuessedHeader(sample[:i], c, sample[i+1:]); err != nil || f.showsNames(c, sample[i+1:]) {
+			return c, err
+		}
+		return c, lineError(c.line, "this may be the header or a row, since it looks like the rows below. If it is the header, "+
+			"add --header-line %d. If the file has none, name its fields with --columns", c.line)
 	}
 	_, _, err := f.split(skip, ',', nil)
 	return candidate{}, cmp.Or(f.lines.failure(), err, errors.New("the file has no header"))
-}
-
-// recordShape matches values that are no numbers or dates, but name no column either.
-var recordShape = regexp.MustCompile(`(?i)^([^@\s]+@[^@\s]+\.[a-z]+|https?://\S+|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|true|false)$`)
-
-// firstValue returns the index of a field which shows that a record is a row and not the header, or -1. Besides numbers
-// and dates, these are texts that recur in their column, and addresses or the like above others of their kind.
-func firstValue(header candidate, rest []candidate) int {
-	if i := slices.IndexFunc(header.cells, isValue); i >= 0 {
-		return i
-	}
-	same := func(a, b cell) bool { return a.text == b.text }
-	recurs := make([]int, len(header.cells))
-	for _, r := range rest {
-		if len(r.cells) != len(header.cells) || slices.EqualFunc(r.cells, header.cells, same) { // as in joined files
-			continue
-		}
-		for i, c := range header.cells {
-			if recordShape.MatchString(c.text) && recordShape.MatchString(r.cells[i].text) {
-				return i
-			}
-			if !isBlank(c.text) && same(c, r.cells[i]) {
-				recurs[i]++
-			}
-		}
-	}
-	first := slices.IndexFunc(recurs, func(n int) bool { return n > 0 })
-	recurring := slices.DeleteFunc(recurs, func(n int) bool { return n == 0 })
-	if len(recurring) == 1 && recurring[0] == 1 && len(header.cells) > 2 { // one value may equal a name by chance
-		return -1
-	}
-	return first
 }
 
 // secondHeader returns the line of the record after first, if that looks like a header too: it has only words, and

@@ -1,10 +1,6 @@
 package instance
 
-import (
-	"context"
-	"slices"
-	"strings"
-)
+import "context"
 
 // Detach keeps a restored copy, which is shut down, from acting in the original's place. Its subscriptions would take
 // rows from the original's slots, and its archiver would write a second history into the original's archive.
@@ -18,8 +14,5 @@ func (in *Instance) Detach(ctx context.Context) error {
 	if archiving != "off" {
 		statements += "ALTER SYSTEM SET archive_mode = off\n"
 	}
-	settings := in.arguments("exit_on_error=on", "archive_mode=off", "synchronous_commit=local", "default_transaction_read_only=off")
-	cmd := in.Programs.command(ctx, "postgres", slices.Concat([]string{"--single"}, settings, []string{"template1"})...)
-	cmd.Stdin = strings.NewReader(statements)
-	return run(cmd, nil)
+	return in.runSingle(ctx, statements, "exit_on_error=on", "archive_mode=off", "synchronous_commit=local", "default_transaction_read_only=off")
 }

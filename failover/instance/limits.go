@@ -91,7 +91,6 @@ func (in *Instance) RunAlone(ctx context.Context) error {
 	if err := remove(in.path(standbySignal)); err != nil {
 		return err
 	}
-	settings := in.arguments(keepAllWAL, "wal_log_hints=on", "full_page_writes=on", "fsync=on")
-	err := run(in.Programs.command(ctx, "postgres", slices.Concat([]string{"--single"}, settings, []string{"template1"})...), nil)
+	err := in.runSingle(ctx, "", keepAllWAL, "wal_log_hints=on", "full_page_writes=on", "fsync=on")
 	return errors.Join(err, in.KeepStandby())
 }

@@ -104,6 +104,7 @@ func TestHiddenLosses_Slow(t *testing.T) {
 	a.sql("CREATE SUBSCRIPTION feed CONNECTION 'host=127.0.0.1 port=1 password=x' PUBLICATION p WITH (connect = false)",
 		"ALTER SUBSCRIPTION feed ENABLE", "ALTER SYSTEM SET archive_mode = on")
 	a.shows(subscription, "on true")
+	a.sql("ALTER DATABASE template1 IS_TEMPLATE false", "DROP DATABASE template1") // a restore must not need it
 	d.does("backup")
 	restored := d.machine("copy")
 	d.does("restore", "--data", restored.data)

@@ -152,8 +152,8 @@ func (l *Ledger) search(ctx context.Context, last entry, reached func(entry) boo
 }
 
 // Until returns a view of the ledger that ends with the last entry appended by time t, and the backups from which that
-// view can be restored. The zero time stands for now.
-func (l *Ledger) Until(ctx context.Context, t time.Time) (*Ledger, []decide.Backup, error) {
+// view can be restored. A zero t includes all entries. now shows which dates are in the future.
+func (l *Ledger) Until(ctx context.Context, t, now time.Time) (*Ledger, []decide.Backup, error) {
 	s, last, err := l.load(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -172,7 +172,7 @@ func (l *Ledger) Until(ctx context.Context, t time.Time) (*Ledger, []decide.Back
 		return nil, nil, err
 	}
 	view.until = client.Position{Stream: next.stored.Stream, Entry: next.stored.Entry - 1}
-	if clock.IsFuture(next.stored.Time, time.Now()) { // its true time is not known, and may be before t
+	if clock.IsFuture(next.stored.Time, now) { // its true time is not known, and may be before t
 		included, err := l.get(ctx, view.until.Entry)
 		if err != nil {
 			return nil, nil, err

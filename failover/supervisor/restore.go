@@ -21,7 +21,7 @@ func Restore(ctx context.Context, in *instance.Instance, l *ledger.Ledger, until
 	if _, err := in.Membership(); err != nil {
 		return nil, err
 	}
-	past, backups, err := l.Until(ctx, until)
+	past, backups, err := l.Until(ctx, until, time.Now())
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,8 @@ import (
 	"iter"
 	"math"
 	"os"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -89,6 +91,30 @@ func (u *uploads) resume(s *memorySpool, yields int) error {
 	resumeErr := u.ledger.Resume(u.ctx, time.Minute, math.MaxInt64, s)
 	_, err := u.writer.ListResumed(u.ctx)
 	return errors.Join(resumeErr, err)
+}
+
+// A restore to a time must not leave out entries that are dated in the future, and must name a time that works.
+func TestFutureDates_Slow(t *testing.T) {
+	longtest.Slow(t)
+	u := newUploads(t)
+	const lastDate = "SELECT (extract(epoch FROM max(appended_at)) * 1e6)::bigint FROM $s"
+	micros, err := strconv.ParseInt(u.admin(lastDate), 10, 64)
+	u.must(err)
+	last := time.UnixMicro(micros)
+	between := last.Add(time.Microsecond)
+	u.must(u.writer.Pin("a"))
+
+	_, _, err = u.ledger.Until(u.ctx, between, time.Now())
+	u.must(err)
+	hourAgo := time.Now().Add(-time.Hour)
+	_, _, err = u.ledger.Until(u.ctx, between, hourAgo)
+	if want := "after " + last.UTC().Format(time.RFC3339Nano) + " are dated in the future"; !strings.Contains(fmt.Sprint(err), want) {
+		t.Errorf("got %v, want %q", err, want)
+	}
+	for _, until := range []time.Time{last, {}} {
+		_, _, err = u.ledger.Until(u.ctx, until, hourAgo)
+		u.must(err)
+	}
 }
 
 // leaves checks the outcome of a step, and that every listed backup is intact.

@@ -33,10 +33,10 @@ func TestCopyFiles_Slow(t *testing.T) {
 		{csvHeader, "\ufeffdata\r\na\r\nb", "a b"},
 		{"(data) FROM STDIN (ENCODING 'WIN1252')", "caf\xe9\n", "café"},
 		{"(data) FROM STDIN (ENCODING 'WIN1252')", "\ufeffcafé\n", "café"},
-		{csvHeader, "\xff\xfed\x00\n\x00a\x00\n\x00", "22P04: Save it as UTF-8, or convert it: iconv -f UTF-16LE -t UTF-8."},
-		{csvHeader, "\xfe\xff\x00d\x00\n\x00a\x00\n", "22P04: Save it as UTF-8, or convert it: iconv -f UTF-16BE -t UTF-8."},
-		{csvHeader, "d\x00a\x00\n\x00a\x00\n\x00", "22P04: Save it as UTF-8, or convert it: iconv -f UTF-16LE -t UTF-8."},
-		{csvHeader, "\xff\xfed", "22P04: Save it as UTF-8, or convert it: iconv -f UTF-16LE -t UTF-8."},               // what psql sends of it
+		{csvHeader, "\xff\xfed\x00\n\x00a\x00\n\x00", "22P04: Save it as UTF-8, or convert it: iconv -f UTF-16 -t UTF-8."},
+		{csvHeader, "\xfe\xff\x00d\x00\n\x00a\x00\n", "22P04: Save it as UTF-8, or convert it: iconv -f UTF-16 -t UTF-8."},
+		{csvHeader, "d\x00a\x00\n\x00a\x00\n\x00", "22021: No text has this byte. If the input is UTF-16, save it as UTF-8."},
+		{csvHeader, "\xff\xfed", "22P04: Save it as UTF-8, or convert it: iconv -f UTF-16 -t UTF-8."},                 // what psql sends of it
 		{csvHeader, "d", "WARNING: If the file has rows, it may be UTF-16. Convert it: iconv -f UTF-16LE -t UTF-8. "}, // the same without a mark
 		{csvHeader, "data\na\x00b\n", "22021: No text has this byte. If the input is UTF-16, save it as UTF-8."},
 		{csvHeader, "data\ncaf\xe9\n", "22021: If the input has another encoding, name it, as in ENCODING 'WIN1252'."},

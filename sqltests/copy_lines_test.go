@@ -107,7 +107,7 @@ func TestCopyLinesErrors_Slow(t *testing.T) {
 	mustExec(t, conn, "CREATE STREAM s", "CLAIM STREAM s")
 	long := strings.Repeat("x", 17<<20)
 	for _, c := range []struct{ input, want string }{
-		{"{\x00}\x00\n\x00", "22P04: the input seems to be UTF-16 at COPY s, line 1"},
+		{"\xff\xfe{\x00}\x00\n\x00", "22P04: the input seems to be UTF-16 at COPY s, line 1"},
 		{"a\n" + long + "\n", `54000: an entry cannot have more than 16 MiB at COPY s, line 2: "` + long[:100] + `..."`},
 		{"a\n\xff" + long, "54000: an entry cannot have more than 16 MiB at COPY s, line 2"},
 	} {

@@ -37,7 +37,7 @@ func (d *Decoder) Decode(data []byte, last bool) (text []byte, err error) {
 		data = d.joined
 	}
 	if !d.begun {
-		if len(data) < utf16Shown && !last {
+		if len(data) < len(byteOrderMark) && !last {
 			d.cut = bytes.Clone(data)
 			return nil, nil
 		}
@@ -53,16 +53,13 @@ func (d *Decoder) Decode(data []byte, last bool) (text []byte, err error) {
 	return text, hintEncoding(err)
 }
 
-// utf16Shown is how many bytes seemsUTF16 looks at.
-const utf16Shown = 4
-
 var utf8Encoding = datum.FindEncoding("UTF8")
 
 // begin looks for a byte order mark.
 func (d *Decoder) begin(data []byte) ([]byte, error) {
 	d.begun = true
-	if seemsUTF16(data) {
-		return nil, errTextUTF16(data)
+	if hasMarkOfUTF16(data) {
+		return nil, errUTF16("")
 	}
 	text, marked := bytes.CutPrefix(data, []byte(byteOrderMark))
 	if marked {
@@ -78,16 +75,6 @@ func (d *Decoder) convert(data []byte) (text, rest []byte, err error) {
 	text, rest, err = d.from.AppendDecoded(borrowed.Reuse(d.text), data)
 	d.text = text
 	return text, rest, err
-}
-
-// errTextUTF16 is errUTF16 for the formats that have an encoding.
-func errTextUTF16(data []byte) error {
-	order := "LE"
-	if data[0] == 0 || data[0] == 0xfe {
-		order = "BE"
-	}
-	return &pgerror.Error{Code: errUTF16.Code, Message: errUTF16.Message,
-		Hint: "Save it as UTF-8, or convert it: iconv -f UTF-16" + order + " -t UTF-8."}
 }
 
 // hintEncoding adds the probable cause to an error about invalid text.

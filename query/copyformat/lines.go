@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/jackc/pgerrcode"
+	"golang.org/x/text/encoding/unicode"
 
 	"github.com/walle-log/walle/query/pgerror"
 )
@@ -87,7 +88,6 @@ func (in *LinesReader) begin(buf []byte, last bool) (n int, err error) {
 		return 0, nil
 	}
 	in.begun = true
-	first, _, _ := bytes.Cut(buf, []byte("\n"))
 	switch {
 	case string(buf) == emptyBinary:
 		return len(buf), nil
@@ -95,8 +95,8 @@ func (in *LinesReader) begin(buf []byte, last bool) (n int, err error) {
 		return len(byteOrderMark), nil
 	case bytes.HasPrefix(buf, []byte(signature)):
 		err = badCopy("the input is in COPY's binary format, not in lines")
-	case seemsUTF16(first):
-		err = errUTF16
+	case hasMarkOfUTF16(buf):
+		err = errUTF16(" If it is not UTF-16, put the byte order mark of UTF-8 in front of it, which is skipped.")
 	default:
 		return 0, nil
 	}
@@ -104,18 +104,14 @@ func (in *LinesReader) begin(buf []byte, last bool) (n int, err error) {
 	return 0, err
 }
 
-var errUTF16 = &pgerror.Error{Code: pgerrcode.BadCopyFileFormat, Message: "the input seems to be UTF-16",
-	Hint: "Save it as UTF-8. If it is not UTF-16, put the byte order mark of UTF-8 in front of it, which is skipped."}
+func errUTF16(furtherHint string) error {
+	return &pgerror.Error{Code: pgerrcode.BadCopyFileFormat, Message: "the input seems to be UTF-16",
+		Hint: "Save it as UTF-8, or convert it: iconv -f UTF-16 -t UTF-8." + furtherHint}
+}
 
-// seemsUTF16 reports whether a line begins with a byte order mark of UTF-16, or
-// with two characters of ASCII in it.
-func seemsUTF16(line []byte) bool {
-	if bytes.HasPrefix(line, []byte("\xff\xfe")) || bytes.HasPrefix(line, []byte("\xfe\xff")) {
-		return true
-	}
-	if len(line) < 4 {
-		return false
-	}
-	zero := [4]bool{line[0] == 0, line[1] == 0, line[2] == 0, line[3] == 0}
-	return zero == [4]bool{true, false, true, false} || zero == [4]bool{false, true, false, true}
+// hasMarkOfUTF16 reports whether data begin with that byte order mark. COPY cannot convert such input, because psql
+// sends each line only up to its first zero byte.
+func hasMarkOfUTF16(data []byte) bool {
+	_, err := unicode.UTF16(unicode.BigEndian, unicode.ExpectBOM).NewDecoder().Bytes(data[:min(len(data), 2)])
+	return len(data) > 0 && err == nil
 }

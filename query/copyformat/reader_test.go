@@ -124,8 +124,9 @@ func TestReader(t *testing.T) {
 		{Options{Format: Lines}, "\ufeff", ``},
 		{Options{Format: Lines}, "\ufeff\xff\xfe\n", `"\xff\xfe"`},
 		{Options{Format: Lines}, "\xff\xfea\x00\n\x00", `!`},
-		{Options{Format: Lines}, "{\x00}\x00\n\x00", `!`},
-		{Options{Format: Lines}, "\x00{\x00}\x00\n", `!`},
+		{Options{Format: Lines}, "\xfe\xff\x00{\x00}\x00\n", `!`},
+		{Options{Format: Lines}, "\x01\x00\x02\x00\n", `"\x01\x00\x02\x00"`},
+		{Options{Format: Lines}, "\xff", `"\xff"`},
 		{Options{Format: Binary}, "PGCOPX" + binary[6:], `!`},
 		{Options{Format: Binary}, signature + "\x00\x00\x00\x00\x7f\xff\xff\xff", `!`},
 	} {

@@ -79,7 +79,7 @@ func LineFault(value []byte) string {
 // AppendLine adds a line in the format Lines. The first line gets a byte order mark if a
 // reader would misread it without one.
 func AppendLine(buf, value []byte, first bool) []byte {
-	if first && (seemsUTF16(value) || bytes.HasPrefix(value, []byte(byteOrderMark))) {
+	if first && (hasMarkOfUTF16(value) || bytes.HasPrefix(value, []byte(byteOrderMark))) {
 		buf = append(buf, byteOrderMark...)
 	}
 	return append(append(buf, value...), '\n')

@@ -253,6 +253,7 @@ func TestHeaderOrRow(t *testing.T) {
 	wantReadings(t, []reading{
 		{nil, people, "", "", doubt},
 		{nil, people, "--columns who,home", rows, "who text"},
+		{nil, ",Anna,Rome\nDr,Bo,Paris\n", "", "", doubt},
 		{nil, "anna,rome\n", "", "", doubt},
 		{nil, "apple\npear\nplum\n", "", "", doubt},
 		{nil, "Anna,Kansas City\nBo,Paris\n", "", "", doubt},
@@ -279,6 +280,7 @@ func TestRowNames(t *testing.T) {
 		{oneText, `"","a"` + "\n" + `"1","x"` + "\n" + `"2","z"` + "\n", "", "x\nz\n", ""},
 		{oneText, ",a\nMazda,x\n", "", "", "has no name in the header"},
 		{nil, ",a,b\nMazda,x,1\n", "", "Mazda|x|1\n", "row_name text"},
+		{nil, ",a\n0,x\n1,y\n", "", "0|x\n1|y\n", "row_name bigint"},
 		{nil, ",a,b\n,x,1\n", "", "x|1\n", "( a text"},
 	})
 }

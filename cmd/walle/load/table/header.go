@@ -253,8 +253,12 @@ func (f *file) headerByShape(skip int) (candidate, error) {
 	}
 	for i, c := range sample {
 		apart := i+1 < len(sample) && filled(sample[i+1].cells) == 0 // an empty row follows
+		names := filled(c.cells)
+		if names > 0 && isAboveRowNumbers(c, sample[i+1:]) {
+			names++
+		}
 		switch {
-		case 2*filled(c.cells) <= most, len(c.cells) != width && (apart || isComment(c.cells)):
+		case 2*names <= most, len(c.cells) != width && (apart || isComment(c.cells)):
 			continue
 		case width == 1 && (apart || isComment(c.cells)):
 			return c, lineError(c.line, "%s may be a title or the header. Name the header's line with --header-line",

@@ -43,7 +43,7 @@ func firstValue(header candidate, rest []candidate) int {
 
 // showsNames reports whether something sets a record apart from the rows below it.
 func (f *file) showsNames(header candidate, rest []candidate) bool {
-	if isBlank(header.cells[0].text) || isLettered(header.cells) { // R and pandas leave the first name out
+	if isAboveRowNumbers(header, rest) || isLettered(header.cells) {
 		return true
 	}
 	for i, c := range header.cells {
@@ -59,6 +59,11 @@ func (f *file) showsNames(header candidate, rest []candidate) bool {
 		}
 	}
 	return false
+}
+
+// isAboveRowNumbers reports whether a record begins like a header of R or pandas, with no name for the rows' numbers.
+func isAboveRowNumbers(header candidate, rest []candidate) bool {
+	return isBlank(header.cells[0].text) && len(rest) > 0 && (rest[0].cells[0].text == "0" || rest[0].cells[0].text == "1")
 }
 
 // isLettered reports whether the fields are letters that commonly stand for names, such as a, b and c.

@@ -56,6 +56,9 @@ func (it *joinRows) addLinks(short joinSource, targets []joinSource) {
 			continue
 		}
 		l = it.addLink(l, t)
+		if l.scan.unfixed != nil {
+			l.scan.unfixed.isSought = true
+		}
 		if short.joinSide == long.other && t.isEquality() {
 			l.conds = append(l.conds, cond)
 			l.byKey = l.byKey || slices.Contains([]access{byEntry, byKey}, accessOf(l.scan.rel, t.comparison))

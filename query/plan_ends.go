@@ -16,21 +16,21 @@ func onlyEnds(input planNode, calls []*aggCall) planNode {
 		return input
 	}
 	filter, alike := commonFilter(calls)
-	scan, ok := maybeWrappedScan(filtered(input, filter))
-	if !alike || !ok {
+	rows := filtered(input, filter)
+	if _, ok := maybeWrappedScan(rows); !alike || !ok {
 		return input
 	}
-	minima, maxima := risingArguments("min", calls, scan), risingArguments("max", calls, scan)
+	minima, maxima := risingArguments("min", calls, rows), risingArguments("max", calls, rows)
 	switch len(calls) {
 	case len(minima):
-		return endOf(scan, minima, false)
+		return endOf(rows, minima, false)
 	case len(maxima):
-		return endOf(scan, maxima, true)
+		return endOf(rows, maxima, true)
 	case len(minima) + len(maxima):
 		all := slices.Concat(minima, maxima)
-		return &endsNode{first: endOf(scan, all, false), last: endOf(scan, all, true)}
+		return &endsNode{first: endOf(rows, all, false), last: endOf(rows, all, true)}
 	}
-	switch first, last := indexedEnd(scan, calls[0]), indexedEnd(scan, calls[len(calls)-1]); {
+	switch first, last := indexedEnd(rows, calls[0]), indexedEnd(rows, calls[len(calls)-1]); {
 	case first == nil || last == nil || len(calls) > 2: // each reads all entries if its values are scattered
 		return input
 	case len(calls) == 1:
@@ -40,14 +40,27 @@ func onlyEnds(input planNode, calls []*aggCall) planNode {
 	}
 }
 
+// byArgument pushes the order of an aggregate's argument down to the scan of its input.
+func byArgument(input planNode, arg expr, atScan func(*scanNode, ordering) *scanNode) (planNode, bool) {
+	return ordering{keys: []sortKey{{e: arg}}, exact: true, entersSubqueries: true, entersWith: true, atScan: atScan}.push(input)
+}
+
+// hasOrderOf reports whether the scan of an aggregate's input passes a test for an argument, which is over the scan's rows.
+func hasOrderOf(input planNode, arg expr, test func(*scanNode, expr) bool) (ok bool) {
+	byArgument(input, arg, func(n *scanNode, o ordering) *scanNode { ok = test(n, o.keys[0].e); return nil })
+	return ok
+}
+
 // indexedEnd returns the first row in the order of a min or max, or nil if no index can find it.
-func indexedEnd(w wrappedScan, call *aggCall) planNode {
+func indexedEnd(input planNode, call *aggCall) planNode {
 	isMax := strings.HasPrefix(call.text, "max(")
-	if !isMax && !strings.HasPrefix(call.text, "min(") || mayHaveEffects(call.args[0]) || !mayBeIndexed(w.rel, w.below(call.args[0]), false) {
+	isIndexed := func(n *scanNode, e expr) bool { return mayBeIndexed(n.rel, e, false) }
+	if !isMax && !strings.HasPrefix(call.text, "min(") || mayHaveEffects(call.args[0]) || !hasOrderOf(input, call.args[0], isIndexed) {
 		return nil
 	}
+	own, _ := byArgument(input, call.args[0], func(n *scanNode, _ ordering) *scanNode { return n.clone() })
 	one := newConstant(datum.Int(1), datum.Int8OID)
-	return &sortNode{input: w.around(*w.scanNode), keys: []sortKey{{e: call.args[0], desc: isMax}}, limit: []expr{one, nil}}
+	return &sortNode{input: own, keys: []sortKey{{e: call.args[0], desc: isMax}}, limit: []expr{one, nil}}
 }
 
 // commonFilter returns the conditions of FILTER. ok is false unless all calls have the same, and these may be evaluated twice.
@@ -61,13 +74,17 @@ func commonFilter(calls []*aggCall) (conds []expr, ok bool) {
 }
 
 // risingArguments returns those arguments of an aggregate's calls that are columns which rise along the scan.
-func risingArguments(aggregate string, calls []*aggCall, scan wrappedScan) (args []expr) {
-	rising := []int{scan.rel.Desc().EntryID, scan.rel.Desc().AppendedAt, scan.versionColumn()}
-	for _, c := range calls {
-		if !strings.HasPrefix(c.text, aggregate+"(") {
-			continue
+func risingArguments(aggregate string, calls []*aggCall, input planNode) (args []expr) {
+	rises := func(n *scanNode, e expr) bool {
+		if key := n.rel.Desc().Key; key != nil && key.Version > 0 && input != planNode(n) { // a hint may name a single key
+			s := simplifier{simplifies: true, narrows: true, work: &work{}, effort: maxEffort}
+			w, _ := maybeWrappedScan(s.step(input, demand{}))
+			n = w.scanNode
 		}
-		if index, ok := scan.maybeColumn(c.args[0]); ok && slices.Contains(rising, index) {
+		return n.hasOrder([]sortKey{{e: e}})
+	}
+	for _, c := range calls {
+		if strings.HasPrefix(c.text, aggregate+"(") && hasOrderOf(input, c.args[0], rises) {
 			args = append(args, c.args[0])
 		}
 	}
@@ -75,13 +92,16 @@ func risingArguments(aggregate string, calls []*aggCall, scan wrappedScan) (args
 }
 
 // endOf returns the plan for the first or the last values of some rising columns.
-func endOf(w wrappedScan, columns []expr, last bool) planNode {
-	scan, one := *w.scanNode, newConstant(datum.Int(1), datum.Int8OID)
-	scan.desc = last
-	if len(w.steps) == 0 {
-		scan.limit = []expr{one}
-	}
-	return &endNode{input: w.around(scan), columns: columns}
+func endOf(input planNode, columns []expr, last bool) planNode {
+	turned, _ := byArgument(input, columns[0], func(n *scanNode, _ ordering) *scanNode {
+		scan := n.clone()
+		scan.desc = last
+		if input == planNode(n) {
+			scan.limit = []expr{newConstant(datum.Int(1), datum.Int8OID)}
+		}
+		return scan
+	})
+	return &endNode{input: turned, columns: columns}
 }
 
 // endNode has the first row of its input, which is the minimum or the maximum of some columns.

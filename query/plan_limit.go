@@ -3,6 +3,7 @@ package query
 import (
 	"cmp"
 	"context"
+	"math"
 	"math/bits"
 
 	"github.com/jackc/pgerrcode"
@@ -73,6 +74,26 @@ func (n *limitNode) open(r *run, outer *frame) (Rows, error) {
 		return nil, err
 	}
 	return &limitRows{Rows: in, left: limit, skip: offset, ties: n.ties, f: frame{outer: outer, run: r}}, nil
+}
+
+// firstCounts evaluates LIMIT and OFFSET for a step below the limit, and returns their sum. That is 0 if all rows are needed.
+func firstCounts(counts []expr, f *frame) (sum, offset int64, err error) {
+	for i, e := range counts {
+		if e == nil {
+			continue
+		}
+		v, err := e.eval(f)
+		if err != nil || i == 0 && v.IsNull() {
+			return 0, 0, err
+		}
+		if v.Int() < 0 || v.Int() > math.MaxInt64-sum {
+			return 0, 0, nil // refused, or endless, by the limit itself
+		}
+		if sum += v.Int(); i > 0 {
+			offset = v.Int()
+		}
+	}
+	return sum, offset, nil
 }
 
 func countOf(e expr, f *frame, absent int64, code, word string) (int64, error) {

@@ -49,8 +49,11 @@ func (n *projectNode) open(r *run, outer *frame) (Rows, error) {
 	if err != nil || n.isWhole() {
 		return in, err
 	}
-	return &projectRows{in: in, exprs: n.exprs, f: frame{outer: outer, run: r}, batched: onlyColumns(n.exprs),
-		base: base{row: make([]Value, len(n.exprs))}}, nil
+	return newProjectRows(in, n.exprs, frame{outer: outer, run: r}), nil
+}
+
+func newProjectRows(in Rows, exprs []expr, f frame) *projectRows {
+	return &projectRows{in: in, exprs: exprs, f: f, batched: onlyColumns(exprs), base: base{row: make([]Value, len(exprs))}}
 }
 
 // isWhole tells whether the projected rows are those of a relation, as for SELECT *.

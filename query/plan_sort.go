@@ -3,6 +3,7 @@ package query
 import (
 	"cmp"
 	"container/heap"
+	"context"
 	"math"
 	"slices"
 
@@ -127,6 +128,7 @@ type sortNode struct {
 	keys    []sortKey
 	limit   []expr            // LIMIT and OFFSET, nil if there is none
 	on      []expr            // the columns of a DISTINCT ON right above, which needs only the first row of each key; or nil
+	site    *horizonSite      // nil unless scans heed its horizon
 	spilled *tempfile.Spilled // for EXPLAIN ANALYZE; or nil
 }
 
@@ -155,7 +157,7 @@ func (n *sortNode) explain(x *explainer) *ExplainNode {
 	out.detail("Sort Key", keys...)
 	if n.limit != nil {
 		out.detail("Sort Method", "top-N heapsort")
-		out.detail("Sort Index", n.indexOfOrder(x.run))
+		out.detail("Sort Index", n.indexesOfOrder(x.run)...)
 	}
 	if n.on != nil {
 		out.detail("Sort Method", "first row of each key")
@@ -167,38 +169,74 @@ func (n *sortNode) explain(x *explainer) *ExplainNode {
 
 func (n *sortNode) open(r *run, outer *frame) (Rows, error) {
 	f := frame{outer: outer, run: r}
-	limit, err := (&scanNode{limit: n.limit}).limitHint(&f)
+	most, offset, err := firstCounts(n.limit, &f)
 	if err != nil {
 		return nil, err
 	}
-	in, err := n.input.open(r, outer)
-	if err != nil {
-		return nil, err
+	for h := n.site.firstHorizon(n.keys[0], int(most), int(offset)); ; {
+		h.sort = n.sorter(r, n, int(most))
+		rows, next, err := n.read(&f, h)
+		if next == nil {
+			return rows, err
+		}
+		h = next
 	}
-	b := r.rowBudget("sort", n)
-	s := &firstRows{rowSorter: rowSorter{by: n.keys, run: r, kept: &b, spilled: n.spilled}, most: int(limit)}
-	width, err := n.collect(in, &f, s)
+}
+
+// read reads the input once. It returns either the result, or the horizon for another reading.
+func (n *sortNode) read(f *frame, h *horizon) (rows Rows, next *horizon, err error) {
+	if n.site != nil && h.sort.most > 0 {
+		f.run.keep(n.site, h)
+		defer delete(f.run.shared, n.site)
+	}
+	in, err := n.input.open(f.run, f.outer)
+	if err == nil {
+		rows, err = n.sorted(in, f, h)
+	}
+	switch next = h.wider(err); {
+	case next != nil && err == nil:
+		_ = rows.Close() // nobody reads them
+	case err == nil && h.skipped > 0:
+		rows = &paddedRows{Rows: rows, left: h.skipped}
+	}
+	return rows, next, err
+}
+
+func (n *sortNode) sorter(r *run, site any, most int) *firstRows {
+	b := r.rowBudget("sort", site)
+	return &firstRows{rowSorter: rowSorter{by: n.keys, run: r, kept: &b, spilled: n.spilled}, most: most}
+}
+
+// sorted reads and closes in, and returns its rows in their order.
+func (n *sortNode) sorted(in Rows, f *frame, h *horizon) (Rows, error) {
+	width, err := n.collect(in, f, h)
 	if err := cmp.Or(err, in.Close()); err != nil {
 		return nil, err
 	}
-	rows, err := s.finish()
+	h.count()
+	rows, err := h.sort.finish()
 	return &dropColumnsRows{Rows: rows, width: width}, err
 }
 
-// collect hands the rows over, and behind each the keys that are no columns of it.
-func (n *sortNode) collect(in Rows, f *frame, s *firstRows) (width int, err error) {
+// paddedRows begin with stand-ins for rows that OFFSET is going to drop unseen.
+type paddedRows struct {
+	Rows
+	left int
+}
+
+func (it *paddedRows) Next(ctx context.Context) bool {
+	it.left--
+	return it.left >= 0 || it.Rows.Next(ctx)
+}
+
+// collect hands the rows over to the horizon's sort, and behind each the keys that are no columns of it.
+func (n *sortNode) collect(in Rows, f *frame, h *horizon) (width int, err error) {
 	var computed []expr
 	var wide []Value // a row with computed behind it
+	s := h.sort
 	offer := s.offer
 	if n.on != nil {
 		offer = newFirstOfEachKey(&s.rowSorter, n.on).offer
-	}
-	if s.most > 0 && n.on == nil {
-		seekFirstRows(in, s)
-	}
-	var cut *cutoff
-	if s.most > 0 && !slices.ContainsFunc(n.keys, func(k sortKey) bool { return bareColumn(k.e) == nil }) {
-		cut = newCutoff(in, n.keys[0])
 	}
 	batched := !slices.ContainsFunc(n.keys, func(k sortKey) bool { return mayHaveEffects(k.e) })
 	err = feed(f.run, in, batched, func(rows [][]Value) error {
@@ -222,7 +260,7 @@ func (n *sortNode) collect(in Rows, f *frame, s *firstRows) (width int, err erro
 				return err
 			}
 		}
-		cut.follow(s)
+		h.follow()
 		return nil
 	})
 	return width, cmp.Or(err, in.Err())
@@ -244,31 +282,40 @@ func (n *sortNode) keyColumns(width int) (at []int, computed []expr) {
 // on top. If not even those fit into memory, it sorts all that come.
 type firstRows struct {
 	rowSorter
-	most int // 0 for all
+	most  int    // 0 for all
+	first *Value // it drops the rows whose first key comes before this one; or nil
 }
+
+// startAt drops so many rows, whose first key comes before a value. The sorter has no rows yet.
+func (s *firstRows) startAt(first *Value, dropped int) { s.first, s.most = first, s.most-dropped }
 
 func (s *firstRows) Len() int           { return len(s.rows) }
 func (s *firstRows) Less(i, j int) bool { return s.compare(s.rows[i], s.rows[j]) > 0 }
 func (s *firstRows) Swap(i, j int)      { s.rows[i], s.rows[j] = s.rows[j], s.rows[i] }
-func (s *firstRows) Push(any)           {} // add has done it
-func (s *firstRows) Pop() any           { s.rows = s.rows[:len(s.rows)-1]; return nil }
+func (s *firstRows) Push(any)           {} // only heap.Fix is used
+func (s *firstRows) Pop() any           { return nil }
 
 func (s *firstRows) offer(row []Value) error {
-	if s.most == 0 || s.runs != nil {
+	switch {
+	case s.first != nil && s.by[0].compare(row[s.at[0]], *s.first) < 0:
+		return nil
+	case s.most == 0 || s.runs != nil:
 		return s.add(row)
-	}
-	if len(s.rows) == s.most {
-		last := s.rows[0].row
-		if s.compareRows(row, last) >= 0 {
-			return nil
+	case len(s.rows) < s.most:
+		err := s.add(row)
+		if len(s.rows) == s.most { // rows in falling order are a heap. They often come in order, which makes this quick
+			s.sort()
+			slices.Reverse(s.rows)
 		}
-		s.forget(datum.RowSize(last))
-		heap.Pop(s)
-	}
-	s.arena = rowArena{} // rows are dropped one by one
-	if err := s.add(row); err != nil || s.runs != nil {
 		return err
 	}
-	heap.Push(s, nil)
-	return nil
+	last := s.rows[0].row
+	if s.compareRows(row, last) >= 0 {
+		return nil
+	}
+	s.forget(datum.RowSize(last))
+	s.rows[0] = sorted{datum.CloneRow(row), s.added} // not in the arena, since it may be dropped alone
+	s.added++
+	heap.Fix(s, 0)
+	return s.grow(datum.RowSize(row))
 }

@@ -137,7 +137,7 @@ func (n *windowNode) window(in Rows, f frame, calls []*windowCall, offsets []fra
 	b, keys := f.run.rowBudget("window", calls[0]), calls[0].keys()
 	s := &firstRows{rowSorter: rowSorter{by: keys, run: f.run, kept: &b, spilled: n.spilled}}
 	if len(keys) > 0 {
-		_, err := (&sortNode{keys: keys}).collect(in, &f, s)
+		_, err := (&sortNode{keys: keys}).collect(in, &f, &horizon{sort: s})
 		if err := cmp.Or(err, in.Close()); err != nil {
 			return nil, err
 		}

@@ -4,11 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/walle-log/walle/query/datum"
 	"github.com/walle-log/walle/query/relation"
 )
-
-// The steps above a scan use its indexes too: a correlated subquery, and a sort that keeps only its first rows.
 
 // lookupsBeforeHashing returns for how many rows a correlated subquery may look before it hashes all rows. With an
 // index, that pays only once the look-ups have taken about as long as a scan.
@@ -38,54 +35,6 @@ func lookupsOfStep(p planNode, f *frame) int {
 		rows = max(rows, int(kept.Count/scannedPerLooked))
 	}
 	return rows
-}
-
-// seekFirstRows lets the scan below ORDER BY … LIMIT skip the entries that cannot displace the sort's last row. An
-// indexed value usually rises along the log, so the scan begins at the end that should have the first rows. If the value
-// does not, the scan merely skips less.
-func seekFirstRows(in Rows, s *firstRows) {
-	key := s.by[0]
-	in, e := below(in, key.e, isVolatile)
-	scan, ok := in.(*scanRows)
-	if !ok || !scan.mayNarrow() || isStopped(isVolatile, scan.conds...) || scan.ordered || scan.spec.Descending {
-		return
-	}
-	x := scan.indexes.on(e, false)
-	if x == nil {
-		return
-	}
-	scan.spec.Descending, scan.ordering = key.desc, x
-	key.nullsFirst = key.nullsFirst && !scan.indexes.holds(scan.indexes.signature(notNull(e)))
-	scan.readSpans(scan.spans)
-	scan.spec.Cutoff = func() relation.Lookup {
-		if s.runs != nil || len(s.rows) < s.most {
-			return relation.Lookup{}
-		}
-		return notAfter(x, key, s.rows[0].row[s.at[0]])
-	}
-}
-
-// notAfter returns the rows that a key does not sort after a value.
-func notAfter(x *relation.Index, key sortKey, last Value) relation.Lookup {
-	values := relation.Lookup{Kind: relation.LookupRange, Index: x, High: last}
-	if key.desc {
-		values.Low, values.High = last, datum.Null
-	}
-	switch {
-	case last.IsNull() && key.nullsFirst:
-		return relation.Lookup{Kind: relation.LookupNull, Index: x}
-	case last.IsNull() || key.nullsFirst:
-		return orNull(values)
-	}
-	return values
-}
-
-// below returns an expression over the rows of the outermost step as one over the rows of the scan.
-func (w wrappedScan) below(e expr) expr {
-	for _, step := range w.steps {
-		e = unprojected(e, step)
-	}
-	return e
 }
 
 // useIndexesOf names the indexes of look-ups. Those of a join are known only once the statement runs.
@@ -132,12 +81,15 @@ func (n *scanNode) narrowingConds(r *run, out *ExplainNode) (conds []expr) {
 	return conds
 }
 
-// indexOfOrder returns the name of the index with which seekFirstRows is going to read the input, or "".
-func (n *sortNode) indexOfOrder(r *run) string {
-	if w, ok := maybeWrappedScan(n.input); ok && n.limit != nil && n.on == nil && w.order == nil {
-		if x := w.indexes(w.rel, &frame{run: r}).on(w.below(n.keys[0].e), false); x != nil {
-			return x.Name
+// indexesOfOrder returns the names of the indexes with which the scans below a sort find its first rows.
+func (n *sortNode) indexesOfOrder(r *run) (names []string) {
+	walkPlan(n.input, func(p planNode) bool {
+		if scan, ok := p.(*scanNode); ok && scan.sorted != nil && scan.sorted.site == n.site && scan.order == nil {
+			if x := scan.indexes(scan.rel, &frame{run: r}).on(scan.sorted.key.e, false); x != nil {
+				names = append(names, x.Name)
+			}
 		}
-	}
-	return ""
+		return true
+	})
+	return names
 }

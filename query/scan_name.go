@@ -40,15 +40,3 @@ func (n *scanNode) firstName(f *frame) string {
 	}
 	return v.Str()
 }
-
-// useNameOrder drops ORDER BY name over a relation that is read in that order. A limit may then stop the scan.
-func (b *selectBuilder) useNameOrder(distinct bool) {
-	scan, ok := b.plan.(*scanNode)
-	if !ok || !scan.rel.Desc().ByName || distinct || b.on != nil || len(b.order) == 0 || b.order[0].desc {
-		return
-	}
-	limit := sortLimit(b.stmt, b.limit, b.offset)
-	if c, ok := b.order[0].e.(*column); ok && c.index == 0 && limit != nil {
-		b.order, scan.limit = nil, limit
-	}
-}

@@ -30,7 +30,7 @@ func (it *scanRows) candidates() float64 {
 	if it.estimate == nil {
 		it.estimate = new(log.Candidates(it.f.run.Ctx, it.spec, it.spans))
 	}
-	return float64(*it.estimate)
+	return min(float64(*it.estimate), it.unfixed.mostCandidates())
 }
 
 // entryCost returns how many small entries are read in the time that one of a view's takes.

@@ -26,9 +26,9 @@ type scanRows struct {
 	parts  *parallel.Scan // the same as in, or nil
 	err    error
 
-	ordered  bool // the scan replaces an ORDER BY
 	indexes  indexSet
 	ordering *relation.Index // of spec.Cutoff
+	unfixed  *scanHorizon    // that the scan fixes when it begins, or nil
 	guard    *link           // see join_guard.go; or nil
 	estimate *int64          // of its candidates; nil until it is needed
 	batched  bool            // see batch.go
@@ -72,7 +72,7 @@ func (it *scanRows) Next(ctx context.Context) bool {
 
 // begin begins the scan of the next span, or of several.
 func (it *scanRows) begin(ctx context.Context) {
-	if it.err = it.beginSample(); it.err != nil {
+	if it.err = cmp.Or(it.fixHorizon(), it.beginSample()); it.err != nil {
 		return
 	}
 	spec, n := it.spec, 1

@@ -3,7 +3,7 @@ package query
 import "slices"
 
 // wrappedScan is the scan of a stream below steps that only filter its rows and choose columns, as a simple subquery or
-// WITH query does. Those steps keep the order of the scan, so a reader of the first or last rows can stop early.
+// WITH query does.
 type wrappedScan struct {
 	*scanNode
 	steps []planNode // the outermost first
@@ -27,20 +27,6 @@ func treatsRowsAlone(p planNode) bool {
 	return ok && !slices.ContainsFunc(n.evaluates(), isVolatile)
 }
 
-// maybeColumn returns the column of the scan that e is, an expression over the rows of the outermost step.
-func (w wrappedScan) maybeColumn(e expr) (index int, ok bool) {
-	c, ok := e.(*column)
-	for _, step := range w.steps {
-		if project, projects := step.(*projectNode); projects && ok {
-			c, ok = project.exprs[c.index].(*column)
-		}
-	}
-	if !ok {
-		return 0, false
-	}
-	return c.index, true
-}
-
 // around returns a copy of the steps that reads another scan.
 func (w wrappedScan) around(scan scanNode) (p planNode) {
 	p = &scan
@@ -52,35 +38,4 @@ func (w wrappedScan) around(scan scanNode) (p planNode) {
 		}
 	}
 	return p
-}
-
-// versionColumn is that of the scan once the conditions of the steps have reached it.
-func (w wrappedScan) versionColumn() int {
-	if key := w.rel.Desc().Key; len(w.steps) > 0 && key != nil && key.Version > 0 {
-		s := simplifier{simplifies: true, narrows: true, work: &work{}, effort: maxEffort}
-		w, _ = maybeWrappedScan(s.step(w.steps[0], demand{}))
-	}
-	return w.scanNode.versionColumn()
-}
-
-// maybeInEntryOrder returns a plan that has the rows of p in the order of keys without sorting them, if that is the order
-// of a wrapped scan.
-func maybeInEntryOrder(p planNode, keys []sortKey) (_ planNode, ok bool) {
-	if len(keys) == 0 {
-		return nil, false
-	}
-	w, ok := maybeWrappedScan(p)
-	if !ok {
-		return nil, false
-	}
-	scan := *w.scanNode
-	scan.desc, scan.order = keys[0].desc, slices.Clone(keys)
-	for i, key := range keys {
-		index, ok := w.maybeColumn(key.e)
-		if !ok {
-			return nil, false
-		}
-		scan.order[i].e = &column{index: index, t: key.e.typ(), typmod: -1}
-	}
-	return w.around(scan), followsEntries(scan.order, &scan)
 }

@@ -296,9 +296,7 @@ func (b *selectBuilder) finish() (*query, error) {
 	if b.chosen && b.stmt.LimitOption != pg_query.LimitOption_LIMIT_OPTION_WITH_TIES {
 		b.order = nil // the rows are sorted, and only WITH TIES needs the keys again
 	}
-	b.useScanOrder(distinct)
-	b.useNameOrder(distinct)
-	sorted := b.chosen || b.sortBeforeEffects(distinct)
+	sorted := b.chosen || !distinct && b.useScanOrder() || b.sortBeforeEffects(distinct)
 	exprs := mapped(b.targets, func(t target) expr { return t.e })
 	p := &projection{exprs: exprs, index: &exprIndex{}}
 	if len(b.order) > 0 || len(b.on) > 0 {
@@ -359,58 +357,21 @@ func (b *selectBuilder) checkDistinct(q *query) error {
 	return nil
 }
 
-// useScanOrder drops ORDER BY where the scan delivers the order anyway. A limit may then stop the
-// scan itself.
-func (b *selectBuilder) useScanOrder(distinct bool) {
-	scans := scansOf(b.plan)
-	if scans == nil {
-		stopsEarly := b.limit != nil && !distinct && b.stmt.LimitOption != pg_query.LimitOption_LIMIT_OPTION_WITH_TIES
-		volatile := slices.ContainsFunc(b.targets, func(t target) bool { return isVolatile(t.e) })
-		if ordered, ok := maybeInEntryOrder(b.plan, b.order); ok && stopsEarly && !volatile {
-			b.plan, b.order = ordered, nil
-		}
-		return
-	}
-	scan := scans[0]
+// useScanOrder reports whether the scan delivers the order of ORDER BY, which may be empty. A limit may then stop the scan
+// itself.
+func (b *selectBuilder) useScanOrder() (ok bool) {
 	if len(b.order) > 0 {
-		otherOrder := func(s *scanNode) bool { return !followsEntries(b.order, s) }
-		if slices.ContainsFunc(scans, otherOrder) || b.on != nil || distinct {
-			return
-		}
-		if b.order[0].desc && scan.follow {
-			return
-		}
-		for _, s := range scans {
-			s.desc = s.desc || b.order[0].desc
-			s.order = slices.Clone(b.order)
-		}
-		if b.stmt.LimitOption != pg_query.LimitOption_LIMIT_OPTION_WITH_TIES {
-			b.order = nil
+		isPure := !slices.ContainsFunc(b.targets, func(t target) bool { return isVolatile(t.e) })
+		o := ordering{keys: b.order, exact: true, entersSubqueries: isPure, entersWith: isPure && b.limit != nil, atScan: inScanOrder}
+		if b.plan, ok = o.push(b.plan); !ok {
+			return false
 		}
 	}
-	if b.plan == planNode(scan) && !distinct && len(b.order) == 0 {
+	if b.stmt.LimitOption != pg_query.LimitOption_LIMIT_OPTION_WITH_TIES { // which needs the keys again
+		b.order = nil
+	}
+	if scan, isScan := b.plan.(*scanNode); isScan && (ok || scan.rel.Desc().EntryID >= 0) {
 		scan.limit = sortLimit(b.stmt, b.limit, b.offset)
-	}
-}
-
-// followsEntries reports whether rows have the order of keys when they have that of entry_id, or
-// its reverse. It is unique, so whatever comes behind it does not matter. appended_at goes the same
-// way, but several rows may have one. The version of a single key is as good as entry_id.
-func followsEntries(keys []sortKey, scan *scanNode) bool {
-	if !scan.follow && slices.ContainsFunc(keys, func(k sortKey) bool { return isVolatile(k.e) }) {
-		return false // the sort must evaluate it
-	}
-	d := scan.rel.Desc()
-	for _, k := range keys {
-		c, ok := k.e.(*column)
-		switch {
-		case !ok || k.desc != keys[0].desc:
-			return false
-		case c.index == d.EntryID, c.index == scan.versionColumn():
-			return true
-		case c.index != d.AppendedAt:
-			return false
-		}
 	}
 	return true
 }

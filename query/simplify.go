@@ -137,6 +137,9 @@ func (s *simplifier) through(p step, d demand) planNode {
 	if n, ok := out.(*filterNode); ok {
 		n.readsAhead = s.plansJoins && s.mayReadAhead && !n.returned && correlates(n.cond)
 	}
+	if n, ok := out.(*sortNode); ok && n.limit != nil && s.narrows && s.effort >= 0 {
+		n.orderScans(s.simplifies, s.mayReadAhead)
+	}
 	if s.simplifies {
 		s.deferErrors(out, d.columns)
 	}

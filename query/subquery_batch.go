@@ -112,7 +112,7 @@ func (b *keyBatch) read(n *scanNode, outer frame, rows [][]Value) (ok bool) {
 		keys[i], _ = t.value.eval(&frame{outer: &outer, run: outer.run}) // maybeFind has the same error
 	}
 	t.isList, t.value = true, newConstant(datum.ArrayValue(datum.NewArray(t.t, keys)), datum.ArrayType(t.t))
-	all.filter, all.terms = nil, []scanTerm{{term: t}}
+	all.filter, all.terms, all.sorted = nil, []scanTerm{{term: t}}, nil
 	most := maxEntriesPerKey * max(len(keys), minBatch) / entryCost(outer.run.view(n.rel), outer.run)
 	b.lookup.all = &limitNode{input: all, limit: newConstant(datum.Int(int64(most)), datum.Int8OID)}
 	b.table, err = b.lookup.readIntoMemory(outer.run, nil, n)

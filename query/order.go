@@ -1,0 +1,212 @@
+package query
+
+import (
+	"slices"
+	"strings"
+)
+
+// ordering is an order of rows that a step asks for, on its way down the plan to the scans that know it. It has two
+// strengths.
+//
+// An exact ordering replaces a sort. It passes only the steps that keep the order of their input, and reaches a scan that
+// is read in that order.
+//
+// Otherwise the sort stays, and needs only its first rows. The ordering then has one key, and passes each step that makes
+// its rows up to any value of the key from the rows of its inputs up to that value. So do joins, UNION ALL, groups with
+// that key, and windows that look only back. The scans leave out what lies beyond: see horizon.
+type ordering struct {
+	keys  []sortKey // over the rows of the step that it has reached
+	exact bool
+
+	// entersSubqueries and entersWith let it pass the projection of a subquery in FROM, and the reader of a WITH query.
+	entersSubqueries, entersWith bool
+
+	path orderPath
+
+	// atScan returns a scan that serves the ordering, or nil.
+	atScan func(*scanNode, ordering) *scanNode
+}
+
+// orderPath describes the steps between a scan and the step that has asked for its order.
+type orderPath struct {
+	isNested    bool // one of them is a projection
+	changesRows bool // they may have more or fewer rows than the scan
+	readsAhead  bool // one of them reads many rows before it returns the first
+	seesOrder   bool // the values that they return may depend on the direction of the scan
+	mayFail     bool // for a row that the scan could leave out
+}
+
+// push returns a copy of p whose scans serve the ordering. If none does, it returns p and false.
+func (o ordering) push(p planNode) (_ planNode, ok bool) {
+	switch n := p.(type) {
+	case *scanNode:
+		if scan := o.atScan(n, o); scan != nil {
+			return scan, true
+		}
+	case *cteNode:
+		if o.entersWith && treatsRowsAlone(n) && (o.exact || !n.cte.isShared()) {
+			if plan, ok := o.push(n.cte.q.plan); ok {
+				return n.reading(plan), true
+			}
+		}
+	case *lookupNode:
+		return o.intoLookup(n)
+	case *joinNode:
+		return o.intoJoin(n)
+	case step:
+		if below, passes := o.below(n); passes {
+			inputs := slices.Clone(n.children())
+			for i, in := range inputs {
+				var serves bool
+				inputs[i], serves = below.push(in)
+				ok = ok || serves
+			}
+			if ok {
+				return n.with(inputs), true
+			}
+		}
+	}
+	return p, false
+}
+
+// intoLookup leaves the rows of the hash table complete, since they serve all enclosing rows.
+func (o ordering) intoLookup(n *lookupNode) (_ planNode, ok bool) {
+	out := *n
+	o.path.changesRows = true
+	if out.each, ok = o.push(n.each); ok && o.exact {
+		out.all, ok = o.push(n.all)
+	}
+	if !ok {
+		return n, false
+	}
+	return &out, true
+}
+
+// intoJoin passes to the side that has the key, unless an outer join would put nulls in the place of its missing rows.
+func (o ordering) intoJoin(n *joinNode) (_ planNode, ok bool) {
+	if o.exact {
+		return n, false
+	}
+	out, key := *n, o.keys[0]
+	o.path.changesRows, o.path.readsAhead = true, true
+	o.path.mayFail = o.path.mayFail || n.lateral || slices.ContainsFunc(n.conds, mayFail)
+	switch {
+	case n.onLeft(key.e) && !n.preserves(rightSide):
+		out.left, ok = o.push(n.left)
+	case n.onRight(key.e) && !n.preserves(leftSide) && !n.lateral:
+		key.e = rebase(key.e, -n.leftWidth)
+		o.keys = []sortKey{key}
+		out.right, ok = o.push(n.right)
+	}
+	if !ok {
+		return n, false
+	}
+	return &out, true
+}
+
+// below returns the ordering over the inputs of a step; ok is false if it ends there.
+func (o ordering) below(p step) (_ ordering, ok bool) {
+	_, projects := p.(*projectNode)
+	_, isRowStep := p.(rowStep)
+	_, unites := p.(*appendNode)
+	exprs := expressionsOf(p)
+	// In the query's own WHERE, a volatile condition does not keep ORDER BY from choosing the direction of the scan.
+	isOwn := o.exact && !o.path.isNested && !projects
+	if o.exact && !isRowStep || projects && !o.entersSubqueries || !isOwn && slices.ContainsFunc(exprs, isVolatile) {
+		return o, false
+	}
+	switch p.(type) {
+	case *projectNode, *dropColumnsNode, *frameNode, *oneTimeFilterNode:
+	default:
+		o.path.changesRows = true
+	}
+	o.path.isNested = o.path.isNested || projects
+	if isRowStep {
+		o.path.mayFail = o.path.mayFail || slices.ContainsFunc(p.(rowStep).evaluates(), mayFail)
+	} else if !unites {
+		o.path.readsAhead, o.path.seesOrder, o.path.mayFail = true, true, true
+	}
+	o.keys = slices.Clone(o.keys)
+	for i := range o.keys {
+		if o.keys[i].e, ok = keyBelow(p, o.keys[i], o.exact); !ok {
+			return o, false
+		}
+	}
+	return o, true
+}
+
+// keyBelow returns a key over the inputs of a step. A limit on a key may pass wherever a hint on it may.
+func keyBelow(p step, key sortKey, exact bool) (_ expr, ok bool) {
+	h := hint{cond: slotsAsColumns(key.e)}
+	if _, _, reads := columnRange(h.cond); !reads || contains(h.cond, isOuterColumn) || mayHaveEffects(h.cond) {
+		_, projects := p.(*projectNode)
+		return key.e, exact && !projects // such a key matters only if no column before it is unique
+	}
+	switch n := p.(type) {
+	case *filterNode:
+		return h.cond, true
+	case *windowNode:
+		key.e = h.cond
+		return h.cond, !slices.ContainsFunc(n.calls, func(c *windowCall) bool { return !c.ignoresRowsAfter(key) })
+	}
+	h, ok = p.pass(h)
+	return h.cond, ok
+}
+
+// ignoresRowsAfter reports whether the call's result for a row never depends on the rows that a key sorts after it.
+func (c *windowCall) ignoresRowsAfter(key sortKey) bool {
+	if h := (hint{cond: key.e}); h.isAmong(c.partition) && treatsEqualsAlike(key.e) {
+		return true
+	}
+	if len(c.order) == 0 {
+		return false
+	}
+	first := c.order[0]
+	isAlike := first.desc == key.desc && first.nullsFirst == key.nullsFirst && slotsAsColumns(first.e).String() == key.e.String()
+	return isAlike && c.looksOnlyBack()
+}
+
+func (c *windowCall) looksOnlyBack() bool {
+	switch name, _, _ := strings.Cut(c.text, "("); {
+	case c.agg != nil, name == "first_value", name == "last_value", name == "nth_value":
+		end := c.frame.end
+		return !end.unbounded && (end.offset == nil || end.preceding)
+	case name == "lag" && len(c.args) > 1:
+		distance, ok := c.args[1].(*constant)
+		return ok && distance.value.Int() >= 0
+	default:
+		return slices.Contains([]string{"lag", "row_number", "rank", "dense_rank"}, name)
+	}
+}
+
+// inScanOrder is the atScan of an exact ordering.
+func inScanOrder(n *scanNode, o ordering) *scanNode {
+	if n.follow && (o.path.isNested || o.keys[0].desc) || !n.hasOrder(o.keys) {
+		return nil
+	}
+	out := n.clone()
+	out.desc, out.order = o.keys[0].desc, o.keys
+	return out
+}
+
+// hasOrder reports whether the scan's rows have the order of keys if it is read in the direction of the first one.
+// entry_id is unique, so whatever comes behind it does not matter. The same holds for the version of a single key, and for
+// the name in a relation that is ByName. appended_at goes the same way as entry_id, but several rows may have one.
+func (n *scanNode) hasOrder(keys []sortKey) bool {
+	if !n.follow && slices.ContainsFunc(keys, func(k sortKey) bool { return isVolatile(k.e) }) {
+		return false // the sort must evaluate it
+	}
+	d := n.rel.Desc()
+	for _, k := range keys {
+		c, ok := k.e.(*column)
+		switch {
+		case !ok || k.desc != keys[0].desc:
+			return false
+		case c.index == d.EntryID, c.index == n.versionColumn(), d.ByName && c.index == 0 && !k.desc:
+			return true
+		case c.index != d.AppendedAt:
+			return false
+		}
+	}
+	return true
+}

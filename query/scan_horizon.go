@@ -1,0 +1,247 @@
+package query
+
+import (
+	"cmp"
+	"errors"
+	"math"
+	"math/bits"
+	"slices"
+	"sync/atomic"
+
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/relation"
+)
+
+// scanOrder is what a scan knows of a sort above it, which needs only its first rows.
+type scanOrder struct {
+	site *horizonSite
+	key  sortKey // over the scan's rows
+	path orderPath
+}
+
+// scanHorizon is a sort's horizon as one scan sees it.
+type scanHorizon struct {
+	scanOrder
+	of    *horizon
+	node  *scanNode
+	fixed atomic.Pointer[keyRange] // nil until the scan has fixed it
+	// isSought says that a join could narrow the scan instead, so the search for its first rows must be short.
+	isSought bool
+}
+
+// keyRange is the first and the last key that a sort needs. Nil is no limit.
+type keyRange struct{ first, last *Value }
+
+const (
+	// worthFixing is how many candidates a scan needs for each row within a fixed horizon.
+	worthFixing = 4
+	// longOffset is the OFFSET from which it pays to read the keys first.
+	longOffset = 64
+)
+
+// errNoHorizon never reaches a client: the sort reads its input again, without a fixed horizon.
+var errNoHorizon = errors.New("the scan does not find its first rows quickly")
+
+// heedSort lets a scan that has just been opened heed the horizon of its sort, if there is one.
+func (n *scanNode) heedSort(it *scanRows) {
+	if n.sorted != nil {
+		if h, ok := it.f.run.shared[n.sorted.site].(*horizon); ok {
+			it.heed(&scanHorizon{scanOrder: *n.sorted, of: h, node: n})
+		}
+	}
+}
+
+// heed makes the scan leave out rows beyond a horizon. An indexed value usually rises along the log, so the scan begins at
+// the end that should have the first rows. If the value does not rise, the scan merely skips less.
+func (it *scanRows) heed(h *scanHorizon) {
+	if upTo := it.finderOf(h.key); upTo != nil && h.node.order == nil && it.mayNarrow() {
+		it.ordering = it.indexes.on(h.key.e, false)
+		it.spec.Cutoff = func() (all relation.Lookup) {
+			if last := h.of.last.Load(); last != nil {
+				return upTo(*last)
+			}
+			return all
+		}
+		if h.key.desc && !h.path.seesOrder && !it.spec.Descending {
+			it.spec.Descending = true
+			it.readSpans(it.spans)
+		}
+		if (h.readsAhead() || h.skipsOffset()) && !slices.ContainsFunc(it.conds, isSample) {
+			it.unfixed = h
+		}
+	}
+	c, isColumn := h.key.e.(*column)
+	if !isColumn || !slices.Contains(comparedByWorkers, c.t) || c.index <= it.rel.Desc().AppendedAt {
+		return
+	}
+	// An error must not depend on when a worker sees the horizon move.
+	mayFail := func(p relation.Prefilter) bool { return p.Kind == relation.PrefilterByte }
+	moves := !h.path.mayFail && len(it.spec.Prefilters) >= len(it.conds) && !slices.ContainsFunc(it.spec.Prefilters, mayFail)
+	if moves || it.unfixed != nil {
+		test := func(v Value) bool { return h.admits(v, moves) }
+		it.spec.Prefilters = append(it.spec.Prefilters, relation.Prefilter{Column: c.index, Kind: relation.PrefilterTest, Test: test})
+	}
+}
+
+func (h *scanHorizon) readsAhead() bool  { return h.path.readsAhead && h.of.rows > 0 }
+func (h *scanHorizon) skipsOffset() bool { return !h.path.changesRows && h.of.offset >= longOffset }
+
+func isSample(e expr) bool { _, is := e.(*inSample); return is }
+
+// comparedByWorkers are types whose values several goroutines may compare at once. A jsonb would build its tree.
+var comparedByWorkers = []OID{datum.Int2OID, datum.Int4OID, datum.Int8OID, datum.NumericOID, datum.Float4OID, datum.Float8OID,
+	datum.TextOID, datum.VarcharOID, datum.UUIDOID, datum.DateOID, datum.TimestampOID, datum.TimestamptzOID, datum.IntervalOID}
+
+// admits spares the scan decoding the other columns of a row that is not needed.
+func (h *scanHorizon) admits(v Value, moves bool) bool {
+	if last := h.of.last.Load(); moves && last != nil && h.key.compare(v, *last) > 0 {
+		return false
+	}
+	r := h.fixed.Load()
+	return r == nil || (r.first == nil || h.key.compare(v, *r.first) >= 0) && (r.last == nil || h.key.compare(v, *r.last) <= 0)
+}
+
+// finderOf returns a function for the rows that a key does not sort after a value, or nil if the scan cannot find those.
+func (it *scanRows) finderOf(key sortKey) func(Value) relation.Lookup {
+	if x := it.indexes.on(key.e, false); x != nil {
+		key.nullsFirst = key.nullsFirst && !it.indexes.holds(it.indexes.signature(notNull(key.e)))
+		return func(last Value) relation.Lookup { return notAfter(x, key, last) }
+	}
+	c, isColumn := key.e.(*column)
+	desc, kind := it.rel.Desc(), relation.LookupEntries
+	if !isColumn || c.index != desc.EntryID && c.index != desc.AppendedAt || !takesLookups(it.rel) {
+		return nil
+	}
+	if c.index == desc.AppendedAt {
+		kind = relation.LookupTimes
+	}
+	return func(last Value) relation.Lookup {
+		switch {
+		case last.IsNull(): // in a row that is not committed
+			return relation.Lookup{}
+		case key.desc:
+			return relation.Lookup{Kind: kind, Span: spanOf(">=", last.Int())}
+		}
+		return relation.Lookup{Kind: kind, Span: spanOf("<=", last.Int())}
+	}
+}
+
+// notAfter returns the rows that a key does not sort after a value.
+func notAfter(x *relation.Index, key sortKey, last Value) relation.Lookup {
+	values := relation.Lookup{Kind: relation.LookupRange, Index: x, High: last}
+	if key.desc {
+		values.Low, values.High = last, datum.Null
+	}
+	switch {
+	case last.IsNull() && key.nullsFirst:
+		return relation.Lookup{Kind: relation.LookupNull, Index: x}
+	case last.IsNull() || key.nullsFirst:
+		return orNull(values)
+	}
+	return values
+}
+
+// mostCandidates returns about how many entries the scan reads once it has fixed its horizon. h may be nil.
+func (h *scanHorizon) mostCandidates() float64 {
+	if h == nil {
+		return math.Inf(1)
+	}
+	return float64(worthFixing * h.of.rows)
+}
+
+// fixHorizon is called when the scan begins. It reads the keys of the first rows, and narrows the scan to their range.
+func (it *scanRows) fixHorizon() error {
+	h := it.unfixed
+	it.unfixed = nil
+	if h == nil || !it.mayNarrow() || h.readsAhead() && it.candidates() <= h.mostCandidates() {
+		return nil
+	}
+	wanted := h.of.rows
+	if h.skipsOffset() {
+		wanted = h.of.sort.most
+	}
+	keys, err := it.firstKeys(h, wanted)
+	if err != nil { // the scan itself has the same error if it needs that row
+		h.of.gaveUp = true
+		return errNoHorizon
+	}
+	var needed keyRange
+	var found selection
+	switch {
+	case keys.count == wanted:
+		needed.last = &keys.last
+		found.lookups = append(found.lookups, it.finderOf(h.key)(keys.last))
+		if h.readsAhead() && (h.of.reach == nil || h.key.compare(keys.last, *h.of.reach) < 0) {
+			h.of.reach = needed.last
+		}
+	case keys.count <= maxAlternatives: // they are all the rows that pass the filter
+		found.lookups = append(found.lookups, selectionOf(byEntry, keys.entries...).asLookup())
+	}
+	if h.skipsOffset() && keys.beforePage > 0 {
+		needed.first = &keys.firstOfPage
+		reversed := sortKey{e: h.key.e, desc: !h.key.desc, nullsFirst: !h.key.nullsFirst}
+		found.lookups = append(found.lookups, it.finderOf(reversed)(keys.firstOfPage))
+		h.of.skipped = keys.beforePage
+		h.of.sort.startAt(needed.first, keys.beforePage)
+	}
+	h.fixed.Store(&needed)
+	it.narrow(found)
+	return nil
+}
+
+// firstKeys describes the first rows of a scan in the order of a key.
+type firstKeys struct {
+	count       int
+	last        Value
+	entries     []relation.Span // of up to maxAlternatives of them
+	firstOfPage Value           // the key at which the offset ends
+	beforePage  int             // the rows with an earlier key
+}
+
+// firstKeys reads a copy of the scan, with no other columns than its filter and its key need.
+func (it *scanRows) firstKeys(h *scanHorizon, wanted int) (keys firstKeys, err error) {
+	key, probe := h.key, *it
+	key.e = &column{index: 0, t: h.key.e.typ(), typmod: -1}
+	own := &horizon{key: key}
+	probe.spans, probe.spec.Prefilters = slices.Clone(it.spans), slices.Clip(it.spec.Prefilters)
+	probe.spec.Columns = h.node.reading(columnSet{}.with(h.key.e))
+	probe.heed(&scanHorizon{scanOrder: scanOrder{key: h.key}, of: own, node: h.node})
+	parts, cutoff := max(bits.Len(uint(wanted)), 5)+1, probe.spec.Cutoff // each part of a scan has twice as many entries
+	if h.isSought {
+		probe.spec.Cutoff = func() relation.Lookup {
+			if parts--; parts < 0 {
+				return relation.Lookup{Kind: relation.LookupAny}
+			}
+			return cutoff()
+		}
+	}
+	exprs := []expr{h.key.e, &column{index: it.rel.Desc().EntryID, t: datum.Int8OID, typmod: -1}}
+	sort := &sortNode{keys: []sortKey{key}}
+	f := frame{outer: it.f.outer, run: it.f.run}
+	own.sort = sort.sorter(f.run, h.node, wanted)
+	rows, err := sort.sorted(newProjectRows(&probe, exprs, f), &f, own)
+	if err != nil {
+		return keys, err
+	}
+	err = cmp.Or(keys.read(rows, h, wanted, f.run), rows.Close())
+	if parts < 0 {
+		err = errNoHorizon
+	}
+	return keys, err
+}
+
+func (keys *firstKeys) read(rows Rows, h *scanHorizon, wanted int, r *run) error {
+	for ; keys.count < wanted && rows.Next(r.Ctx); keys.count++ {
+		key, id := rows.Row()[0], rows.Row()[1]
+		if keys.count == 0 || h.key.compare(key, keys.last) != 0 {
+			keys.last = key.Clone()
+			if keys.count <= h.of.offset {
+				keys.firstOfPage, keys.beforePage = keys.last, keys.count
+			}
+		}
+		if keys.count < maxAlternatives && !id.IsNull() {
+			keys.entries = append(keys.entries, relation.Span{From: id.Int(), To: id.Int()})
+		}
+	}
+	return rows.Err()
+}

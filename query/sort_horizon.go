@@ -1,0 +1,111 @@
+package query
+
+import (
+	"slices"
+	"sync/atomic"
+)
+
+// horizon tells the scans below ORDER BY … LIMIT which rows cannot be among the first ones: those that the first key sorts
+// after some value. It is only a hint, since the sort drops such rows anyway. It lasts for one reading of the sort's input.
+//
+// The horizon moves with the last row that the sort keeps. That saves nothing below a step that reads ahead, such as a
+// join. There each scan first finds the key of its own first rows, and fixes the horizon. If the steps then make too few
+// rows within it, the sort reads its input again with a wider horizon, and in the end with none.
+//
+// A scan whose rows all reach the sort also finds the key at which OFFSET ends, so the sort keeps only the page.
+type horizon struct {
+	key  sortKey
+	sort *firstRows
+	// last is the key of the sort's last row; nil while the sort has room. Workers read it. It only gets stricter, so a
+	// worker that sees an old one merely passes more rows.
+	last atomic.Pointer[Value]
+
+	rows   int // of each scan within a fixed horizon; 0 if none may be fixed
+	offset int // the rows of the sort that nobody looks at
+	round  int
+
+	reach   *Value // up to which the input is complete; nil if all of it is
+	within  int    // the rows of the sort that are not after reach
+	skipped int    // the rows of the offset that the sort has not kept
+	gaveUp  bool   // a scan has failed with errNoHorizon
+}
+
+// horizonSite is the key of a sort's horizon in run.shared.
+type horizonSite struct{ mayFix bool }
+
+const (
+	// maxRounds is how often a sort tries a fixed horizon.
+	maxRounds = 3
+	// maxFixedRows bounds the rows for which it does so below a step that reads ahead.
+	maxFixedRows = 100_000
+)
+
+// orderScans tells the scans below a sort with a limit about its first key. mayRepeat says that nobody can tell if the
+// input is read twice, or only in part.
+func (n *sortNode) orderScans(entersWith, mayRepeat bool) {
+	site := &horizonSite{}
+	atScan := func(scan *scanNode, o ordering) *scanNode {
+		if scan.follow || scan.rel.Desc().EntryID < 0 || o.path.readsAhead && !mayRepeat || slices.ContainsFunc(scan.filter, isVolatile) {
+			return nil
+		}
+		out := scan.clone()
+		out.sorted = &scanOrder{site, o.keys[0], o.path}
+		out.sorted.path.mayFail = o.path.mayFail || slices.ContainsFunc(n.keys, func(k sortKey) bool { return bareColumn(k.e) == nil })
+		return out
+	}
+	if mayHaveEffects(n.keys[0].e) || slices.ContainsFunc(keyExprs(n.keys), isVolatile) {
+		return
+	}
+	o := ordering{keys: n.keys[:1], entersSubqueries: true, entersWith: entersWith, atScan: atScan}
+	if input, ok := o.push(n.input); ok {
+		n.input, n.site, site.mayFix = input, site, mayRepeat
+	}
+}
+
+// firstHorizon returns the horizon for a sort's first reading of its input.
+func (site *horizonSite) firstHorizon(key sortKey, most, offset int) *horizon {
+	h := &horizon{key: key}
+	if site != nil && site.mayFix && most > 0 {
+		h.offset = offset
+		if most <= maxFixedRows {
+			h.rows = most + most/8 + 2
+		}
+	}
+	return h
+}
+
+// count counts the sort's rows within the reach. It is called at the end of the input.
+func (h *horizon) count() {
+	s := h.sort
+	for i := 0; i < len(s.rows) && h.reach != nil && s.runs == nil; i++ {
+		if h.key.compare(s.rows[i].row[s.at[0]], *h.reach) <= 0 {
+			h.within++
+		}
+	}
+}
+
+// wider returns the horizon for another reading, or nil if the outcome of this one stands. An error counts only without a
+// fixed horizon, since a window or a group beyond it is incomplete.
+func (h *horizon) wider(err error) *horizon {
+	s, next := h.sort, &horizon{key: h.key, round: h.round + 1}
+	if h.reach == nil && (err == nil || !h.gaveUp) {
+		return nil
+	}
+	if err != nil {
+		return next
+	}
+	if h.within == s.most {
+		return nil
+	}
+	if rows := 2 * h.rows * s.most / max(h.within, 1); h.within > 0 && next.round < maxRounds && rows <= maxFixedRows {
+		next.rows = rows
+	}
+	return next
+}
+
+// follow moves the horizon to the sort's last row, which never changes once it is kept.
+func (h *horizon) follow() {
+	if s := h.sort; s.most > 0 && s.runs == nil && len(s.rows) == s.most {
+		h.last.Store(&s.rows[0].row[s.at[0]])
+	}
+}

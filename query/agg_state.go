@@ -69,13 +69,10 @@ func (s *aggState) evalArgs(f *frame) (ok bool, err error) {
 	return !s.call.strict || !anyNull, nil
 }
 
-// remove takes the frame's row out of the aggregate, which is a remover.
-func (s *aggState) remove(f *frame) error {
-	ok, err := s.evalArgs(f)
-	if ok && err == nil {
-		s.agg.(builtins.Remover).Remove(&s.info, s.args)
-	}
-	return err
+// remove takes the frame's row out of the aggregate, which is a remover. Unless removed is true, the state is of no more use.
+func (s *aggState) remove(f *frame) (removed bool, err error) {
+	counts, err := s.evalArgs(f)
+	return err == nil && (!counts || s.agg.(builtins.Remover).Remove(&s.info, s.args)), err
 }
 
 // add feeds the frame's row to the aggregate.

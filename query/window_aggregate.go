@@ -37,8 +37,11 @@ func (m *movingAggregate) value(w *window) (Value, error) {
 			return Value{}, err
 		}
 		w.f.row = row
-		if err := m.state.remove(&w.f); err != nil {
+		if removed, err := m.state.remove(&w.f); err != nil {
 			return Value{}, err
+		} else if !removed {
+			m.state = nil
+			return m.value(w)
 		}
 	}
 	for ; m.to < w.to; m.to++ {

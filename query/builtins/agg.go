@@ -19,7 +19,7 @@ type counter struct{ n int64 }
 
 func (a *counter) Add(*Call, []Value) error    { a.n++; return nil }
 func (a *counter) AddRows(n int64)             { a.n += n }
-func (a *counter) Remove(*Call, []Value)       { a.n-- }
+func (a *counter) Remove(*Call, []Value) bool  { a.n--; return true }
 func (a *counter) Result(*Call) (Value, error) { return datum.Int(a.n), nil }
 
 // extremum is min or max.
@@ -54,12 +54,13 @@ func (a *intSum) Add(_ *Call, v []Value) error {
 	return nil
 }
 
-func (a *intSum) Remove(_ *Call, v []Value) {
+func (a *intSum) Remove(_ *Call, v []Value) bool {
 	x := v[0].Int()
 	var borrow uint64
 	a.low, borrow = bits.Sub64(a.low, uint64(x), 0)
 	a.high, _ = bits.Sub64(a.high, uint64(x>>63), borrow)
 	a.n--
+	return true
 }
 
 func (a *intSum) Result(*Call) (Value, error) {
@@ -104,13 +105,42 @@ func intAverage(a *intSum) (Value, error) {
 type numericSum struct {
 	n       int64
 	sum     datum.NumericSum
+	scale   sumScale
 	average bool
+}
+
+// sumScale tells whether a value can be subtracted from a sum without a trace. A sum has the greatest scale of its values.
+type sumScale struct {
+	greatest int
+	count    int64 // of the values that have it
+}
+
+func (s *sumScale) add(d *apd.Decimal) {
+	if scale := datum.Scale(d); s.count == 0 || scale > s.greatest {
+		s.greatest, s.count = scale, 1
+	} else if scale == s.greatest {
+		s.count++
+	}
+}
+
+func (s *sumScale) remove(d *apd.Decimal) (ok bool) {
+	if datum.Scale(d) == s.greatest {
+		s.count--
+	}
+	return s.count > 0 && d.Form == apd.Finite
 }
 
 func (a *numericSum) Add(_ *Call, v []Value) error {
 	a.n++
+	a.scale.add(v[0].Numeric())
 	a.sum.Add(v[0].Numeric())
 	return nil
+}
+
+func (a *numericSum) Remove(_ *Call, v []Value) bool {
+	a.n--
+	a.sum.Add(datum.NegNumeric(v[0].Numeric()))
+	return a.scale.remove(v[0].Numeric())
 }
 
 func (a *numericSum) Result(*Call) (Value, error) {
@@ -207,17 +237,28 @@ func floatVariance(population, root bool) func(*floatSums) (Value, error) {
 type numericVariance struct {
 	n                int64
 	sum, squares     *apd.Decimal
+	scale            sumScale
 	population, root bool
 }
 
-func (a *numericVariance) Add(c *Call, v []Value) error {
-	x := v[0]
-	d := (*apd.Decimal)(nil)
+// decimalOf returns the argument of an aggregate, which is a numeric or an integer.
+func decimalOf(c *Call, v Value) *apd.Decimal {
 	if c.Types[0] == datum.NumericOID {
-		d = x.Numeric()
-	} else {
-		d = datum.NumericFromInt(x.Int())
+		return v.Numeric()
 	}
+	return datum.NumericFromInt(v.Int())
+}
+
+func (a *numericVariance) Remove(c *Call, v []Value) bool {
+	d := decimalOf(c, v[0])
+	a.n--
+	a.sum, a.squares = datum.SubNumeric(a.sum, d), datum.SubNumeric(a.squares, datum.MulNumeric(d, d))
+	return a.scale.remove(d)
+}
+
+func (a *numericVariance) Add(c *Call, v []Value) error {
+	d := decimalOf(c, v[0])
+	a.scale.add(d)
 	square := datum.MulNumeric(d, d)
 	a.n++
 	if a.n == 1 {
@@ -350,6 +391,14 @@ func (a *intervalSum) Add(_ *Call, v []Value) (err error) {
 	a.n++
 	a.total, err = datum.AddInterval(a.total, v[0].Interval())
 	return err
+}
+
+func (a *intervalSum) Remove(_ *Call, v []Value) bool {
+	negated, err := datum.NegInterval(v[0].Interval())
+	if a.n--; err == nil {
+		a.total, err = datum.AddInterval(a.total, negated)
+	}
+	return err == nil
 }
 
 func (a *intervalSum) Result(*Call) (Value, error) {

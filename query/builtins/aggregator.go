@@ -6,9 +6,10 @@ type Aggregator interface {
 	Result(c *Call) (Value, error)
 }
 
-// Remover is an aggregator that can take back what was added first, without a trace.
+// Remover is an aggregator that can take back what was added first, without a trace. If Remove returns false, it could not,
+// and the aggregator is of no more use.
 type Remover interface {
-	Remove(c *Call, args []Value)
+	Remove(c *Call, args []Value) bool
 }
 
 // RowCounter is an aggregator that looks at no arguments: n rows may be added at once.

@@ -88,6 +88,11 @@ func access(find func(j *datum.JSON, key Value) *datum.JSON, asText bool) Fn2 {
 				return v, nil
 			}
 		}
+		if key.Kind() == datum.KindInt {
+			if v, ok := datum.ElementOfText(doc, key.Int(), asText); ok {
+				return v, nil
+			}
+		}
 		if key.Kind() == datum.KindArray {
 			if v, ok := datum.PathOfText(doc, key.Array().Elems, asText); ok {
 				return v, nil
@@ -292,15 +297,26 @@ func numberCast(name string, fn Fn1) Fn1 {
 }
 
 func jsonTypeOf(c *Call, v Value) (Value, error) {
-	j, err := jsonOf(c.Types[0], v)
+	j, err := topOf(c.Types[0], v)
 	if err != nil {
 		return Value{}, err
 	}
 	return datum.String([]string{"null", "boolean", "number", "string", "array", "object"}[j.Kind]), nil
 }
 
+// topOf is jsonOf for a caller that looks only at the outermost node, and at the number of its elements.
+func topOf(t OID, v Value) (*datum.JSON, error) {
+	if v.Kind() != datum.KindJSON {
+		return jsonOf(t, v)
+	}
+	var doc datum.Outline
+	doc.Begin(v)
+	doc.Open(doc.Root)
+	return doc.Root, nil
+}
+
 func jsonArrayLength(c *Call, v Value) (Value, error) {
-	j, err := jsonOf(c.Types[0], v)
+	j, err := topOf(c.Types[0], v)
 	switch {
 	case err != nil:
 		return Value{}, err

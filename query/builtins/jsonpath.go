@@ -14,6 +14,7 @@ import (
 type compiledPath struct {
 	path    *datum.Path
 	regexes map[*datum.PathNode]*regex.Pattern
+	probed  datum.Outline // of each document for which only the existence of an item is asked
 }
 
 func pathOf(c *Call, text string) (*compiledPath, error) {
@@ -23,16 +24,25 @@ func pathOf(c *Call, text string) (*compiledPath, error) {
 	})
 }
 
+var noVariables = &datum.JSON{Kind: datum.JSONObject}
+
 // pathItems evaluates a path over a document; v are the document, the path and, optional,
 // the variables and whether errors of the data are passed over. ok is false if one was.
-// probing says that only the first item matters.
+// probing says that only the first item matters. The items may be closed: see datum.Outline.
 func pathItems(c *Call, v []Value, silent, probing bool, out emit) (ok bool, err error) {
 	compiled, err := pathOf(c, v[1].Str())
 	if err != nil {
 		return false, err
 	}
-	p := &pathRun{call: c, budget: c.NewGrowingBudget("path"), root: v[0].JSON(), vars: &datum.JSON{Kind: datum.JSONObject}, lax: !compiled.path.Strict, probing: probing && !compiled.path.Strict, size: -1, regexes: compiled.regexes}
-	p.lenient, p.current = p.lax, p.root
+	p := &pathRun{call: c, budget: c.NewGrowingBudget("path"), doc: &compiled.probed, vars: noVariables,
+		lax: !compiled.path.Strict, probing: probing && !compiled.path.Strict, size: -1, regexes: compiled.regexes}
+	if probing {
+		defer p.doc.Reset()
+	} else { // the caller keeps the items
+		p.doc = new(datum.Outline)
+	}
+	p.doc.Begin(v[0])
+	p.lenient, p.current = p.lax, p.doc.Root
 	if len(v) > 2 {
 		if p.vars = v[2].JSON(); p.vars.Kind != datum.JSONObject {
 			return false, pgerror.Newf(pgerrcode.InvalidParameterValue, "\"vars\" argument is not an object").
@@ -40,7 +50,7 @@ func pathItems(c *Call, v []Value, silent, probing bool, out emit) (ok bool, err
 		}
 	}
 	silent = silent || len(v) > 3 && v[3].Bool()
-	err = p.item(compiled.path.Root, p.root, p.lax, out)
+	err = p.item(compiled.path.Root, p.doc.Root, p.lax, out)
 	switch {
 	case err == nil || errors.Is(err, errEnough):
 		return true, nil
@@ -54,7 +64,7 @@ func pathItems(c *Call, v []Value, silent, probing bool, out emit) (ok bool, err
 func pathList(c *Call, v []Value, silent bool) (list []*datum.JSON, ok bool, err error) {
 	kept := c.NewGrowingBudget("path")
 	ok, err = pathItems(c, v, silent, false, func(j *datum.JSON) error {
-		list = append(list, j)
+		list = append(list, j.Completed())
 		return kept.AddBytes(pathItemSize)
 	})
 	return list, ok, err

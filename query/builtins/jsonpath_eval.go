@@ -15,8 +15,8 @@ import (
 // pathRun evaluates one path over one document.
 type pathRun struct {
 	call    *Call
-	budget  memory.Budget // of the items that are kept
-	root    *datum.JSON
+	budget  memory.Budget  // of the items that are kept
+	doc     *datum.Outline // a step opens the node whose elements it looks at
 	current *datum.JSON
 	vars    *datum.JSON
 	lax     bool
@@ -56,7 +56,7 @@ func (p *pathRun) item(n *datum.PathNode, v *datum.JSON, unwrap bool, out emit) 
 	}
 	switch n.Kind {
 	case datum.PathRoot:
-		return p.next(n, p.root, out)
+		return p.next(n, p.doc.Root, out)
 	case datum.PathCurrent:
 		return p.next(n, p.current, out)
 	case datum.PathLiteral:
@@ -69,6 +69,9 @@ func (p *pathRun) item(n *datum.PathNode, v *datum.JSON, unwrap bool, out emit) 
 		return p.next(n, found, out)
 	case datum.PathLast:
 		return p.next(n, datum.JSONInt(int64(p.size-1)), out)
+	}
+	p.doc.Open(v)
+	switch n.Kind {
 	case datum.PathKey:
 		return p.key(n, v, unwrap, out)
 	case datum.PathAnyKey:
@@ -215,7 +218,7 @@ func (p *pathRun) any(n *datum.PathNode, v *datum.JSON, out emit) error {
 	lenient := p.lenient
 	defer func() { p.lenient = lenient }()
 	p.lenient = true
-	return p.below(n, v, 0, out)
+	return p.below(n, v.Completed(), 0, out)
 }
 
 func (p *pathRun) below(n *datum.PathNode, v *datum.JSON, level int, out emit) error {
@@ -253,6 +256,7 @@ func (p *pathRun) list(n *datum.PathNode, v *datum.JSON, unwrap bool) ([]*datum.
 			found = append(found, j)
 			return p.budget.AddBytes(pathItemSize)
 		}
+		p.doc.Open(j)
 		found = append(found, j.Elems...)
 		if len(found) == len(j.Elems) { // the first array takes less than the document
 			return p.budget.AddBytes(pathItemSize)
@@ -379,7 +383,7 @@ func (p *pathRun) keyvalue(n *datum.PathNode, v *datum.JSON, out emit) error {
 	if v.Kind != datum.JSONObject {
 		return pathError(pgerrcode.SQLJSONObjectNotFound, "jsonpath item method .keyvalue() can only be applied to an object")
 	}
-	if v != p.root {
+	if v != p.doc.Root {
 		return pgerror.Unsupported("jsonpath item method .keyvalue() of an inner object")
 	}
 	for i, key := range v.Keys {

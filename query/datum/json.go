@@ -29,7 +29,7 @@ type JSON struct {
 	// Keys and Elems of an object are parallel, in jsonb's order: by length, then bytes.
 	// As ParseRawJSON read it, they are in the order of the text, duplicates included.
 	Keys []string
-	Raw  string // the text of the node, from ParseRawJSON only
+	Raw  string // the text of the node, from ParseRawJSON, or while it is closed in an Outline
 }
 
 // clone returns a tree that shares no memory with j.

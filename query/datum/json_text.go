@@ -1,6 +1,7 @@
 package datum
 
 import (
+	"iter"
 	"strconv"
 	"strings"
 	"unsafe"
@@ -21,15 +22,22 @@ func (j *jsonText) set(text string) Value {
 	return Value{kind: KindJSON, num: 1, ptr: unsafe.Pointer(j)}
 }
 
+// PrintedJSON returns the jsonb whose JSONText is text.
+func PrintedJSON(text string) Value { return new(jsonText).set(text) }
+
 func (j *jsonText) parsed() *JSON {
 	if j.tree == nil {
-		tree, err := parseStoredJSON(j.text)
-		if err != nil {
-			panic("a stored jsonb is not valid: " + err.Error())
-		}
-		j.tree = tree
+		j.tree = parsePrinted(j.text)
 	}
 	return j.tree
+}
+
+func parsePrinted(text string) *JSON {
+	tree, err := parseStoredJSON(text)
+	if err != nil {
+		panic("a stored jsonb is not valid: " + err.Error())
+	}
+	return tree
 }
 
 // JSON returns the tree of a jsonb.
@@ -76,14 +84,28 @@ func MemberOfText(doc Value, key string, asText bool) (v Value, ok bool) {
 	return printedValue(member, asText)
 }
 
-// PathOfText is MemberOfText for #> and #>>. A path through an array needs the tree.
+// ElementOfText is MemberOfText for an element of an array. Counting from the end needs the tree.
+func ElementOfText(doc Value, index int64, asText bool) (v Value, ok bool) {
+	text, ok := doc.JSONText()
+	if !ok || text[0] != '[' || index < 0 {
+		return Null, false
+	}
+	return printedValue(printedElement(text, index), asText)
+}
+
+// PathOfText is MemberOfText for #> and #>>.
 func PathOfText(doc Value, path []Value, asText bool) (v Value, ok bool) {
 	text, ok := doc.JSONText()
 	for i := 0; i < len(path) && ok && text != ""; i++ {
-		if path[i].IsNull() || text[0] == '[' {
-			return Null, false
+		switch {
+		case path[i].IsNull():
+			ok = false
+		case text[0] == '[':
+			index, err := strconv.ParseUint(path[i].Str(), 10, 31)
+			text, ok = printedElement(text, int64(index)), err == nil
+		default:
+			text, ok = printedMember(text, path[i].Str())
 		}
-		text, ok = printedMember(text, path[i].Str())
 	}
 	if !ok {
 		return Null, false
@@ -142,14 +164,35 @@ func printedHasMembers(text string, want *JSON) (has, ok bool) {
 
 // printedHasElement reports whether some element of a printed array contains want.
 func printedHasElement(text string, want *JSON) (has, ok bool) {
-	for at := 1; at < len(text)-1; {
-		end := printedEnd(text, at)
-		if contains, ok := printedContains(text[at:end], want); !ok || contains {
+	for element := range printedElements(text) {
+		if contains, ok := printedContains(element, want); !ok || contains {
 			return contains, ok
 		}
-		at = end + len(", ")
 	}
 	return false, true
+}
+
+// printedElements yields the elements of a printed array, or the members of an object with their keys.
+func printedElements(text string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for at := 1; at < len(text)-1; {
+			end := printedEnd(text, at)
+			if !yield(text[at:end]) {
+				return
+			}
+			at = end + len(", ")
+		}
+	}
+}
+
+// printedElement finds an element of a printed array; "" if there is none.
+func printedElement(text string, index int64) string {
+	for element := range printedElements(text) {
+		if index--; index < 0 {
+			return element
+		}
+	}
+	return ""
 }
 
 // printedContains reports whether a text of AppendJSON has the kind of want, and contains it. ok is false if the text

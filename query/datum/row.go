@@ -40,7 +40,10 @@ func appendValue(buf []byte, v Value) []byte {
 	case KindRecord:
 		return appendRecord(buf, v.Record())
 	case KindJSON:
-		return appendTree(buf, v.JSON())
+		if text, ok := v.JSONText(); ok {
+			return appendText(append(buf, 1), text)
+		}
+		return appendTree(append(buf, 0), v.JSON())
 	}
 	return binary.AppendVarint(buf, v.num)
 }
@@ -167,6 +170,9 @@ func (r *rowReader) value() Value {
 		rec.Names, rec.Fields = r.texts(), r.row(nil)
 		return RecordValue(rec)
 	case KindJSON:
+		if isText := r.byte() == 1; isText {
+			return PrintedJSON(Bytes(r.bytes()).Str())
+		}
 		return JSONValue(r.tree())
 	default:
 		return Value{kind: kind, num: r.int()}

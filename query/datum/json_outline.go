@@ -1,0 +1,130 @@
+package datum
+
+import (
+	"strings"
+
+	"github.com/cockroachdb/apd/v3"
+)
+
+// Outline builds only those parts of a jsonb's tree that its reader looks into. An array or an object is closed at first:
+// it has its Kind, and its text in Raw, but no elements.
+type Outline struct {
+	Root *JSON
+	// left is how many more bytes Open may pass. Each level passes its text again, which would take long for a deep document.
+	left int
+
+	nodes   reused[JSON]
+	elems   reused[*JSON]
+	keys    reused[string]
+	numbers reused[apd.Decimal]
+}
+
+// reused hands out zero values from a small piece of memory, and allocates what that lacks.
+type reused[T any] struct {
+	all  []T
+	used int // may exceed all
+}
+
+func (r *reused[T]) take(n int) []T {
+	if r.used += n; r.used > len(r.all) {
+		return make([]T, n)
+	}
+	return r.all[r.used-n : r.used : r.used]
+}
+
+// reset takes all values back, and makes room for as many as were needed.
+func (r *reused[T]) reset() {
+	const most = 64
+	clear(r.all[:min(r.used, len(r.all))])
+	if r.used > len(r.all) && len(r.all) < most {
+		r.all = make([]T, min(2*r.used, most))
+	}
+	r.used = 0
+}
+
+// Begin makes the Root of a jsonb. If that has a tree already, nothing in it is closed.
+func (o *Outline) Begin(doc Value) {
+	const passes = 8
+	text, ok := doc.JSONText()
+	if !ok || (*jsonText)(doc.ptr).tree != nil {
+		o.Root = doc.JSON()
+		return
+	}
+	o.Root, o.left = &o.nodes.take(1)[0], passes*len(text)
+	o.setPrinted(o.Root, text)
+}
+
+// Reset lets the next document use the memory of the nodes, which nobody may have any more.
+func (o *Outline) Reset() {
+	o.Root = nil
+	o.nodes.reset()
+	o.elems.reset()
+	o.keys.reset()
+	o.numbers.reset()
+}
+
+// setPrinted makes j the scalar or the closed node of a text of AppendJSON.
+func (o *Outline) setPrinted(j *JSON, text string) {
+	switch text[0] {
+	case '{':
+		j.Kind, j.Raw = JSONObject, text
+	case '[':
+		j.Kind, j.Raw = JSONArray, text
+	case '"':
+		j.Kind, j.Text = JSONString, unquoted(text)
+	case 't', 'f':
+		j.Kind, j.Bool = JSONBool, text[0] == 't'
+	case 'n':
+	default:
+		if j.Kind, j.Number = JSONNumber, &o.numbers.take(1)[0]; !setSmallNumeric(j.Number, text) {
+			j.Number = parsePrinted(text).Number
+		}
+	}
+}
+
+func unquoted(quoted string) string {
+	if strings.IndexByte(quoted, '\\') >= 0 {
+		return parsePrinted(quoted).Text
+	}
+	return quoted[1 : len(quoted)-1]
+}
+
+// Open gives a node its keys and elements, which may be closed.
+func (o *Outline) Open(j *JSON) {
+	if j.Raw == "" {
+		return
+	}
+	if o.left -= len(j.Raw); o.left < 0 {
+		j.Completed()
+		return
+	}
+	texts := make([]string, 0, 16)
+	for text := range printedElements(j.Raw) {
+		texts = append(texts, text)
+	}
+	nodes := o.nodes.take(len(texts))
+	j.Raw, j.Elems = "", o.elems.take(len(texts))
+	if j.Kind == JSONObject {
+		j.Keys = o.keys.take(len(texts))
+	}
+	for i, text := range texts {
+		if j.Kind == JSONObject {
+			end := closingQuote(text, 0) + 1
+			j.Keys[i], text = unquoted(text[:end]), text[end+len(": "):]
+		}
+		o.setPrinted(&nodes[i], text)
+		j.Elems[i] = &nodes[i]
+	}
+}
+
+// Completed opens a node of an outline and all below it, which makes it a tree that may be used anywhere.
+func (j *JSON) Completed() *JSON {
+	if j.Raw != "" {
+		*j = *parsePrinted(j.Raw)
+		return j
+	}
+	for _, e := range j.Elems {
+		e.Completed()
+	}
+	return j
+}

@@ -15,7 +15,7 @@ type hashedRows struct {
 	null       bool
 	nulls, all [][]Value
 	buf        []byte
-	listed     []Value // see subqueryValues
+	listed     [][]Value // see subqueryValues
 	kept       memory.Budget
 	fresh      *refresher // nil if the subquery runs once
 }
@@ -100,7 +100,8 @@ func (x *quantifiedQuery) hash(h *hashedRows, plan planNode, replaces bool, f *f
 			if !ok {
 				h.nulls = append(h.nulls, h.all[len(h.all)-1])
 			}
-		} else if err := h.list(x.keys[0].right, f); err != nil {
+		}
+		if err := h.list(x.keys, f); err != nil {
 			return false, err
 		}
 		return true, h.kept.AddRow(row)

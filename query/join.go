@@ -82,6 +82,8 @@ type joinRows struct {
 	matched []bool    // of the kept rows, if they are all returned
 	looked  int       // at so many of these for those without a match
 
+	candidates keptCandidates // in place of table
+
 	inRow bool  // a passing row is looked at
 	match int32 // the next row that may match it, -1 for none
 	hit   bool  // one has
@@ -246,7 +248,7 @@ const joinRowSize = 64
 func (it *joinRows) keep(kept, passing *joinSide) error {
 	it.kept, it.passing, it.inRow = kept, passing, false
 	passing.passed = 0
-	it.matched, it.looked, it.table = nil, 0, nil
+	it.matched, it.looked, it.table, it.candidates = nil, 0, nil, keptCandidates{}
 	if kept.all {
 		it.matched = make([]bool, len(kept.rows))
 	}
@@ -343,7 +345,7 @@ func (it *joinRows) firstMatch(ctx context.Context, row []Value) (int32, error) 
 		}
 	}
 	if it.table == nil {
-		return int32(min(len(it.kept.rows), 1)) - 1, nil
+		return it.firstCandidate(row), nil
 	}
 	if ok, err := it.keyOf(it.passing, row); err != nil && it.passing.isSievedOut(&it.f) {
 		return -1, nil
@@ -383,6 +385,8 @@ func (it *joinRows) nextMatch() bool {
 	switch {
 	case it.table != nil:
 		it.match = it.table.next[i]
+	case it.candidates.next > 0:
+		it.match = it.candidates.take()
 	case int(i)+1 < len(it.kept.rows):
 		it.match++
 	default:
@@ -451,7 +455,7 @@ func (it *joinRows) Close() error {
 	for _, s := range sides {
 		err = cmp.Or(err, s.close())
 	}
-	it.kept, it.passing, it.todo, it.table = nil, nil, nil, nil
+	it.kept, it.passing, it.todo, it.table, it.candidates = nil, nil, nil, nil, keptCandidates{}
 	return err
 }
 

@@ -16,10 +16,11 @@ var errNotListed = errors.New("the subquery has too many values to look up")
 // table, so the subquery runs only once.
 type subqueryValues struct {
 	leaf
-	in *quantifiedQuery // with one key
+	in  *quantifiedQuery
+	key int // for (x, y) IN (SELECT …)
 }
 
-func (v *subqueryValues) typ() OID         { return datum.ArrayType(v.in.keys[0].right.typ()) }
+func (v *subqueryValues) typ() OID         { return datum.ArrayType(v.in.keys[v.key].right.typ()) }
 func (v *subqueryValues) with([]expr) expr { return v }
 func (v *subqueryValues) String() string   { return v.in.subplan.String() }
 
@@ -28,20 +29,35 @@ func (v *subqueryValues) eval(f *frame) (Value, error) {
 	if err != nil {
 		return Value{}, err
 	}
-	if len(h.keys) > len(h.listed) {
+	if len(h.keys) > maxListed {
 		return Value{}, errNotListed
 	}
-	return datum.ArrayValue(datum.NewArray(v.in.keys[0].right.typ(), h.listed)), nil
+	values := mapped(h.listed, func(row []Value) Value { return row[v.key] })
+	return datum.ArrayValue(datum.NewArray(v.in.keys[v.key].right.typ(), values)), nil
 }
 
-// list keeps the value of the subquery's current row, if the row has added a key.
-func (h *hashedRows) list(value expr, f *frame) error {
+// list keeps the values of the subquery's current row, if the row has added a key.
+func (h *hashedRows) list(keys []joinKey, f *frame) error {
 	if len(h.keys) == len(h.listed) || len(h.keys) > maxListed {
 		return nil
 	}
-	v, err := value.eval(f)
-	h.listed = append(h.listed, v.Clone())
+	row, err := tryMapped(keys, func(key joinKey) (Value, error) {
+		v, err := key.right.eval(f)
+		return v.Clone(), err
+	})
+	h.listed = append(h.listed, row)
 	return err
+}
+
+// comparisons returns what (x, y) IN (SELECT …) says about x and y, each by itself.
+func (x *quantifiedQuery) comparisons() (list []comparison) {
+	if x.q.volatile && acts(x.q.plan) { // a look-up would run the subquery without any row
+		return nil
+	}
+	for i, key := range x.keys {
+		list = append(list, comparison{operand: key.left, op: "=", value: &subqueryValues{in: x, key: i}, isList: true, t: key.right.typ()})
+	}
+	return list
 }
 
 func isQuantifiedQuery(e expr) bool { _, is := e.(*quantifiedQuery); return is }

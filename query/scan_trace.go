@@ -74,9 +74,8 @@ func scanOf(rows Rows, e expr, stops func(expr) bool) (*scanRows, expr) {
 
 // sideOf returns the only side whose columns e reads. It returns nil if there is none, as in a join that has begun.
 func (it *joinRows) sideOf(e expr) *joinSide {
-	low, high, reads := columnRange(e)
 	for _, s := range it.sides {
-		if reads && low >= s.at && high < s.at+s.width {
+		if s.computes(e) {
 			return s
 		}
 	}

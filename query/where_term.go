@@ -71,6 +71,10 @@ func (isKnown termReader) read(cond expr, not bool) term {
 			return anyOf(parts...)
 		}
 		return allOf(parts...)
+	case *quantifiedQuery:
+		if list := e.comparisons(); len(list) > 1 && !not && isKnown(list[0].value) {
+			return allOf(mapped(list, func(c comparison) term { return term{kind: comparedTerm, comparison: c.of(c.operand)} })...)
+		}
 	case *rowComparison:
 		rest := term{}
 		for i := range slices.Backward(e.equals) {
@@ -130,8 +134,8 @@ func (isKnown termReader) comparisonOf(cond expr) comparison {
 			return comparison{operand: e.left, op: "=", value: e.array, isList: true, t: e.slot.t}
 		}
 	case *quantifiedQuery:
-		if len(e.keys) == 1 && !(e.q.volatile && acts(e.q.plan)) { // a look-up would run the subquery without any row
-			return comparison{operand: e.keys[0].left, op: "=", value: &subqueryValues{in: e}, isList: true, t: e.keys[0].right.typ()}
+		if list := e.comparisons(); len(list) == 1 {
+			return list[0]
 		}
 	case *existsHint:
 		return comparison{operand: e.operand, op: "=", value: e.values, isList: true, t: e.values.key.typ()}
@@ -154,6 +158,17 @@ func equalsBool(operand expr, v Value) comparison {
 
 func (t term) isTrue() bool     { return t.kind == trueTerm }
 func (t term) isEquality() bool { return t.op == "=" && !t.isList }
+
+// conjuncts flattens the ANDs at the top of the term.
+func (t term) conjuncts() (list []term) {
+	if t.kind != andTerm {
+		return []term{t}
+	}
+	for _, part := range t.parts {
+		list = append(list, part.conjuncts()...)
+	}
+	return list
+}
 
 func allOf(parts ...term) term {
 	if parts = slices.DeleteFunc(parts, term.isTrue); len(parts) == 0 {

@@ -1,0 +1,274 @@
+package query
+
+import (
+	"slices"
+
+	"github.com/walle-log/walle/query/builtins"
+	"github.com/walle-log/walle/query/datum"
+)
+
+// A join without keys would compare each passing row with all kept rows. Instead it indexes the kept rows by what its
+// conditions say about them: a hash table for each equality in an OR, and a tree for inequalities, as in a join of events
+// with a calendar. The conditions still decide about each candidate.
+
+// keptIndex finds the kept rows that may match the passing row, which is in the frame.
+type keptIndex interface {
+	// find appends their numbers, in any order. ok is false if it cannot tell, since a value of the row has failed.
+	find(f *frame, rows []int32) (_ []int32, ok bool)
+}
+
+const (
+	// fewKept rows are compared one by one, and so are all kept rows with the first fewPassing ones.
+	fewKept, fewPassing = 8, 2
+	// maxIndexed bounds the comparisons that a join indexes, since each takes memory for every kept row.
+	maxIndexed = 8
+)
+
+// keptCandidates is the state of a join without keys.
+type keptCandidates struct {
+	passed  int       // rows so far
+	index   keptIndex // nil before it is worth having, and if no condition helps
+	indexed int       // comparisons in it
+	rows    []int32   // that may match the passing row, ascending
+	next    int       // in rows; 0 if all kept rows are compared
+}
+
+// firstCandidate is firstMatch for a join without keys.
+func (it *joinRows) firstCandidate(row []Value) int32 {
+	c, kept := &it.candidates, it.kept
+	mayIndex := it.node.narrows && it.merge == nil && kept.fresh == nil && len(kept.rows) > fewKept
+	if c.passed++; c.passed == fewPassing+1 && mayIndex && !slices.ContainsFunc(it.node.rest, isVolatile) {
+		isKnown := func(e expr) bool { return !mayHaveEffects(e) && (isFixed(e) || it.passing.computes(e)) }
+		c.index = it.indexBy(termOf(conjunction(it.node.rest), isKnown))
+	}
+	if c.next = 0; c.index != nil {
+		for _, column := range it.passing.columns {
+			it.out[it.passing.at+column] = row[column]
+		}
+		it.f.row = it.out
+		var ok bool
+		if c.rows, ok = c.index.find(&it.f, c.rows[:0]); ok {
+			slices.Sort(c.rows)
+			c.rows = slices.Compact(c.rows)
+			return c.take()
+		}
+	}
+	return int32(min(len(kept.rows), 1)) - 1
+}
+
+// take returns the next of the rows, or -1.
+func (c *keptCandidates) take() int32 {
+	if c.next++; c.next > len(c.rows) {
+		return -1
+	}
+	return c.rows[c.next-1]
+}
+
+// computes reports whether an expression over the joined row reads columns of the side, and no others.
+func (s *joinSide) computes(e expr) bool {
+	low, high, reads := columnRange(e)
+	return reads && low >= s.at && high < s.at+s.width
+}
+
+// indexBy returns nil if a term does not limit the kept rows.
+func (it *joinRows) indexBy(t term) keptIndex {
+	if t.kind == orTerm {
+		var union keptUnion
+		for _, part := range t.parts {
+			index := it.indexBy(part)
+			if index == nil {
+				return nil
+			}
+			union = append(union, index)
+		}
+		return union
+	}
+	var ranges keptRanges
+	var alternatives []term
+	for _, part := range t.conjuncts() {
+		switch c := part.comparison; {
+		case part.kind == orTerm:
+			alternatives = append(alternatives, part)
+		case part.kind != comparedTerm || !it.kept.computes(c.operand) || mayHaveEffects(c.operand) || !it.passing.computes(c.value):
+		case c.op == "=" && datum.HashCompatible(c.operand.typ(), c.t):
+			if values, ok := it.keptValues(c.operand); ok {
+				return newKeptHash(c, values)
+			}
+		case operators[c.op].negated != "":
+			if order, ok := orderOfKept(c); ok {
+				if values, ok := it.keptValues(c.operand); ok {
+					ranges.bounds = append(ranges.bounds, &keptBound{comparison: c, order: order, best: values})
+				}
+			}
+		}
+	}
+	if ranges.bounds != nil {
+		return ranges.build()
+	}
+	for _, part := range alternatives {
+		if index := it.indexBy(part); index != nil {
+			return index
+		}
+	}
+	return nil
+}
+
+// keptValues evaluates an expression for each kept row. It leaves an error to the join, which may never get to that row.
+func (it *joinRows) keptValues(e expr) (values []Value, ok bool) {
+	if it.candidates.indexed++; it.candidates.indexed > maxIndexed {
+		return nil, false
+	}
+	values, size := make([]Value, len(it.kept.rows)), int64(0)
+	for i := range values {
+		it.kept.unpack(it.out[it.kept.at:], it.kept.shelf.Row(it.kept.rows, i))
+		it.f.row = it.out
+		v, err := e.eval(&it.f)
+		if size += v.Size(); err != nil || it.f.run.Tick() != nil || size > it.kept.size {
+			return nil, false
+		}
+		values[i] = v.Clone()
+	}
+	return values, true
+}
+
+// keptUnion has the candidates of any of its parts.
+type keptUnion []keptIndex
+
+func (u keptUnion) find(f *frame, rows []int32) (_ []int32, ok bool) {
+	for _, part := range u {
+		if rows, ok = part.find(f, rows); !ok {
+			return rows, false
+		}
+	}
+	return rows, true
+}
+
+// keptHash finds the rows that satisfy an equality.
+type keptHash struct {
+	comparison
+	table rowIndex
+	key   []byte
+}
+
+func newKeptHash(c comparison, values []Value) *keptHash {
+	h := &keptHash{comparison: c}
+	for _, v := range values {
+		if v.IsNull() {
+			h.table.addWithoutKey()
+		} else {
+			h.key = datum.AppendKey(h.key[:0], c.operand.typ(), v)
+			h.table.add(h.key)
+		}
+	}
+	return h
+}
+
+func (h *keptHash) find(f *frame, rows []int32) (_ []int32, ok bool) {
+	v, err := h.value.eval(f)
+	if err != nil {
+		return rows, false
+	}
+	values := []Value{v}
+	if h.isList && !v.IsNull() {
+		values = v.Array().Elems
+	}
+	for _, v := range values {
+		h.key = datum.AppendKey(h.key[:0], h.t, v) // no row has the key of a null
+		for row := h.table.first(h.key); row >= 0; row = h.table.next[row] {
+			rows = append(rows, row)
+		}
+		if len(rows) > maxIndexed*len(h.table.next) { // the list repeats its values
+			return rows, false
+		}
+	}
+	return rows, true
+}
+
+// keptRanges finds the rows that satisfy some inequalities. It is a binary tree whose leaves are the rows, in the order of
+// the first inequality's operand. Node n has the children 2n and 2n+1. A search passes over a node if not even its best
+// value satisfies an inequality, so with a start and an end it is an interval tree.
+type keptRanges struct {
+	bounds []*keptBound
+	leaves []int32 // the row of each
+	first  int     // the node of the first leaf, a power of two
+	call   builtins.Call
+}
+
+// keptBound is an inequality. Its operand is over a kept row, and its value over the passing row.
+type keptBound struct {
+	comparison
+	order   builtins.Ordering // of an operand and a value
+	best    []Value           // of each node: the operand below it that is the most likely to match, or null
+	passing Value
+}
+
+// orderOfKept returns how an inequality compares. ok is false unless that agrees with the order of its operands among
+// themselves. A timestamp in the gap of a change to summer time is a later moment than one just after the gap.
+func orderOfKept(c comparison) (_ builtins.Ordering, ok bool) {
+	t := c.operand.typ()
+	if !slices.Contains(comparedByWorkers, t) && t != datum.TimeOID || t == datum.TimestampOID && c.t == datum.TimestamptzOID {
+		return nil, false
+	}
+	if !c.comparesAlike() && !(datum.IsMoment(t) && datum.IsMoment(c.t)) {
+		return nil, false
+	}
+	return builtins.OrderOf(t, c.t)
+}
+
+// build makes the tree. Until then, each bound has the operands of the rows in place of its best values.
+func (r *keptRanges) build() *keptRanges {
+	lead := r.bounds[0]
+	r.leaves = make([]int32, len(lead.best))
+	for i := range r.leaves {
+		r.leaves[i] = int32(i)
+	}
+	slices.SortFunc(r.leaves, func(a, b int32) int { return datum.CompareNullable(lead.operand.typ(), lead.best[a], lead.best[b]) })
+	for r.first = 1; r.first < len(r.leaves); {
+		r.first *= 2
+	}
+	for _, b := range r.bounds {
+		best := make([]Value, 2*r.first)
+		for i, row := range r.leaves {
+			best[r.first+i] = b.best[row]
+		}
+		for node := r.first - 1; node > 0; node-- {
+			left, right := best[2*node], best[2*node+1]
+			if best[node] = left; left.IsNull() || !right.IsNull() && b.holds(datum.Compare(b.operand.typ(), right, left)) {
+				best[node] = right
+			}
+		}
+		b.best = best
+	}
+	return r
+}
+
+// holds reports whether the inequality is true of two values that compare in some way.
+func (b *keptBound) holds(order int) bool {
+	if order == 0 {
+		return len(b.op) == len("<=")
+	}
+	return (order < 0) == (b.op[0] == '<')
+}
+
+func (r *keptRanges) find(f *frame, rows []int32) (_ []int32, ok bool) {
+	for _, b := range r.bounds {
+		var err error
+		if b.passing, err = b.value.eval(f); err != nil || b.passing.IsNull() {
+			return rows, err == nil
+		}
+	}
+	r.call.Statement = &f.run.Statement
+	return r.search(1, rows), true
+}
+
+func (r *keptRanges) search(node int, rows []int32) []int32 {
+	for _, b := range r.bounds {
+		if best := b.best[node]; best.IsNull() || !b.holds(b.order(&r.call, best, b.passing)) {
+			return rows
+		}
+	}
+	if node >= r.first {
+		return append(rows, r.leaves[node-r.first])
+	}
+	return r.search(2*node+1, r.search(2*node, rows))
+}

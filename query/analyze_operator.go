@@ -238,6 +238,11 @@ func (a *analyzer) inList(name string, x *pg_query.A_Expr, s *scope) (expr, erro
 	if len(args) == 1 {
 		return shared.around(args[0]), nil
 	}
+	if shared == nil && s.clause == clauseWhere {
+		if hashed, ok := a.maybeHashedRows(args, all, x.Location); ok {
+			return hashed, nil
+		}
+	}
 	return shared.around(&junction{or: !all, args: args}), nil
 }
 

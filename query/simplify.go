@@ -161,6 +161,9 @@ func (s *simplifier) scan(n *scanNode, d demand) planNode {
 		}
 	}
 	out.narrows, out.used = s.narrows, out.reading(d.columns)
+	if key := out.keyTerm(); key != nil {
+		out.mayHash = s.plansJoins && contains(key.written, isOuterColumn)
+	}
 	return out
 }
 

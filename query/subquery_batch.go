@@ -105,14 +105,14 @@ func (n *scanNode) asLookup() *lookupNode {
 
 // read fills the table for some enclosing rows. It leaves errors to the single look-ups.
 func (b *keyBatch) read(n *scanNode, outer frame, rows [][]Value) (ok bool) {
-	all, t, keys := n.clone(), n.keyTerm().term, make([]Value, len(rows))
+	all, t, keys := n.withoutFilter(), n.keyTerm().term, make([]Value, len(rows))
 	var err error
 	for i := range keys {
 		outer.row = rows[i]
 		keys[i], _ = t.value.eval(&frame{outer: &outer, run: outer.run}) // maybeFind has the same error
 	}
 	t.isList, t.value = true, newConstant(datum.ArrayValue(datum.NewArray(t.t, keys)), datum.ArrayType(t.t))
-	all.filter, all.terms, all.sorted = nil, []scanTerm{{term: t}}, nil
+	all.terms = []scanTerm{{term: t}}
 	most := maxEntriesPerKey * max(len(keys), minBatch) / entryCost(outer.run.view(n.rel), outer.run)
 	b.lookup.all = &limitNode{input: all, limit: newConstant(datum.Int(int64(most)), datum.Int8OID)}
 	b.table, err = b.lookup.readIntoMemory(outer.run, nil, n)

@@ -1,0 +1,74 @@
+package query
+
+import (
+	"math"
+
+	"github.com/walle-log/walle/query/relation"
+)
+
+// keyLookups is the state of a scan that looks up a key of each enclosing row, as NOT EXISTS does. Once the look-ups have
+// cost as much as reading all entries would, it reads them into a hash table.
+type keyLookups struct {
+	lookup *lookupNode // nil if the scan never does
+	spent  int64       // in entries of a scan
+	hashAt int64       // 0 until the entries have been counted
+	table  *memoryTable
+}
+
+// singleLookup is about how many entries are hashed in the time of one look-up.
+const singleLookup = 32
+
+// maybeOpenHashed returns the rows of a scan for an enclosing row, if they are in a hash table or in a batch.
+func (n *scanNode) maybeOpenHashed(r *run, outer *frame) (rows Rows, ok bool) {
+	if !n.mayHash || r.follows {
+		return nil, false
+	}
+	s, ok := r.shared[n].(*keyLookups)
+	if !ok {
+		s = &keyLookups{lookup: n.asLookup()}
+		r.keep(n, s)
+	}
+	if s.lookup != nil && s.table == nil && s.isDue(n, r) {
+		s.hash(n, r)
+	}
+	if s.table != nil {
+		return s.lookup.maybeFind(s.table, r, outer)
+	}
+	if outer.ahead != nil {
+		if rows, ok = outer.ahead.maybeOpen(n, outer); ok {
+			s.spent += singleLookup / batchGain
+			return rows, true
+		}
+	}
+	s.spent += singleLookup
+	return nil, false
+}
+
+func (s *keyLookups) isDue(n *scanNode, r *run) bool {
+	if s.hashAt == 0 && s.spent >= minBatch*singleLookup {
+		s.hashAt = math.MaxInt64
+		if stats, counts := implements[relation.RangeStats](n.rel); counts { // not of the view, for which a count is a read
+			if kept, err := stats.CountRange(r.Ctx, relation.FullSpan()); err == nil {
+				s.hashAt = 1 + kept.Count*int64(entryCost(r.view(n.rel), r))
+			}
+		}
+	}
+	return s.hashAt > 0 && s.spent >= s.hashAt
+}
+
+// hash fills the table. If the rows exceed work_mem, or one of them fails, the look-ups go on as before.
+func (s *keyLookups) hash(n *scanNode, r *run) {
+	s.lookup.all = n.withoutFilter()
+	if table, err := s.lookup.readIntoMemory(r, nil, s.lookup); err == nil {
+		s.table = table
+	} else {
+		s.lookup = nil
+	}
+}
+
+// withoutFilter returns a scan of all entries within the bounds.
+func (n *scanNode) withoutFilter() *scanNode {
+	all := n.clone()
+	all.filter, all.terms, all.sorted, all.mayHash = nil, nil, nil, false
+	return all
+}

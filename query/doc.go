@@ -13,6 +13,7 @@
 //
 // Where to start: api.go (how a session calls it), expr.go (expressions), plan.go (plan nodes).
 // simplify.go rewrites a finished plan, and where.go decides which entries a scan reads.
+// order.go takes ORDER BY down to the scans.
 // effects.go keeps a plan from consuming a slot's entries in vain.
 // work.go bounds what planning may cost, and lets it be stopped.
 // Iterators return one row at a time; batch.go has the shortcut for simple scans.

@@ -1,9 +1,6 @@
 package query
 
-import (
-	"slices"
-	"strings"
-)
+import "slices"
 
 // ordering is an order of rows that a step asks for, on its way down the plan to the scans that know it. It has two
 // strengths.
@@ -13,7 +10,7 @@ import (
 //
 // Otherwise the sort stays, and needs only its first rows. The ordering then has one key, and passes each step that makes
 // its rows up to any value of the key from the rows of its inputs up to that value. So do joins, UNION ALL, groups with
-// that key, and windows that look only back. The scans leave out what lies beyond: see horizon.
+// that key, and windows that look at most a few rows ahead. The scans leave out what lies beyond: see horizon.
 type ordering struct {
 	keys  []sortKey // over the rows of the step that it has reached
 	exact bool
@@ -34,6 +31,7 @@ type orderPath struct {
 	readsAhead  bool // one of them reads many rows before it returns the first
 	seesOrder   bool // the values that they return may depend on the direction of the scan
 	mayFail     bool // for a row that the scan could leave out
+	margin      int  // so many further rows of the scan may affect a row, as through lead()
 }
 
 // push returns a copy of p whose scans serve the ordering. If none does, it returns p and false.
@@ -72,7 +70,9 @@ func (o ordering) push(p planNode) (_ planNode, ok bool) {
 // intoLookup leaves the rows of the hash table complete, since they serve all enclosing rows.
 func (o ordering) intoLookup(n *lookupNode) (_ planNode, ok bool) {
 	out := *n
-	o.path.changesRows = true
+	if o.path.changesRows = true; o.path.margin > 0 {
+		return n, false
+	}
 	if out.each, ok = o.push(n.each); ok && o.exact {
 		out.all, ok = o.push(n.all)
 	}
@@ -84,7 +84,7 @@ func (o ordering) intoLookup(n *lookupNode) (_ planNode, ok bool) {
 
 // intoJoin passes to the side that has the key, unless an outer join would put nulls in the place of its missing rows.
 func (o ordering) intoJoin(n *joinNode) (_ planNode, ok bool) {
-	if o.exact {
+	if o.exact || o.path.margin > 0 {
 		return n, false
 	}
 	out, key := *n, o.keys[0]
@@ -115,10 +115,18 @@ func (o ordering) below(p step) (_ ordering, ok bool) {
 	if o.exact && !isRowStep || projects && !o.entersSubqueries || !isOwn && slices.ContainsFunc(exprs, isVolatile) {
 		return o, false
 	}
-	switch p.(type) {
+	switch n := p.(type) {
 	case *projectNode, *dropColumnsNode, *frameNode, *oneTimeFilterNode:
+	case *windowNode:
+		margin, ok := n.marginAfter(o.keys[0])
+		if !ok {
+			return o, false
+		}
+		o.path.changesRows, o.path.margin = true, o.path.margin+margin
 	default:
-		o.path.changesRows = true
+		if o.path.changesRows = true; o.path.margin > 0 {
+			return o, false
+		}
 	}
 	o.path.isNested = o.path.isNested || projects
 	if isRowStep {
@@ -142,41 +150,12 @@ func keyBelow(p step, key sortKey, exact bool) (_ expr, ok bool) {
 		_, projects := p.(*projectNode)
 		return key.e, exact && !projects // such a key matters only if no column before it is unique
 	}
-	switch n := p.(type) {
-	case *filterNode:
+	switch p.(type) {
+	case *filterNode, *windowNode:
 		return h.cond, true
-	case *windowNode:
-		key.e = h.cond
-		return h.cond, !slices.ContainsFunc(n.calls, func(c *windowCall) bool { return !c.ignoresRowsAfter(key) })
 	}
 	h, ok = p.pass(h)
 	return h.cond, ok
-}
-
-// ignoresRowsAfter reports whether the call's result for a row never depends on the rows that a key sorts after it.
-func (c *windowCall) ignoresRowsAfter(key sortKey) bool {
-	if h := (hint{cond: key.e}); h.isAmong(c.partition) && treatsEqualsAlike(key.e) {
-		return true
-	}
-	if len(c.order) == 0 {
-		return false
-	}
-	first := c.order[0]
-	isAlike := first.desc == key.desc && first.nullsFirst == key.nullsFirst && slotsAsColumns(first.e).String() == key.e.String()
-	return isAlike && c.looksOnlyBack()
-}
-
-func (c *windowCall) looksOnlyBack() bool {
-	switch name, _, _ := strings.Cut(c.text, "("); {
-	case c.agg != nil, name == "first_value", name == "last_value", name == "nth_value":
-		end := c.frame.end
-		return !end.unbounded && (end.offset == nil || end.preceding)
-	case name == "lag" && len(c.args) > 1:
-		distance, ok := c.args[1].(*constant)
-		return ok && distance.value.Int() >= 0
-	default:
-		return slices.Contains([]string{"lag", "row_number", "rank", "dense_rank"}, name)
-	}
 }
 
 // inScanOrder is the atScan of an exact ordering.

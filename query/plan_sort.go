@@ -112,6 +112,21 @@ func (k *sortKey) compare(a, b Value) int {
 	return c
 }
 
+// lead returns a number that never contradicts compare. exact says that no other value of the key has the same number and
+// is exact too.
+func (k *sortKey) lead(v Value) (lead uint64, exact bool) {
+	switch {
+	case v.IsNull() && k.nullsFirst:
+		return 0, true
+	case v.IsNull():
+		return math.MaxUint64, true
+	}
+	if lead, exact = datum.Abbreviate(k.e.typ(), v); k.desc {
+		lead = ^lead
+	}
+	return lead, exact && lead != 0 && lead != math.MaxUint64
+}
+
 // compareKeys orders two lists of key values.
 func compareKeys(keys []sortKey, a, b []Value) int {
 	for i := range keys {
@@ -204,7 +219,11 @@ func (n *sortNode) read(f *frame, h *horizon) (rows Rows, next *horizon, err err
 
 func (n *sortNode) sorter(r *run, site any, most int) *firstRows {
 	b := r.rowBudget("sort", site)
-	return &firstRows{rowSorter: rowSorter{by: n.keys, run: r, kept: &b, spilled: n.spilled}, most: most}
+	s := &firstRows{rowSorter: rowSorter{by: n.keys, run: r, kept: &b, spilled: n.spilled}, most: most}
+	if most == 0 || most > manyFirstRows {
+		s.carrier = newCarrier(columnSet{})
+	}
+	return s
 }
 
 // sorted reads and closes in, and returns its rows in their order.
@@ -215,6 +234,9 @@ func (n *sortNode) sorted(in Rows, f *frame, h *horizon) (Rows, error) {
 	}
 	h.count()
 	rows, err := h.sort.finish()
+	if c := h.sort.carrier; c != nil && len(c.held) > 0 {
+		rows = &carriedRows{Rows: rows, of: c}
+	}
 	return &dropColumnsRows{Rows: rows, width: width}, err
 }
 
@@ -244,6 +266,9 @@ func (n *sortNode) collect(in Rows, f *frame, h *horizon) (width int, err error)
 			width = len(rows[0])
 			s.at, computed = n.keyColumns(width)
 			wide = make([]Value, width+len(computed))
+			for i := 0; i < len(s.at) && s.carrier != nil; i++ {
+				s.carrier.looksAt.add(s.at[i])
+			}
 		}
 		for _, row := range rows {
 			if computed != nil {
@@ -282,9 +307,13 @@ func (n *sortNode) keyColumns(width int) (at []int, computed []expr) {
 // on top. If not even those fit into memory, it sorts all that come.
 type firstRows struct {
 	rowSorter
-	most  int    // 0 for all
-	first *Value // it drops the rows whose first key comes before this one; or nil
+	most    int      // 0 for all
+	first   *Value   // it drops the rows whose first key comes before this one; or nil
+	carrier *carrier // or nil
 }
+
+// manyFirstRows is the limit from which the memory of the rows matters.
+const manyFirstRows = 100
 
 // startAt drops so many rows, whose first key comes before a value. The sorter has no rows yet.
 func (s *firstRows) startAt(first *Value, dropped int) { s.first, s.most = first, s.most-dropped }
@@ -296,6 +325,9 @@ func (s *firstRows) Push(any)           {} // only heap.Fix is used
 func (s *firstRows) Pop() any           { return nil }
 
 func (s *firstRows) offer(row []Value) error {
+	if s.carrier != nil {
+		row = s.carrier.hold(row)
+	}
 	switch {
 	case s.first != nil && s.by[0].compare(row[s.at[0]], *s.first) < 0:
 		return nil
@@ -314,7 +346,7 @@ func (s *firstRows) offer(row []Value) error {
 		return nil
 	}
 	s.forget(datum.RowSize(last))
-	s.rows[0] = sorted{datum.CloneRow(row), s.added} // not in the arena, since it may be dropped alone
+	s.rows[0] = sorted{row: datum.CloneRow(row), seq: s.added} // not in the arena, since it may be dropped alone
 	s.added++
 	heap.Fix(s, 0)
 	return s.grow(datum.RowSize(row))

@@ -55,13 +55,14 @@ func (n *windowNode) open(r *run, outer *frame) (Rows, error) {
 	if err != nil {
 		return nil, err
 	}
-	in = &widerRows{Rows: in, width: n.width, row: make([]Value, n.width+len(n.calls))}
+	carrier := newCarrier(n.needs(columnSet{}))
+	in = &widerRows{Rows: in, carrier: carrier, width: n.width, row: make([]Value, n.width+len(n.calls))}
 	for i, calls := range n.passes {
 		if in, err = n.window(in, f, calls, offsets[i]); err != nil {
 			return nil, err
 		}
 	}
-	return in, nil
+	return &carriedRows{Rows: in, of: carrier}, nil
 }
 
 // windowPasses groups the calls that are computed together, after one sort. Calls over the same window share a pass, so
@@ -93,12 +94,13 @@ func windowPasses(calls []*windowCall) (passes [][]*windowCall) {
 // widerRows have room for the results behind them.
 type widerRows struct {
 	Rows
-	width int
-	row   []Value
+	carrier *carrier
+	width   int
+	row     []Value
 }
 
 func (it *widerRows) Row() []Value {
-	copy(it.row, it.Rows.Row()[:it.width])
+	copy(it.row, it.carrier.hold(it.Rows.Row()[:it.width]))
 	return it.row
 }
 

@@ -57,7 +57,7 @@ func (it *scanRows) heed(h *scanHorizon) {
 	if upTo := it.finderOf(h.key); upTo != nil && h.node.order == nil && it.mayNarrow() {
 		it.ordering = it.indexes.on(h.key.e, false)
 		it.spec.Cutoff = func() (all relation.Lookup) {
-			if last := h.of.last.Load(); last != nil {
+			if last := h.of.last.Load(); last != nil && h.path.margin == 0 {
 				return upTo(*last)
 			}
 			return all
@@ -146,7 +146,7 @@ func (h *scanHorizon) mostCandidates() float64 {
 	if h == nil {
 		return math.Inf(1)
 	}
-	return float64(worthFixing * h.of.rows)
+	return float64(worthFixing * (h.of.rows + h.path.margin))
 }
 
 // fixHorizon is called when the scan begins. It reads the keys of the first rows, and narrows the scan to their range.
@@ -156,33 +156,37 @@ func (it *scanRows) fixHorizon() error {
 	if h == nil || !it.mayNarrow() || h.readsAhead() && it.candidates() <= h.mostCandidates() {
 		return nil
 	}
-	wanted := h.of.rows
+	keys := firstKeys{wanted: h.of.rows + h.path.margin, mark: h.of.rows}
 	if h.skipsOffset() {
-		wanted = h.of.sort.most
+		keys = firstKeys{wanted: h.of.sort.most, mark: h.of.offset}
 	}
-	keys, err := it.firstKeys(h, wanted)
-	if err != nil { // the scan itself has the same error if it needs that row
+	err := it.readFirstKeys(h, &keys)
+	reach := &keys.last
+	if h.path.margin > 0 {
+		reach = &keys.beforeMark
+	}
+	if err != nil || h.path.margin > 0 && keys.count == keys.wanted && keys.countBefore == 0 { // the scan itself has the same error if it needs that row
 		h.of.gaveUp = true
 		return errNoHorizon
 	}
 	var needed keyRange
 	var found selection
 	switch {
-	case keys.count == wanted:
+	case keys.count == keys.wanted:
 		needed.last = &keys.last
 		found.lookups = append(found.lookups, it.finderOf(h.key)(keys.last))
-		if h.readsAhead() && (h.of.reach == nil || h.key.compare(keys.last, *h.of.reach) < 0) {
-			h.of.reach = needed.last
+		if h.readsAhead() && (h.of.reach == nil || h.key.compare(*reach, *h.of.reach) < 0) {
+			h.of.reach = reach
 		}
 	case keys.count <= maxAlternatives: // they are all the rows that pass the filter
 		found.lookups = append(found.lookups, selectionOf(byEntry, keys.entries...).asLookup())
 	}
-	if h.skipsOffset() && keys.beforePage > 0 {
-		needed.first = &keys.firstOfPage
+	if h.skipsOffset() && keys.countBefore > 0 {
+		needed.first = &keys.atMark
 		reversed := sortKey{e: h.key.e, desc: !h.key.desc, nullsFirst: !h.key.nullsFirst}
-		found.lookups = append(found.lookups, it.finderOf(reversed)(keys.firstOfPage))
-		h.of.skipped = keys.beforePage
-		h.of.sort.startAt(needed.first, keys.beforePage)
+		found.lookups = append(found.lookups, it.finderOf(reversed)(keys.atMark))
+		h.of.skipped = keys.countBefore
+		h.of.sort.startAt(needed.first, keys.countBefore)
 	}
 	h.fixed.Store(&needed)
 	it.narrow(found)
@@ -191,22 +195,25 @@ func (it *scanRows) fixHorizon() error {
 
 // firstKeys describes the first rows of a scan in the order of a key.
 type firstKeys struct {
-	count       int
-	last        Value
-	entries     []relation.Span // of up to maxAlternatives of them
-	firstOfPage Value           // the key at which the offset ends
-	beforePage  int             // the rows with an earlier key
+	wanted, count int
+	last          Value
+	entries       []relation.Span // of up to maxAlternatives of them
+
+	mark        int   // the position at which the offset ends, or the margin begins
+	atMark      Value // the key there
+	beforeMark  Value // the last key that comes before that one
+	countBefore int   // the rows up to that key
 }
 
-// firstKeys reads a copy of the scan, with no other columns than its filter and its key need.
-func (it *scanRows) firstKeys(h *scanHorizon, wanted int) (keys firstKeys, err error) {
+// readFirstKeys reads a copy of the scan, with no other columns than its filter and its key need.
+func (it *scanRows) readFirstKeys(h *scanHorizon, keys *firstKeys) error {
 	key, probe := h.key, *it
 	key.e = &column{index: 0, t: h.key.e.typ(), typmod: -1}
 	own := &horizon{key: key}
 	probe.spans, probe.spec.Prefilters = slices.Clone(it.spans), slices.Clip(it.spec.Prefilters)
 	probe.spec.Columns = h.node.reading(columnSet{}.with(h.key.e))
-	probe.heed(&scanHorizon{scanOrder: scanOrder{key: h.key}, of: own, node: h.node})
-	parts, cutoff := max(bits.Len(uint(wanted)), 5)+1, probe.spec.Cutoff // each part of a scan has twice as many entries
+	probe.heed(&scanHorizon{scanOrder: scanOrder{key: h.key, path: orderPath{mayFail: h.skipsOffset()}}, of: own, node: h.node})
+	parts, cutoff := max(bits.Len(uint(keys.wanted)), 5)+1, probe.spec.Cutoff // each part of a scan has twice as many entries
 	if h.isSought {
 		probe.spec.Cutoff = func() relation.Lookup {
 			if parts--; parts < 0 {
@@ -218,26 +225,27 @@ func (it *scanRows) firstKeys(h *scanHorizon, wanted int) (keys firstKeys, err e
 	exprs := []expr{h.key.e, &column{index: it.rel.Desc().EntryID, t: datum.Int8OID, typmod: -1}}
 	sort := &sortNode{keys: []sortKey{key}}
 	f := frame{outer: it.f.outer, run: it.f.run}
-	own.sort = sort.sorter(f.run, h.node, wanted)
+	own.sort = sort.sorter(f.run, h.node, keys.wanted)
 	rows, err := sort.sorted(newProjectRows(&probe, exprs, f), &f, own)
 	if err != nil {
-		return keys, err
+		return err
 	}
-	err = cmp.Or(keys.read(rows, h, wanted, f.run), rows.Close())
+	err = cmp.Or(keys.read(rows, h, f.run), rows.Close())
 	if parts < 0 {
 		err = errNoHorizon
 	}
-	return keys, err
+	return err
 }
 
-func (keys *firstKeys) read(rows Rows, h *scanHorizon, wanted int, r *run) error {
-	for ; keys.count < wanted && rows.Next(r.Ctx); keys.count++ {
+func (keys *firstKeys) read(rows Rows, h *scanHorizon, r *run) error {
+	for ; keys.count < keys.wanted && rows.Next(r.Ctx); keys.count++ {
 		key, id := rows.Row()[0], rows.Row()[1]
 		if keys.count == 0 || h.key.compare(key, keys.last) != 0 {
-			keys.last = key.Clone()
-			if keys.count <= h.of.offset {
-				keys.firstOfPage, keys.beforePage = keys.last, keys.count
+			key = key.Clone()
+			if keys.count <= keys.mark {
+				keys.beforeMark, keys.atMark, keys.countBefore = keys.last, key, keys.count
 			}
+			keys.last = key
 		}
 		if keys.count < maxAlternatives && !id.IsNull() {
 			keys.entries = append(keys.entries, relation.Span{From: id.Int(), To: id.Int()})

@@ -296,6 +296,9 @@ func (b *selectBuilder) finish() (*query, error) {
 	if b.chosen && b.stmt.LimitOption != pg_query.LimitOption_LIMIT_OPTION_WITH_TIES {
 		b.order = nil // the rows are sorted, and only WITH TIES needs the keys again
 	}
+	if len(b.order) == 0 && b.limit != nil && !distinct {
+		b.order = slices.Clone(impliedOrder(b.plan))
+	}
 	sorted := b.chosen || !distinct && b.useScanOrder() || b.sortBeforeEffects(distinct)
 	exprs := mapped(b.targets, func(t target) expr { return t.e })
 	p := &projection{exprs: exprs, index: &exprIndex{}}

@@ -35,7 +35,7 @@ func (d *firstOfEachKey) offer(row []Value) error {
 	place := d.placeOf(row)
 	if place == len(d.rows) {
 		kept := make([]Value, len(row)) // no arena, which would keep replaced values
-		d.rows = append(d.rows, sorted{kept, d.added})
+		d.rows = append(d.rows, sorted{row: kept, seq: d.added})
 		d.added++
 		empty := datum.RowSize(kept) + placeSize + int64(len(d.key))
 		return d.grow(empty + datum.OverwriteRow(kept, row))

@@ -40,8 +40,9 @@ const mergeWidth = 32
 
 // sorted is a row with its place in the input.
 type sorted struct {
-	row []Value
-	seq int
+	row  []Value
+	seq  int
+	lead uint64 // see sortKey.lead; set only while the rows are sorted
 }
 
 func (s *rowSorter) compare(a, b sorted) int {
@@ -61,7 +62,10 @@ func (s *rowSorter) compareRows(a, b []Value) int {
 }
 
 func (s *rowSorter) add(row []Value) error {
-	s.rows = append(s.rows, sorted{s.arena.clone(row), s.added})
+	if len(s.rows) == cap(s.rows) { // append would copy a long list five times as often
+		s.rows = slices.Grow(s.rows, len(s.rows))
+	}
+	s.rows = append(s.rows, sorted{row: s.arena.clone(row), seq: s.added})
 	s.added++
 	return s.grow(datum.RowSize(row))
 }
@@ -79,12 +83,36 @@ func (s *rowSorter) grow(size int64) error {
 }
 
 // sort sorts the rows in memory, in turns.
-func (s *rowSorter) sort() {
-	var steps turn.Counter
-	slices.SortFunc(s.rows, func(a, b sorted) int {
-		steps.Tick(s.run.Ctx)
+func (s *rowSorter) sort() { s.sortFrom(0, s.rows, new(turn.Counter)) }
+
+// sortFrom sorts rows that are equal in the keys before one. It compares the leads of that key, and looks at the rows
+// themselves only if those leave a doubt: they are seldom in the processor's cache.
+func (s *rowSorter) sortFrom(key int, rows []sorted, steps *turn.Counter) {
+	if key == len(s.at) || len(rows) < 2 { // they are in the order of the input
+		return
+	}
+	isExact := true
+	for i := range rows {
+		lead, exact := s.by[key].lead(rows[i].row[s.at[key]])
+		rows[i].lead, isExact = lead, isExact && exact
+	}
+	slices.SortFunc(rows, func(a, b sorted) int {
+		switch steps.Tick(s.run.Ctx); {
+		case a.lead < b.lead:
+			return -1
+		case a.lead > b.lead:
+			return 1
+		case isExact:
+			return a.seq - b.seq
+		}
 		return s.compare(a, b)
 	})
+	for begin, end := 0, 1; isExact && begin < len(rows); end++ {
+		if end == len(rows) || rows[end].lead != rows[begin].lead {
+			s.sortFrom(key+1, rows[begin:end], steps)
+			begin = end
+		}
+	}
 }
 
 // flush makes a run of the rows in memory.

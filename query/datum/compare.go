@@ -3,8 +3,11 @@ package datum
 import (
 	"cmp"
 	"encoding/binary"
+	"math"
 	"slices"
 	"strings"
+
+	"github.com/cockroachdb/apd/v3"
 )
 
 // Compare orders two values of one type that are not null, as its btree operator class
@@ -37,6 +40,64 @@ func Compare(typ OID, a, b Value) int {
 		return CompareJSON(a.JSON(), b.JSON())
 	}
 	return 0
+}
+
+// Abbreviate returns a number that never contradicts Compare: a greater value has no lower number, and equal values have the
+// same. Values that are exact are equal if their numbers are. For some types, all values have 0.
+func Abbreviate(typ OID, v Value) (_ uint64, exact bool) {
+	switch {
+	case v.kind == KindInt && typ != PgLsnOID, v.kind == KindBool, v.kind == KindTime:
+		return uint64(v.num) ^ 1<<63, true
+	case v.kind == KindString && typ != BPCharOID:
+		var prefix [8]byte
+		s := v.Str()
+		copy(prefix[:], s)
+		return binary.BigEndian.Uint64(prefix[:]), len(s) <= len(prefix) && !strings.HasSuffix(s, "\x00")
+	case v.kind == KindFloat:
+		return abbreviateFloat(v.Float()), true
+	case v.kind == KindNumeric:
+		return abbreviateNumeric(v.Numeric())
+	}
+	return 0, false
+}
+
+func abbreviateFloat(f float64) uint64 {
+	switch {
+	case f != f:
+		return math.MaxUint64
+	case f < 0:
+		return ^math.Float64bits(f)
+	}
+	return math.Float64bits(f) | 1<<63 // also for -0
+}
+
+// abbreviateNumeric counts millionths, rounded towards zero. All numbers beyond a trillion count as one.
+func abbreviateNumeric(d *apd.Decimal) (_ uint64, exact bool) {
+	const scale, most = 6, 1e18
+	n, small := smallCoeff(d)
+	switch {
+	case d.Form == apd.NaN:
+		return math.MaxUint64, false
+	case d.Form != apd.Finite:
+		n = most
+	case small && Scale(d) <= scale:
+		if factor := smallPowers[scale-Scale(d)]; n < most/factor {
+			n, exact = n*factor, true
+		} else {
+			n = most
+		}
+	default:
+		millionths := new(apd.Decimal).Abs(d)
+		millionths.Exponent += scale
+		whole, fits := IntFromNumeric(TruncNumeric(millionths, 0))
+		if n = most; fits {
+			n = min(uint64(whole), most)
+		}
+	}
+	if d.Negative {
+		return 1<<63 - n, exact
+	}
+	return 1<<63 + n, exact
 }
 
 // CompareFloat puts NaN above everything and equal to itself.

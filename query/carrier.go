@@ -1,0 +1,55 @@
+package query
+
+import (
+	"context"
+
+	"github.com/walle-log/walle/query/datum"
+)
+
+// carrier lets a step that keeps rows hold the stored documents that it only carries along as plain texts. A jsonb counts
+// with the tree that it may get, which is many times larger, and would send the rows to a file early.
+type carrier struct {
+	looksAt columnSet // the step's own columns
+	held    columnSet // those in which a text stands for a jsonb
+	row     []Value
+}
+
+func newCarrier(looksAt columnSet) *carrier { return &carrier{looksAt: looksAt, held: columnSet{}} }
+
+// hold returns a row as the step keeps it. The result is valid until the next call.
+func (c *carrier) hold(row []Value) []Value {
+	kept := row
+	for i, v := range row {
+		if text, ok := v.JSONText(); ok && !c.looksAt.has(i) {
+			if &kept[0] == &row[0] {
+				c.row = append(c.row[:0], row...)
+				kept = c.row
+			}
+			kept[i] = datum.String(text)
+			c.held.add(i)
+		}
+	}
+	return kept
+}
+
+// carriedRows are the rows of the step, with their documents again.
+type carriedRows struct {
+	Rows
+	of  *carrier
+	row []Value
+}
+
+func (it *carriedRows) Next(ctx context.Context) bool {
+	if !it.Rows.Next(ctx) {
+		return false
+	}
+	it.row = append(it.row[:0], it.Rows.Row()...)
+	for i, isHeld := range it.of.held {
+		if isHeld && it.row[i].Kind() == datum.KindString {
+			it.row[i] = datum.PrintedJSON(it.row[i].Str())
+		}
+	}
+	return true
+}
+
+func (it *carriedRows) Row() []Value { return it.row }

@@ -11,13 +11,14 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// A case of a campaign over indexes is a stream with random columns, rows and indexes. Its queries are answered by a
-// scan, by the indexes on its only member, and through a node without a replica. Some cases are tables, whose unique
+// A case of a campaign over indexes is a stream with random columns, rows and indexes. Its queries are answered by the
+// plain plan, by the indexes on its only member, and through a node without a replica. Some cases are tables, whose unique
 // keys serve as indexes too.
 
 const (
 	indexesOfCase        = 6
 	indexedQueriesOfCase = 60
+	queriesBesideWriter  = 10
 )
 
 // indexFamilies are types that are compared with each other.
@@ -58,8 +59,8 @@ func (c *campaign) indexes(ctx context.Context, program string) (_ *findings, er
 	}
 	p := &panel{closers: []func() error{nodes.Close}}
 	defer func() { err = errors.Join(err, p.close()) }()
-	for i, setting := range []string{"off", "on", "on"} {
-		session, err := p.dial(ctx, nodes.DSN(max(i, 1)), "set read_consistency = linearizable; set enable_indexscan = "+setting)
+	for i, settings := range []string{"set enable_indexscan = off; " + withoutSteps, "", ""} {
+		session, err := p.dial(ctx, nodes.DSN(max(i, 1)), "set read_consistency = linearizable; "+settings)
 		if err != nil {
 			return nil, err
 		}
@@ -105,6 +106,9 @@ func (w *worker) tryIndexes(ctx context.Context, n int64, sessions []*postgres) 
 		if err := w.compareIndexed(ctx, n, c.query(), sessions); err != nil {
 			return err
 		}
+	}
+	if err := w.compareBesideWriter(ctx, n, c, sessions); err != nil {
+		return err
 	}
 	return run(sessions[0], "drop stream "+c.name+"; "+sessionStyles[0])
 }
@@ -239,6 +243,9 @@ func (c *indexedCase) operator() string {
 }
 
 func (c *indexedCase) query() string {
+	if c.chance(40) {
+		return strings.ReplaceAll(c.orderedQuery(), "from @", "from "+c.name)
+	}
 	x := pick(c.generator, c.indexes)
 	where := " where " + pick(c.generator, []string{x.where, x.where, "true"})
 	from, few := " from "+c.name+where, "(values ("+c.value(x)+"), ("+c.value(x)+")) few (v)"

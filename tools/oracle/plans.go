@@ -10,10 +10,12 @@ import (
 	"strings"
 )
 
+const withoutSteps = "set enable_simplify = off; set enable_narrowing = off; set enable_join_planning = off"
+
 // variants are the settings under which a query must have the same answer.
 var variants = []struct{ name, set string }{
 	{"", ""},
-	{" without the planner's steps", "set enable_simplify = off; set enable_narrowing = off; set enable_join_planning = off"},
+	{" without the planner's steps", withoutSteps},
 	{" with a small work_mem", "set work_mem = '64kB'"},
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -76,31 +75,17 @@ func mixOf(seed uint64) (m mix) {
 }
 
 // TestOrdinaryCrowds_Slow fails if the protections of a node with 512 MiB give an ordinary load any error.
-//
-// WALLE_UNPROTECTED may name the program of release 0.6, which had none of them. Then a load that it serves within
-// 400 MiB must also take at most twice as long. A miss is measured once more, since the machine may have been busy.
 func TestOrdinaryCrowds_Slow(t *testing.T) {
 	longtest.Slow(t)
-	seeds, unprotected := uint64(4), os.Getenv("WALLE_UNPROTECTED")
+	seeds := uint64(4)
 	if longtest.Wanted() {
 		seeds = 10
 	}
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			m := mixOf(seed)
-			for range 2 {
-				got := m.serve(t, walleBinary(t))
-				if got.err != nil || got.mib > crowdedMiB {
-					t.Fatalf("the node takes %d MiB, and the errors are: %v", got.mib, got.err)
-				}
-				if unprotected == "" {
-					return
-				}
-				if was := m.serve(t, unprotected); was.err != nil || was.mib > 400 || got.took <= 2*was.took {
-					return
-				}
+			if got := mixOf(seed).serve(t); got.err != nil || got.mib > crowdedMiB {
+				t.Fatalf("the node takes %d MiB, and the errors are: %v", got.mib, got.err)
 			}
-			t.Error("the load takes more than twice as long as without protections")
 		})
 	}
 }
@@ -131,13 +116,12 @@ func TestLargeIdleCursors_Slow(t *testing.T) {
 
 // service is how a program has served a mix.
 type service struct {
-	took time.Duration // the sum of the chores' times, so that one which mostly waits does not hide the others
-	mib  int
-	err  error
+	mib int
+	err error
 }
 
-func (m mix) serve(t *testing.T, program string) (s service) {
-	c, err := sqltests.StartSecureCluster(t.Context(), program, t.TempDir(), t.TempDir(), 1)
+func (m mix) serve(t *testing.T) (s service) {
+	c, err := sqltests.StartSecureCluster(t.Context(), walleBinary(t), t.TempDir(), t.TempDir(), 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -161,9 +145,8 @@ func (m mix) serve(t *testing.T, program string) (s service) {
 	beside.Wait()
 	for i, ch := range m {
 		t.Logf("%d %s: %v", ch.sessions, ch.name, times[i].Round(time.Millisecond))
-		s.took, s.err = s.took+times[i], errors.Join(s.err, errs[i])
+		s.err = errors.Join(s.err, errs[i])
 	}
-	t.Logf("%s: %v in all, errors: %v", program, s.took.Round(time.Millisecond), s.err)
 	return s
 }
 

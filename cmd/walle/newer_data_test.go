@@ -43,7 +43,7 @@ func TestNewerDataIsUntouched(t *testing.T) {
 	}
 }
 
-// A release with an earlier cluster version must not change the data directory of this one. make long-releases runs this.
+// A release with an earlier cluster version must not change the data directory of this one. .ci/run upgrade runs this.
 func TestOlderReleaseLeavesDataUntouched(t *testing.T) {
 	program := os.Getenv("WALLE_OLDER")
 	if program == "" {

@@ -48,14 +48,10 @@ const (
 
 // Checkpoint returns when everything that was applied is in Pebble's tables and blob files.
 func (s *Store) Checkpoint() error {
-	if j := s.journaled.Load(); j != nil {
-		return j.checkpoints.runIf(func() bool { return true })
+	if s.config.ReadOnly {
+		return pebble.ErrReadOnly
 	}
-	if err := s.enter(); err != nil {
-		return err
-	}
-	defer s.users.leave()
-	return s.flush()
+	return s.journaled.Load().checkpoints.runIf(func() bool { return true })
 }
 
 func (c *checkpointer) start() {

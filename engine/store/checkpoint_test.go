@@ -3,8 +3,6 @@ package store_test
 import (
 	"bytes"
 	"math/rand/v2"
-	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -41,7 +39,7 @@ func (w *writer) wantPrefix(t *testing.T, left vfs.FS, safe int) {
 	t.Helper()
 	var found []string
 	for _, readOnly := range []bool{true, false} {
-		s := openWith(t, store.Config{FS: left, ReadOnly: readOnly, WithoutJournal: true})
+		s := openWith(t, store.Config{FS: left, ReadOnly: readOnly})
 		found = append(found, mustDump(t, s))
 		closeStore(t, s)
 	}
@@ -50,7 +48,7 @@ func (w *writer) wantPrefix(t *testing.T, left vfs.FS, safe int) {
 	}
 }
 
-// The power fails before each change of the disk: while the journal begins, while Pebble flushes by itself, during
+// The power fails before each change of the disk: while Pebble flushes by itself, during
 // checkpoints that reuse both files, and during the replay.
 func TestCrashAtEveryStep_Slow(t *testing.T) {
 	longtest.Slow(t)
@@ -64,8 +62,8 @@ func TestCrashAtEveryStep_Slow(t *testing.T) {
 			mu       sync.Mutex // guards rng and crashes
 			crashes  = make(map[*vfs.MemFS]int)
 		)
-		closeStore(t, openWith(t, store.Config{FS: mem, WithoutJournal: true}))
-		config := store.Config{WithoutJournal: true, SealAfter: time.Hour, FS: storetest.Inject(mem, func(op errorfs.Op) error {
+		closeStore(t, openWith(t, store.Config{FS: mem}))
+		config := store.Config{SealAfter: time.Hour, FS: storetest.Inject(mem, func(op errorfs.Op) error {
 			if canFail(op) {
 				mu.Lock()
 				defer mu.Unlock()
@@ -75,8 +73,8 @@ func TestCrashAtEveryStep_Slow(t *testing.T) {
 			return nil
 		})}
 		w := newWriter(t, openWith(t, config), seed)
-		begin, flush, checkpoint := w.store.BeginJournal, w.store.FlushMemtables, w.store.Checkpoint
-		for _, then := range []func() error{begin, flush, checkpoint, checkpoint, flush, flush} {
+		flush, checkpoint := w.store.FlushMemtables, w.store.Checkpoint
+		for _, then := range []func() error{flush, checkpoint, checkpoint, flush, flush} {
 			for range 12 {
 				w.step(t)
 				safe.Store(int64(w.safe))
@@ -130,27 +128,6 @@ func TestFlushSealsJournal(t *testing.T) {
 	path, content := newestFile(t, left, "0.journal")
 	overwrite(t, left, path, bytes.ReplaceAll(content, []byte("newer"), []byte("never")))
 	wantRefused(t, "the last frame", left)
-}
-
-// Other nodes would refuse a node whose mark fell when its journal began. Pebble's logs must not keep their space.
-func TestBeginJournal(t *testing.T) {
-	mem := vfs.NewCrashableMem()
-	w := newWriter(t, openWith(t, store.Config{FS: mem, WithoutJournal: true, MemTableBytes: 64 << 10}), 1)
-	defer closeStore(t, w.store)
-	for range 50 {
-		w.step(t)
-	}
-	check(t, w.store.BeginJournal())
-	w.wait(t, len(w.waits))
-	check(t, w.store.Checkpoint())
-	left := open(t, mem.CrashClone(vfs.CrashCloneCfg{}))
-	defer closeStore(t, left)
-	if left.FoundMark() < w.store.Mark() {
-		t.Errorf("the mark has fallen from %d to %d", w.store.Mark(), left.FoundMark())
-	}
-	if names := databaseFiles(t, mem); slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, ".log") }) {
-		t.Errorf("the files are %v", names)
-	}
 }
 
 // The journal must not grow without a limit, nor be the only copy of a quiet node's entries for long.

@@ -37,7 +37,7 @@ func (f *filling) setCommit(w *replication.Write, last *lastValues) error {
 		}
 	}
 	v := format.CommitValue{Commit: cmp.Or(w.Commit, old.Commit), End: format.UnknownEnd}
-	if e, known := f.store.extents[w.Stream]; known && f.store.logs.Discard.Load() { // the journal has begun
+	if e, known := f.store.extents[w.Stream]; known {
 		v.End = e.high
 	} else if len(w.Entries) == 0 && !w.Truncate {
 		v.End = old.End

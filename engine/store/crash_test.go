@@ -110,9 +110,7 @@ func TestCrashWhileOpening_Slow(t *testing.T) {
 }
 
 // Data that are reported as durable must survive, even if nothing else does.
-func TestDurable(t *testing.T) { onBothLogs(t, testDurable) }
-
-func testDurable(t *testing.T, _ string) {
+func TestDurable(t *testing.T) {
 	mem := vfs.NewCrashableMem()
 	s := open(t, mem)
 	log := storetest.Log{Term: 1}
@@ -208,10 +206,6 @@ func (w *writer) wait(t *testing.T, n int) {
 // and at least of those that the writer has waited for.
 func TestCrash_Slow(t *testing.T) {
 	longtest.Slow(t)
-	onBothLogs(t, testCrash)
-}
-
-func testCrash(t *testing.T, _ string) {
 	for seed := range longtest.Or[uint64](10, 40) {
 		rng := rand.New(rand.NewPCG(seed, 2))
 		mem := vfs.NewCrashableMem()

@@ -288,16 +288,15 @@ func TestReadOnly(t *testing.T) {
 	}
 }
 
-// A raised format must survive a power cut with all records, also in a directory that had no journal yet. A cluster
-// version of release 0.7 must leave a format that 0.7 knows.
+// A raised format must survive a power cut with all records, and never falls.
 func TestRaiseFormat(t *testing.T) {
 	fs := vfs.NewCrashableMem()
-	s, err := Open(Config{Dir: "data", FS: fs, WithoutJournal: true})
+	s, err := Open(Config{Dir: "data", FS: fs})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer mustClose(t, s)
-	for _, step := range []struct{ version, format int }{{10, 3}, {11, 11}, {10, 11}} {
+	for _, step := range []struct{ version, format int }{{12, 12}, {13, 13}, {12, 13}} {
 		if err := errors.Join(s.SetMeta("record", []byte{byte(step.version)}), s.RaiseFormat(step.version)); err != nil {
 			t.Fatal(err)
 		}

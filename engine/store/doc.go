@@ -43,7 +43,7 @@
 //	S5  What a replay would write, the backlog, fits into the space of the ballast. A change that would take it beyond
 //	    two memtables waits for a checkpoint, so only a single change can exceed that.
 //
-// A directory of release 0.3 uses Pebble's log until BeginJournal: see logfile.go.
+// A directory of release 0.3 has Pebble's log instead, and Open converts it: see convert.go.
 //
 // # When the disk fails
 //

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -134,9 +136,10 @@ func TestCutAtLostEntry(t *testing.T) {
 					s.closePacks(t)
 				}
 			}
-			err := s.db.Delete(format.AppendEntryKey(nil, 6, 8), nil)
+			err := s.db.Delete(format.AppendEntryKey(nil, 6, 8), pebble.NoSync)
 			if test.marked {
-				err = errors.Join(err, s.db.Delete(format.AppendEntryKey(nil, 6, 12), nil), s.db.Set(format.AppendEntryKey(nil, 6, 8), nil, nil))
+				err = errors.Join(err, s.db.Delete(format.AppendEntryKey(nil, 6, 12), pebble.NoSync),
+					s.db.Set(format.AppendEntryKey(nil, 6, 8), nil, pebble.NoSync))
 			}
 			if err != nil {
 				t.Fatal(err)

@@ -7,6 +7,31 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
+// InTables returns c, which with on keeps entries out of blob files until SeparateValues.
+func (c Config) InTables(on bool) Config {
+	c.valuesInTables = on
+	return c
+}
+
+func (s *Store) SeparateValues() { s.separation.inTables.Store(false) }
+
+// ClosePacksInTables ends the open packs if values stay in tables: release 0.2 made a pack of each write.
+func (s *Store) ClosePacksInTables() error {
+	if !s.separation.inTables.Load() {
+		return nil
+	}
+	c := &s.journaled.Load().checkpoints
+	c.running.Lock()
+	defer c.running.Unlock()
+	return c.closePacks()
+}
+
+// StoredEnd returns the last entry of a stream according to its record.
+func (s *Store) StoredEnd(id replication.StreamID) replication.EntryID {
+	v, _ := s.storedCommit(id)
+	return v.End
+}
+
 // Flush writes everything to tables.
 func (s *Store) Flush() error { return s.Checkpoint() }
 

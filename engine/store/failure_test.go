@@ -55,7 +55,7 @@ func openFailing(t *testing.T) *failing {
 	f.disk = newFaultyDisk(f.mem)
 	var err error
 	f.Store, err = store.Open(store.Config{
-		Dir: "data", FS: f.disk, WithoutJournal: isWithLog(t), MemTableBytes: 64 << 10,
+		Dir: "data", FS: f.disk, MemTableBytes: 64 << 10,
 		OnFatal: func(err error) { f.fatal <- err },
 	})
 	if err != nil {
@@ -71,9 +71,7 @@ func (f *failing) apply(sync bool) (node.Pending, error) {
 
 // A failed sync must be final: the kernel may have dropped the pages, and a second sync
 // would report lost data as durable. No caller may wait for ever.
-func TestFailedSync(t *testing.T) { onBothLogs(t, testFailedSync) }
-
-func testFailedSync(t *testing.T, file string) {
+func TestFailedSync(t *testing.T) {
 	for name, kinds := range map[string][]errorfs.OpKind{
 		"write": {errorfs.OpFileWrite, errorfs.OpFileWriteAt},
 		"sync":  {errorfs.OpFileSync, errorfs.OpFileSyncData},
@@ -88,7 +86,7 @@ func testFailedSync(t *testing.T, file string) {
 				t.Fatal(err)
 			}
 			f.disk.fail(func(op errorfs.Op) bool {
-				return strings.HasSuffix(op.Path, file) && (op.Kind == kinds[0] || op.Kind == kinds[len(kinds)-1])
+				return strings.HasSuffix(op.Path, firstJournal) && (op.Kind == kinds[0] || op.Kind == kinds[len(kinds)-1])
 			})
 			var waits []node.Pending
 			for range 20 {
@@ -241,7 +239,7 @@ func TestEveryFailure_Slow(t *testing.T) {
 	if !longtest.Wanted() {
 		return
 	}
-	for _, file := range []string{".log", ".sst", ".blob", "MANIFEST-", "WALLE.new"} {
+	for _, file := range []string{".sst", ".blob", "MANIFEST-", "WALLE.new"} {
 		if !seen[failed{file, errorfs.OpCreate}] || !seen[failed{file, errorfs.OpFileWrite}] ||
 			!seen[failed{file, errorfs.OpFileSync}] && !seen[failed{file, errorfs.OpFileSyncData}] {
 			t.Errorf("not every change of %s failed: %v", file, seen)

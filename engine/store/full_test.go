@@ -36,17 +36,14 @@ func withCrowded(t *testing.T, inTables bool, test func(*testing.T, *crowded)) {
 		c := &crowded{disk: storetest.NewQuota(vfs.NewMem(), 1<<30)}
 		var err error
 		c.Store, err = store.Open(store.Config{
-			Dir: "data", FS: countingFS{c.disk, &c.written}, MinFree: crowdedReserve, ValuesInTables: inTables, WithoutJournal: inTables,
-		})
+			Dir: "data", FS: countingFS{c.disk, &c.written}, MinFree: crowdedReserve,
+		}.InTables(inTables))
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer closeStore(t, c.Store)
 		c.partitions = writePartitions(t, c.Store, crowdedStreams, crowdedEntries)
 		c.SeparateValues()
-		if err := c.BeginJournal(); err != nil {
-			t.Fatal(err)
-		}
 		synctest.Wait()
 		test(t, c)
 	})

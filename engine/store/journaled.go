@@ -73,8 +73,7 @@ func (j *journaled) apply(c *format.Change) error {
 			return err
 		}
 	}
-	_, err := j.store.applyToPebble(c, false)
-	return err
+	return j.store.applyToPebble(c)
 }
 
 func (j *journaled) applyWrite(w *replication.Write) error {
@@ -108,8 +107,7 @@ func (j *journaled) closePack(stream replication.StreamID) error {
 }
 
 func (j *journaled) writeToPebble(w replication.Write) error {
-	_, err := j.store.applyToPebble(&format.Change{Kind: format.ApplyWrites, Writes: []replication.Write{w}}, false)
-	return err
+	return j.store.applyToPebble(&format.Change{Kind: format.ApplyWrites, Writes: []replication.Write{w}})
 }
 
 // sync returns when the records below end are durable.
@@ -125,7 +123,7 @@ func (j *journaled) sync(end uint64) error {
 	return j.store.failure.first() // see failstopFS
 }
 
-// SyncTimes is that of journal.Writer, and 0 for a store that has no journal yet.
+// SyncTimes is that of journal.Writer, and 0 for a store that is read-only.
 func (s *Store) SyncTimes() (last, present time.Duration) {
 	if j := s.journaled.Load(); j != nil {
 		return j.writer.SyncTimes()

@@ -62,14 +62,10 @@ func overwrite(t *testing.T, fs vfs.FS, path string, content []byte) {
 // writes cannot be told from a crash.
 func TestDamagedLog_Slow(t *testing.T) {
 	longtest.Slow(t)
-	onBothLogs(t, testDamagedLog)
-}
-
-func testDamagedLog(t *testing.T, file string) {
 	const fewLast = 4
 	for _, test := range []struct{ writes, bytes int }{{40, 100}, {300, 1000}, {60, 50_000}} {
 		fs := vfs.NewCrashableMem()
-		s, err := store.Open(store.Config{Dir: "data", FS: fs, WithoutJournal: isWithLog(t)})
+		s, err := store.Open(store.Config{Dir: "data", FS: fs})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -90,7 +86,7 @@ func testDamagedLog(t *testing.T, file string) {
 		closeStore(t, s)
 		closeStore(t, open(t, left.CrashClone(vfs.CrashCloneCfg{}))) // a crash must not be reported as damage
 
-		path, content := newestFile(t, left, file)
+		path, content := newestFile(t, left, firstJournal)
 		end := bytes.Index(content, marks[len(marks)-1]) // the rest belongs to an older log
 		damaged, missed := 0, 0
 		for _, mark := range marks[:len(marks)-fewLast] {

@@ -9,7 +9,7 @@ import (
 )
 
 // The mark of a data directory is the number of the journal's next record. Every write raises it, and a restart
-// continues it, so it costs no write of its own. Before the journal begins it is Pebble's sequence number, from
+// continues it, so it costs no write of its own. Without a journal it was Pebble's sequence number, from
 // which the records go on counting.
 
 // Mark returns the mark after the newest batch of Apply that is durable, 0 before the first. It has risen

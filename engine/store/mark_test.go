@@ -9,9 +9,7 @@ import (
 
 // A node would be refused after a power failure if it were found below a mark that it has reported. And a
 // snapshot would not be noticed if later syncs did not raise the mark beyond it.
-func TestMark(t *testing.T) { onBothLogs(t, testMark) }
-
-func testMark(t *testing.T, _ string) {
+func TestMark(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 3))
 	mem := vfs.NewCrashableMem()
 	w := newWriter(t, open(t, mem), 1)

@@ -85,7 +85,7 @@ func (m *merger) awaitTurn(ctx context.Context) bool {
 			return false
 		}
 		quiet := s.pace.total.Load()-before < int64(quietRate*mergePause/time.Second)
-		possible := s.journaled.Load() != nil && s.Space().Room == node.RoomEnough && s.compactor.idle()
+		possible := !s.config.ReadOnly && s.Space().Room == node.RoomEnough && s.compactor.idle()
 		if possible && (quiet || time.Since(began) >= maxMergeDelay) {
 			return true
 		}

@@ -30,11 +30,9 @@ func (s *Store) checkOwner() error {
 	if s.dir.Created() {
 		return nil
 	}
-	if err := s.setMeta(ownerRecord, want); err != nil {
+	if err := s.db.Set(format.AppendMetaKey(nil, ownerRecord), want, pebble.NoSync); err != nil {
 		return err
 	}
-	// Pebble writes its first log in an old format: see package synced. Flush makes it start the
-	// next one.
 	if err := s.flush(); err != nil {
 		return err
 	}
@@ -58,7 +56,7 @@ func (s *Store) Damaged(err error) error { return s.dir.Refuse(datadir.Damaged, 
 
 // SetMeta stores a small record of the node, and returns once it is durable.
 func (s *Store) SetMeta(name string, value []byte) error {
-	return s.setMeta("user/"+name, value)
+	return s.setRecord(&format.Change{Kind: format.SetRecord, Name: "user/" + name, Value: value})
 }
 
 // RefreshMeta is like SetMeta for a record that is replaced all the time. It does not ask for an early seal of the
@@ -77,10 +75,6 @@ func (s *Store) getMeta(name string) (value []byte, ok bool, err error) {
 		err = s.dir.Refuse(datadir.Damaged, fmt.Errorf("the node's record %q: %s", name, firstLine(err)))
 	}
 	return value, ok, err
-}
-
-func (s *Store) setMeta(name string, value []byte) error {
-	return s.setRecord(&format.Change{Kind: format.SetRecord, Name: name, Value: value})
 }
 
 func (s *Store) setRecord(c *format.Change) error {

@@ -33,12 +33,6 @@ type Config struct {
 	FileBytes uint64 // usual size of a new table or blob file; 0 is 8 MiB
 	OpenFiles int    // maximum number of open tables and blob files; 0 is 4096
 
-	// ValuesInTables keeps entries out of blob files until SeparateValues is called, unless some are there already.
-	// Release 0.2 can read blob files, but would misjudge the sizes of streams, and trim them too far.
-	ValuesInTables bool
-	// WithoutJournal uses Pebble's own log until BeginJournal is called, unless the directory has a journal already.
-	WithoutJournal bool
-
 	// MinFree is how many bytes of the disk are kept free: with less, Space reports that
 	// there is no room for new entries. 0 is 1 GiB, or less on a small disk, if the file
 	// system can tell its size. A negative value turns this off.
@@ -52,6 +46,8 @@ type Config struct {
 	OnFatal func(error)
 	// SealAfter is how soon after a write the journal is sealed (seal.go); 0 is never.
 	SealAfter time.Duration
+
+	valuesInTables bool // for the tests that need tables as release 0.2 has left them
 }
 
 const (
@@ -94,6 +90,8 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 		Comparer: comparer(),
 		ReadOnly: c.ReadOnly,
 		Logger:   log,
+		// The journal takes its place. Pebble still replays the log of an old directory: see convert.go.
+		DisableWAL: true,
 		// The newest stable format of this release of Pebble. FormatNewest would change by
 		// itself with an update of Pebble. This format's log chunks tell a torn end from
 		// damage in the middle.
@@ -131,10 +129,7 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 		// have changed as the database has.
 		MaxManifestFileSize: min(1<<20, int64(c.MemTableBytes)/8),
 
-		// Write unsynced log data to the disk in the background, half a MiB at a time.
-		// Then the sync after a large group has little left to do.
-		WALBytesPerSync: 512 << 10,
-		BytesPerSync:    1 << 20,
+		BytesPerSync: 1 << 20,
 	}
 	// When the first compaction has fallen behind: by sublevels of L0, or by bytes, which include the values.
 	o.Experimental.L0CompactionConcurrency = 40

@@ -78,7 +78,7 @@ func (o *outlive) run() {
 		closeStore(o.T, o.store)
 		o.damage()
 		var err error
-		if o.store, err = store.Open(store.Config{Dir: "data", FS: o.fs, MemTableBytes: 64 << 10, ValuesInTables: isInTables(o.fs)}); err != nil {
+		if o.store, err = store.Open(store.Config{Dir: "data", FS: o.fs, MemTableBytes: 64 << 10}.InTables(isInTables(o.fs))); err != nil {
 			if refused, ok := errors.AsType[*datadir.Error](err); ok && refused.Kind == datadir.Damaged {
 				return
 			}

@@ -19,7 +19,6 @@ import (
 
 // What can keep a purge from its end, although the store works.
 var (
-	ErrNoJournal    = errors.New("the store has no journal yet")
 	ErrNoRoom       = errors.New("the disk has too little free space")
 	ErrDamagedFiles = errors.New("damaged files are kept")
 	ErrFileInUse    = errors.New("a replaced file is still in use")
@@ -38,8 +37,8 @@ var (
 // reader or a replay finds, so a crash only loses work.
 func (s *Store) Purge(ctx context.Context, progress func(step string, bytesLeft uint64)) error {
 	p := &purge{store: s, journaled: s.journaled.Load(), progress: progress}
-	if p.journaled == nil {
-		return ErrNoJournal
+	if s.config.ReadOnly {
+		return pebble.ErrReadOnly
 	}
 	for _, step := range []func(context.Context) error{p.checkpoint, p.wipeJournal, p.compactKeys, p.rewriteBlobs, p.awaitRemovals} {
 		if err := step(ctx); err != nil {

@@ -7,7 +7,6 @@ import (
 	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/engine/store/journal"
 	"github.com/walle-log/walle/engine/store/synced"
-	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/incarnation"
 )
 
@@ -15,65 +14,6 @@ func newJournaled(s *Store) *journaled {
 	j := &journaled{store: s, packs: newOpenPacks(), dir: journal.Dir{FS: s.files.disk, Path: s.dir.File(datadir.DatabaseName)}}
 	j.checkpoints.journaled = j
 	return j
-}
-
-// BeginJournal ends Config.WithoutJournal. From then on release 0.3 refuses the directory. An error other than
-// ErrClosed means that the store has failed.
-func (s *Store) BeginJournal() error {
-	if err := s.enter(); err != nil {
-		return err
-	}
-	defer s.users.leave()
-	if s.journaled.Load() != nil {
-		return nil
-	}
-	s.switching.Lock()
-	defer s.switching.Unlock()
-	if err := s.flush(); err != nil { // so that writes wait only for a short one
-		return err
-	}
-	s.writing.Lock()
-	defer s.writing.Unlock()
-	if s.journaled.Load() != nil {
-		return nil
-	}
-	if err := newJournaled(s).create(); err != nil {
-		return s.failure.fail(fmt.Errorf("begin the journal: %w", err))
-	}
-	return nil
-}
-
-// create replaces Pebble's log by an empty journal. The stamp decides which of them counts after a crash. When it
-// changes, everything is in tables.
-func (j *journaled) create() error {
-	s := j.store
-	start, err := j.dir.Create(uint64(nextSeqNum(s.db))) // see Mark
-	if err != nil {
-		return err
-	}
-	j.id = start.Journal
-	if err := j.checkpoints.save(start); err != nil {
-		return err
-	}
-	if err := j.sealAt(start.Record); err != nil {
-		return err
-	}
-	if err := s.dir.SetJournal(); err != nil {
-		return err
-	}
-	s.logs.Discard.Store(true)
-	for stream := range s.extents { // see format.CommitValue.End
-		if err := j.writeToPebble(replication.Write{Stream: stream}); err != nil {
-			return err
-		}
-	}
-	if err := s.flush(); err != nil { // Pebble closes its last real log
-		return err
-	}
-	if err := synced.RemoveLogs(s.files.disk, j.dir.Path); err != nil {
-		s.config.Logger.Warn("old logs stay on the disk until the next start", "error", err)
-	}
-	return j.startWriting(start)
 }
 
 // check finds the changes since the last checkpoint, before the database is opened. It returns the start of the

@@ -64,16 +64,13 @@ func TestDamageDuringReplay(t *testing.T) {
 	wantEntries(t, s, 2, "1-40")
 }
 
-// The end of an idle stream must be on record after an upgrade, and stay so through a replay without its entries.
+// The end of an idle stream must stay on record through a replay without its entries.
 func TestIdleStreamKeepsItsEnd(t *testing.T) {
 	fs := vfs.NewMem()
-	s := openWith(t, store.Config{FS: fs, WithoutJournal: true})
-	writeSoon(t, s, replication.Write{Stream: 2, State: inTerms(1), Entries: (&storetest.Log{Term: 1}).Next(5)})
-	check(t, s.BeginJournal())
-	closeStore(t, s)
+	writeTable(t, fs, replication.Write{Stream: 2, State: inTerms(1), Entries: (&storetest.Log{Term: 1}).Next(5)})
 	writeTable(t, fs, replication.Write{Stream: 2, Commit: 5}, firstEntry(1), firstEntry(3))
 	flipInNewest(t, fs, ".sst", -1)
-	s = open(t, fs)
+	s := open(t, fs)
 	defer closeStore(t, s)
 	_, _, err := s.Load(2)
 	check(t, err)

@@ -63,18 +63,11 @@ func (s *Store) RereadStart() error {
 		return err
 	}
 	defer s.users.leave()
-	s.switching.Lock()
-	defer s.switching.Unlock()
 	if _, err := datadir.Inspect(s.config.FS, s.config.Dir); err != nil {
 		if refused, ok := errors.AsType[*datadir.Error](err); ok && refused.Kind != datadir.Unusable {
 			refused.Kind = datadir.Damaged // without its stamp the directory would look foreign
 		}
 		return err
-	}
-	if s.journaled.Load() == nil && s.db.Metrics().MemTable.Count > 1 { // only the newest log can be checked, so the older ones have to go
-		if err := s.db.Flush(); err != nil {
-			return err
-		}
 	}
 	if err := s.files.checkFileSizes(); err != nil {
 		return s.dir.RefuseDatabase(err)
@@ -84,10 +77,7 @@ func (s *Store) RereadStart() error {
 		if desc, err := pebble.Peek(path, s.config.FS); err != nil || !desc.Exists {
 			return cmp.Or(err, errors.New("the marker of its manifest is missing"))
 		}
-		if j := s.journaled.Load(); j != nil {
-			return errors.Join(synced.CheckDatabase(s.sectors, path, false), j.checkpoints.reread())
-		}
-		return synced.CheckDatabase(s.sectors, path, true)
+		return errors.Join(synced.CheckDatabase(s.sectors, path, false), s.journaled.Load().checkpoints.reread())
 	}
 	damage := check()
 	if damage != nil { // a write during the check can look like damage

@@ -6,18 +6,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/engine/store/datadir"
-	"github.com/walle-log/walle/engine/store/journal"
 	"github.com/walle-log/walle/engine/store/storetest"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -73,9 +68,7 @@ func TestRereadSomeHoldsNoFiles(t *testing.T) {
 }
 
 // A running node has the content of its log in memory, so it must survive damage there, once it has looked.
-func TestRereadStartReplacesLog(t *testing.T) { onBothLogs(t, testRereadStartReplacesLog) }
-
-func testRereadStartReplacesLog(t *testing.T, file string) {
+func TestRereadStartReplacesLog(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	s := open(t, fs)
 	defer closeStore(t, s)
@@ -84,7 +77,7 @@ func testRereadStartReplacesLog(t *testing.T, file string) {
 			t.Fatal(err)
 		}
 	}
-	path, content := newestFile(t, fs, file)
+	path, content := newestFile(t, fs, firstJournal)
 	content[bytes.Index(content, []byte("record 0"))] ^= 1
 	overwrite(t, fs, path, content)
 	if err := s.RereadStart(); err != nil {
@@ -132,58 +125,5 @@ func TestRereadStartFindsLostFiles(t *testing.T) {
 			t.Errorf("without %s: %v", file, refused)
 		}
 		s.Close() // Pebble may miss the file too
-	}
-}
-
-// A new store has several small memtables, each with a log, before it flushes any.
-func TestRereadStartLeavesOneLog(t *testing.T) {
-	s, err := store.Open(store.Config{Dir: "data", FS: vfs.NewMem(), WithoutJournal: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer closeStore(t, s)
-	for log := (storetest.Log{Term: 1}); s.Metrics().WAL.Files < 2; {
-		writeSoon(t, s, replication.Write{Stream: 1, Entries: log.Sized(10, 10_000)})
-	}
-	if err := s.RereadStart(); err != nil || s.Metrics().WAL.Files != 1 {
-		t.Errorf("a start needs %d logs: %v", s.Metrics().WAL.Files, err)
-	}
-}
-
-// A new node begins its journal at about the time of its first scrub, which must not report the removed log as damage.
-func TestRereadStartWhileJournalBegins(t *testing.T) {
-	var s *store.Store
-	var opened, met atomic.Bool
-	var scrub sync.WaitGroup
-	mem := vfs.NewMem()
-	hasLog := func() bool {
-		names, _ := mem.List("data/db")
-		return slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, ".log") })
-	}
-	fs := storetest.Inject(mem, func(op errorfs.Op) error {
-		if !opened.Load() || !strings.HasSuffix(op.Path, journal.Suffix) || hasLog() || met.Swap(true) {
-			return nil
-		}
-		done := make(chan struct{})
-		scrub.Go(func() {
-			defer close(done)
-			if err := s.RereadStart(); err != nil {
-				t.Error(err)
-			}
-		})
-		select {
-		case <-done:
-		case <-time.After(200 * time.Millisecond): // it waits for the journal
-		}
-		return nil
-	})
-	s, err := store.Open(store.Config{Dir: "data", FS: fs, WithoutJournal: true})
-	check(t, err)
-	defer closeStore(t, s)
-	opened.Store(true)
-	check(t, s.BeginJournal())
-	scrub.Wait()
-	if !met.Load() {
-		t.Error("the journal was not opened after the removal of the logs")
 	}
 }

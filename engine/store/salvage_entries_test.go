@@ -16,7 +16,7 @@ import (
 func writeTable(t *testing.T, fs vfs.FS, writes ...replication.Write) {
 	t.Helper()
 	for _, writes := range [][]replication.Write{writes, nil} { // the second start flushes them
-		s, err := store.Open(store.Config{Dir: "data", FS: fs, ValuesInTables: isInTables(fs)})
+		s, err := store.Open(store.Config{Dir: "data", FS: fs}.InTables(isInTables(fs)))
 		if err == nil {
 			_, err = s.Apply(writes, false)
 		}

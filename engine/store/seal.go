@@ -15,7 +15,7 @@ import (
 // no page of their own.
 const quietPeriods = 5
 
-// sealer seals the journal, or Pebble's log, in the background. It sleeps while everything is sealed.
+// sealer seals the journal in the background. It sleeps while everything is sealed.
 type sealer struct {
 	urgent     atomic.Bool   // the next period has to end with a seal
 	changes    chan struct{} // holds one token; more are dropped
@@ -91,13 +91,12 @@ func (s *sealer) sleep(d time.Duration) bool {
 	}
 }
 
-// seal seals the journal, or Pebble's log. An error stops the store.
+// seal seals the journal. An error stops the store.
 func (s *Store) seal(all bool) {
-	seal := s.sealLog
-	if j := s.journaled.Load(); j != nil && all {
+	j := s.journaled.Load()
+	seal := j.sealAwaited
+	if all {
 		seal = j.seal
-	} else if j != nil {
-		seal = j.sealAwaited
 	}
 	if s.failure.first() != nil {
 		return

@@ -13,13 +13,11 @@ import (
 )
 
 // Damage in the very last write must not be taken for a torn one, if the store was idle afterwards or was closed.
-func TestDamagedEndOfSealedLog(t *testing.T) { onBothLogs(t, testDamagedEndOfSealedLog) }
-
-func testDamagedEndOfSealedLog(t *testing.T, file string) {
+func TestDamagedEndOfSealedLog(t *testing.T) {
 	const mark = "the last write"
 	write := func(sealAfter time.Duration) (*store.Store, *vfs.MemFS) {
 		fs := vfs.NewCrashableMem()
-		s, err := store.Open(store.Config{Dir: "data", FS: fs, WithoutJournal: isWithLog(t), SealAfter: sealAfter})
+		s, err := store.Open(store.Config{Dir: "data", FS: fs, SealAfter: sealAfter})
 		if err == nil {
 			err = s.SetMeta("last", []byte(mark))
 		}
@@ -30,7 +28,7 @@ func testDamagedEndOfSealedLog(t *testing.T, file string) {
 	}
 	refused := func(fs *vfs.MemFS) bool {
 		disk := fs.CrashClone(vfs.CrashCloneCfg{})
-		path, content := newestFile(t, disk, file)
+		path, content := newestFile(t, disk, firstJournal)
 		content[bytes.Index(content, []byte(mark))] ^= 1
 		overwrite(t, disk, path, content)
 		s, err := store.Open(store.Config{Dir: "data", FS: disk})

@@ -216,9 +216,7 @@ func TestFailedReadIsNoDamage(t *testing.T) {
 }
 
 // A running store must replace a log with a bad sector, and say that it cannot start with one in its manifest.
-func TestBadSectorInStartFiles(t *testing.T) { onBothLogs(t, testBadSectorInStartFiles) }
-
-func testBadSectorInStartFiles(t *testing.T, file string) {
+func TestBadSectorInStartFiles(t *testing.T) {
 	t.Parallel()
 	fs := &failingReads{FS: vfs.NewMem()}
 	s := open(t, fs)
@@ -226,7 +224,7 @@ func testBadSectorInStartFiles(t *testing.T, file string) {
 	if err := s.SetMeta("a", nil); err != nil {
 		t.Fatal(err)
 	}
-	log, _ := newestFile(t, fs, file)
+	log, _ := newestFile(t, fs, firstJournal)
 	fs.spoil(log, 0)
 	if err := s.RereadStart(); err != nil || s.DamageFound() == 0 {
 		t.Errorf("in the log, %d bad places are found: %v", s.DamageFound(), err)

@@ -3,13 +3,10 @@ package store
 import (
 	"errors"
 	"math"
-	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/walle-log/walle/replication/node"
 )
@@ -21,7 +18,7 @@ import (
 // Pebble deletes a blob file when no key refers to it. If a file holds both trimmed and live entries, Pebble rewrites
 // it without the trimmed ones once there is enough such garbage.
 type separation struct {
-	on         atomic.Bool
+	inTables   atomic.Bool                         // see Config.valuesInTables
 	lowGarbage atomic.Uint64                       // the bits of a float64: replaces maxGarbage while the disk is nearly full; otherwise 0
 	purging    atomic.Bool                         // no garbage is left alone
 	unlimited  atomic.Bool                         // compactions do not rewrite values, however scattered these are
@@ -48,16 +45,6 @@ const (
 	maxRestAfterNoGain = 5 * time.Minute
 )
 
-// SeparateValues ends Config.ValuesInTables.
-func (s *Store) SeparateValues() { s.separation.on.Store(true) }
-
-// hasBlobFiles reports whether the database at path has begun to separate values. It then has to go on: otherwise
-// compactions would copy them all back into tables.
-func hasBlobFiles(fs vfs.FS, path string) bool {
-	names, _ := fs.List(path) // a new database has no directory, and Pebble reports all other errors
-	return slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, blobSuffix) })
-}
-
 // spaceChecked sets the share of garbage that is left alone. On a large disk even a hundredth can be more than the reserve.
 func (s *separation) spaceChecked(now node.Space) {
 	var share float64
@@ -71,7 +58,7 @@ func (s *separation) diskLow() bool { return s.lowGarbage.Load() != 0 }
 
 func (s *separation) policy() pebble.ValueSeparationPolicy {
 	p := pebble.ValueSeparationPolicy{
-		Enabled: s.on.Load(), MinimumSize: 1, MaxBlobReferenceDepth: maxBlobDepth, TargetGarbageRatio: maxGarbage,
+		Enabled: !s.inTables.Load(), MinimumSize: 1, MaxBlobReferenceDepth: maxBlobDepth, TargetGarbageRatio: maxGarbage,
 		RewriteMinimumAge: math.MinInt64, // also files that were written while the clock was ahead
 	}
 	if s.unlimited.Load() || s.diskLow() {

@@ -47,6 +47,7 @@ func writePartitions(t *testing.T, s *store.Store, streams, each int) *partition
 		if _, err := s.Apply(writes, false); err != nil {
 			t.Fatal(err)
 		}
+		check(t, s.ClosePacksInTables())
 	}
 	if err := s.Flush(); err != nil {
 		t.Fatal(err)
@@ -290,17 +291,16 @@ func TestMissingBlobFile(t *testing.T) {
 	}
 }
 
-// While a node may go back to release 0.2 it must write no blob file. Afterwards it reads both layouts, and never
-// returns to the old one.
+// A store reads the tables of release 0.2, which have their values in them, beside its own blob files.
 func TestSeparationBeginsLater(t *testing.T) {
-	fs := flushedOn(t, inTables{vfs.NewMem()})
+	fs := vfs.NewMem()
+	flushedOn(t, inTables{fs})
 	if early := blobFiles(t, fs, "data/db"); len(early) > 0 {
 		t.Fatalf("%v were written too early", early)
 	}
 	all := (&storetest.Log{Term: 1}).Marked(2002, 1000)
-	for i, begin := range []func(*store.Store){(*store.Store).SeparateValues, func(*store.Store) {}} {
+	for i := range 2 {
 		s := open(t, fs)
-		begin(s)
 		writeSoon(t, s, replication.Write{Stream: 1, Entries: all[2000+i : 2001+i]})
 		if err := errors.Join(s.Flush(), s.Compact()); err != nil {
 			t.Fatal(err)

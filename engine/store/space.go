@@ -88,9 +88,7 @@ func (s *Store) CheckSpace() node.Space {
 	}
 	s.trims.lookAgain()
 	s.reclaimer.reclaim(0)
-	if s.separation.on.Load() { // otherwise that would rewrite the entries
-		s.reclaimer.warnKept(s.reclaimer.compactDeletions())
-	}
+	s.reclaimer.warnKept(s.reclaimer.compactDeletions())
 	return now
 }
 
@@ -99,9 +97,7 @@ func (s *Store) CheckSpace() node.Space {
 func (s *Store) measureSpace(before node.Room) (node.Space, error) {
 	now := node.Space{Reserve: s.space.reserve, Lent: s.space.ballast.Missing()}
 	maxBacklog := uint64(s.config.maxBacklog())
-	if j := s.journaled.Load(); j == nil {
-		now.Owed = s.db.Metrics().WAL.Size
-	} else {
+	if j := s.journaled.Load(); j != nil {
 		now.Owed = uint64(s.backlog.Load())
 		// A file beyond maxBacklog grows only for a larger change (S5). A change that exceeds the ballast still
 		// counts twice, since a replay may flush it again.

@@ -1,7 +1,6 @@
 package store_test
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -14,9 +13,7 @@ import (
 
 var _ node.Storage = (*store.Store)(nil)
 
-func TestConformance(t *testing.T) { onBothLogs(t, testConformance) }
-
-func testConformance(t *testing.T, _ string) {
+func TestConformance(t *testing.T) {
 	storetest.Run(t, func(t *testing.T) func() storetest.Storage {
 		fs := vfs.NewMem()
 		return func() storetest.Storage { return open(t, fs) }
@@ -60,21 +57,15 @@ func TestDiskUsage(t *testing.T) {
 // open opens a store with small memtables, so that tests see flushes too.
 func open(t *testing.T, fs vfs.FS) *store.Store {
 	t.Helper()
-	s, err := store.Open(store.Config{Dir: "data", FS: fs, MemTableBytes: 64 << 10, ValuesInTables: isInTables(fs), WithoutJournal: isWithLog(t)})
+	s, err := store.Open(store.Config{Dir: "data", FS: fs, MemTableBytes: 64 << 10}.InTables(isInTables(fs)))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return s
 }
 
-// onBothLogs runs a test with the journal, and with Pebble's log as before an upgrade. It passes the end of the name of
-// the file that a new store writes.
-func onBothLogs(t *testing.T, test func(t *testing.T, file string)) {
-	t.Run("journal", func(t *testing.T) { test(t, "0.journal") })
-	t.Run("pebble-log", func(t *testing.T) { test(t, ".log") })
-}
-
-func isWithLog(t *testing.T) bool { return strings.Contains(t.Name(), "/pebble-log") }
+// firstJournal ends the name of the file that a new store writes.
+const firstJournal = "0.journal"
 
 // inTables is a disk on which open keeps values in tables, as release 0.2 does.
 type inTables struct{ vfs.FS }

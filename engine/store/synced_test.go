@@ -55,7 +55,7 @@ func wantRefused(t *testing.T, what string, fs vfs.FS) {
 // openSealing opens a store that seals its log only when it is closed, and writes a record.
 func openSealing(t *testing.T, fs vfs.FS, value []byte) *store.Store {
 	t.Helper()
-	s, err := store.Open(store.Config{Dir: "data", FS: fs, MemTableBytes: 256 << 10, SealAfter: time.Hour, WithoutJournal: isWithLog(t)})
+	s, err := store.Open(store.Config{Dir: "data", FS: fs, MemTableBytes: 256 << 10, SealAfter: time.Hour})
 	if err == nil {
 		err = s.SetMeta("last", value)
 	}
@@ -109,13 +109,11 @@ func TestMarkerOfPreviousManifest(t *testing.T) {
 }
 
 // The damage may take with it everything that follows the last write in the log.
-func TestLostEndOfSealedLog(t *testing.T) { onBothLogs(t, testLostEndOfSealedLog) }
-
-func testLostEndOfSealedLog(t *testing.T, file string) {
+func TestLostEndOfSealedLog(t *testing.T) {
 	const mark = "the last write"
 	fs := vfs.NewCrashableMem()
 	closeStore(t, openSealing(t, fs, append(make([]byte, 5000), mark...)))
-	path, content := newestFile(t, fs, file)
+	path, content := newestFile(t, fs, firstJournal)
 	for how, damage := range endings {
 		disk := fs.CrashClone(vfs.CrashCloneCfg{})
 		overwrite(t, disk, path, damage(slices.Clone(content), bytes.Index(content, []byte(mark))+len(mark)))
@@ -128,9 +126,7 @@ func testLostEndOfSealedLog(t *testing.T, file string) {
 }
 
 // A seal may end anywhere in a block of the log, also in the rest that stays empty.
-func TestSealAtEndOfBlock(t *testing.T) { onBothLogs(t, testSealAtEndOfBlock) }
-
-func testSealAtEndOfBlock(t *testing.T, _ string) {
+func TestSealAtEndOfBlock(t *testing.T) {
 	fs := vfs.NewMem()
 	for size := 32<<10 - 110; size < 32<<10-35; size += 3 {
 		closeStore(t, openSealing(t, fs, make([]byte, size)))
@@ -140,10 +136,6 @@ func testSealAtEndOfBlock(t *testing.T, _ string) {
 // No crash during a flush, a seal or a stop may look like damage.
 func TestCrashWhileSealing_Slow(t *testing.T) {
 	longtest.Slow(t)
-	onBothLogs(t, testCrashWhileSealing)
-}
-
-func testCrashWhileSealing(t *testing.T, _ string) {
 	if testing.Short() {
 		t.Skip("opens hundreds of stores")
 	}

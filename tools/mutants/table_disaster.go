@@ -15,14 +15,13 @@ func probeMutants() []mutant {
 
 // formatMutants stamp a data directory with the wrong format.
 func formatMutants() []mutant {
-	raise := test{"engine/store", "TestRaiseFormat"}
 	return []mutant{
-		{name: "the directory's format rises without a journal", dir: "engine/store", file: "version.go",
-			rests: "the stamp says which log counts", test: raise,
-			old: "s.BeginJournal()", new: "error(nil)"},
-		{name: "the directory's format rises in a cluster of 0.7", dir: "engine/store", file: "version.go",
-			rests: "a rollback works", test: raise,
-			old: "clusterVersion < datadir.FirstClusterFormat || ", new: ""},
+		{name: "the directory's format does not rise", dir: "engine/store", file: "version.go",
+			rests: "an older release refuses newer data", test: test{"engine/store", "TestRaiseFormat"},
+			old: "s.dir.RaiseFormat(clusterVersion)", new: "error(nil)"},
+		{name: "a conversion has no log before its stamp", dir: "engine/store", file: "store.go",
+			rests: "the stamp says which log counts", test: test{"engine/store", "TestCrashWhileConverting_Slow"},
+			old: "if hasJournal {\n\t\tfs =", new: "if true {\n\t\tfs ="},
 	}
 }
 

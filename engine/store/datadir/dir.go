@@ -53,6 +53,12 @@ func Inspect(fs vfs.FS, path string) (Identity, error) {
 	return d.stamp.identity, err
 }
 
+// NeedsConversion reports whether path is the directory of a cluster's node, and has no journal yet.
+func NeedsConversion(path string) bool {
+	d := Dir{fs: vfs.Default, path: path}
+	return d.readStamp() == nil && d.Identity().Formed() && !d.HasJournal()
+}
+
 // Open locks a directory and reads its stamp. Unless readOnly, a missing or empty
 // directory becomes that of a new node. A directory of a later release is left untouched.
 func Open(fs vfs.FS, path string, readOnly bool) (_ *Dir, err error) {

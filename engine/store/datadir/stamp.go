@@ -55,11 +55,9 @@ const (
 	packFormat = 2
 	// journalFormat has a journal in the place of Pebble's log.
 	journalFormat = 3
-	// From FirstClusterFormat on, the format is the cluster version that the node has reached. So a release can refuse
-	// newer data without opening the database, which would replay and rewrite the journal. Earlier cluster versions
-	// leave the format alone, because their releases know none above journalFormat.
-	FirstClusterFormat = 11
-	// NewestFormat is the newest cluster version that this program supports.
+	// NewestFormat is the newest cluster version that this program supports. From 11 on, the format is the cluster version
+	// that the node has reached. So a release can refuse newer data without opening the database, which would replay
+	// and rewrite the journal.
 	NewestFormat = 13
 )
 

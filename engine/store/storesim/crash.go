@@ -65,7 +65,7 @@ func (s *Storage) interrupt() error {
 	case 0:
 	case 1:
 		s.disk.fail(nth(1 + s.rand.IntN(30)))
-		if s.store.BeginJournal() != nil || s.store.Checkpoint() != nil {
+		if s.store.Checkpoint() != nil {
 			s.stats.CutCheckpoints.Add(1)
 		} else {
 			s.synced = s.applied

@@ -90,7 +90,7 @@ func (d *disk) hit() bool {
 }
 
 func isLog(op errorfs.Op) bool {
-	return strings.HasSuffix(op.Path, journal.Suffix) || strings.HasSuffix(op.Path, ".log")
+	return strings.HasSuffix(op.Path, journal.Suffix)
 }
 
 func isTable(op errorfs.Op) bool    { return storetest.IsDataFile(op.Path) }

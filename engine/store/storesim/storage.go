@@ -54,7 +54,6 @@ func (s *Stats) Open(node replication.NodeID, seed uint64) (sim.Storage, error) 
 func (s *Storage) open() (err error) {
 	s.store, err = store.Open(store.Config{
 		Dir: directory, FS: s.disk, OnFatal: s.disk.onFatal,
-		WithoutJournal: s.rand.IntN(4) == 0, // as during an upgrade, if the directory has no journal yet
 		// From very small memtables to some that hold everything most worlds write.
 		MemTableBytes: 16 << 10 << (2 * s.rand.IntN(3)),
 		CacheBytes:    64 << 10,
@@ -79,9 +78,6 @@ func (s *Storage) Apply(writes []replication.Write) error {
 
 	sync := !writes[len(writes)-1].Lazy && s.rand.IntN(3) == 0
 	err := s.apply(batch, sync)
-	if err == nil && s.rand.IntN(200) == 0 {
-		err = s.store.BeginJournal()
-	}
 	return errors.Join(err, s.disk.failure())
 }
 

@@ -31,7 +31,7 @@ type Slot int64
 
 const (
 	manifestSlot Slot = 0
-	logSlot      Slot = slotBytes
+	logSlot      Slot = slotBytes     // only release 0.3 and its upgrades have written it
 	JournalSlot  Slot = 2 * slotBytes // its number is that of the journal, and its size counts records
 )
 

@@ -1,0 +1,53 @@
+package store
+
+import (
+	"fmt"
+
+	"github.com/walle-log/walle/engine/store/synced"
+	"github.com/walle-log/walle/replication"
+)
+
+// beginJournal gives a directory its journal: a new directory, or one of release 0.3 or earlier, which made changes
+// durable in Pebble's own log. Pebble has just replayed that log into tables.
+//
+// The stamp decides whether the log or the journal counts after a crash. When the stamp changes, everything is in
+// tables, and both are empty. Until then Pebble's new log has to exist, or the next start would take it for lost.
+func (s *Store) beginJournal() error {
+	if err := newJournaled(s).create(); err != nil {
+		return s.failure.fail(fmt.Errorf("begin the journal: %w", err))
+	}
+	return nil
+}
+
+func (j *journaled) create() error {
+	s := j.store
+	start, err := j.dir.Create(uint64(nextSeqNum(s.db))) // see Mark
+	if err != nil {
+		return err
+	}
+	j.id = start.Journal
+	if err := j.checkpoints.save(start); err != nil {
+		return err
+	}
+	if err := j.sealAt(start.Record); err != nil {
+		return err
+	}
+	s.rememberAll()
+	if err := s.dir.SetJournal(); err != nil {
+		return err
+	}
+	// Record where each stream ends (format.CommitValue.End). That has to follow the stamp, because release 0.3 would
+	// take these values for damage.
+	for stream := range s.extents {
+		if err := j.writeToPebble(replication.Write{Stream: stream}); err != nil {
+			return err
+		}
+	}
+	if err := s.flush(); err != nil {
+		return err
+	}
+	if err := synced.RemoveLogs(s.files.disk, j.dir.Path); err != nil {
+		s.config.Logger.Warn("old logs stay on the disk until the next start", "error", err)
+	}
+	return j.startWriting(start)
+}

@@ -47,7 +47,6 @@ type Saved struct {
 
 // Save returns the text of a queue that Inspect has returned.
 func Save(q *queue.Queue) string {
-	q.Extended = true
 	var text strings.Builder // its writes do not fail
 	encoder := base64.NewEncoder(base64.StdEncoding, &text)
 	compressor, _ := gzip.NewWriterLevel(encoder, gzip.BestSpeed)

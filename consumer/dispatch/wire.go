@@ -25,7 +25,6 @@ const (
 	UnparkAll
 	Skip
 	SkipAll
-	// The others need state.Version8.
 	Postpone
 	Park
 	Hasten
@@ -51,7 +50,7 @@ const (
 //	load               | verb | entry | snapshot |
 //	the others         | verb | entries | entry … |
 //
-// An extended call ends with | session | first | recovered |.
+// A call ends with | session | first | recovered |. Release 0.10 leaves that out while its catalog is far behind.
 type call struct {
 	Settlement
 	worker queue.Worker
@@ -63,8 +62,7 @@ type call struct {
 	cancelled []queue.Entry
 	snapshot  []byte
 
-	extended bool                // the sender knows that the cluster has state.Version8
-	first    replication.EntryID // that the stream of at.Recovered keeps; 0 if the sender has not looked
+	first replication.EntryID // that the stream of at.Recovered keeps; 0 if the sender has not looked
 }
 
 func (c *call) receives() bool { return c.Verb == receive || c.Verb == repeat }
@@ -92,10 +90,7 @@ func (c *call) encode() []byte {
 	default:
 		b = appendList(b, c.entries)
 	}
-	if c.extended {
-		b = codec.AppendUvarints(b, uint64(c.worker.Session), uint64(c.first), uint64(c.at.Recovered))
-	}
-	return b
+	return codec.AppendUvarints(b, uint64(c.worker.Session), uint64(c.first), uint64(c.at.Recovered))
 }
 
 func bit(set bool) uint64 {
@@ -133,7 +128,7 @@ func (c *call) decode(b []byte) error {
 		d.Fail(errors.New("unknown verb"))
 	}
 	if d.More() {
-		c.extended, c.worker.Session = true, uint32(d.Uvarint())
+		c.worker.Session = uint32(d.Uvarint())
 		c.first, c.at.Recovered = replication.EntryID(d.Uvarint()), replication.ConfigNumber(d.Uvarint())
 	}
 	return d.Finish()
@@ -149,18 +144,17 @@ const (
 	clogged                    // nothing: parked entries fill the queue
 	unconfirmed                // see state.Consumer; reply.failure has the next Entry
 	unreadable                 // reply.failure
-	// Only extended calls get the others.
-	jammed   // nothing: delayed entries fill the queue
-	bereft   // nothing, and parked entries have just been found to be trimmed
-	refused  // a Cancel has no room, or a load comes too late
-	outdated // the call is about the stream before or after a recovery
+	jammed                     // nothing: delayed entries fill the queue
+	bereft                     // nothing, and parked entries have just been found to be trimmed
+	refused                    // a Cancel has no room, or a load comes too late
+	outdated                   // the call is about the stream before or after a recovery
 )
 
 // reply answers a call.
 //
 //	| outlook | history | recovered | kind | entry | first | deliveries | (entry | attempt) … | verdicts … | entries … |
 //
-// The reply to an extended call ends with | alone | workers |. An entry that is alone is the only one of its batch.
+// It ends with | alone | workers |. An entry that is alone is the only one of its batch.
 type reply struct {
 	outlook    outlook
 	history    history
@@ -169,8 +163,7 @@ type reply struct {
 	deliveries []queue.Delivery
 	verdicts   []queue.Verdict       // for each receipt
 	entries    []replication.EntryID // that the call has changed
-	extended   bool
-	workers    int // for countWorkers
+	workers    int                   // for countWorkers
 }
 
 // failure has the fields of an engine.Error about a read of the stream.
@@ -186,10 +179,7 @@ func (r *reply) encode() []byte {
 		b = codec.AppendUvarints(b, uint64(d.ID), uint64(d.Attempt))
 	}
 	b = appendList(appendList(b, r.verdicts), r.entries)
-	if r.extended {
-		b = codec.AppendUvarints(b, bit(len(r.deliveries) > 0 && r.deliveries[0].Alone), uint64(r.workers))
-	}
-	return b
+	return codec.AppendUvarints(b, bit(len(r.deliveries) > 0 && r.deliveries[0].Alone), uint64(r.workers))
 }
 
 func (r *reply) decode(b []byte) error {
@@ -205,7 +195,7 @@ func (r *reply) decode(b []byte) error {
 		if alone := d.Uvarint() != 0; alone && len(r.deliveries) > 0 {
 			r.deliveries[0].Alone = true
 		}
-		r.extended, r.workers = true, int(d.Uvarint())
+		r.workers = int(d.Uvarint())
 	}
 	return d.Finish()
 }

@@ -34,7 +34,7 @@ func FuzzDecode(tf *testing.F) {
 	f.Add((&call{Settlement: Settlement{Verb: Retry, Receipts: []Receipt{{1, 2, 3}}, Delay: -1, Error: "no"}}).encode())
 	f.Add((&call{Settlement: Settlement{Verb: repeat}, worker: queue.Worker{Token: 1, Name: "anna"}, limit: 9}).encode())
 	f.Add((&reply{deliveries: []queue.Delivery{{ID: 1, Attempt: 2}}, verdicts: []queue.Verdict{queue.Done}}).encode())
-	f.Add((&call{Settlement: Settlement{Verb: Cancel}, cancelled: []queue.Entry{{ID: 1, Key: []byte("k")}}, extended: true}).encode())
+	f.Add((&call{Settlement: Settlement{Verb: Cancel}, cancelled: []queue.Entry{{ID: 1, Key: []byte("k")}}}).encode())
 	type message interface {
 		encode() []byte
 		decode([]byte) error

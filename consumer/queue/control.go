@@ -73,10 +73,10 @@ func (q *Queue) trimmed(of ...Phase) (items []*Item) {
 	return items
 }
 
-// Trim tells an Extended queue that its stream begins with first. Entries that have failed until they were trimmed are
+// Trim tells a queue that its stream begins with first. Entries that have failed until they were trimmed are
 // parked, so that they stop only their keys. It reports whether it has found parked entries to be gone.
 func (q *Queue) Trim(first replication.EntryID) (found bool) {
-	if !q.Extended || q.Position()+1 >= first {
+	if q.Position()+1 >= first {
 		return false
 	}
 	q.byPhase[Parked].Ascend(q.kept, func(id replication.EntryID, _ *Item) bool {

@@ -103,7 +103,7 @@ const (
 	Expired           // the delivery has ended, and the entry is unfinished
 	Done              // the entry is finished
 	Restarted         // the receipt is from before a restart or a recovery, which the queue's owner has to check
-	Cancelled         // the entry was cancelled in flight, so its delivery cannot be renewed. It needs state.Version10
+	Cancelled         // the entry was cancelled in flight, so its delivery cannot be renewed
 )
 
 func (v Verdict) String() string {

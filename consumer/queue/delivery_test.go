@@ -74,7 +74,6 @@ func TestManyScheduled(t *testing.T) {
 	limits, options := DefaultLimits(), state.Workers{Due: 1}
 	limits.Stretches, limits.Stretch = 100, 100
 	q := New(options, 0, limits)
-	q.Extended = true
 	for id := range int64(entries) {
 		q.Pass(Entry{ID: replication.EntryID(id + 1), Due: hour * (1 + id*7919%entries)})
 	}
@@ -92,7 +91,6 @@ func TestManyScheduled(t *testing.T) {
 func TestSalvageOfDroppedStretch(t *testing.T) {
 	options, e := state.Workers{Due: 1}, Entry{ID: 1, Due: 1}
 	q, salvaged := New(options, 0, DefaultLimits()), New(options, 0, DefaultLimits())
-	q.Extended = true
 	q.Pass(e)
 	q.Cancel([]Entry{e})
 	if err := salvaged.Salvage(q.Record(false), true); err != nil || salvaged.Awaits(e) {
@@ -103,7 +101,7 @@ func TestSalvageOfDroppedStretch(t *testing.T) {
 // So must one that was cancelled while the entries behind it were being searched.
 func TestSalvageOfStandIn(t *testing.T) {
 	q, salvaged, e := ordered(""), ordered(""), Entry{ID: 2, Key: []byte("a")}
-	q.Extended, q.limits.PerKey = true, 1
+	q.limits.PerKey = 1
 	for range 3 {
 		q.Admit(e.Key)
 	}
@@ -132,11 +130,15 @@ func TestHastenAfterClockJump(t *testing.T) {
 func TestCountsAfterUpgrade(t *testing.T) {
 	for entries := 1; entries < 7; entries++ {
 		q := ordered("")
-		if err := q.Fold(ordered(strings.Repeat("a", entries)).Record(true), false); err != nil {
+		// cursor | clock | cursor - id | phase | flags | key | next - id | attempts
+		record := []byte{byte(entries), 0, byte(entries - 1), byte(Ready), 0, 1, 'a', byte(min(entries-1, 1)), 0}
+		if entries > 2 {
+			record[4] = flagSeveral
+		}
+		if err := q.Fold(record, false); err != nil {
 			t.Fatal(err)
 		}
 		q.Resume(q.Cursor())
-		q.Extended = true
 		for left, want := entries, min(entries, 3); left > 0; left, want = left-1, left-1 {
 			if s, ok := q.NextSearch(); ok {
 				q.Found(s, []replication.EntryID{1, 2, 3, 4, 5, 6}[s.From-1:s.To])
@@ -155,7 +157,6 @@ func TestCountsAfterUpgrade(t *testing.T) {
 // A cancelled entry that is abandoned must not make its stretch look done while another entry waits there.
 func TestAbandonedAndCancelled(t *testing.T) {
 	q := ordered("")
-	q.Extended = true
 	lost, kept := Entry{ID: 2, Due: 200}, Entry{ID: 1, Due: 100}
 	q.Pass(kept)
 	q.Pass(lost)

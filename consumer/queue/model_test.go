@@ -285,7 +285,6 @@ func (m *model) salvage(gap int) {
 
 func (m *model) fold(records [][]byte) *Queue {
 	q := New(m.options, 0, m.limits)
-	q.Extended = true
 	for _, r := range records {
 		err := q.Fold(r, true)
 		m.check(err == nil, "fold: %v", err)

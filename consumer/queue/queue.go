@@ -94,8 +94,6 @@ type Queue struct {
 	Retries state.Retries
 	Flow    state.Flow
 	Now     Time
-	// Extended says that all nodes read the records of state.Version8. Only then may state arise that needs them.
-	Extended bool
 
 	ordered   bool
 	limits    Limits
@@ -176,9 +174,6 @@ func (q *Queue) Needed() replication.EntryID {
 		}
 		needed = min(needed, max(it.ID, it.givenUp+1))
 	}
-	if !q.Extended {
-		return min(needed, q.first(Parked))
-	}
 	return needed
 }
 
@@ -186,9 +181,6 @@ func (q *Queue) Needed() replication.EntryID {
 func (q *Queue) Backlog() state.Backlog {
 	b := state.Backlog{InFlight: q.Count(InFlight), Delayed: q.Count(Delayed), Parked: q.Count(Parked),
 		Oldest: q.first(Ready, InFlight, Delayed, Seeking)}
-	if !q.Extended {
-		return b
-	}
 	b.Extended, b.Needed, b.Blocked, b.Full = true, q.Needed(), q.behind[Parked], q.Jammed()
 	passed := q.cancelled.upTo(q.cursor)
 	b.Scheduled = max(0, q.agenda.waiting-passed)

@@ -51,7 +51,7 @@ func TestPoison(t *testing.T) {
 	q.elapse(time.Hour)
 	wantBatch(t, q.Receive(Worker{}, 9), "[{1 4 alone}]")
 	q.elapse(time.Hour)
-	if q.Position() != 0 || q.Backlog() != (state.Backlog{Parked: 1, Oldest: 4}) {
+	if q.Position() != 0 || q.Backlog() != (state.Backlog{Parked: 1, Oldest: 4, Extended: true, Needed: 4, Finished: 1, Blocked: 1}) {
 		t.Fatalf("the position is %d, with %+v", q.Position(), q.Backlog())
 	}
 	q.Skip(q.IDs(Parked))
@@ -67,7 +67,7 @@ func TestFold(t *testing.T) {
 		func() { q.Admit([]byte("c")); q.elapse(29 * time.Second) },
 	} {
 		step()
-		if err := next.Fold(q.Record(i == 0), false); err != nil || !bytes.Equal(next.Record(true), q.Record(true)) {
+		if err := next.Fold(q.Record(i == 0), true); err != nil || !bytes.Equal(next.Record(true), q.Record(true)) {
 			t.Fatalf("the states differ after step %d: %v", i, err)
 		}
 	}
@@ -89,7 +89,7 @@ func TestDueAt(t *testing.T) {
 	q.Renew(q.items[2])
 	q.elapse(10 * time.Second)
 	q.Ack(q.items[3])
-	if err := shown.Fold(q.Record(true), false); err != nil {
+	if err := shown.Fold(q.Record(true), true); err != nil {
 		t.Fatal(err)
 	}
 	shown.Now.Wall = shown.Now.Clock.Microseconds()
@@ -128,7 +128,6 @@ func TestStuckKey(t *testing.T) {
 func TestSnapshotFits(t *testing.T) {
 	q, long := ordered(""), strings.Repeat("é", ErrorMax)
 	q.Now = Time{Clock: 1 << 60, Wall: 1 << 55}
-	q.Extended = true
 	for id := range q.limits.Cancelled {
 		q.cancelled.add(replication.EntryID(id+1) << 20)
 	}
@@ -149,7 +148,7 @@ func TestNeedsNoFinishedEntry(t *testing.T) {
 	before.Receive(Worker{}, 9)
 	before.Ack(before.items[2])
 	before.Ack(before.items[4])
-	if err := q.Fold(before.Record(true), false); err != nil {
+	if err := q.Fold(before.Record(true), true); err != nil {
 		t.Fatal(err)
 	}
 	q.Resume(q.Cursor())
@@ -168,7 +167,7 @@ func TestNeedsNoFinishedEntry(t *testing.T) {
 func TestSearchKeepsItsPlace(t *testing.T) {
 	before, q := ordered("abab"+strings.Repeat("c", 100)+"ab"), ordered("")
 	before.Receive(Worker{}, 9)
-	if err := q.Fold(before.Record(true), false); err != nil {
+	if err := q.Fold(before.Record(true), true); err != nil {
 		t.Fatal(err)
 	}
 	q.Resume(q.Cursor())
@@ -201,7 +200,6 @@ func TestSkipOfTrimmedEntry(t *testing.T) {
 		"Cancel": func(q *Queue) { q.Cancel([]Entry{{ID: 1, Excluded: true}}) },
 	} {
 		q := ordered("aaaa")
-		q.Extended = true
 		q.Receive(Worker{}, 9)
 		q.Park(q.items[1], "no")
 		q.Trim(4)
@@ -228,7 +226,6 @@ func TestLongErrors(t *testing.T) {
 
 func scheduled(due ...int64) *Queue {
 	q := New(state.Workers{Due: 1, Retries: state.DefaultRetries()}, 0, DefaultLimits())
-	q.Extended = true
 	for i, at := range due {
 		q.Pass(Entry{ID: replication.EntryID(i + 1), Due: at})
 	}

@@ -12,7 +12,7 @@ import (
 
 // A record has the new state of all that has changed, so its fold repeats no decision, and depends on no option. A
 // snapshot is a record with the whole state. Numbers are uvarints, and texts and lists follow their length. Only an
-// extended record has the parts in brackets.
+// extended record has the parts in brackets. Only release 0.4 has written others.
 //
 //	record   | cursor | clock | [horizon | stretches | cancelled | no longer cancelled] | item … |
 //	stretch  | name | first - name | last - name | waiting | least |    it is gone if none waits
@@ -42,15 +42,13 @@ func (q *Queue) Finished() bool { return q.finished }
 // Record returns the changes since the last record, or a snapshot.
 func (q *Queue) Record(snapshot bool) []byte {
 	b := codec.AppendUvarints(make([]byte, 0, 48+56*len(q.dirty)), uint64(q.cursor), uint64(q.Now.Clock))
-	if q.Extended {
-		b = q.cancelled.record(q.agenda.record(b, snapshot), snapshot)
-	}
+	b = q.cancelled.record(q.agenda.record(b, snapshot), snapshot)
 	items := slices.Values(q.dirty) // an Item that is done precedes the next one of its key
 	if snapshot {
 		items = q.all()
 	}
 	for it := range items {
-		b = it.appendTo(codec.AppendUvarints(b, uint64(q.cursor-it.ID)), q.Extended)
+		b = it.appendTo(codec.AppendUvarints(b, uint64(q.cursor-it.ID)))
 	}
 	for _, it := range q.dirty {
 		it.dirty = false
@@ -104,15 +102,12 @@ func appendIDs(b []byte, ascending []replication.EntryID) []byte {
 	return b
 }
 
-func (it *Item) flags(extended bool) (flags byte) {
+func (it *Item) flags() (flags byte) {
 	if it.hasSeveral() {
 		flags |= flagSeveral
 	}
 	if it.timedOut {
 		flags |= flagTimedOut
-	}
-	if !extended {
-		return flags
 	}
 	if it.alone {
 		flags |= flagAlone
@@ -132,7 +127,7 @@ func (it *Item) flags(extended bool) (flags byte) {
 	return flags
 }
 
-func (it *Item) appendTo(b []byte, extended bool) []byte {
+func (it *Item) appendTo(b []byte) []byte {
 	b = append(b, byte(it.Phase))
 	if it.Phase == done {
 		return b
@@ -141,7 +136,7 @@ func (it *Item) appendTo(b []byte, extended bool) []byte {
 	if len(it.next) > 0 {
 		next = it.next[0] - it.ID
 	}
-	flags := it.flags(extended)
+	flags := it.flags()
 	b = codec.AppendUvarints(codec.AppendString(append(b, flags), it.key), uint64(next), uint64(it.Attempts))
 	if flags&flagLane != 0 {
 		b = codec.AppendUvarints(b, uint64(it.behind), uint64(it.givenUp))
@@ -154,10 +149,7 @@ func (it *Item) appendTo(b []byte, extended bool) []byte {
 	}
 	b = codec.AppendUvarints(b, it.Worker.Token, uint64(it.Worker.Node), uint64(it.Since), uint64(it.Wait), uint64(it.due))
 	b = codec.AppendString(codec.AppendString(b, it.Worker.Name), it.Error)
-	if extended {
-		b = codec.AppendUvarints(b, uint64(it.Worker.Session), uint64(it.failedAt), uint64(it.timeouts))
-	}
-	return b
+	return codec.AppendUvarints(b, uint64(it.Worker.Session), uint64(it.failedAt), uint64(it.timeouts))
 }
 
 // record is a record that has been decoded.
@@ -265,7 +257,7 @@ func (q *Queue) Fold(data []byte, extended bool) error {
 	if err != nil {
 		return err
 	}
-	q.cursor, q.Now.Clock, q.agenda.horizon, q.Extended = r.cursor, r.clock, r.horizon, q.Extended || extended
+	q.cursor, q.Now.Clock, q.agenda.horizon = r.cursor, r.clock, r.horizon
 	for _, s := range r.stretches {
 		if s.waiting != 0 && (q.ordered || s.waiting < 0 || s.first == 0 || s.last > q.cursor) {
 			return fmt.Errorf("entries %d to %d cannot be scheduled", s.first, s.last)

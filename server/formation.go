@@ -202,6 +202,9 @@ func (f *formation) meet(ctx context.Context, net *grpcnet.Net) ([]grpcnet.Peer,
 				}
 				continue
 			}
+			if err := checkRelease(answer); err != nil && answer.Node.Name == m.Name {
+				return nil, err
+			}
 			if answer.Node.Name != m.Name {
 				misled = fmt.Errorf("--cluster says that %s is at %s, but the node there is %s", m.Name, m.Addr, answer.Node.Name)
 				// That node may belong to another cluster, which would let this one join.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/walle-log/walle/catalog/catalogtest"
@@ -44,13 +45,38 @@ func TestJoinSkipsStranger(t *testing.T) {
 	}
 }
 
+// An old cluster must not be asked to admit a node that it cannot work with, and no new cluster may have an old founder.
+func TestOldNodeIsNotJoined(t *testing.T) {
+	old, cluster := formed("n1", 11), listenAs(t, 11)
+	old.version = "v0.9.0"
+	cluster.Serve(grpcnet.Handlers{Hello: func(ctx context.Context, h grpcnet.Hello) (grpcnet.Hello, error) {
+		if h.Join {
+			t.Error("the node has asked to join")
+		}
+		return old.answer(ctx, h)
+	}})
+	f, net := unformed("n3", 14), listenAs(t, 14)
+	f.cluster = []Member{{"n1", cluster.Addr()}, {"n3", "h3:1"}}
+	_, errJoin := f.joinCluster(t.Context(), net, f.seeds())
+	_, errMeet := f.meet(t.Context(), net)
+	_, errAsked := new(server).serveHello(t.Context(), grpcnet.Hello{Node: grpcnet.Peer{Name: "n1"}, Version: old.version, Join: true})
+	for _, err := range []error{errJoin, errMeet, errAsked} {
+		if err == nil || !strings.Contains(err.Error(), "node n1 runs release v0.9.0") {
+			t.Errorf("the error is %v", err)
+		}
+	}
+}
+
 // A node that joins must wait while the cluster cannot write its catalog, but a name that is taken is
 // an error. It must then know all nodes, since the one that has let it in may leave.
 func TestJoinWaits(t *testing.T) {
 	ctx := t.Context()
 	cluster, joining := listenAs(t, 11), listenAs(t, 14)
 	answers := make(chan engine.Kind, 2)
-	cluster.Serve(grpcnet.Handlers{Hello: func(context.Context, grpcnet.Hello) (grpcnet.Hello, error) {
+	cluster.Serve(grpcnet.Handlers{Hello: func(_ context.Context, asked grpcnet.Hello) (grpcnet.Hello, error) {
+		if !asked.Join {
+			return formed("n1", 11).hello(), nil
+		}
 		select {
 		case k := <-answers:
 			return grpcnet.Hello{}, &grpcnet.Error{Code: uint64(k), Message: k.String()}
@@ -80,7 +106,7 @@ func TestOldReleaseIsRefused(t *testing.T) {
 		c := catalogtest.New(t, 3)
 		c.Agree()
 		h := grpcnet.Hello{Node: grpcnet.Peer{ID: 14, Name: "n4"}}
-		for _, h.Newest = range []uint32{0, uint32(state.VersionNewest) - 1} {
+		for _, h.Newest = range []uint32{uint32(state.VersionFirst), uint32(state.VersionNewest) - 1} {
 			err := admitTo(c.Ctx, c.Catalogs[0], candidate(h))
 			if nodes := c.Agree().Nodes(); !finally(engine.KindOf(err)) || len(nodes) != 3 {
 				t.Fatalf("version %d: %v; the nodes are %v", h.Newest, err, nodes)

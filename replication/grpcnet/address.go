@@ -40,7 +40,7 @@ func (p *peer) suggest(addr string) {
 // learn sets the address that the peer has announced in a handshake. ctx is that of the stream.
 func (n *Net) learn(ctx context.Context, p *peer, addr string) {
 	if _, _, err := net.SplitHostPort(addr); err != nil {
-		return // an older release announces none
+		return
 	}
 	learned := address{addr: addr, source: withHost(addr, remoteIP(ctx)), own: true}
 	p.mu.Lock()

@@ -151,8 +151,7 @@ func onlyOnce(socket net.Conn) func(context.Context, string) (net.Conn, error) {
 	}
 }
 
-// noMethod is called to find out whether a node accepts a handshake. Up to release 0.9 the handler of calls answers it,
-// with an error.
+// noMethod is called to find out whether a node accepts a handshake.
 const noMethod = ""
 
 // confirm returns nil if the other end of conn, which was dialled at addr, is the peer and accepts this node. It also
@@ -170,7 +169,7 @@ func (p *peer) confirm(ctx context.Context, conn *connection, addr string) error
 		}
 	}
 	_ = s.SendMsg(&request{method: noMethod}) // if it fails, RecvMsg returns the reason
-	if err = s.RecvMsg(new(answer)); err == nil || len(s.Trailer().Get(errorKey)) > 0 {
+	if err = s.RecvMsg(new(answer)); err == nil {
 		return nil
 	}
 	err = streamError(err)

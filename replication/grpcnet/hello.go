@@ -16,7 +16,7 @@ type Hello struct {
 	Node    Peer
 	Cluster uint64 // 0: in no cluster yet
 	Version string // of the program
-	Newest  uint32 `json:",omitempty"` // with Join: the newest cluster version that it supports; 0 up to release 0.4
+	Newest  uint32 `json:",omitempty"` // with Join: the newest cluster version that it supports
 	Members []Peer // of the cluster, as far as this node knows
 	Join    bool   `json:",omitempty"` // the node wants to become a member of a formed cluster
 	Nodes   []Peer `json:",omitempty"` // in an answer: the nodes that are connected; after Join, all nodes, since Members may have left
@@ -40,7 +40,7 @@ type Service struct {
 	PeerAddr string
 	SQLAddr  string
 
-	Region, Zone, Host string `json:",omitempty"` // release 0.5 neither sends nor reads them
+	Region, Zone, Host string `json:",omitempty"`
 }
 
 // hello is the JSON of a Hello.

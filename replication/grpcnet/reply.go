@@ -7,7 +7,6 @@ import (
 	"io"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/metadata"
 
 	"github.com/walle-log/walle/internal/borrowed"
 	"github.com/walle-log/walle/internal/progress"
@@ -19,7 +18,7 @@ import (
 //
 //	an empty message | ReplyPart bytes | … | ReplyPart bytes | fewer bytes
 //
-// No reply is empty. The caller says in its headers that it reads parts; release 0.4 does not.
+// No reply is empty. Release 0.10 sends parts only if the caller's headers have replyPartsKey.
 
 const replyPartsKey = "walle-reply-parts"
 
@@ -54,7 +53,7 @@ func (m *rawMessage) buffer(n int) []byte {
 
 // sendReply sends a copy of an encoded reply.
 func sendReply(s grpc.ServerStream, reply []byte) error {
-	if len(reply) < 2*ReplyPart || metadata.ValueFromIncomingContext(s.Context(), replyPartsKey) == nil {
+	if len(reply) < 2*ReplyPart {
 		return s.SendMsg(&rawMessage{bytes: reply})
 	}
 	if err := s.SendMsg(&rawMessage{}); err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Each part of a large reply must count as progress, and a node of release 0.4 must get the reply in one message.
+// Each part of a large reply must count as progress.
 func TestReplyParts(t *testing.T) {
 	a := newHost(t, 1, Handlers{})
 	b := newHost(t, 2, Handlers{Call: func(_ context.Context, _ replication.NodeID, _ string, body []byte) ([]byte, error) {
@@ -22,14 +22,6 @@ func TestReplyParts(t *testing.T) {
 		got, err := a.Call(progress.WithObserver(t.Context(), func() { reports++ }), 2, "echo", body)
 		if err != nil || !bytes.Equal(got, body) || reports != want {
 			t.Fatalf("%d bytes: got %d, %v and %d reports, want %d reports", size, len(got), err, reports, want)
-		}
-		var whole answer
-		s, err := open(a.withHandshake(t.Context(), 2), a.peer(2).kept[forCalls].conn, methodCall, &request{"echo", body})
-		if err == nil {
-			err = s.RecvMsg(&whole)
-		}
-		if err != nil || !bytes.Equal(whole.body, body) {
-			t.Errorf("%d bytes without parts: got %d, %v", size, len(whole.body), err)
 		}
 	}
 }

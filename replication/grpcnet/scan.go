@@ -23,7 +23,7 @@ func (r *scanRequest) code(c *coder) {
 	uvarint(c, &r.From)
 	uvarint(c, &r.To)
 	flag(c, &r.Descending)
-	flagAndHint(c, &r.NoData, &r.Hidden) // release 0.7 refuses such a scan, and has no hidden entries either
+	flagAndHint(c, &r.NoData, &r.Hidden)
 }
 
 func (r *scanRequest) size() int { return fixedSize }

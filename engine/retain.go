@@ -102,7 +102,7 @@ func (l Limits) FirstOfGroup(ctx context.Context, all ReadRequest, first replica
 	return first, scan.Err()
 }
 
-// serveWithin answers rpc.Within. Older releases do not know that method, and trim by their own estimate.
+// serveWithin answers rpc.Within.
 func (l Limits) serveWithin(_ context.Context, request []byte) ([]byte, error) {
 	w := rpc.Decode[uint64](request)
 	first, err := l.FirstWithinHere(replication.StreamID(w[0]), replication.EntryID(w[1]), w[2])
@@ -163,7 +163,7 @@ func (l Limits) firstYoung(ctx context.Context, all ReadRequest, req RetainReque
 }
 
 // serveWall answers rpc.Wall with the time of day. If the request has an age in µs, the answer is the time from which that
-// age may be subtracted: it is earlier if the age reaches back to backdated entries. Releases up to 0.9 ignore the request.
+// age may be subtracted: it is earlier if the age reaches back to backdated entries.
 func (l Limits) serveWall(_ context.Context, request []byte) ([]byte, error) {
 	wall := l.engine.cfg.Clock.Wall()
 	if words := rpc.Decode[uint64](request); len(words) > 0 {

@@ -23,7 +23,7 @@ type filterQuestion struct {
 	Descending   bool
 	Most, Stride int // as in filtering
 	Filter       Filter
-	// OnlyRuns asks the member to name all candidates. One of release 0.7 ignores it.
+	// OnlyRuns asks the member to name all candidates.
 	OnlyRuns bool `json:",omitempty"`
 }
 

@@ -6,7 +6,7 @@ import (
 )
 
 // AskEnd asks a node where a stream ends, for a read. No machine takes it: the node answers from what its replica and
-// its writer have published (package engine/question). Release 0.7 does not know it.
+// its writer have published (package engine/question).
 type AskEnd struct {
 	Commit  EntryID // what the asking node can read already
 	Catalog EntryID // the version of its catalog

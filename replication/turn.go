@@ -74,7 +74,7 @@ func (w *Writer) waitInLine(now Time, remaining time.Duration) {
 	switch {
 	case now >= w.turn.showUntil:
 		w.round.at = now // to enter the lines
-	case remaining > 0: // replicas of release 0.4 call no claim
+	case remaining > 0: // in case no replica calls this claim
 		w.round.at = min(w.round.at, now.Add(remaining+w.jitter(heldJitter)))
 	}
 	w.turn.showUntil = now.Add(shownFor)

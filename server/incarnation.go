@@ -16,7 +16,7 @@ import (
 	"github.com/walle-log/walle/replication/incarnation"
 )
 
-// The records of incarnations, in JSON. Older releases ignore them.
+// The records of incarnations, in JSON.
 const (
 	metaPast = "incarnations" // a past
 	metaSeen = "seen"         // grpcnet.Sightings

@@ -55,7 +55,7 @@ func (k *Keeper) Run(ctx context.Context) {
 	}
 }
 
-// EraseAll is for a node that stops (G4). Release 0.7 would ignore hidden entries, but not free their space.
+// EraseAll is for a node that stops (G4).
 func (k *Keeper) EraseAll() {
 	k.erase(func() map[replication.StreamID]int {
 		all := make(map[replication.StreamID]int)

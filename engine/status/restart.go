@@ -10,7 +10,7 @@ import (
 )
 
 // RestartWaits returns those of some nodes whose replicas of a stream wait out a lease only because they have restarted,
-// and for how much longer at most. Nodes of release 0.6 do not tell.
+// and for how much longer at most.
 func (in *Inspector) RestartWaits(ctx context.Context, id replication.StreamID, nodes []replication.NodeID) (waiting []replication.NodeID, longest time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, in.cfg.Timeout()/4)
 	defer cancel()

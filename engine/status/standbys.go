@@ -27,7 +27,7 @@ func (in *Inspector) standbysHere(_ context.Context, id replication.StreamID) []
 }
 
 // longestLine returns the replica that knows the most waiting claims; 0 if none knows any. The others may have just
-// restarted, be of an older release, or be out of a claim's reach.
+// restarted, or be out of a claim's reach.
 func longestLine(replicas []Replica) replication.NodeID {
 	var longest Replica
 	for _, r := range replicas {

@@ -13,16 +13,14 @@ const (
 	Wall = "engine/wall" // → time
 	// Clock asks for the time of a node's machine, and for that of the majority if the node has ever learned it.
 	Clock = "clock/read" // see clock.Clock.ServeCall
-	// Backdated asks for the ranges of dates that may have been issued too early. Release 0.9 answers with an error.
+	// Backdated asks for the ranges of dates that may have been issued too early.
 	Backdated = "clock/backdated" // → JSON of []clock.Period
 
-	// Reading tells a member that statements read a stream, so that trims only hide its entries. Release 0.7 answers this
-	// and the next with an error.
+	// Reading tells a member that statements read a stream, so that trims only hide its entries.
 	Reading = "engine/reading" // stream → 1
 	// FirstAt asks where a replica began at a recent time of day, in µs since 1970; 0 if the node cannot tell.
 	FirstAt = "engine/first-at" // stream, time → entry
 	// Expired asks below which entry a stream's retention has trimmed it; 0 if the member has heard of none since its start.
-	// Release 0.8 answers this and the next with an error.
 	Expired = "engine/expired" // stream, and optionally such an entry that the caller knows → entry
 	// LeadAt asks how far the entries of a replica may have been dated ahead at a recent time of day.
 	LeadAt = "engine/lead-at" // stream, time → µs, at least 1
@@ -103,8 +101,7 @@ const (
 	ArchiveProbe = "archive/probe" // JSON → JSON
 	// ArchiveVerify asks a node to read an object back, and to compare it with its replica.
 	ArchiveVerify = "archive/verify" // JSON → JSON
-	// ArchiveVerifying asks whether a call of ArchiveVerify has advanced since the last such question. Release 0.9
-	// answers with an error.
+	// ArchiveVerifying asks whether a call of ArchiveVerify has advanced since the last such question.
 	ArchiveVerifying = "archive/verifying" // JSON → JSON
 	// ArchiveLacks asks a node which run of entries around one its copy of a stream cannot return.
 	ArchiveLacks = "archive/lacks" // JSON → JSON
@@ -120,7 +117,7 @@ const (
 	Metrics = "metrics" // → JSON
 	// Sessions lists or signals a node's sessions.
 	Sessions = "sessions" // JSON → JSON
-	// Usage asks what roles and statements have used of a node. Release 0.6 answers with an error.
+	// Usage asks what roles and statements have used of a node.
 	Usage = "usage" // JSON → JSON
 )
 

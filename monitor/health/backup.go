@@ -16,7 +16,7 @@ func (d *diagnosis) backups() {
 		return
 	}
 	f := Finding{Problem: BackupOverdue, Reason: "max_backup_age is set, but no complete backup has been recorded.",
-		NextStep: "Run walle backup, and check its schedule; runs of release 0.7 do not count. If you back up less often, " +
+		NextStep: "Run walle backup, and check its schedule. If you back up less often, " +
 			"run ALTER CLUSTER SET (max_backup_age = '8d'); -1 turns the check off."}
 	if b.AsOf != 0 {
 		f.Reason = fmt.Sprintf("A backup is overdue: the last complete one began at %s UTC, over %v ago.",

@@ -15,7 +15,7 @@ type Sample struct {
 	Appends, Failed, Entries, Bytes, Read, Errors uint64
 	Append, Sync                                  Latency
 
-	// Rejected is the part of Failed with the outcome AppendRejected. A node of release 0.3 does not send it.
+	// Rejected is the part of Failed with the outcome AppendRejected.
 	Rejected *uint64
 
 	// These are from the end of the interval.

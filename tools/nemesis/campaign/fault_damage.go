@@ -95,7 +95,7 @@ func intact(n *rig.Node) rig.Step {
 		}
 		for _, fault := range faults {
 			switch code := rig.Code(fault); {
-			case fault == nil, code == "42P01": // clerks drop their streams, and older releases lack walle.verify_node
+			case fault == nil, code == "42P01": // clerks drop their streams
 			case code == "XX001", n.Disk.WasFull(): // no bug: the disk is damaged, or a write has failed and the node is ending
 				return errors.New(fault.Error())
 			default:

@@ -104,6 +104,19 @@ func (k *Keeper) BeforeAppend(stream replication.StreamID) (e Excess, reached bo
 	return k.excess(r)
 }
 
+// WouldExceed reports whether so many more bytes would take the owner of a stream beyond its quota. It measures afresh.
+func (k *Keeper) WouldExceed(ctx context.Context, stream replication.StreamID, bytes int64) (e Excess, exceeds bool) {
+	s := k.Catalog.Snapshot()
+	d, _ := s.StreamByID(stream)
+	r, ok := s.Rights().ByOID(d.Access.Owner)
+	if !ok || r.MaxStoredBytes() == rights.NoLimit {
+		return e, false
+	}
+	k.stored(ctx, []*rights.Role{r}, 0, func(*state.Snapshot, rights.OID) bool { return true })
+	e, _ = k.excess(r)
+	return e, e.Stored+bytes > e.Limit
+}
+
 // Reached returns the roles that have reached their quotas.
 func (k *Keeper) Reached() map[rights.OID]Excess { return k.using(1) }
 

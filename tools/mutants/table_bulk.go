@@ -11,6 +11,8 @@ func bulkMutants() []mutant {
 			old: "if last != 0 {", new: "if last != 0 && false {"},
 		{name: "bulk: a cancellation stops a COPY that has begun to append", dir: "pgfront", file: "copy_groups.go", rests: atomic, test: begun,
 			old: "s.unlimited.uninterrupted(ctx)", new: "context.WithCancel(ctx)"},
+		{name: "bulk: a COPY begins beyond its quota", dir: "pgfront", file: "copy_room.go", rests: atomic, test: test{"pgfront", "^TestCopyBeyondQuota$"},
+			old: "d.ID, need)", new: "d.ID, 0)"},
 		{name: "bulk: a long COPY lets its lease expire", dir: "pgfront", file: "copy_in.go", rests: "a COPY keeps its claim",
 			test: test{"pgfront", "^TestLongCopyKeepsClaim$"}, old: "return renewClaim(ctx, in.session, in.group.claim)", new: "return nil"},
 		{name: "bulk: a row with an unknown key is loaded as a document", dir: "cmd/walle/load/table", file: "fields.go",

@@ -89,10 +89,33 @@ func (in *delimitedReader) split(line []byte) error {
 	if cap(in.buf) <= len(line) { // so that fields stay where they are, and are never nil
 		in.buf = make([]byte, 0, 2*len(line)+1)
 	}
-	if in.options.Format == CSV {
+	switch o := &in.options; {
+	case o.Format == CSV && bytes.IndexByte(line, o.Quote) >= 0:
 		return in.splitCSV(line)
+	case o.Format != CSV && bytes.IndexByte(line, '\\') >= 0:
+		return in.splitText(line)
 	}
-	return in.splitText(line)
+	in.splitPlain(line)
+	return nil
+}
+
+// splitPlain cuts a line that has nothing quoted or escaped. That is several times faster than to look at each byte.
+func (in *delimitedReader) splitPlain(line []byte) {
+	if line == nil { // only null is nil
+		line = in.buf
+	}
+	for {
+		end := indexOrEnd(line, in.options.Delimiter)
+		if string(line[:end]) == in.options.Null {
+			in.add(nil)
+		} else {
+			in.add(line[:end:end])
+		}
+		if end == len(line) {
+			return
+		}
+		line = line[end+1:]
+	}
 }
 
 // splitText cuts a line at delimiters that have no backslash before them.

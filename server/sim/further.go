@@ -20,6 +20,9 @@ func (w *world) withFurtherKey(req state.CreateRequest) state.CreateRequest {
 	if s := req.Schema; s.IsTable() && !w.options.Workers && w.options.Seed%5 < 3 {
 		s.Columns = append(s.Columns, state.Column{Name: "ticket", Type: ticketType})
 		s.Keys = []state.UniqueKey{{Name: "once", Columns: []int{len(s.Columns), 1 + keyColumn}}}
+		if !w.weights.mixed && w.options.Seed%5 == 2 { // as a crash leaves it: it must be indexed, and refuse none of its many duplicates
+			s.Keys = append(s.Keys, state.UniqueKey{Name: "unfinished", Columns: []int{len(s.Columns)}, NotValid: true, Building: true})
+		}
 	}
 	return req
 }

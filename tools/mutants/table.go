@@ -17,7 +17,7 @@ func mutants() []mutant {
 		loanMutants(), boundMutants(),
 		probeMutants(), formatMutants(), lastBackupMutants(), ageMutants(),
 		counterMutants(),
-		pagingMutants(), bulkMutants(), tailMutants(),
+		pagingMutants(), bulkMutants(), validationMutants(), tailMutants(),
 		sequencerMutants(), logicalMutants(), consumerMutants(), workerMutants(), jobMutants(), damageMutants(), historyMutants(),
 		healthMutants(), holderMutants(), regionalMutants(), eraseMutants(), nearnessMutants(), linkMutants(), postgresMutants(), outboxMutants(),
 		placementMutants(), machineMutants(), answerMutants(), appenderMutants(),

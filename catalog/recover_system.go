@@ -81,6 +81,8 @@ func givesUpEntries(ch state.Change) bool {
 	switch ch := ch.(type) {
 	case *state.StreamDropped:
 		return true
+	case *state.TablesChanged:
+		return slices.ContainsFunc(ch.Tables, func(t state.TableChange) bool { return t.Dropped })
 	case *state.StreamRestored:
 		return ch.Step == state.RestoreAbandoned
 	case *state.NodeChanged:
@@ -93,6 +95,8 @@ func takesID(ch state.Change) bool {
 	switch ch := ch.(type) {
 	case *state.StreamCreated:
 		return true
+	case *state.TablesChanged:
+		return slices.ContainsFunc(ch.Tables, func(t state.TableChange) bool { return t.Created != nil })
 	case *state.StreamRestored:
 		return ch.Step == state.RestoreBegun
 	}

@@ -3,6 +3,7 @@ package pgfront
 import (
 	"context"
 
+	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/admin"
@@ -32,6 +33,22 @@ func (s adminSession) MayCreate() (rights.OID, error)           { return s.acces
 func (s adminSession) Codec() *query.Codec                      { return s.codec }
 func (s adminSession) RoleDefault(set *sql.Set) (string, error) { return s.settings.RoleDefault(set) }
 func (s adminSession) MayResetDefault(name string) error        { return s.settings.MayResetDefault(name) }
+
+func (s adminSession) Snapshot() *state.Snapshot { return s.knownCatalog() }
+
+func (s adminSession) Draft() *admin.Draft {
+	if s.tx.draft == nil {
+		return nil
+	}
+	return s.tx.draft.Draft
+}
+
+func (s adminSession) Statements() *catalog.Statements {
+	if s.tx.draft == nil {
+		return s.server.cfg.Catalog.Statements
+	}
+	return s.tx.draft.Statements
+}
 
 func (s adminSession) Planner() *query.Planner {
 	return query.NewPlanner(s.env(&resolver{session: s.session}, nil))

@@ -19,6 +19,7 @@ import (
 //
 //	login, login refused     a client
 //	statement                one whose row says audited, that sets the role, or for which the role had no right
+//	transaction              the end of one whose statements have said committed=false
 //	slot                     a replication slot was created, streamed, advanced or dropped, or that has failed
 //	fenced                   a session has lost its claim to another one
 //	terminated               a session has ended another one
@@ -37,13 +38,14 @@ func (s *Server) audit(event string, about ...any) {
 
 // auditTrail writes the lines of one session.
 type auditTrail struct {
+	tx     *transaction
 	server *Server
 	access *access.Session
 	who    []any // the attributes with which each line begins
 }
 
 func newAuditTrail(s *session) auditTrail {
-	return auditTrail{server: s.server, access: &s.access,
+	return auditTrail{tx: &s.tx, server: s.server, access: &s.access,
 		who: []any{"role", s.user, "client", s.conn.RemoteAddr().String(), "pid", s.pid}}
 }
 
@@ -74,6 +76,9 @@ func (t *auditTrail) statement(p *prepared, err error) {
 		about = append(about, "outcome", "ok")
 	} else {
 		about = append(about, "outcome", told.Code, "error", clipped(told.Message))
+	}
+	if told == nil && p.kind.has(drafts) && t.tx.draft != nil { // a later line has the outcome of the transaction
+		about = append(about, "committed", false)
 	}
 	if unseen && told != nil && told.Code == pgerrcode.UndefinedTable {
 		about = append(about, "reason", "the stream exists, and the role may not see it")

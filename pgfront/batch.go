@@ -19,6 +19,8 @@ type batch struct {
 	appends  int  // how many statements have appended, so far
 	complete bool // one has, and no row has been buffered or refused since
 	acked    bool // an ACK has followed rows
+	changed  bool // it has committed a draft
+	ends     bool // a Sync has arrived directly behind the running Execute
 
 	// explained says that it has run EXPLAIN ANALYZE INSERT. Programs measure several streams in one such batch, so rows
 	// for another stream close the group instead of being refused.
@@ -37,6 +39,9 @@ func (b *batch) continues(rest []byte) bool {
 
 // isAtLastOfQuery reports whether the batch is a Query, and has no statement after the running one.
 func (b *batch) isAtLastOfQuery() bool { return b.following != nil && len(b.following) == 0 }
+
+// isAtLast reports whether the running statement is known to be the last.
+func (b *batch) isAtLast() bool { return b.ends || b.isAtLastOfQuery() }
 
 // noteAppend notes that a statement has appended all rows so far.
 func (b *batch) noteAppend() { b.appends, b.complete = b.appends+1, true }

@@ -25,9 +25,12 @@ const (
 	contextSomeAppended = "an earlier statement has appended rows"
 )
 
-// closeGroup appends what an implicit transaction has buffered so far.
+// contextChanged is there if the batch has committed a draft, and so is the fact ddl_committed.
+const contextChanged = "the earlier changes of tables and rights were committed"
+
+// closeGroup commits the rows and the draft that an implicit transaction has so far.
 func (s *session) closeGroup(ctx context.Context, stmt sql.Statement) error {
-	if s.tx.group.empty() {
+	if !s.tx.hasWork() || (s.tx.block && s.tx.group.empty()) {
 		return nil
 	}
 	if s.tx.block {
@@ -35,17 +38,19 @@ func (s *session) closeGroup(ctx context.Context, stmt sql.Statement) error {
 			"%s cannot run inside a transaction block that has appended", stmt.Tag()).
 			WithHint("COMMIT the transaction first.")
 	}
-	if _, err := s.appendNow(ctx); err != nil {
+	if _, err := s.commitWork(ctx); err != nil {
 		s.out.discard()
 		return err
 	}
 	s.out.release()
-	s.batch.noteAppend()
 	return nil
 }
 
-// noteClosed adds a context to an error, if a statement of the batch has appended rows.
+// noteClosed adds a context to an error, if a statement of the batch has appended rows or committed a draft.
 func (s *session) noteClosed(err error) error {
+	if s.batch.changed {
+		err = withContext(s.server.explain(err), contextChanged).WithFact("ddl_committed", true)
+	}
 	if s.batch.appends == 0 {
 		return err
 	}
@@ -53,12 +58,16 @@ func (s *session) noteClosed(err error) error {
 	if s.batch.complete && (sql.Acknowledges(s.tx.latest) || s.batch.acked) {
 		note, appended = contextAppended, "all"
 	}
-	told := *s.server.explain(err)
+	return withContext(s.server.explain(err), note).WithFact("batch_appended", appended)
+}
+
+func withContext(e *pgerror.Error, note string) *pgerror.Error {
+	told := *e
 	if told.Context != "" {
 		told.Context += "\n"
 	}
 	told.Context += note
-	return told.WithFact("batch_appended", appended)
+	return &told
 }
 
 // failsBeforeClosing reports whether an error now is one of a statement that has yet to close the group.

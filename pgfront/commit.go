@@ -14,6 +14,10 @@ import (
 // commitImplicit starts to append what was buffered without BEGIN, and queues
 // ReadyForQuery behind the outcome.
 func (s *session) commitImplicit() {
+	if s.tx.draft != nil {
+		s.commitNow()
+		return
+	}
 	g := &s.tx.group
 	if err := s.checkReads(); err != nil {
 		g.inserts.Failed()
@@ -72,7 +76,7 @@ func (s *session) commitNow() {
 	ctx := s.life.resume()
 	defer s.end()
 	inserts := s.tx.group.inserts
-	if _, err := s.appendNow(ctx); err != nil {
+	if _, err := s.commitWork(ctx); err != nil {
 		s.out.discard()
 		inserts.Failed()
 		s.fail(err)
@@ -115,6 +119,21 @@ func (s *session) commitShared() {
 	}
 	s.end()
 	s.queueReply() // only now, so that noteReady finds what has arrived during that wait
+}
+
+// commitWork commits the transaction's draft and its rows, and waits for the outcome. It must have one of the two.
+func (s *session) commitWork(ctx context.Context) (r engine.AppendResult, err error) {
+	appends, changes := !s.tx.group.empty(), !s.tx.draft.changes().IsEmpty()
+	if changes {
+		r, err = s.tx.draft.commit(ctx)
+	} else if s.tx.dropDraft(); appends {
+		r, err = s.appendNow(ctx)
+	}
+	if err == nil && appends {
+		s.batch.noteAppend()
+	}
+	s.batch.changed = s.batch.changed || (err == nil && changes)
+	return r, err
 }
 
 // appendNow appends the transaction's group and waits for the outcome.

@@ -34,9 +34,9 @@ func (in *copyIn) finish(ctx context.Context, err error) error {
 	case outcome.failed != nil:
 	case g.spooled > 0:
 		outcome = in.appendSpooled(ctx, loan)
-	case s.tx.block:
-		outcome.failed = s.shared.checkInserted(ctx, in.start)
-	case s.batch.isAtLastOfQuery(): // the commit would follow at once, and its error would not know of the COPY
+	case s.tx.block, isNew(&in.plan.desc):
+		outcome.failed = s.shared.checkInserted(ctx, g, in.start)
+	case s.batch.isAtLastOfQuery() && s.tx.draft == nil: // the commit would follow at once, and its error would not know of the COPY
 		s.meter.countGroup(g)
 		if outcome.failed = s.closeGroup(ctx, in.plan.stmt); engine.KindOf(outcome.failed) == engine.KindUnknown {
 			outcome.unknown = rows

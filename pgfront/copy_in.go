@@ -2,6 +2,7 @@ package pgfront
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,7 +28,7 @@ func (p *copyPlan) copyFrom(ctx context.Context) error {
 	if s.out.reply.hasGaps() { // the request for the rows would have to wait behind that result
 		return errResultHeld
 	}
-	in := &copyIn{session: s, plan: p, columns: p.inputColumns(), group: &s.tx.group}
+	in := &copyIn{session: s, plan: p, columns: p.inputColumns(), group: s.tx.groupOf(p.desc.ID)}
 	if err := in.mayAppend(); err != nil {
 		return err
 	}
@@ -35,7 +36,7 @@ func (p *copyPlan) copyFrom(ctx context.Context) error {
 	in.decoder = copyformat.NewDecoder(p.options.Format, p.options.LineEncoding(s.encoding.client.Load()))
 	in.place.Relation = p.desc.Name
 	in.reader = copyformat.NewReader(p.options, in.columns, &in.place)
-	if !s.tx.block && in.group.empty() && s.temp != nil {
+	if !s.tx.block && !s.tx.hasWork() && s.temp != nil {
 		in.spool = newCopySpool(s)
 		defer in.spool.close()
 	}
@@ -108,7 +109,7 @@ func (in *copyIn) mayAppend() error {
 func (in *copyIn) openGroup(ctx context.Context) error {
 	s, p := in.session, in.plan
 	if p.desc.Shared {
-		if err := s.shared.mustBeExpected(&p.desc); err != nil {
+		if err := cmp.Or(s.shared.mustBeExpected(&p.desc), s.tx.draft.mustFit(&p.desc)); err != nil {
 			return err
 		}
 		if err := in.group.openShared(s.shared.open(&p.desc), s.tx.statementTime); err != nil {

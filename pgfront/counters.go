@@ -14,6 +14,7 @@ import (
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/pgcatalog"
 	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/sequencer"
 )
 
@@ -63,7 +64,7 @@ func (c *counters) hasAhead(d *state.Desc, count int) bool {
 
 // drawAhead gets the count numbers that an INSERT is about to draw, together with those of the statements behind it.
 func (c *counters) drawAhead(ctx context.Context, p *insertPlan, count int) error {
-	if count == 0 || c.hasAhead(&p.desc, count) {
+	if count == 0 || isNew(&p.desc) || c.hasAhead(&p.desc, count) {
 		return nil
 	}
 	following := lookAhead(p)
@@ -78,8 +79,12 @@ func (c *counters) drawAhead(ctx context.Context, p *insertPlan, count int) erro
 // ask draws count numbers at the table's sequencer, and returns the number before them.
 func (c *counters) ask(ctx context.Context, d *state.Desc, count int) (int64, error) {
 	s := c.session
+	if isNew(d) {
+		return s.tx.draft.tables.draw(d, int64(count)), nil
+	}
 	s.life.turns.Pause()
-	before, err := s.server.cfg.Sequencer.Draw(ctx, sequencer.Request{Stream: d.ID, Name: d.Name, Timeout: s.settings.AppendTimeout()}, int64(count))
+	req := sequencer.Request{Stream: d.ID, Name: s.tx.draft.committedName(d), Timeout: s.settings.AppendTimeout()}
+	before, err := s.server.cfg.Sequencer.Draw(ctx, req, int64(count))
 	if err != nil {
 		return 0, s.server.explainShared(d, nil, ended(ctx, err))
 	}
@@ -91,6 +96,23 @@ func (c *counters) setCurrent(d *state.Desc, number int64) {
 		c.current = make(map[query.OID]int64)
 	}
 	c.current[streamOID(d.ID)] = number
+}
+
+// move gives currval() and lastval() of a provisional id to the table's real one, or forgets them if that is 0.
+func (c *counters) move(from, to replication.StreamID) {
+	number, drawn := c.current[streamOID(from)]
+	if !drawn {
+		return
+	}
+	delete(c.current, streamOID(from))
+	var next query.OID
+	if to != 0 {
+		next = streamOID(to)
+		c.current[next] = number
+	}
+	if c.latest == streamOID(from) {
+		c.latest = next
+	}
 }
 
 // noteAppend makes lastval() return an entry_id again when the session appends to a stream that is not a table.
@@ -156,7 +178,11 @@ func (c *counters) SetValue(ctx context.Context, table query.OID, value int64, c
 	}
 	c.ahead = drawnAhead{}
 	s.life.turns.Pause()
-	err = s.server.cfg.Catalog.Statements.SetCounter(ctx, state.CounterSet{ID: d.ID, Value: value, Called: called})
+	if set := (state.CounterSet{ID: d.ID, Value: value, Called: called}); isNew(&d) {
+		s.tx.draft.tables.setCounter(d.ID, set.Applied(state.Counted{}))
+	} else {
+		err = s.server.cfg.Catalog.Statements.SetCounter(ctx, set)
+	}
 	if errors.As(err, new(*catalog.UnheardError)) {
 		return &engine.Error{Op: "alter", Stream: d.ID, Name: d.Name, Kind: engine.KindUnknown,
 			Detail: "The counter is set, but the table's sequencer may not know that yet.", Hint: "Call setval() again."}
@@ -179,6 +205,9 @@ func (c *counters) CounterState(ctx context.Context, table query.OID) (value int
 	last, err := c.ask(ctx, &d, 0)
 	if err != nil {
 		return 0, false, err
+	}
+	if isNew(&d) {
+		d.Counted = c.session.tx.draft.tables.counter(&d)
 	}
 	if last == 0 || last+1 == d.Counted.Announced {
 		return last + 1, false, nil

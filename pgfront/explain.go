@@ -205,7 +205,7 @@ func (e *explainPlan) insert(ctx context.Context, p *insertPlan, args []query.Va
 func (e *explainPlan) analyzeInsert(
 	ctx context.Context, p *insertPlan, args []query.Value, top *query.ExplainNode,
 ) (times *appendTimes, err error) {
-	s, g := e.session, &e.session.tx.group
+	s, g := e.session, e.session.tx.groupOf(p.desc.ID)
 	if err := s.server.kinds.kindOf(p.stmt).admit(ctx, s, p.stmt); err != nil {
 		return nil, err
 	}
@@ -223,10 +223,10 @@ func (e *explainPlan) analyzeInsert(
 	}
 	var rows int64
 	switch {
-	case s.tx.block || before > 0 || s.batch.continues(s.reader.Rest()):
+	case s.tx.block || s.tx.draft != nil || before > 0 || s.batch.continues(s.reader.Rest()):
 		text := "at COMMIT, " + plural.Count(len(g.payloads), "row is", "rows are") + " buffered"
 		top.Details = append(top.Details, query.ExplainDetail{Name: "Append", Text: text})
-		if rows, err = bufferedRows(ctx, s, before); err != nil {
+		if rows, err = bufferedRows(ctx, s, g, before); err != nil {
 			return nil, err
 		}
 	case !g.empty():
@@ -247,8 +247,7 @@ func (e *explainPlan) analyzeInsert(
 }
 
 // bufferedRows counts the rows of the transaction from start on, without those that ON CONFLICT skips.
-func bufferedRows(ctx context.Context, s *session, start int) (int64, error) {
-	g := &s.tx.group
+func bufferedRows(ctx context.Context, s *session, g *group, start int) (int64, error) {
 	if err := (pendingRows{session: s, group: g, count: len(g.payloads)}).decide(ctx); err != nil {
 		return 0, err
 	}

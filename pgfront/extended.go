@@ -218,6 +218,8 @@ func (s *session) executeMessage(body []byte) error {
 		s.out.Send(&pgproto3.EmptyQueryResponse{})
 		return nil
 	}
+	next := s.reader.Rest()
+	s.batch.ends = len(next) > 0 && next[0] == 'S'
 	return s.execute(p, int64(max(most, 0)))
 }
 
@@ -397,8 +399,14 @@ func (s *session) run(ctx context.Context, p *portal) error {
 	case p.result != nil:
 		return s.mayGoOn(p)
 	}
+	hadDraft := s.tx.draft != nil
 	if err := p.prepared.kind.admit(ctx, s, p.prepared.stmt); err != nil {
 		return err
+	}
+	if hadDraft && s.tx.draft == nil { // admit has committed it, so its tables have other ids than in the plan
+		if err := s.refresh(p.prepared, false); err != nil {
+			return err
+		}
 	}
 	p.role, p.ended = s.access.Role(), isCopy
 	p.entered = true

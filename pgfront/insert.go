@@ -216,7 +216,7 @@ func (p *insertPlan) run(ctx context.Context, args []query.Value) (*result, erro
 			return nil, err
 		}
 	}
-	if s.batch.explained && !s.tx.block && !s.tx.group.hasRowsOf(p.desc.Name) {
+	if s.batch.explained && !s.tx.block && s.tx.draft == nil && !s.tx.group.hasRowsOf(p.desc.Name) {
 		if err := s.closeGroup(ctx, p.stmt); err != nil {
 			return nil, err
 		}
@@ -235,6 +235,9 @@ func (p *insertPlan) run(ctx context.Context, args []query.Value) (*result, erro
 	if _, err := repeatOvertaken(s, p.query, func() (int64, error) { return 0, p.addRows(ctx, in, args) }); err != nil {
 		return nil, err
 	}
+	if err := s.tx.draft.checkLoss(); err != nil {
+		return nil, err
+	}
 	s.view.counters.noteAppend(&p.desc) // only now, since the rows may call lastval()
 	if p.desc.Shared {
 		return in.sharedResult(ctx, args)
@@ -244,7 +247,7 @@ func (p *insertPlan) run(ctx context.Context, args []query.Value) (*result, erro
 
 // addRows adds all rows of the statement to the transaction's group, or none.
 func (p *insertPlan) addRows(ctx context.Context, in *insertion, args []query.Value) (err error) {
-	s, g := p.session, &p.session.tx.group
+	s, g := p.session, p.session.tx.groupOf(p.desc.ID)
 	if p.reads {
 		if p.snapshot, err = s.snapshot(ctx, p.tables, p.query != nil && p.query.ReadsAnew()); err != nil {
 			return err

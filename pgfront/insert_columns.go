@@ -210,11 +210,12 @@ func (g *givenColumns) stillMeant(s *session) error {
 	if g.desc.Schema == nil {
 		return nil
 	}
-	now, ok := s.server.cfg.Catalog.Snapshot().StreamByID(g.desc.ID)
+	now, ok := s.knownCatalog().StreamByID(g.desc.ID)
 	if !ok || now.Schema == g.desc.Schema {
 		return nil
 	}
-	if sequencer.PlannedAt(s.tx.statementTime, g.desc.Schema).Misses(now.Schema) {
+	isRolledBack := !now.Schema.Extends(g.desc.Schema)
+	if isRolledBack || sequencer.PlannedAt(s.tx.statementTime, g.desc.Schema).Misses(now.Schema) {
 		return reading.ErrColumnsChanged(g.desc.Name)
 	}
 	for _, target := range g.targets {

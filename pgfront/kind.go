@@ -44,8 +44,8 @@ const (
 	writes       rules = 1 << iota // a read-only transaction refuses it
 	audited                        // it has a line in the audit trail, whatever its outcome
 	notInBlock                     // no ROLLBACK would undo it, so a transaction block refuses it
-	addsAtOnce                     // with notInBlock: unless the session is strict, its function decides instead. See tables.go
-	closesGroup                    // outside a block, its function first appends the buffered rows. notInBlock does that too
+	drafts                         // its change belongs to the transaction: see draft.go
+	closesGroup                    // outside a block, its function first commits the rows and the draft. notInBlock does that too
 	afterFailure                   // a failed transaction accepts it
 	queries                        // after it, the transaction cannot change its level or become writable
 )
@@ -71,16 +71,18 @@ func (k *kind) admit(ctx context.Context, s *session, stmt sql.Statement) error 
 			return err
 		}
 	}
-	if k.has(addsAtOnce) && s.tx.block && !s.settings.Strict {
-		return nil
+	if d := s.tx.draft; d != nil {
+		if err := d.admit(k, stmt); err != nil {
+			return err
+		}
 	}
 	if k.has(notInBlock) && s.tx.block {
 		err := pgerror.Newf(pgerrcode.ActiveSQLTransaction, "%s cannot run inside a transaction block", stmt.Tag())
 		if _, receives := stmt.(*sql.Receive); receives || sql.OfConsumer(stmt) {
 			return err.WithHint("Turn autocommit on: many drivers begin a transaction by themselves.")
 		}
-		if k.has(addsAtOnce) {
-			return errCannotRollBack(stmt)
+		if k.has(audited) {
+			return err.WithDetail("No rollback could undo it.").WithHint("Send it as a query of its own, with autocommit.")
 		}
 		return err
 	}
@@ -98,7 +100,7 @@ func errReadOnly(stmt sql.Statement) error {
 	return pgerror.Newf(pgerrcode.ReadOnlySQLTransaction, "cannot execute %s in a read-only transaction", what)
 }
 
-// row is a kind for statements of type S. The four functions below make one.
+// row is a kind for statements of type S. The four functions below make one, as does drafted.
 type row[S sql.Statement] struct{ *kind }
 
 // planned is for a statement that has parameters, or whose columns depend on its text.

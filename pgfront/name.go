@@ -57,6 +57,9 @@ func errNoRelation(stmt sql.Statement, n sql.Name) *pgerror.Error {
 // stream finds the stream that a verb names. The session needs some privileges on it.
 func (s *session) stream(ctx context.Context, stmt sql.Statement, n sql.Name, needs rights.Privileges) (state.Desc, error) {
 	desc, err := s.streamNamed(ctx, stmt, n, s.server.cfg.Catalog.Stream)
+	if t, _ := s.tx.draft.changes().Table(desc.ID); err == nil && (isNew(&desc) || t.LosesName()) {
+		return state.Desc{}, errUncommitted(stmt.Tag(), desc.Name)
+	}
 	if err == nil {
 		err = s.access.MayUse(&desc, needs)
 	}
@@ -75,12 +78,15 @@ func (s *session) streamNamed(ctx context.Context, stmt sql.Statement, n sql.Nam
 	}
 	bounded, cancel := context.WithTimeout(ctx, s.server.cfg.Engine.Patience.For(lookupTimeout))
 	defer cancel()
-	known, exists := s.server.cfg.Catalog.Snapshot().Stream(name)
+	known, exists := s.knownCatalog().Stream(name)
 	hidden := exists && !s.access.Sees(&known)
 	if hidden {
 		find = s.server.cfg.Catalog.Fresh
 	}
 	desc, ok, err := find(bounded, name)
+	if s.tx.draft.changes() != nil {
+		desc, ok = s.knownCatalog().Stream(name)
+	}
 	switch {
 	case err != nil && ctx.Err() == nil && !hidden && known.Independent == state.On && s.server.caughtUp():
 		return desc, errNeedsCatalog(stmt.Tag(), name)
@@ -90,4 +96,9 @@ func (s *session) streamNamed(ctx context.Context, stmt sql.Statement, n sql.Nam
 		return state.Desc{}, errNoRelation(stmt, n)
 	}
 	return desc, nil
+}
+
+func errUncommitted(what, table string) error {
+	return pgerror.Newf(pgerrcode.ActiveSQLTransaction, "%s cannot use table \"%s\" in the transaction that has named it", what, table).
+		WithHint("COMMIT the transaction first.")
 }

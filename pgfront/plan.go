@@ -41,7 +41,7 @@ func (s *session) makePlan(p *prepared) error {
 		defer s.beginPlanning(p.stmt)()
 	}
 	ctx := s.current
-	r := &resolver{session: s, snapshot: s.server.cfg.Catalog.Snapshot()}
+	r := &resolver{session: s, snapshot: s.knownCatalog()}
 	p.kind = s.server.kinds.kindOf(p.stmt)
 	s.view.readClock = false
 	made, err := p.kind.plan(s, p.stmt, p.types, r)
@@ -65,7 +65,7 @@ func (s *session) makePlan(p *prepared) error {
 		return sql.Located(p.stmt, err)
 	}
 	r.running, p.readClock = true, s.view.readClock
-	p.plan, p.names, p.deps, p.from, p.path = made, r, r.used, r.snapshot.Version(), s.view.path
+	p.plan, p.names, p.deps, p.from, p.path = made, r, r.used, r.snapshot.Edition(), s.view.path
 	return nil
 }
 
@@ -103,12 +103,12 @@ func (s *session) refresh(p *prepared, checkAtStart bool) error {
 			return err
 		}
 	}
-	snapshot := s.server.cfg.Catalog.Snapshot()
+	snapshot := s.knownCatalog()
 	p.names.reset(snapshot)
-	if p.path != s.view.path || snapshot.Version() != p.from && p.names.outdates(p.deps) {
+	if p.path != s.view.path || snapshot.Edition() != p.from && p.names.outdates(p.deps) {
 		return s.replan(p, p.params(), hashFields(p.columns()))
 	}
-	p.from = snapshot.Version()
+	p.from = snapshot.Edition()
 	return nil
 }
 

@@ -3,9 +3,9 @@ package pgfront
 import (
 	"encoding/binary"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/memory"
-	"github.com/walle-log/walle/replication"
 )
 
 // planCache keeps a session's plans of SELECT and INSERT for clients that do not prepare their statements. The
@@ -17,8 +17,8 @@ import (
 type planCache struct {
 	session *session
 	plans   map[planKey]*keptPlan
-	catalog replication.EntryID // the version that the plans were made with
-	recent  recentKeys          // see learn
+	catalog state.Edition // that the plans were made with
+	recent  recentKeys    // see learn
 }
 
 // planKey is a statement's text, and the types that were given for its parameters.
@@ -68,10 +68,10 @@ func (c *planCache) plan(p *prepared) (reusable bool, err error) {
 
 // find returns a kept plan in the state of a new one, or nil. The caller must use a copy of the result.
 func (c *planCache) find(key planKey) *prepared {
-	snapshot := c.session.server.cfg.Catalog.Snapshot()
-	if snapshot.Version() != c.catalog {
+	snapshot := c.session.knownCatalog()
+	if snapshot.Edition() != c.catalog {
 		c.clear()
-		c.catalog = snapshot.Version()
+		c.catalog = snapshot.Edition()
 	}
 	p := c.get(key)
 	if p == nil || p.plan == nil {

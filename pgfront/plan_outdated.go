@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/query/relation"
 )
@@ -121,13 +122,16 @@ func (s *session) confirmResult(p *prepared) error {
 
 func (s *session) isOutdated(p *prepared) bool {
 	now, p := resolver{session: s}, p.audited()
-	return now.now().Version() != p.from && now.outdates(p.deps)
+	return now.now().Edition() != p.from && now.outdates(p.deps)
 }
 
 // snapshot is query.Env's, and step 2.
 func (s *session) snapshot(ctx context.Context, tables []relation.Relation, growing bool) (relation.Snapshot, error) {
 	p := s.unchecked
 	s.unchecked = nil
+	if _, inserts := s.tx.latest.(*sql.Insert); inserts || s.inAnyBlock() {
+		s.tx.noteRead(tables)
+	}
 	sn, err := s.reads.Snapshot(ctx, tables, growing)
 	if p == nil || (err != nil && !pgerror.HasCode(err, pgerrcode.SerializationFailure)) {
 		return sn, err

@@ -37,8 +37,8 @@ type prepared struct {
 	plan  statementPlan
 	names *resolver // that plan uses
 	deps  []dependency
-	from  replication.EntryID // the version of the catalog that deps were checked with
-	path  string              // the search_path that plan was made with
+	from  state.Edition // of the catalog that deps were checked with
+	path  string        // the search_path that plan was made with
 
 	readClock bool // the plan has a literal such as 'today'
 

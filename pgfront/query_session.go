@@ -34,7 +34,7 @@ type seenRoles struct{ of, seen *rights.State }
 
 // Rights is pgcatalog.SessionRights's.
 func (q *querySession) Rights() (*rights.State, rights.OID) {
-	if now := q.session.server.cfg.Catalog.Snapshot().Rights(); now != q.roles.of {
+	if now := q.session.knownCatalog().Rights(); now != q.roles.of {
 		q.roles = seenRoles{now, pgcatalog.RightsAs(now, q.session.user)}
 	}
 	return q.roles.seen, q.session.access.Role()
@@ -112,7 +112,7 @@ func (q *querySession) MustBeSuperuser(function string) error {
 
 // StreamOptions is pgcatalog.SessionStreams'.
 func (q *querySession) StreamOptions(stream query.OID) []string {
-	now := q.session.server.cfg.Catalog.Snapshot()
+	now := q.session.knownCatalog()
 	if d, ok := streamOfOID(now, stream); ok {
 		return definition.RelOptions(now, d)
 	}

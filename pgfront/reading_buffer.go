@@ -7,6 +7,7 @@ import (
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/relation"
 	"github.com/walle-log/walle/query/rowcodec"
+	"github.com/walle-log/walle/replication"
 )
 
 // readingBuffer implements reading.Buffer.
@@ -23,6 +24,18 @@ func (s readingBuffer) Appends() reading.Appends {
 	}
 }
 
+func (s readingBuffer) Count(stream replication.StreamID) int {
+	if g := s.tx.rowsOf(stream); g != nil {
+		return len(g.payloads)
+	}
+	return 0
+}
+
+func (s readingBuffer) IsDrafted(stream replication.StreamID) bool {
+	_, changed := s.tx.draft.changes().Table(stream)
+	return changed
+}
+
 // Decide waits for the session's earlier appends, so that the rows of its transaction follow the committed ones
 // without a hole.
 func (s readingBuffer) Decide(ctx context.Context, stream *reading.Stream) error {
@@ -37,8 +50,8 @@ func (s readingBuffer) Decide(ctx context.Context, stream *reading.Stream) error
 }
 
 func (s readingBuffer) Rows(ctx context.Context, own reading.OwnRows, spec relation.ScanSpec) (rows [][]query.Value, _ error) {
-	g, desc := &s.tx.group, own.Stream.Planned()
-	n := min(own.Count, s.Appends().To(desc.ID).Rows)
+	desc := own.Stream.Planned()
+	g, n := s.tx.rowsOf(desc.ID), min(own.Count, s.Count(desc.ID))
 	if n == 0 {
 		return nil, nil
 	}

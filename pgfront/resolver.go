@@ -51,7 +51,7 @@ func (r *resolver) now() *state.Snapshot {
 	if r.snapshot != nil {
 		return r.snapshot
 	}
-	return r.session.server.cfg.Catalog.Snapshot()
+	return r.session.knownCatalog()
 }
 
 // streamFor finds the stream that a statement names.
@@ -77,12 +77,11 @@ func (r *resolver) lookup(name string) (state.Desc, bool) {
 	}
 	if !r.refreshed && !r.session.settings.ReadsLocal() && (!ok || !r.session.server.caughtUp()) {
 		r.refreshed = true
-		fresh, err := r.session.server.freshCatalog(r.session.life.running())
-		if err != nil {
+		if _, err := r.session.server.freshCatalog(r.session.life.running()); err != nil {
 			r.doubt = errDoubt(name, err)
 			return state.Desc{}, false
 		}
-		r.snapshot = fresh
+		r.snapshot = r.session.knownCatalog()
 		desc, ok = r.find(name)
 	}
 	if ok && r.running && !r.refreshed && !r.askedCatalog && (r.wantsFreshNames() || r.needsFreshColumns()) {

@@ -43,11 +43,11 @@ func (r *resolver) newerCatalog(failure error) (fresh *state.Snapshot, doubt err
 	} else {
 		unconfirmed = r.confirmFailed(timeout)
 	}
-	now := r.session.server.cfg.Catalog.Snapshot()
+	now := r.session.knownCatalog()
 	if suspect && unconfirmed != nil {
 		return nil, errDoubtfulColumns(failure)
 	}
-	if now.Version() != r.snapshot.Version() {
+	if now.Edition() != r.snapshot.Edition() {
 		return now, nil
 	}
 	return nil, nil
@@ -79,9 +79,8 @@ func refsOf(deps []dependency) (names []state.Ref) {
 func (r *resolver) confirm(timeout time.Duration, deps []dependency) (*state.Snapshot, error) {
 	ctx, cancel := context.WithTimeout(r.session.life.running(), r.session.server.cfg.Engine.Patience.For(timeout))
 	defer cancel()
-	c := r.session.server.cfg.Catalog
-	_, err := c.Names.Confirm(ctx, refsOf(deps)...)
-	return c.Snapshot(), ended(ctx, err)
+	_, err := r.session.server.cfg.Catalog.Names.Confirm(ctx, refsOf(deps)...)
+	return r.session.knownCatalog(), ended(ctx, err)
 }
 
 // wantsFreshNames reports whether a plan should know all renames. A tail continues from an id that its client got
@@ -105,8 +104,13 @@ func (r *resolver) outdates(deps []dependency) bool {
 		if !ok {
 			return !d.mayLack
 		}
-		return now.ID != d.id || !now.Schema.Equal(d.schema) || d.consumer == "" && now.Indexes.Sum() != d.indexes
+		return now.ID != d.id || !now.Schema.Equal(d.schema) || isRedated(d.schema, now.Schema) || d.consumer == "" && now.Indexes.Sum() != d.indexes
 	})
+}
+
+// isRedated reports whether equal columns differ in their dates, which those of a draft get only at its commit.
+func isRedated(planned, now *state.Schema) bool {
+	return planned != now && planned.ChangedAt() != now.ChangedAt()
 }
 
 // Doubt lets regclass and to_regclass fail for a name that this node could not look up.
@@ -150,14 +154,9 @@ func (r *resolver) refreshList() {
 	s := r.session
 	if !s.settings.ReadsLocal() {
 		ctx := s.life.running()
-		fresh, err := s.server.refreshWithin(ctx, listTimeout)
-		if err == nil {
-			r.snapshot = fresh
-			return
-		}
-		if ctx.Err() == nil {
+		if _, err := s.server.refreshWithin(ctx, listTimeout); err != nil && ctx.Err() == nil {
 			s.out.notice("WARNING", errOldList)
 		}
 	}
-	r.snapshot = s.server.cfg.Catalog.Snapshot()
+	r.snapshot = s.knownCatalog()
 }

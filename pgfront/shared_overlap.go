@@ -105,7 +105,7 @@ func (o *overlappedInserts) offer(p *portal, most int64) {
 	s := o.session
 	o.offered = nil
 	plan := o.joinable(p.prepared.plan)
-	if plan == nil {
+	if plan == nil || s.tx.draft != nil {
 		return
 	}
 	// With TLS, the reader gets one record at a time, and libpq sends each statement in a record of its own.

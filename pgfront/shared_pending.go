@@ -25,9 +25,9 @@ type pendingRows struct {
 // pending returns the first n rows of the transaction if r reads the shared stream that they are for, and otherwise
 // none.
 func (s readingBuffer) pending(r *reading.Stream, n int) pendingRows {
-	g := &s.tx.group
-	if g.shared == nil || g.desc().ID != r.Planned().ID {
-		n = 0
+	g := s.tx.rowsOf(r.Planned().ID)
+	if g == nil || g.shared == nil {
+		g, n = &s.tx.group, 0
 	}
 	return pendingRows{session: s.session, stream: r, group: g, count: min(n, len(g.payloads))}
 }

@@ -117,6 +117,12 @@ type runningTrial struct{ submission }
 // try asks what the sequencer would answer now if trial were committed.
 func (all *sharedStreams) try(ctx context.Context, trial *group) runningTrial {
 	req := all.request(trial)
+	if desc := trial.desc(); isNew(desc) {
+		r, done := sequencer.TryOnEmpty(desc.Schema, req), make(chan sequencer.Result, 1)
+		r.Err = all.session.server.explainShared(desc, trial.rules, r.Err)
+		done <- r
+		return runningTrial{submission{all: all, group: trial, err: trial.shared.mayAppend(), done: done}}
+	}
 	req.DryRun, req.Early = true, all.session.tx.block // BEGIN has waited for the session's own appends
 	req.Block = all.marks.forTrial(all.session, trial.desc())
 	return runningTrial{all.submit(ctx, trial, req)}
@@ -148,18 +154,17 @@ func (t runningTrial) checkDuplicates(ctx context.Context) error {
 	return nil
 }
 
-// checkInserted returns an error if a row that a statement of a transaction block has added, from start on, has a
+// checkInserted returns an error if a row that a statement of a transaction block has added to g, from start on, has a
 // unique key or a version that exists.
-func (all *sharedStreams) checkInserted(ctx context.Context, start int) error {
-	if !all.needsCheck(start) {
+func (all *sharedStreams) checkInserted(ctx context.Context, g *group, start int) error {
+	if !all.needsCheck(g, start) {
 		return nil
 	}
-	return all.try(ctx, all.session.tx.group.trialFrom(start)).checkDuplicates(ctx)
+	return all.try(ctx, g.trialFrom(start)).checkDuplicates(ctx)
 }
 
 // needsCheck reports whether checkInserted has to ask the sequencer.
-func (all *sharedStreams) needsCheck(start int) bool {
-	g := &all.session.tx.group
+func (all *sharedStreams) needsCheck(g *group, start int) bool {
 	if g.shared == nil {
 		return false
 	}

@@ -27,9 +27,11 @@ func newStatementTable() statementTable {
 		task(unlisten, anyRole, none),
 
 		// Tables
-		task(createTable, perObject, ddl|addsAtOnce).when(createsTable).explain(admin.ExplainCreateStream),
-		task(alterTable, perObject, ddl|addsAtOnce).when(altersTable).explain(admin.ExplainAlterStream),
-		task(dropTable, perObject, ddl|addsAtOnce),
+		drafted(admin.CreateStream).when(createsTable).explain(admin.ExplainCreateStream),
+		drafted(admin.AlterStream).when(altersTable).explain(admin.ExplainAlterStream),
+		drafted(admin.DropTable),
+		drafted(admin.CreateIndex),
+		drafted(admin.DropIndex),
 		command(admin.CreateSchema, anyRole, none),
 
 		// Streams
@@ -37,8 +39,6 @@ func newStatementTable() statementTable {
 		command(admin.AlterStream, superuser, ddl).when(admin.IsRecovery).explain(admin.ExplainAlterStream),
 		command(admin.AlterStream, perObject, ddl).explain(admin.ExplainAlterStream),
 		command(admin.DropStream, perObject, ddl),
-		task(createIndex, perObject, ddl|addsAtOnce),
-		task(dropIndex, perObject, ddl),
 		planned(planTrim, perObject, ddl),
 
 		// Consumers. CLAIM, RENEW and RELEASE have the rows of a stream's.
@@ -64,16 +64,16 @@ func newStatementTable() statementTable {
 		task(vacuumFull, superuser, ddl),
 
 		// Roles and rights
-		command(admin.CreateRole, perObject, ddl),
-		command(admin.AlterRole, perObject, ddl),
-		command(admin.SetRoleDefault, perObject, ddl),
-		command(admin.RenameRole, perObject, ddl),
-		command(admin.DropRole, perObject, ddl),
-		command(admin.GrantRole, perObject, ddl),
-		command(admin.Grant, perObject, ddl),
-		command(admin.AlterDefaults, perObject, ddl),
-		command(admin.AlterOwner, perObject, ddl),
-		command(admin.ReassignOwned, perObject, ddl),
+		drafted(admin.CreateRole),
+		drafted(admin.AlterRole),
+		drafted(admin.SetRoleDefault),
+		drafted(admin.RenameRole),
+		drafted(admin.DropRole),
+		drafted(admin.GrantRole),
+		drafted(admin.Grant),
+		drafted(admin.AlterDefaults),
+		drafted(admin.AlterOwner),
+		drafted(admin.ReassignOwned),
 		command(admin.DropOwned, perObject, ddl),
 
 		// Transactions

@@ -39,8 +39,8 @@ func TestRules(t *testing.T) {
 		appends := typ == reflect.TypeFor[*sql.Insert]() || typ == reflect.TypeFor[*sql.Copy]() ||
 			slices.Contains(ofReaders, typ) && kinds[0].has(notInBlock)
 		for _, k := range kinds {
-			if k.has(writes) && !appends && !(k.has(audited) && k.has(notInBlock)) {
-				t.Errorf("%v writes, and is no append: its rules are ddl", typ)
+			if k.has(writes) && !appends && !(k.has(audited) && k.has(notInBlock|drafts)) {
+				t.Errorf("%v writes, and is no append: its rules are ddl, or it is drafted", typ)
 			}
 			if k.has(audited) && !typ.Implements(reflect.TypeFor[sql.HasObject]()) {
 				t.Errorf("%v is audited, and has no method Object", typ)

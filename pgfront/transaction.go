@@ -13,6 +13,7 @@ import (
 	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/memory"
 	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/replication"
@@ -21,7 +22,7 @@ import (
 // transaction is what a session has begun and not ended. There always is one:
 // without BEGIN it lasts up to a Sync, or to the end of a simple Query.
 //
-// What it appends is its group, kept here until the end.
+// What it appends is its group, and what it changes in the catalog is its draft. Both are kept here until the end.
 type transaction struct {
 	block       bool      // BEGIN was said
 	failed      bool      // only its end, or a ROLLBACK TO, is accepted
@@ -34,7 +35,8 @@ type transaction struct {
 	reads         reading.Transaction
 	savepoints    []savepoint
 	channels      []channelChange
-	lasting       []string               // the changes of tables that no rollback undoes
+	draft         *draft                 // nil until it changes a table or rights
+	read          map[query.OID]bool     // the relations whose rows it may append elsewhere: see checkLoss
 	rowTypes      []replication.StreamID // see confirmRowTypes
 	latest        sql.Statement          // that was last parsed, bound or run
 
@@ -46,10 +48,10 @@ type transaction struct {
 type savepoint struct {
 	name     string
 	group    group
+	draft    draftSavepoint
 	settings settings.Savepoint
 	deferred bool
 	channels int   // so many changes of channels came before
-	lasting  int   // and so many of tables
 	size     int64 // what was counted for it
 }
 
@@ -71,6 +73,10 @@ func (s *session) addRow(g *group, payload []byte) error {
 	}
 	if g == &s.tx.group {
 		s.batch.complete = false
+	} else if d := s.tx.draft; d != nil {
+		if err := d.tables.count(s.account, payload); err != nil {
+			return err
+		}
 	}
 	return g.add(payload)
 }
@@ -88,7 +94,18 @@ func (t *transaction) release() {
 	t.rowsKept.Release()
 	t.notesKept.Release()
 	t.reads.Unpin()
+	t.dropDraft()
 }
+
+func (t *transaction) dropDraft() {
+	if t.draft != nil {
+		t.draft.release()
+		t.draft = nil
+	}
+}
+
+// hasWork reports whether a commit has anything to append or to change.
+func (t *transaction) hasWork() bool { return t.draft != nil || !t.group.empty() }
 
 func (t *transaction) status() byte {
 	switch {
@@ -114,10 +131,11 @@ func (t *transaction) state() string {
 	return "idle"
 }
 
-// fail makes the transaction one that can only be rolled back. Without BEGIN there is only a group to drop.
+// fail makes the transaction one that can only be rolled back. Without BEGIN there are only a group and a draft to drop.
 func (t *transaction) fail() {
 	if !t.block {
 		t.group = group{}
+		t.dropDraft()
 		return
 	}
 	t.failed = true
@@ -165,10 +183,8 @@ func commit(ctx context.Context, s *session, stmt *sql.Commit) (*result, error) 
 	if err == nil {
 		err = s.channels.applyBlock(ctx)
 	}
-	if err == nil && !s.tx.group.empty() {
-		if appended, err = s.appendNow(ctx); err == nil {
-			s.batch.noteAppend()
-		}
+	if err == nil && s.tx.hasWork() {
+		appended, err = s.commitWork(ctx)
 	}
 	if err != nil {
 		s.endBlock(true, false)
@@ -209,9 +225,6 @@ func commitUnbegun(ctx context.Context, s *session, chain bool) error {
 }
 
 func (s *session) endBlock(rollback, chain bool) {
-	if rollback {
-		warnLasting(s, 0)
-	}
 	if !chain {
 		s.finish(rollback)
 		return
@@ -240,8 +253,9 @@ func setSavepoint(_ context.Context, s *session, stmt *sql.Savepoint) error {
 	g := s.tx.group
 	g.payloads = slices.Clip(g.payloads)
 	p := savepoint{name: stmt.Name, group: g, settings: s.settings.Savepoint(), channels: len(s.tx.channels)}
-	p.deferred, p.lasting = s.tx.deferred, len(s.tx.lasting)
-	p.size = noteBytes + p.settings.Size() + s.tx.newRowList()
+	p.deferred = s.tx.deferred
+	p.draft, p.size = s.tx.draft.savepoint()
+	p.size += noteBytes + p.settings.Size() + s.tx.newRowList()
 	if err := s.tx.note(s.account, p.size); err != nil {
 		return err
 	}
@@ -303,7 +317,7 @@ func releaseSavepoint(_ context.Context, s *session, stmt *sql.ReleaseSavepoint)
 	return nil
 }
 
-// rollbackTo drops the rows that were buffered after a savepoint. A failed transaction goes on.
+// rollbackTo drops the rows and the changes of tables that came after a savepoint. A failed transaction goes on.
 func rollbackTo(_ context.Context, s *session, stmt *sql.RollbackTo) error {
 	if err := s.tx.inBlock("ROLLBACK TO SAVEPOINT"); err != nil {
 		return err
@@ -315,7 +329,11 @@ func rollbackTo(_ context.Context, s *session, stmt *sql.RollbackTo) error {
 	p := s.tx.savepoints[i]
 	s.tx.keepSavepoints(s.account, i+1)
 	s.portals.rollbackTo(i)
-	warnLasting(s, p.lasting)
+	if p.draft.view == nil {
+		s.tx.dropDraft()
+	} else {
+		s.tx.draft.rollbackTo(p.draft)
+	}
 	s.tx.group.rollbackTo(p.group)
 	if p.group.empty() {
 		s.shared.marks.end()

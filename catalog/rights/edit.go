@@ -58,19 +58,25 @@ func (e *Edit) Change() (c Change, ok bool) {
 	if e.now != e.base {
 		c = e.now.Since(e.base)
 	}
-	groups := make(map[string]int) // streams with the same access share it
-	for _, id := range slices.Sorted(maps.Keys(e.access)) {
-		a := e.access[id]
+	c.Streams = GroupByAccess(e.access)
+	return c, !reflect.DeepEqual(c, Change{})
+}
+
+// GroupByAccess returns the Streams of a Change. Those with the same access share it.
+func GroupByAccess(access map[replication.StreamID]Access) (list []StreamAccess) {
+	groups := make(map[string]int)
+	for _, id := range slices.Sorted(maps.Keys(access)) {
+		a := access[id]
 		key := fmt.Sprint(a.Owner, a.ACL == nil, a.ACL)
 		i, known := groups[key]
 		if !known {
-			i = len(c.Streams)
+			i = len(list)
 			groups[key] = i
-			c.Streams = append(c.Streams, StreamAccess{Access: a})
+			list = append(list, StreamAccess{Access: a})
 		}
-		c.Streams[i].Streams = append(c.Streams[i].Streams, id)
+		list[i].Streams = append(list[i].Streams, id)
 	}
-	return c, !reflect.DeepEqual(c, Change{})
+	return list
 }
 
 // edit applies a change to the state of the edit.

@@ -116,6 +116,7 @@ func (*PurgeIntervalSet) kind() byte { return 36 }
 func (*NodePurged) kind() byte       { return 37 }
 func (*IDsSkipped) kind() byte       { return 38 }
 func (*NumbersReturned) kind() byte  { return 39 }
+func (*TablesChanged) kind() byte    { return 40 }
 
 // blanks has the function that makes an empty change of each kind; nil for an unknown kind.
 var blanks = [256]func() Change{
@@ -132,6 +133,7 @@ var blanks = [256]func() Change{
 	31: blank[HomeSet], 32: blank[NumbersReserved], 33: blank[CounterSet],
 	34: blank[BackupRecorded], 35: blank[MaxBackupAgeSet], 36: blank[PurgeIntervalSet],
 	37: blank[NodePurged], 38: blank[IDsSkipped], 39: blank[NumbersReturned],
+	40: blank[TablesChanged],
 }
 
 func blank[T any]() Change { return any(new(T)).(Change) }

@@ -159,13 +159,18 @@ func (f *Fold) returnNumbers(c *NumbersReturned) Outcome {
 
 func (f *Fold) setCounter(c *CounterSet) Outcome {
 	return f.changeCounter(c.ID, func(n *Counted) error {
-		*n = f.now.interrupted(*n)
-		n.Last, n.Announced, n.Doubted = c.Value, 0, 0
-		if !c.Called {
-			n.Last, n.Announced = c.Value-1, c.Value
-		}
+		*n = c.Applied(f.now.interrupted(*n))
 		return nil
 	})
+}
+
+// Applied returns a counter with the new value.
+func (c CounterSet) Applied(n Counted) Counted {
+	n.Last, n.Announced, n.Doubted = c.Value, 0, 0
+	if !c.Called {
+		n.Last, n.Announced = c.Value-1, c.Value
+	}
+	return n
 }
 
 func (f *Fold) changeCounter(id replication.StreamID, change func(*Counted) error) Outcome {

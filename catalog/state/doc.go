@@ -22,6 +22,7 @@
 //	ids.go, derived.go       the ids and OIDs of streams, and the names of counters
 //	index.go                 the definitions of indexes
 //	table.go, counter*.go    tables and checks; the numbers that a table's sequencer may hand out
+//	draft.go                 the changes of an open transaction; tables_changed.go has the entry that commits them
 //	archive*.go              where the archive is, which entries it has, and which objects may be deleted
 //	recover*.go              the loss of a majority; survivors.go decides how a stream resumes
 //

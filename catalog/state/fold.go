@@ -37,6 +37,7 @@ type Outcome struct {
 
 	Consumers []Desc          // those that were dropped with the stream
 	Pending   []PendingChange // the marks that it has set or renewed
+	Tables    []Outcome       // of TablesChanged: one for each of its tables
 }
 
 // NewFold returns the fold before the first entry: it has only the founders.
@@ -82,31 +83,33 @@ func (f *Fold) Position() replication.Position {
 }
 
 // Snapshot returns an immutable copy of the current catalog.
-func (f *Fold) Snapshot() *Snapshot {
-	s := f.now
-	s.byName = copyMap(f.now.byName)
-	s.byID = copyMap(f.now.byID)
-	s.bySlot = copyMap(f.now.bySlot)
-	s.bySequence = copyMap(f.now.bySequence)
-	s.consumers = copyMap(f.now.consumers)
-	s.children = copySet(f.now.children)
-	s.reserved = copySet(f.now.reserved)
-	s.moving = copyMap(f.now.moving)
-	s.fewer = copyMap(f.now.fewer)
-	s.keyed = copyMap(f.now.keyed)
-	s.constrained = copyMap(f.now.constrained)
-	s.indexNames = copyMap(f.now.indexNames)
-	s.indexIDs = copyMap(f.now.indexIDs)
-	s.backfilling = copyMap(f.now.backfilling)
-	s.recovering = copyMap(f.now.recovering)
-	s.archived = copyMap(f.now.archived)
-	s.garbage = copyMap(f.now.garbage)
-	s.pending = copyMap(f.now.pending)
-	s.owned = copyMap(f.now.owned)
-	s.placed = copySet(f.now.placed)
-	s.streams = copyMap(f.now.streams)
-	s.nameChanges = slices.Clip(f.now.nameChanges)
-	return &s
+func (f *Fold) Snapshot() *Snapshot { return new(f.now.copied(false)) }
+
+// copied returns s with trees of its own. shared is as for copyMap.
+func (s Snapshot) copied(shared bool) Snapshot {
+	s.byName = copyMap(s.byName, shared)
+	s.byID = copyMap(s.byID, shared)
+	s.bySlot = copyMap(s.bySlot, shared)
+	s.bySequence = copyMap(s.bySequence, shared)
+	s.consumers = copyMap(s.consumers, shared)
+	s.children = copySet(s.children, shared)
+	s.reserved = copySet(s.reserved, shared)
+	s.moving = copyMap(s.moving, shared)
+	s.fewer = copyMap(s.fewer, shared)
+	s.keyed = copyMap(s.keyed, shared)
+	s.constrained = copyMap(s.constrained, shared)
+	s.indexNames = copyMap(s.indexNames, shared)
+	s.indexIDs = copyMap(s.indexIDs, shared)
+	s.backfilling = copyMap(s.backfilling, shared)
+	s.recovering = copyMap(s.recovering, shared)
+	s.archived = copyMap(s.archived, shared)
+	s.garbage = copyMap(s.garbage, shared)
+	s.pending = copyMap(s.pending, shared)
+	s.owned = copyMap(s.owned, shared)
+	s.placed = copySet(s.placed, shared)
+	s.streams = copyMap(s.streams, shared)
+	s.nameChanges = slices.Clip(s.nameChanges)
+	return s
 }
 
 // Clone returns an independent copy.
@@ -162,6 +165,8 @@ func (f *Fold) change(e *replication.Entry, c Change) Outcome {
 		return f.alter(e, c)
 	case *StreamDefined:
 		return f.define(e, c)
+	case *TablesChanged:
+		return f.changeTables(e, c)
 	case *ColumnsRedefined:
 		return f.redefineColumns(e, c)
 	case *ColumnsAltered:

@@ -44,6 +44,9 @@ func (s *Snapshot) lastID() replication.StreamID {
 // newID returns the id for a stream that the present change makes.
 func (f *Fold) newID() replication.StreamID {
 	s := &f.now
+	if s.draft != nil {
+		return s.newProvisional()
+	}
 	hasFreeSlot := s.bySlot.Len()+len(s.restoring) < oidSlots
 	for s.cluster >= Version12 && hasFreeSlot && s.isSlotTaken(oidSlot(s.lastID())) {
 		s.skipped++

@@ -142,22 +142,29 @@ func (f *Fold) redefineColumns(e *replication.Entry, c *ColumnsRedefined) Outcom
 	case old.Schema.checksum() != c.From:
 		return Outcome{Desc: *old, Err: ErrMovedOn}
 	case c.To == nil || !c.To.Extends(old.Schema):
-		return Outcome{Desc: *old, Err: Invalid("The new columns cannot read the stream's rows.", "")}
+		return Outcome{Desc: *old, Err: errUnreadable()}
 	}
-	to := c.To.clone()
+	return f.setColumns(e, old, c.To.dated(old.Schema, e.AppendedAt))
+}
+
+// dated returns a copy of s in which the changes since old have a time, in µs since 1970.
+func (s *Schema) dated(old *Schema, now int64) *Schema {
+	to := s.clone()
 	for i := range to.Columns {
 		former := slices.Clone(to.Columns[i].Former)
 		for n := range former {
 			if former[n].Until.IsZero() {
-				former[n].Until = time.UnixMicro(e.AppendedAt).UTC()
+				former[n].Until = time.UnixMicro(now).UTC()
 			}
 		}
 		to.Columns[i].Former = former
 	}
-	to.dateChecks(old.Schema, e.AppendedAt)
-	to.dateKeys(old.Schema, e.AppendedAt)
-	return f.setColumns(e, old, to)
+	to.dateChecks(old, now)
+	to.dateKeys(old, now)
+	return to
 }
+
+func errUnreadable() error { return Invalid("The new columns cannot read the stream's rows.", "") }
 
 func (ch *ColumnsRedefined) format(c *coder) {
 	uvarint(c, &ch.ID)

@@ -27,9 +27,14 @@ func (f *Fold) changeRights(e *replication.Entry, c *RightsChanged) Outcome {
 	if c.From != f.now.rights.Version || f.inUse(c.Dropped) {
 		return Outcome{Err: &api.Error{Op: "change", Kind: api.KindInvalid, Err: ErrRightsMovedOn}}
 	}
+	return Outcome{Err: f.setRights(e, c)}
+}
+
+// setRights changes nothing if it fails.
+func (f *Fold) setRights(e *replication.Entry, c *RightsChanged) error {
 	if c.WithinQuotas {
 		if err := f.now.checkTransfers(&c.Change); err != nil {
-			return Outcome{Err: err}
+			return err
 		}
 	}
 	f.now.rights = f.now.rights.With(&c.Change, e.ID)
@@ -44,7 +49,7 @@ func (f *Fold) changeRights(e *replication.Entry, c *RightsChanged) Outcome {
 			}
 		}
 	}
-	return Outcome{}
+	return nil
 }
 
 // inUse reports whether a stream belongs to one of the roles, or has a grant to or from one. A stream may have

@@ -64,6 +64,8 @@ type Snapshot struct {
 
 	restoring []restoring
 	rights    *rights.State // roles, and all access but that to streams
+
+	draft *Draft // nil unless it is the view of a transaction
 }
 
 // placed is a stream with a replica on a node.

@@ -31,11 +31,24 @@ type sortedSet[T any] interface {
 }
 
 // copyMap and copySet take constant time: the copy shares the nodes of the tree until one of the two changes.
-func copyMap[K cmp.Ordered, V any](m sortedMap[K, V]) sortedMap[K, V] {
-	return m.(*btree.Map[K, V]).Copy()
+//
+// Copy writes to the header of its source, so that the source no longer changes those nodes in place. A shared tree never
+// changes, and other goroutines may be copying it too. So a private header takes that write.
+func copyMap[K cmp.Ordered, V any](m sortedMap[K, V], shared bool) sortedMap[K, V] {
+	tree := m.(*btree.Map[K, V])
+	if shared {
+		tree = new(*tree)
+	}
+	return tree.Copy()
 }
 
-func copySet[T any](s sortedSet[T]) sortedSet[T] { return s.(*btree.BTreeG[T]).Copy() }
+func copySet[T any](s sortedSet[T], shared bool) sortedSet[T] {
+	tree := s.(*btree.BTreeG[T])
+	if shared {
+		tree = new(*tree)
+	}
+	return tree.Copy()
+}
 
 func has[K cmp.Ordered, V any](m sortedMap[K, V], key K) bool {
 	_, ok := m.Get(key)

@@ -25,7 +25,7 @@ func (s *Session) Sees(d *state.Desc) bool {
 // consumed returns the access to the stream that d reads. If d is no consumer of a stream, it returns its own.
 func (s *Session) consumed(d *state.Desc) *rights.Access {
 	if d.Consumer != nil {
-		if stream, ok := s.node.catalog.Snapshot().StreamByID(d.Consumer.Stream); ok {
+		if stream, ok := s.known().StreamByID(d.Consumer.Stream); ok {
 			return &stream.Access
 		}
 	}
@@ -41,7 +41,7 @@ func (s *Session) MayClaim(d *state.Desc) error {
 	if err != nil {
 		return err
 	}
-	return mayConsume(s.node.catalog.Snapshot(), a, d)
+	return mayConsume(s.known(), a, d)
 }
 
 // mayConsume returns an error unless a has USAGE on a consumer, and may read its stream.
@@ -157,7 +157,7 @@ func (s *Session) MayRun(d *state.Desc, p rights.Privileges, last **rights.Actor
 	if err != nil || a == *last {
 		return err
 	}
-	err = mayStill(s.node.catalog.Snapshot(), a, d.ID, d.Name, p)
+	err = mayStill(s.known(), a, d.ID, d.Name, p)
 	if err == nil {
 		*last = a
 	}

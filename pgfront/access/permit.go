@@ -26,6 +26,7 @@ type Permit struct {
 	needs  rights.Privileges
 	lease  time.Duration // of a claim, which the stream must allow; otherwise 0
 	seen   *rights.State // in which the role had it
+	draft  *state.Draft  // the changes of the transaction that count too, or nil
 
 	held    context.Context // see Hold
 	within  context.Context // of which held is a part
@@ -37,6 +38,19 @@ func (s *Session) Permit(d *state.Desc, needs rights.Privileges) Permit {
 	return Permit{node: s.node, user: s.SignedIn, role: s.Current, stream: d.ID, name: d.Name, needs: needs}
 }
 
+// PermitInTransaction is Permit for something that ends with the transaction, which may have created the stream or
+// granted the privilege.
+func (s *Session) PermitInTransaction(d *state.Desc, needs rights.Privileges) Permit {
+	p := s.Permit(d, needs)
+	p.draft = s.known().Draft()
+	return p
+}
+
+// IsCurrent reports whether PermitInTransaction would return a permit for the same role and changes.
+func (s *Session) IsCurrent(p *Permit) bool {
+	return p.role == s.Current && p.draft == s.known().Draft()
+}
+
 // PermitToClaim returns one for a claim with a lease.
 func (s *Session) PermitToClaim(d *state.Desc, lease time.Duration) Permit {
 	p := s.Permit(d, rights.Insert)
@@ -46,7 +60,7 @@ func (s *Session) PermitToClaim(d *state.Desc, lease time.Duration) Permit {
 
 // PermitToRead returns one for a scan. granted is the role that MayRun has accepted, or nil for the current one.
 func (s *Session) PermitToRead(d *state.Desc, granted *rights.Actor) Permit {
-	p := s.Permit(d, rights.Select)
+	p := s.PermitInTransaction(d, rights.Select)
 	if granted != nil {
 		p.role, p.seen = granted.Role.OID, granted.State
 	}
@@ -66,7 +80,10 @@ func (p *Permit) Check() error {
 	if now == p.seen {
 		return nil
 	}
-	a, err := ActAs(now, p.user, p.role)
+	if view, conflict := p.draft.On(snapshot); conflict == nil {
+		snapshot = view
+	}
+	a, err := ActAs(snapshot.Rights(), p.user, p.role)
 	d, _ := snapshot.StreamByID(p.stream)
 	if err == nil && d.Consumer != nil {
 		err = mayConsume(snapshot, a, &d)

@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/query/pgerror"
@@ -15,8 +16,9 @@ import (
 // Session says in whose name a session acts, and what it may do (permission.go). The session's goroutine owns it.
 type Session struct {
 	node     *Node
-	user     string     // the name that the client gave
-	SignedIn rights.OID // the role of the client; it never changes
+	known    func() *state.Snapshot // the catalog, with the changes of the session's transaction
+	user     string                 // the name that the client gave
+	SignedIn rights.OID             // the role of the client; it never changes
 	// Believed: the client has proved nothing, and acts as walle whatever its name.
 	Believed bool
 
@@ -30,9 +32,9 @@ type Session struct {
 }
 
 // NewSession returns the access of a client that has just logged in.
-func (n *Node) NewSession(c *login.Client) Session {
+func (n *Node) NewSession(c *login.Client, known func() *state.Snapshot) Session {
 	return Session{
-		node: n, user: c.User, SignedIn: c.Role, Believed: c.Proof == login.ProofNone,
+		node: n, known: known, user: c.User, SignedIn: c.Role, Believed: c.Proof == login.ProofNone,
 		SessionUser: c.Role, Current: c.Role, names: [2]string{c.User, settings.RoleNone},
 	}
 }
@@ -44,7 +46,7 @@ func (s *Session) ProvedSuperuser() bool {
 }
 
 // Roles returns all roles as they are now.
-func (s *Session) Roles() *rights.State { return s.node.catalog.Snapshot().Rights() }
+func (s *Session) Roles() *rights.State { return s.known().Rights() }
 
 // Role is the role in whose name the session acts.
 func (s *Session) Role() rights.OID { return s.Current }

@@ -221,7 +221,7 @@ func addColumns(ctx context.Context, s Session, name string, defs []sql.ColumnDe
 // alterColumns adds or renames columns, if the session owns the stream.
 func alterColumns(ctx context.Context, s Session, req catalog.ColumnsRequest) error {
 	req.Guard = s.MustOwn
-	_, err := s.Cluster().Catalog.Statements.AlterColumns(ctx, req)
+	_, err := s.Statements().AlterColumns(ctx, req)
 	return err
 }
 

@@ -53,13 +53,17 @@ func attemptRedefinition(ctx context.Context, s Session, name string, actions []
 		committing, cancel = s.Uninterrupted(ctx)
 		defer cancel()
 	}
-	changed, err := s.Cluster().Catalog.Statements.RedefineColumns(committing, name, guard, func(schema *state.Schema) error {
+	changed, err := s.Statements().RedefineColumns(committing, name, guard, func(schema *state.Schema) error {
 		e = columnsEdit{session: s, stream: name, canValidate: true}
 		if err := e.applyAll(ctx, schema, actions); err != nil || e.wanted.isEmpty() {
 			return err
 		}
 		if v == nil || !v.isFor(found) {
 			return cmp.Or(schema.Check(), errUntested)
+		}
+		if s.Draft() != nil { // its commit validates the rules: see unvalidated
+			v.wanted.markValid(schema)
+			return nil
 		}
 		v.prepare(schema)
 		return context.Cause(ctx)
@@ -71,7 +75,7 @@ func attemptRedefinition(ctx context.Context, s Session, name string, actions []
 		return nil, err
 	}
 	e.report()
-	if e.wanted.isEmpty() {
+	if e.wanted.isEmpty() || s.Draft() != nil {
 		return nil, nil
 	}
 	return nil, v.finish(ctx, changed)
@@ -199,7 +203,10 @@ func (e *columnsEdit) isEmptyFor(ctx context.Context, def sql.ColumnDef) (bool, 
 	if !e.canValidate || !e.schema.Table || !(sql.ColumnAction{Verb: sql.AddColumn, ColumnDef: def}).Tightens() {
 		return false, nil
 	}
-	d, _ := e.session.Cluster().Catalog.Snapshot().Stream(e.stream)
+	d, _ := e.session.Snapshot().Stream(e.stream)
+	if state.IsProvisional(d.ID) {
+		return true, nil
+	}
 	last, err := e.session.Cluster().Engine.ReadPoint(ctx, d.ID, d.Config)
 	return last == 0, d.Ref().Named(err)
 }

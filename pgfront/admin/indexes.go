@@ -55,7 +55,7 @@ func CreateIndex(ctx context.Context, s Session, stmt *sql.CreateIndex) error {
 			return engine.Named(err, d.Name)
 		}
 		created := &state.IndexCreated{ID: d.ID, Named: d.Name, Index: parts[0], More: parts[1:]}
-		err := s.Cluster().Catalog.Statements.ChangeIndexes(ctx, d.Name, created)
+		err := s.Statements().ChangeIndexes(ctx, d.Name, created)
 		if engine.KindOf(err) != engine.KindExists { // otherwise another statement has just taken the name
 			return err
 		}
@@ -64,10 +64,10 @@ func CreateIndex(ctx context.Context, s Session, stmt *sql.CreateIndex) error {
 
 // isRelation reports whether a stream or any index has a name.
 func isRelation(s Session, name string) bool {
-	now := s.Cluster().Catalog.Snapshot()
+	now := s.Snapshot()
 	_, isStream := now.Stream(name)
 	_, isIndex := now.StreamOfIndex(name)
-	_, isBuiltIn := s.Cluster().Indexes.StreamOfBuiltIn(name)
+	_, isBuiltIn := s.Cluster().Indexes.StreamOfBuiltIn(now, name)
 	return isStream || isIndex || isBuiltIn
 }
 
@@ -78,11 +78,10 @@ func checkNotIndexName(ctx context.Context, s Session, name string) error {
 		_, isStream := now.Stream(name) // after a restore it may be both, and IF NOT EXISTS must still pass
 		return isIndex && !isStream
 	}
-	c := s.Cluster().Catalog
-	if !isTaken(c.Snapshot()) {
+	if !isTaken(s.Snapshot()) {
 		return nil
 	}
-	if now, err := c.Refresh(ctx); err != nil || !isTaken(now) {
+	if now, err := refresh(ctx, s); err != nil || !isTaken(now) {
 		return err
 	}
 	return errRelationExists(name).WithDetail("An index has that name.").WithHint("Choose another name, or drop the index.")
@@ -103,8 +102,7 @@ func skipIf(s Session, skips bool, err *pgerror.Error) error {
 
 // DropIndex runs DROP INDEX. It checks all names before it drops the first index.
 func DropIndex(ctx context.Context, s Session, stmt *sql.DropIndex) error {
-	c := s.Cluster().Catalog
-	now, err := c.Refresh(ctx)
+	now, err := refresh(ctx, s)
 	if err != nil {
 		return err
 	}
@@ -132,7 +130,7 @@ func DropIndex(ctx context.Context, s Session, stmt *sql.DropIndex) error {
 		if drop, isKey := maybeDropKey(d, name, stmt.Cascade); isKey {
 			err = redefineColumns(ctx, s, d.Name, []sql.ColumnAction{drop})
 		} else {
-			err = c.Statements.ChangeIndexes(ctx, d.Name, &state.IndexDropped{ID: d.ID, Name: name})
+			err = s.Statements().ChangeIndexes(ctx, d.Name, &state.IndexDropped{ID: d.ID, Name: name})
 		}
 		if err != nil {
 			return err
@@ -165,7 +163,7 @@ func errNoIndex(s Session, now *state.Snapshot, name string, ifExists bool) erro
 	if d, ok := now.Stream(name); ok && s.Sees(&d) {
 		return pgerror.Newf(pgerrcode.WrongObjectType, "\"%s\" is not an index", name).WithHint("Use DROP STREAM to remove a stream.")
 	}
-	if d, ok := s.Cluster().Indexes.StreamOfBuiltIn(name); ok && s.Sees(&d) {
+	if d, ok := s.Cluster().Indexes.StreamOfBuiltIn(now, name); ok && s.Sees(&d) {
 		return pgerror.Newf(pgerrcode.DependentObjectsStillExist, "cannot drop index %s because stream %s requires it", name, d.Name).
 			WithHint("Only the indexes of CREATE INDEX can be dropped.")
 	}
@@ -182,13 +180,13 @@ func AlterIndex(ctx context.Context, s Session, stmt *sql.AlterIndex) error {
 	if err != nil {
 		return skipMissingRelation(s, stmt.IfExists, stmt.Index.Name, err)
 	}
-	now, err := s.Cluster().Catalog.Refresh(ctx)
+	now, err := refresh(ctx, s)
 	if err != nil {
 		return err
 	}
 	d, found := now.StreamOfIndex(name)
 	if !found {
-		d, found = s.Cluster().Indexes.StreamOfBuiltIn(name)
+		d, found = s.Cluster().Indexes.StreamOfBuiltIn(now, name)
 	}
 	if !found || !s.Sees(&d) {
 		return skipIf(s, stmt.IfExists, pgerror.Newf(pgerrcode.UndefinedTable, "index \"%s\" does not exist", name))

@@ -42,12 +42,16 @@ type victims func(state.Desc) ([]state.Desc, error)
 // guard clears the victims of a name, and returns the guard for the catalog's change. That guard has more to do only if
 // the name has moved meanwhile. To leave it all the work would count the wait against the catalog's timeout.
 func (e *eviction) guard(ctx context.Context, name state.Ref, find victims) (catalog.Guard, error) {
+	isDrafted := e.session.Draft() != nil // then its commit clears them
 	guard := func(d state.Desc) error {
 		list, err := find(d)
-		if err != nil {
+		if err != nil || isDrafted {
 			return err
 		}
 		return e.clear(ctx, list)
+	}
+	if isDrafted {
+		return guard, nil
 	}
 	d, exists, err := e.session.Cluster().Catalog.FindFresh(ctx, name)
 	if err != nil || !exists {

@@ -32,16 +32,17 @@ func rename(ctx context.Context, s Session, name state.Ref, action sql.RenameStr
 		if err := permitted(d); err != nil || action.To == d.Name {
 			return nil, err
 		}
-		known, next := s.Cluster().Catalog.Snapshot(), state.Ref{Name: action.To, Consumer: name.Consumer}
+		known, next := s.Snapshot(), state.Ref{Name: action.To, Consumer: name.Consumer}
 		if _, taken := known.Find(next); taken {
 			return nil, next.ErrorOf("alter", engine.KindExists)
 		}
+		s.Draft().noteForce(d, action.Force)
 		return []state.Desc{d}, cmp.Or(state.CheckName(action.To), known.MayRename(d))
 	})
 	if err != nil {
 		return err
 	}
 	req := catalog.AlterRequest{Name: name.Name, Consumer: name.Consumer, Rename: action.To, Guard: guard}
-	_, err = s.Cluster().Catalog.Statements.AlterStream(ctx, req)
+	_, err = s.Statements().AlterStream(ctx, req)
 	return leaders.judge(err)
 }

@@ -96,7 +96,7 @@ func (r statedRights) change(ctx context.Context, s Session, edit func(*rights.E
 }
 
 func changesNothing(s Session, edit func(*rights.Edit) error) bool {
-	e, err := s.Cluster().Catalog.Snapshot().EditRights(s.Role())
+	e, err := s.Snapshot().EditRights(s.Role())
 	if err != nil {
 		return false
 	}

@@ -23,7 +23,7 @@ import (
 // that yet.
 func changeRights(ctx context.Context, s Session, takes bool, edit func(*rights.Edit) error) error {
 	var notices []*rights.Error
-	unheard, err := s.Cluster().Catalog.Statements.ChangeRights(ctx, s.Role(), func(e *rights.Edit) error {
+	unheard, err := s.Statements().ChangeRights(ctx, s.Role(), func(e *rights.Edit) error {
 		e.SessionUser = s.SessionUser()
 		err := edit(e)
 		notices = e.Notices
@@ -42,7 +42,9 @@ func changeRights(ctx context.Context, s Session, takes bool, edit func(*rights.
 		}
 		s.Notice(severity, rightsError(n))
 	}
-	if takes {
+	if d := s.Draft(); d != nil {
+		d.takesRights = d.takesRights || takes
+	} else if takes {
 		return judgeUnheardRights(s, unheard)
 	}
 	return nil

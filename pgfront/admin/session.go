@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 
+	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/cluster"
@@ -16,6 +17,12 @@ import (
 // Session is the session that runs a statement.
 type Session interface {
 	Cluster() *cluster.View
+	// Draft takes the statement's changes until its transaction commits. It is nil if they take effect at once.
+	Draft() *Draft
+	// Statements makes changes in the Draft, or else in the catalog.
+	Statements() *catalog.Statements
+	// Snapshot is the catalog that this node knows, with the Draft.
+	Snapshot() *state.Snapshot
 	// Notice sends a "NOTICE" or a "WARNING", if the client wants it.
 	Notice(severity string, e *pgerror.Error)
 	// Explain returns an error as the client would get it.

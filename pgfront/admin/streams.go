@@ -68,7 +68,7 @@ func streamCreation(ctx context.Context, s Session, stmt *sql.CreateStream) (*cr
 
 // createStream creates a stream, and tells the client what it should know of the new stream.
 func createStream(ctx context.Context, s Session, req state.CreateRequest) (state.Desc, bool, error) {
-	d, created, err := s.Cluster().Catalog.Statements.CreateStream(ctx, req)
+	d, created, err := s.Statements().CreateStream(ctx, req)
 	if err != nil || !created {
 		return d, false, explainColumns("", err)
 	}

@@ -89,7 +89,7 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 		a.Guard = func(d state.Desc) error { return cmp.Or(mayAlter(d), checkHistories(d, a.Options)) }
 	}
 	expired := findExpiry(ctx, s, name, a.Retention)
-	d, err := s.Cluster().Catalog.Statements.AlterStream(ctx, a)
+	d, err := s.Statements().AlterStream(ctx, a)
 	if err == nil {
 		reportOptions(ctx, s, d, a, expired)
 	}

@@ -31,13 +31,14 @@ func dropStream(ctx context.Context, s Session, stmt *sql.DropStream, leaders *e
 	req := catalog.DropRequest{Ref: state.Ref{Name: name}, IfExists: stmt.IfExists, Cascade: stmt.Cascade}
 	req.Guard, err = leaders.guard(ctx, req.Ref, func(d state.Desc) ([]state.Desc, error) {
 		was = d
+		s.Draft().noteForce(d, leaders.force)
 		return dropVictims(s, stmt.Cascade)(d)
 	})
 	if err != nil {
 		return err
 	}
 	s.WillDrop(req.Ref)
-	dropped, err := s.Cluster().Catalog.Statements.Drop(ctx, req)
+	dropped, err := s.Statements().Drop(ctx, req)
 	if err = leaders.judge(err); err != nil {
 		return err
 	}
@@ -58,7 +59,7 @@ func dropVictims(s Session, cascade bool) victims {
 		if err := s.MustOwn(d); err != nil {
 			return nil, err
 		}
-		known := s.Cluster().Catalog.Snapshot()
+		known := s.Snapshot()
 		if !cascade {
 			return []state.Desc{d}, known.MayDropTogether([]rights.Stream{d.ForRights()})
 		}

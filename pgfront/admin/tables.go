@@ -51,9 +51,8 @@ func limitedFor(s Session, stmt *sql.AlterStream) Session {
 	return s
 }
 
-// DropTable runs DROP TABLE. It checks all names before it drops the first table. Unless refusal is nil, it is the error
-// for a table that exists.
-func DropTable(ctx context.Context, s Session, stmt *sql.DropTable, refusal error) error {
+// DropTable runs DROP TABLE. It checks all names before it drops the first table.
+func DropTable(ctx context.Context, s Session, stmt *sql.DropTable) error {
 	s = tablesOnly{s, "DROP"}
 	var found []sql.Name
 	var consumers []state.Desc
@@ -68,13 +67,13 @@ func DropTable(ctx context.Context, s Session, stmt *sql.DropTable, refusal erro
 		case err != nil:
 			return err
 		}
-		if err := cmp.Or(s.MustOwn(d), refusal); err != nil {
+		if err := s.MustOwn(d); err != nil {
 			return err
 		}
 		if !slices.ContainsFunc(found, func(n sql.Name) bool { return n.Name == name.Name }) {
 			found = append(found, name)
 		}
-		consumers = slices.AppendSeq(consumers, s.Cluster().Catalog.Snapshot().ConsumersOf(d.ID))
+		consumers = slices.AppendSeq(consumers, s.Snapshot().ConsumersOf(d.ID))
 		if len(consumers) > 0 && !stmt.Cascade {
 			return pgerror.Newf(pgerrcode.DependentObjectsStillExist, "cannot drop table \"%s\" because consumers depend on it", d.Name).
 				WithHint("Use DROP TABLE … CASCADE to drop them too.")
@@ -82,8 +81,10 @@ func DropTable(ctx context.Context, s Session, stmt *sql.DropTable, refusal erro
 	}
 	leaders := newEviction(s, stmt.Force)
 	defer leaders.end(ctx)
-	if err := leaders.clear(ctx, consumers); err != nil {
-		return err
+	if s.Draft() == nil { // or else its commit does
+		if err := leaders.clear(ctx, consumers); err != nil {
+			return err
+		}
 	}
 	for _, name := range found {
 		if err := dropStream(ctx, s, &sql.DropStream{Source: stmt.Source, Stream: name, IfExists: true, Cascade: stmt.Cascade}, leaders); err != nil {
@@ -144,7 +145,7 @@ func readCounterOption(table string, schema *state.Schema, opt sql.Option) error
 // checkSequenceName returns an error if the counter of a new table would have the name of another.
 func checkSequenceName(s Session, req state.CreateRequest) error {
 	name := req.Schema.SequenceName(req.Name)
-	for _, d := range s.Cluster().Catalog.Snapshot().WithSequence(name) {
+	for _, d := range s.Snapshot().WithSequence(name) {
 		if d.Name != req.Name {
 			return pgerror.Newf(pgerrcode.DuplicateTable, "relation \"%s\" already exists", name).
 				WithDetail("The counter of another table has that name.").WithHint("Choose another or a shorter name for the table or its column.")

@@ -31,7 +31,8 @@ func checkNewHistories(ctx context.Context, s Session, req state.CreateRequest) 
 	if refusal == nil {
 		return nil
 	}
-	if _, exists, err := s.Cluster().Catalog.Names.Stream(ctx, req.Name); exists || err != nil {
+	_, _, err := s.Cluster().Catalog.Names.Stream(ctx, req.Name)
+	if _, exists := s.Snapshot().Stream(req.Name); exists || err != nil {
 		return err
 	}
 	return refusal

@@ -113,7 +113,7 @@ func setUnique(req *state.CreateRequest, key sql.UniqueKey) error {
 // avoidKeyName names the key of a new table if a further key has its usual name: those do not follow renames.
 func avoidKeyName(s Session, req *state.CreateRequest) {
 	name := keyName(req.Name, req.Schema)
-	other, _ := s.Cluster().Catalog.Snapshot().StreamOfIndex(name)
+	other, _ := s.Snapshot().StreamOfIndex(name)
 	if _, isKey := other.Schema.KeyNamed(name); isKey && req.Schema.Table && req.Schema.KeyName == "" {
 		req.Schema.KeyName = state.FreeName(name, func(name string) bool { return isRelation(s, name) })
 	}
@@ -176,7 +176,7 @@ func checkKeyNames(s Session, req state.CreateRequest) error {
 // isOtherRelation is isRelation, except for the further keys of one table, which the statement may drop or restate.
 func isOtherRelation(s Session, table, name string) bool {
 	exists := isRelation(s, name)
-	d, _ := s.Cluster().Catalog.Snapshot().Stream(table)
+	d, _ := s.Snapshot().Stream(table)
 	_, isOwn := d.Schema.KeyNamed(name)
 	return exists && !isOwn
 }

@@ -96,7 +96,10 @@ func (e *columnsEdit) checkLostKeys(ctx context.Context) error {
 	if i < 0 {
 		return nil
 	}
-	d, _ := e.session.Cluster().Catalog.Snapshot().Stream(e.stream)
+	d, _ := e.session.Snapshot().Stream(e.stream)
+	if state.IsProvisional(d.ID) {
+		return nil
+	}
 	b, err := e.session.Cluster().Engine.Latest(ctx, d.ID, d.Config)
 	if err != nil || (b.First <= 1 && len(d.Lost()) == 0) {
 		return d.Ref().Named(err)

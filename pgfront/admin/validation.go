@@ -76,6 +76,9 @@ func (v *validation) begin(ctx context.Context) error {
 			WithDetail("Its writer may still append rows that it has made without the check.").
 			WithHint("Use ADD CHECK (…) NOT VALID, which tests the rows of later statements.")
 	}
+	if state.IsProvisional(v.desc.ID) { // its transaction adds no rule behind rows
+		return nil
+	}
 	return v.rows.run(ctx, v.desc)
 }
 
@@ -194,14 +197,18 @@ func (v *validation) enforce(now state.Desc, schema *state.Schema) error {
 }
 
 func (v *validation) markValid(now state.Desc, schema *state.Schema) error {
-	for _, i := range v.wanted.keys {
-		schema.Keys[i].NotValid = false
+	v.wanted.markValid(schema)
+	return v.mustStand(now)
+}
+
+func (r rules) markValid(schema *state.Schema) {
+	for _, i := range r.keys {
+		schema.Keys[i].NotValid, schema.Keys[i].Building = false, false
 	}
-	for _, i := range v.wanted.checks {
+	for _, i := range r.checks {
 		schema.Checks[i].NotValid = false
 		maybeMakeNotNull(schema, i)
 	}
-	return v.mustStand(now)
 }
 
 // takeBack leaves a rule that another statement has validated, since its program relies on it.

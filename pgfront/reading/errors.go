@@ -35,3 +35,8 @@ func errNotARow(stream string, id replication.EntryID, cause error) *pgerror.Err
 type Overtaken struct{ error }
 
 func (e Overtaken) Unwrap() error { return e.error }
+
+func errUncommitted(table string) error {
+	return pgerror.Newf(pgerrcode.ActiveSQLTransaction, "cannot follow table \"%s\" in the transaction that has created it", table).
+		WithHint("COMMIT the transaction first.")
+}

@@ -39,7 +39,7 @@ func (v *streamView) Candidates(ctx context.Context, spec relation.ScanSpec, spa
 // EntrySize is relation.Log's. It takes the mean of the last few entries, once for each planned statement.
 func (v *streamView) EntrySize(ctx context.Context) int {
 	const sampleEntries, sampleBytes, sampleTime = 8, 16 << 10, time.Second
-	if v.entrySize > 0 || v.pin == nil || v.failure != nil {
+	if v.entrySize > 0 || v.pin == nil || v.failure != nil || v.isNew() {
 		return v.entrySize
 	}
 	ctx, cancel := context.WithTimeout(ctx, sampleTime)

@@ -62,6 +62,9 @@ func (p *pinner) pin(ctx context.Context, views []*streamView) error {
 // meant returns the stream that has the name of r now, which mostly is r. With ask, it does not rely on this node's
 // catalog: only a fresh one can tell why the members have no replicas.
 func (r *Stream) meant(ctx context.Context, ask bool) (_ *Stream, err error) {
+	if r.reader.Buffer.IsDrafted(r.desc.ID) { // the transaction fails if another one changes the table
+		return r, nil
+	}
 	c := r.reader.Catalog
 	now, ok := c.Snapshot().Stream(r.desc.Name)
 	if ask {
@@ -174,7 +177,8 @@ func (p *pinner) askAgain(ctx context.Context, pins []*engine.Pin) ([]engine.End
 	}
 	ends, err := p.ends(ctx, streams)
 	for _, v := range p.views {
-		if now, _ := c.Snapshot().StreamByID(v.pin.Stream); p.renames && now.Named != v.found.desc.Named {
+		now, _ := c.Snapshot().StreamByID(v.pin.Stream)
+		if p.renames && now.Named != v.found.desc.Named && !p.reader.Buffer.IsDrafted(now.ID) {
 			return nil, &engine.Error{Op: "read", Name: v.desc.Name, Kind: engine.KindNoStream}
 		}
 	}

@@ -106,7 +106,12 @@ type Delivery interface{ Passed(replication.EntryID) }
 
 // Buffer holds the rows that the session's transaction is going to append.
 type Buffer interface {
+	// Appends leaves out the rows for tables that the transaction has created.
 	Appends() Appends
+	// Count returns the number of rows for any stream.
+	Count(replication.StreamID) int
+	// IsDrafted reports whether the transaction has changed a table. The catalog may then know it by another name.
+	IsDrafted(replication.StreamID) bool
 	// Decide waits until it is known which of the session's rows a stream has got, and which ON CONFLICT skips.
 	Decide(context.Context, *Stream) error
 	// Rows returns the buffered rows that a scan shows.

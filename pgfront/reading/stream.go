@@ -34,6 +34,9 @@ func (rd *Reader) Stream(desc state.Desc) *Stream {
 // Planned returns the stream as the catalog had it when r was made.
 func (r *Stream) Planned() *state.Desc { return &r.desc }
 
+// isNew reports whether r is a table that the transaction has created. It has no log yet, only the transaction's rows.
+func (r *Stream) isNew() bool { return state.IsProvisional(r.desc.ID) }
+
 // stream finds r in a relation that embeds it.
 func (r *Stream) stream() *Stream { return r }
 

@@ -31,8 +31,14 @@ type streamView struct {
 
 // newView returns a view that has no pin yet. Outside a snapshot, its first read makes one.
 func (r *Stream) newView() *streamView {
-	return &streamView{Stream: r, found: r, buffered: r.reader.Buffer.Appends().Rows}
+	v := &streamView{Stream: r, found: r, buffered: r.reader.Buffer.Count(r.desc.ID)}
+	if r.isNew() {
+		v.pin = emptyPin()
+	}
+	return v
 }
+
+func emptyPin() *engine.Pin { return &engine.Pin{End: engine.End{Bounds: engine.Bounds{First: 1}}} }
 
 func pinsOf(views []*streamView) []*engine.Pin {
 	list := make([]*engine.Pin, len(views))
@@ -64,6 +70,9 @@ func (v *streamView) open(ctx context.Context, entries relation.Span) error {
 func (v *streamView) checkPin(ctx context.Context) error {
 	if v.failure != nil {
 		return v.failure
+	}
+	if v.isNew() {
+		return nil
 	}
 	if v.pin == nil {
 		return v.pinAlone(ctx, v.reader.Consistency())
@@ -125,6 +134,9 @@ func (v *streamView) Scan(ctx context.Context, spec relation.ScanSpec) (relation
 	if spec.Entries.Empty() || spec.Entries.To < 1 {
 		return relation.RowsOf(), nil
 	}
+	if spec.Follow && v.isNew() {
+		return nil, errUncommitted(v.desc.Name)
+	}
 	if spec.Follow {
 		return v.follow(ctx, spec)
 	}
@@ -150,6 +162,10 @@ func (v *streamView) explain(err error) error {
 
 func (v *streamView) scan(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
 	r := v.found
+	if r.isNew() {
+		own, _, err := v.ownRows(ctx, spec)
+		return relation.RowsOf(own...), err
+	}
 	req := r.request(spec, v.pin)
 	if err := r.narrow(ctx, &req, spec.AppendedAt); err != nil {
 		return nil, err
@@ -196,7 +212,7 @@ func (v *streamView) CountRange(ctx context.Context, entries relation.Span) (rel
 
 // CountPending is relation.Pending's.
 func (v *streamView) CountPending(ctx context.Context, spec relation.ScanSpec) (c relation.RangeCount, _ error) {
-	if v.reader.Buffer.Appends().First != 0 { // these rows are part of CountRange
+	if v.reader.Buffer.Appends().To(v.found.desc.ID).First != 0 { // these rows are part of CountRange
 		return c, nil
 	}
 	rows, err := v.reader.Buffer.Rows(ctx, OwnRows{v.found, v.buffered, v.pin.Commit}, spec)

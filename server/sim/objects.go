@@ -46,6 +46,13 @@ func (l *ledger) noteChangeLocked(h *host, e replication.Entry) {
 	if c, ok := change.(*state.StreamDropped); ok {
 		l.lineageLocked(c.ID).dropAsked = true
 	}
+	if c, ok := change.(*state.TablesChanged); ok {
+		for _, t := range c.Tables {
+			if t.Dropped {
+				l.lineageLocked(t.ID).dropAsked = true
+			}
+		}
+	}
 	c, ok := change.(*state.StreamArchived)
 	if !ok || c.Step != state.ArchiveTrimmed {
 		return

@@ -11,7 +11,7 @@ func counterMutants() []mutant {
 		{name: "a counter hands out numbers that are not reserved", dir: "sequencer", file: "counter.go", rests: "S14", test: failover,
 			old: " && count <= left {", new: " {"},
 		{name: "a counter keeps its block after setval", dir: "catalog/state", file: "counter.go", rests: "S14", test: set,
-			old: "*n = f.now.interrupted(*n)", new: "n.Last = c.Value"},
+			old: "c.Applied(f.now.interrupted(*n))", new: "c.Applied(*n)"},
 		{name: "a counter is trusted after a recovery", dir: "catalog/state", file: "recovering.go", rests: "S14", test: recovered,
 			old: "f.recoverCounter(old, &d, c)", new: "_ = d"},
 		{name: "a counter is recovered from the last row", dir: "sequencer", file: "counter.go", rests: "S14", test: recovered,

@@ -1,0 +1,246 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/rpc"
+	"github.com/walle-log/walle/replication"
+)
+
+// Draft keeps the changes of one transaction until Commit. Nothing of them leaves the session's memory before that.
+// state.Draft has the rules. One goroutine owns a Draft.
+type Draft struct {
+	// Statements creates, alters and drops tables and indexes, and changes rights, in the draft instead of the catalog.
+	Statements *Statements
+	// Role is the role of the running statement.
+	Role rights.OID
+
+	catalog  *Catalog
+	view     *state.Snapshot     // on the newest catalog that the changes have fitted
+	tried    replication.EntryID // the newest version on which they were tried
+	conflict error               // why they did not fit that one
+}
+
+// NewDraft returns a draft without changes.
+func NewDraft(c *Catalog) *Draft {
+	d := &Draft{catalog: c}
+	d.Statements = &Statements{catalog: c, cfg: &c.cfg, draft: d}
+	d.Reset(c.Snapshot())
+	return d
+}
+
+// Snapshot returns the newest catalog with the changes. After a conflict, it stays at the last one that they fitted.
+func (d *Draft) Snapshot() *state.Snapshot {
+	if base := d.catalog.Snapshot(); base.Version() != d.tried {
+		var view *state.Snapshot
+		d.tried = base.Version()
+		if view, d.conflict = d.view.Draft().On(base); d.conflict == nil {
+			d.view = view
+		}
+	}
+	return d.view
+}
+
+// Changes returns what the transaction has done so far.
+func (d *Draft) Changes() *state.Draft { return d.view.Draft() }
+
+// Reset returns to an earlier result of Snapshot.
+func (d *Draft) Reset(view *state.Snapshot) { d.view, d.tried, d.conflict = view, view.Version(), nil }
+
+// OvertakenError means that another transaction has got in the way of a draft, which has had no effect.
+type OvertakenError struct{ Cause error }
+
+func (e *OvertakenError) Error() string { return e.Cause.Error() }
+
+// Check returns an *OvertakenError if the changes do not fit the catalog that this node knows.
+func (d *Draft) Check() error {
+	if d.Snapshot(); d.conflict != nil {
+		return &OvertakenError{d.conflict}
+	}
+	return nil
+}
+
+// Refresh is Snapshot, with every change that had been made on any node when the call began.
+func (d *Draft) Refresh(ctx context.Context) (*state.Snapshot, error) {
+	if _, err := d.catalog.Refresh(ctx); err != nil {
+		return nil, err
+	}
+	err := d.Check()
+	return d.view, err
+}
+
+// Add applies a change to the view that Snapshot or Refresh has returned last.
+func (d *Draft) Add(ctx context.Context, ch state.Change) (state.Outcome, error) {
+	view, out := d.view.Try(ch, d.Role)
+	if errors.Is(out.Err, state.ErrRightsMovedOn) {
+		return out, &OvertakenError{&state.ConflictError{}}
+	} else if out.Err != nil {
+		return out, out.Err
+	}
+	err := d.catalog.Versions.Requires(ctx, view.Draft().Needs(), "A transaction with several changes of tables")
+	if err == nil {
+		d.view = view
+	}
+	return out, err
+}
+
+// create is Statements.create.
+func (d *Draft) create(ctx context.Context, name state.Ref, req state.CreateRequest) (_ state.Desc, existed bool, _ error) {
+	view, err := d.Refresh(ctx)
+	if err != nil {
+		return state.Desc{}, false, err
+	}
+	if found, exists := view.Find(name); exists {
+		return found, true, nil
+	}
+	ch, err := state.NewStream(view, req, d.catalog.Survey.ViewOfDisks(ctx, view))
+	if err != nil {
+		return state.Desc{}, false, err
+	}
+	out, err := d.Add(ctx, ch)
+	return out.Desc, false, err
+}
+
+// change is Statements.change.
+func (d *Draft) change(ctx context.Context, op string, name state.Ref, guard Guard, of func(state.Desc) state.Change) (state.Desc, error) {
+	view, err := d.Refresh(ctx)
+	if err != nil {
+		return state.Desc{}, name.Named(err)
+	}
+	found, exists := view.Find(name)
+	if !exists {
+		return state.Desc{}, name.ErrorOf(op, engine.KindNoStream)
+	}
+	if err := guard.check(found); err != nil {
+		return state.Desc{}, err
+	}
+	if err := d.Check(); err != nil {
+		return state.Desc{}, err
+	}
+	out, err := d.Add(ctx, of(found))
+	return out.Desc, name.Named(err)
+}
+
+// changeRights is Statements.ChangeRights.
+func (d *Draft) changeRights(ctx context.Context, by rights.OID, edit func(*rights.Edit) error) error {
+	view, err := d.Refresh(ctx)
+	if err != nil {
+		return err
+	}
+	entry, err := rightsEntry(view, by, edit)
+	if entry != nil {
+		_, err = d.Add(ctx, entry)
+	}
+	return err
+}
+
+// Committed is what Commit has done.
+type Committed struct {
+	// Tables has the tables that exist afterwards, by the ids that they had in the draft.
+	Tables map[replication.StreamID]state.Desc
+	// Unheard has the nodes that may not know of changed rights yet.
+	Unheard UnheardNodes
+	// Lost and Redefined are the *UnheardError of a table that has lost its name, and of one with other columns, or nil.
+	Lost, Redefined error
+}
+
+// Commit makes some changes in one entry, and waits until the writers of their tables respect them. They are those of
+// Changes, except that new rules need not be valid yet. After an error, nothing has changed unless it is of KindUnknown.
+func (d *Draft) Commit(ctx context.Context, changes *state.Draft) (Committed, error) {
+	c, st := d.catalog, d.catalog.Statements
+	ctx, cancel := c.bounded(ctx)
+	defer cancel()
+	entry, err := d.entryOf(ctx, changes)
+	if err != nil {
+		return Committed{}, err
+	}
+	tables := changes.Tables()
+	awaitLeases := make([]func() error, len(tables))
+	forTables(tables, func(i int, t state.DraftTable) {
+		if t.After == nil {
+			awaitLeases[i] = st.watchLease(ctx, *t.Before)
+		}
+	})
+	out, err := c.Propose(ctx, "change", entry)
+	if out.Err != nil {
+		return Committed{}, &OvertakenError{out.Err}
+	} else if err != nil {
+		return Committed{}, err
+	}
+	if out.Tables == nil { // an entry from before Version13
+		out.Tables = []state.Outcome{out}
+	}
+	done, unheard := Committed{Tables: make(map[replication.StreamID]state.Desc)}, make([]error, len(tables))
+	forTables(tables, func(i int, t state.DraftTable) {
+		if (t.LosesName() || t.IsRedefined()) && out.Tables[i].Pending == nil {
+			unheard[i] = st.awaitWriterInformed(ctx, out.Tables[i].Desc)
+		}
+		if t.After == nil && unheard[i] == nil {
+			unheard[i] = awaitLeases[i]()
+		}
+	})
+	for i, t := range tables {
+		if t.After != nil {
+			done.Tables[t.ID()] = out.Tables[i].Desc
+		}
+		if unheard[i] != nil && t.LosesName() {
+			done.Lost = unheard[i]
+		} else if unheard[i] != nil {
+			done.Redefined = unheard[i]
+		}
+	}
+	if changes.ChangesRights() {
+		done.Unheard = st.spreadRights(ctx)
+	} else {
+		st.spread(ctx)
+	}
+	return done, nil
+}
+
+// entryOf returns the entry for some changes, unless it is certain to fail.
+func (d *Draft) entryOf(ctx context.Context, changes *state.Draft) (state.Change, error) {
+	c, st := d.catalog, d.catalog.Statements
+	for _, t := range changes.Tables() {
+		var err error
+		if t.IsRedefined() {
+			err = st.checkFormat(ctx, t.After.Schema)
+		} else if t.Before == nil || t.After == nil {
+			err = st.awaitRemaining(ctx)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	if _, err := d.Refresh(ctx); err != nil { // the fold does not check the rights of the statements' roles
+		return nil, err
+	}
+	version := c.Snapshot().ClusterVersion()
+	entry := changes.Entry(version)
+	if size := len(state.EncodeChange(version, 0, entry)); size > rpc.MaxChange {
+		return nil, state.Invalid(fmt.Sprintf("The changes of the transaction have %d bytes.", size), "Make them in several transactions.")
+	}
+	return entry, nil
+}
+
+// forTables calls do for all tables, many at a time.
+func forTables(tables []state.DraftTable, do func(int, state.DraftTable)) {
+	var running errgroup.Group
+	running.SetLimit(logsAtOnce)
+	for i, t := range tables {
+		running.Go(func() error {
+			do(i, t)
+			return nil
+		})
+	}
+	_ = running.Wait() // none of them fails
+}
+
+// IsOvertaken reports whether err has an *OvertakenError.
+func IsOvertaken(err error) bool { return errors.As(err, new(*OvertakenError)) }

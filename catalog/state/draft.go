@@ -1,0 +1,355 @@
+package state
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/replication"
+)
+
+// Draft is what an open transaction has done to tables and rights. It is immutable, and nil has no changes.
+//
+//	Snapshot ── Try(change) ──▶ view ── Try(change) ──▶ view ── Draft() ──▶ Draft ── Entry() ──▶ TablesChanged
+//	                                                      ▲                   │
+//	                                                      └─ On(newer Snapshot)
+//
+// A view is a Snapshot that only its transaction sees. Try applies an ordinary change to it, with the fold's own rules,
+// and notes what has become of the table.
+type Draft struct {
+	tables []DraftTable
+	rights *draftRights // nil if no statement has changed any
+
+	lastNew replication.StreamID // the provisional id that was given last
+	changes int                  // that Try has applied
+	last    Change
+	bytes   int // of the entries of those changes
+}
+
+// DraftTable is a table that a Draft changes.
+type DraftTable struct {
+	Before *Desc // nil if it is new
+	After  *Desc // nil if it is dropped
+
+	by      rights.OID     // the role of its last statement
+	created *StreamCreated // if it is new
+	cascade bool           // of its DROP
+}
+
+// ID is provisional if the table is new.
+func (t DraftTable) ID() replication.StreamID { return t.latest().ID }
+
+func (t DraftTable) latest() *Desc {
+	if t.After == nil {
+		return t.Before
+	}
+	return t.After
+}
+
+// LosesName reports whether an existing table is dropped or renamed.
+func (t DraftTable) LosesName() bool {
+	return t.Before != nil && (t.After == nil || t.After.Name != t.Before.Name)
+}
+
+// LosesColumn reports whether a column that existed before is dropped or renamed.
+func (t DraftTable) LosesColumn() bool {
+	if !t.IsRedefined() {
+		return false
+	}
+	isKept := func(before, after Column) bool { return before.Name == after.Name && before.Dropped == after.Dropped }
+	before := t.Before.Schema.Columns
+	return !slices.EqualFunc(before, t.After.Schema.Columns[:len(before)], isKept)
+}
+
+// IsRedefined reports whether an existing table gets other columns, keys or checks.
+func (t DraftTable) IsRedefined() bool {
+	return t.Before != nil && t.After != nil && !t.After.Schema.Equal(t.Before.Schema)
+}
+
+type draftRights struct {
+	before       *rights.State
+	change       rights.Change                          // without Streams
+	access       map[replication.StreamID]rights.Access // of existing streams
+	withinQuotas bool
+}
+
+// The provisional ids of new tables count down from endProvisional. No stream's id gets near them, and their OIDs are the
+// last that streams would get.
+const (
+	firstProvisional = OIDPeriod << 24
+	endProvisional   = firstProvisional + OIDPeriod
+)
+
+// IsProvisional reports whether an id is that of a table which only a Draft has.
+func IsProvisional(id replication.StreamID) bool {
+	return id >= firstProvisional && id < endProvisional
+}
+
+// Draft returns the changes that a view has beyond the catalog. It returns nil for any other snapshot.
+func (s *Snapshot) Draft() *Draft { return s.draft }
+
+// Edition identifies the content of a snapshot. A Version does not, since a view has that of the catalog below it.
+type Edition struct {
+	version replication.EntryID
+	draft   *Draft
+}
+
+// Edition is equal for snapshots with the same content.
+func (s *Snapshot) Edition() Edition { return Edition{s.version, s.draft} }
+
+// Tables lists the tables in the order of TablesChanged. The caller must not change the list.
+func (d *Draft) Tables() []DraftTable {
+	if d == nil {
+		return nil
+	}
+	return d.tables
+}
+
+// Table finds a table that the draft changes.
+func (d *Draft) Table(id replication.StreamID) (DraftTable, bool) {
+	if i := d.index(id); i >= 0 {
+		return d.tables[i], true
+	}
+	return DraftTable{}, false
+}
+
+func (d *Draft) index(id replication.StreamID) int {
+	return slices.IndexFunc(d.Tables(), func(t DraftTable) bool { return t.ID() == id })
+}
+
+// Bytes is about the memory of the draft and of all earlier ones, which savepoints may keep.
+func (d *Draft) Bytes() int64 {
+	const changeBytes, expansion = 2 << 10, 4
+	if d == nil {
+		return 0
+	}
+	return int64(changeBytes*d.changes + expansion*d.bytes)
+}
+
+// ChangesRights reports whether a statement has changed roles or privileges.
+func (d *Draft) ChangesRights() bool { return d != nil && d.rights != nil }
+
+// IsEmpty reports whether there is nothing to commit.
+func (d *Draft) IsEmpty() bool { return len(d.Tables()) == 0 && !d.ChangesRights() }
+
+// fork returns a fold that begins with s, and makes the views of a draft.
+func (s *Snapshot) fork(d *Draft) *Fold {
+	f := &Fold{now: s.copied(true)}
+	f.now.draft = d
+	return f
+}
+
+// Try returns the view with one more change, which a role has asked for. It returns s if the change fails, or has no effect.
+func (s *Snapshot) Try(ch Change, by rights.OID) (*Snapshot, Outcome) {
+	d := &Draft{lastNew: endProvisional}
+	if s.draft != nil {
+		*d = *s.draft
+	}
+	d.tables, d.changes, d.last = slices.Clone(d.tables), d.changes+1, ch
+	d.bytes += len(EncodeChange(s.cluster, 0, ch))
+	f, e := s.fork(d), &replication.Entry{ID: s.version}
+	if redefined, ok := ch.(*ColumnsRedefined); ok { // a later date would hide the changes that the rows have missed
+		if t, exists := s.byID.Get(redefined.ID); exists {
+			e.AppendedAt = t.Schema.ChangedAt()
+		}
+	}
+	out := f.change(e, ch)
+	if out.Err != nil {
+		return s, out
+	}
+	if changed, ok := ch.(*RightsChanged); ok {
+		d.noteRights(s, &f.now, changed)
+	} else if !d.noteTable(s, &f.now, DraftTable{by: by}, ch, out.Desc.ID) {
+		return s, out
+	}
+	return &f.now, out
+}
+
+// newProvisional returns the id for a table that a view creates.
+func (s *Snapshot) newProvisional() replication.StreamID {
+	d := s.draft
+	d.lastNew--
+	for s.bySlot.Len() < oidSlots && has(s.bySlot, oidSlot(d.lastNew)) {
+		d.lastNew--
+	}
+	return d.lastNew
+}
+
+// noteTable records what a change has made of a table, and reports whether that is another one than before.
+func (d *Draft) noteTable(before, after *Snapshot, t DraftTable, ch Change, id replication.StreamID) bool {
+	t.Before, _ = before.byID.Get(id)
+	t.After, _ = after.byID.Get(id)
+	if t.Before != nil && t.After != nil && t.Before.tableSum() == t.After.tableSum() && t.Before.Counted == t.After.Counted {
+		return false
+	}
+	switch ch := ch.(type) {
+	case *StreamCreated:
+		t.created = ch
+	case *StreamDropped:
+		t.cascade = ch.Cascade
+	}
+	i := d.index(id)
+	switch {
+	case i < 0:
+		d.tables = append(d.tables, t)
+	case d.tables[i].Before == nil && t.After == nil:
+		d.tables = slices.Delete(d.tables, i, i+1)
+	default:
+		t.Before, t.created = d.tables[i].Before, d.tables[i].created
+		d.tables[i] = t
+	}
+	return true
+}
+
+func (d *Draft) noteRights(before, after *Snapshot, ch *RightsChanged) {
+	r := draftRights{before: before.rights, access: make(map[replication.StreamID]rights.Access)}
+	if d.rights != nil {
+		r = *d.rights
+		r.access = maps.Clone(r.access)
+	}
+	r.change, r.withinQuotas = after.rights.Since(r.before), r.withinQuotas || ch.WithinQuotas
+	for _, changed := range ch.Streams {
+		for _, id := range changed.Streams {
+			if IsProvisional(id) {
+				d.tables[d.index(id)].After, _ = after.byID.Get(id)
+			} else {
+				r.access[id] = changed.Access
+			}
+		}
+	}
+	d.rights = &r
+}
+
+// On returns the view of the draft on a snapshot of the catalog, or the reason why it does not fit that.
+func (d *Draft) On(base *Snapshot) (*Snapshot, error) {
+	if d == nil {
+		return base, nil
+	}
+	if err := d.checkOwners(base); err != nil {
+		return nil, err
+	}
+	f := base.fork(d)
+	if out := f.applyTables(&replication.Entry{ID: base.version}, d.netEffect()); out.Err != nil {
+		return nil, out.Err
+	}
+	return &f.now, nil
+}
+
+// checkOwners returns an error if a role has lost the right to what its statement has done. A draft that changes rights
+// needs no such check, since it fits no other rights than those that it has found.
+func (d *Draft) checkOwners(base *Snapshot) error {
+	if d.rights != nil {
+		return nil
+	}
+	for _, t := range d.tables {
+		a, exists := base.rights.Actor(t.by)
+		now, _ := base.StreamByID(t.ID())
+		switch {
+		case !exists, t.Before == nil && !a.MaySchema(rights.Create):
+			return &ConflictError{}
+		case now.ID != 0 && !(a.Owns(&now.Access) && a.MaySchema(rights.Usage)):
+			return &ConflictError{}
+		}
+	}
+	return nil
+}
+
+// netEffect has the provisional ids and dates of the view.
+func (d *Draft) netEffect() *TablesChanged {
+	all := &TablesChanged{Tables: make([]TableChange, len(d.tables))}
+	for i, t := range d.tables {
+		c := TableChange{ID: t.ID(), Name: t.latest().Name, Dropped: t.After == nil, Cascade: t.cascade}
+		if t.After != nil {
+			c.Indexes = t.After.Indexes
+		}
+		if t.Before != nil {
+			c.From = t.Before.tableSum()
+		} else {
+			c.Created, c.Counted = new(*t.created), Counted{Last: t.After.Counted.Last, Announced: t.After.Counted.Announced}
+			c.Created.Name, c.Created.Schema, c.Created.Owner = t.After.Name, t.After.Schema, t.After.Access.Owner
+		}
+		if t.Before == nil && d.rights != nil {
+			c.Access = &t.After.Access
+		}
+		if t.IsRedefined() {
+			c.Schema = t.After.Schema
+		}
+		all.Tables[i] = c
+	}
+	if r := d.rights; r != nil {
+		all.Rights = &RightsChanged{From: r.before.Version, Change: r.change, WithinQuotas: r.withinQuotas}
+		all.Rights.Streams = rights.GroupByAccess(r.access)
+	}
+	return all
+}
+
+// WithSchema returns a draft in which a table ends with another schema. It has no view until On is called.
+func (d *Draft) WithSchema(id replication.StreamID, schema *Schema) *Draft {
+	next := *d
+	next.tables = slices.Clone(d.tables)
+	t := &next.tables[d.index(id)]
+	t.After = new(*t.After)
+	t.After.Schema = schema
+	return &next
+}
+
+// Needs returns the cluster version from which one entry can express the draft.
+func (d *Draft) Needs() ClusterVersion {
+	if len(d.Tables()) == 0 || d.changes == 1 {
+		return Version12
+	}
+	return Version13
+}
+
+// Entry returns the change that commits a draft which is not empty, in a cluster whose version is at least Needs.
+func (d *Draft) Entry(v ClusterVersion) Change {
+	all := d.netEffect()
+	for i, t := range d.tables {
+		if c := &all.Tables[i]; c.Created != nil {
+			c.Created.Schema = c.Created.Schema.undated(new(Schema))
+		} else if c.Schema != nil {
+			c.Schema = c.Schema.undated(t.Before.Schema)
+		}
+	}
+	switch {
+	case v >= Version13:
+		return all
+	case len(all.Tables) == 0:
+		return all.Rights
+	case all.Tables[0].Schema != nil:
+		before := d.tables[0].Before
+		return &ColumnsRedefined{ID: before.ID, Named: before.Name, From: before.Schema.checksum(), To: all.Tables[0].Schema}
+	}
+	return d.last
+}
+
+// undated returns a copy of s without the dates that it has got since old. It is the inverse of dated.
+func (s *Schema) undated(old *Schema) *Schema {
+	s = s.clone()
+	for i := range s.Columns {
+		c, known := &s.Columns[i], 0
+		if i < len(old.Columns) {
+			known = len(old.Columns[i].Former)
+		}
+		c.Former = slices.Clone(c.Former)
+		for n := known; n < len(c.Former); n++ {
+			c.Former[n].Until = time.Time{}
+		}
+	}
+	for i := range s.Checks {
+		if c := &s.Checks[i]; i >= len(old.Checks) {
+			c.Since, c.Until = 0, 0
+		} else {
+			c.Until = old.Checks[i].Until
+		}
+	}
+	for i := range s.Keys {
+		if k := &s.Keys[i]; i >= len(old.Keys) {
+			k.Since, k.Until = 0, 0
+		} else {
+			k.Until = old.Keys[i].Until
+		}
+	}
+	return s
+}

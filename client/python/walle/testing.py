@@ -16,8 +16,7 @@ from ._lease import elapsed
 __all__ = ["Node"]
 
 FLAGS = ["--sql=127.0.0.1:0", "--peer=127.0.0.1:0", "--min-free=16MiB", "--query-memory=256MiB"]
-# An older program would refuse these as flags, but ignores their variables.
-NEWER_FLAGS = {"WALLE_CLOCK_HOLD": "0", "WALLE_FOR_TESTS": "true"}
+FLAGS += ["--clock-hold=0", "--for-tests"]
 
 # The guard's input ends when this process does, so a test run that is killed leaves no node behind.
 GUARD = 'read _; kill -9 "$0"; sleep 1; rm -rf "$1"'
@@ -40,7 +39,7 @@ class Node:
         with (self._directory / "log").open("wb") as log:
             self._process = subprocess.Popen(
                 [program, "start", f"--data={self._directory / 'data'}", *FLAGS],
-                env={name: value for name, value in os.environ.items() if not name.startswith("WALLE_")} | NEWER_FLAGS,
+                env={name: value for name, value in os.environ.items() if not name.startswith("WALLE_")},
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,

@@ -15,7 +15,7 @@ const START_WITHIN = 60_000;
 // The shell waits for the end of its input. So the node and its data go even if the tests are killed, or run in Jest,
 // which calls no exit handlers. The shell closes its own copy of the log, which therefore ends if the node does.
 const SUPERVISE = `"$1" start --data "$2/data" --sql 127.0.0.1:0 --peer 127.0.0.1:0 --min-free 16MiB \
-  --query-memory 256MiB & exec 2>/dev/null; read -r _; kill -9 $!; wait; rm -rf "$2"`;
+  --query-memory 256MiB --clock-hold 0 --for-tests & exec 2>/dev/null; read -r _; kill -9 $!; wait; rm -rf "$2"`;
 
 /** An empty cluster of one node on loopback. */
 export interface TestNode {
@@ -30,8 +30,6 @@ export async function startNode({ program = process.env.WALLE_PROGRAM || "walle"
   const directory = await mkdtemp(join(tmpdir(), "walle-test-"));
   // Variables such as WALLE_JOIN are flags to the node, and could lead it to a real cluster.
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("WALLE_")));
-  env.WALLE_CLOCK_HOLD = "0"; // an older program would refuse the flag, but ignores its variable
-  env.WALLE_FOR_TESTS = "true"; // likewise
   const args = ["-c", SUPERVISE, "sh", program, directory];
   const shell = spawn("/bin/sh", args, { env, detached: true, stdio: ["pipe", "ignore", "pipe"] });
   await once(shell, "spawn");

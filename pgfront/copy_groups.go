@@ -1,6 +1,7 @@
 package pgfront
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -29,9 +30,13 @@ type copyOutcome struct {
 	failed  error // of the group that is first in the input, among those that failed
 }
 
-// appendAll goes on after the statement's cancellation, and without its client, since to stop would leave a part.
+// appendAll appends nothing unless all rows have room. Then it goes on after the statement's cancellation, and
+// without its client, since to stop would leave a part.
 func (c *copyGroups) appendAll(ctx context.Context, spool *copySpool) copyOutcome {
 	s := c.plan.session
+	if err := cmp.Or(checkRoom(ctx, s, c.next.desc(), spool), ctx.Err()); err != nil {
+		return copyOutcome{failed: err}
+	}
 	ctx, cancel := s.unlimited.uninterrupted(ctx)
 	defer cancel()
 	defer func() { s.shared.outlivesClient = false }()

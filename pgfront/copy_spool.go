@@ -3,6 +3,7 @@ package pgfront
 import (
 	"encoding/binary"
 	"errors"
+	"sync"
 
 	"github.com/jackc/pgerrcode"
 
@@ -23,14 +24,19 @@ type copySpool struct {
 	chunks []copyChunk
 	buffer []byte
 
+	// The last chunk is written while the session parses the next one. Until await, that goroutine owns file,
+	// buffer, failed and the extent of its chunk.
+	writing sync.WaitGroup
+	failed  error // of a write
+
 	rows, bytes  int // of all chunks
 	largestChunk int
 }
 
 // copyChunk is some entries, each behind its length. A single one has no length, so a large one need not be copied.
 type copyChunk struct {
-	tempfile.Extent
-	rows int
+	extent *tempfile.Extent
+	rows   int
 }
 
 // newCopySpool makes no file yet. The caller must close the spool.
@@ -38,8 +44,11 @@ func newCopySpool(s *session) *copySpool {
 	return &copySpool{file: tempfile.NewSpool(s.temp, s.settings.TempFileLimit())}
 }
 
-// write adds a chunk.
+// write adds a chunk, and keeps none of its memory. It may leave an error to the next write or read.
 func (sp *copySpool) write(payloads [][]byte) error {
+	if err := sp.await(); err != nil {
+		return err
+	}
 	data := payloads[0]
 	if len(payloads) > 1 {
 		data = sp.buffer[:0]
@@ -51,15 +60,31 @@ func (sp *copySpool) write(payloads [][]byte) error {
 	for _, p := range payloads {
 		sp.bytes += len(p)
 	}
-	e, err := sp.file.Write(data)
-	sp.chunks = append(sp.chunks, copyChunk{e, len(payloads)})
-	sp.rows, sp.largestChunk = sp.rows+len(payloads), max(sp.largestChunk, len(data))
-	return explainSpool(err)
+	chunk := copyChunk{new(tempfile.Extent), len(payloads)}
+	sp.chunks = append(sp.chunks, chunk)
+	sp.rows, sp.largestChunk = sp.rows+chunk.rows, max(sp.largestChunk, len(data))
+	sp.writing.Go(func() {
+		e, err := sp.file.Write(data)
+		*chunk.extent, sp.failed = e, explainSpool(err)
+	})
+	if chunk.rows == 1 { // data is the caller's
+		return sp.await()
+	}
+	return nil
+}
+
+// await returns once all chunks are in the file.
+func (sp *copySpool) await() error {
+	sp.writing.Wait()
+	return sp.failed
 }
 
 // read returns the entries of a chunk, which the caller owns.
 func (sp *copySpool) read(c copyChunk) ([][]byte, error) {
-	data, err := sp.file.Read(c.Extent, nil)
+	if err := sp.await(); err != nil {
+		return nil, err
+	}
+	data, err := sp.file.Read(*c.extent, nil)
 	if err != nil || c.rows == 1 {
 		return [][]byte{data}, err
 	}
@@ -86,7 +111,10 @@ func (sp *copySpool) row(n int) ([]byte, error) {
 
 func (sp *copySpool) fitsGroup() bool { return sp.rows <= maxGroupRows && sp.bytes <= maxGroupBytes }
 
-func (sp *copySpool) close() { _ = sp.file.Close() } // nothing depends on its content any more
+func (sp *copySpool) close() {
+	sp.writing.Wait()
+	_ = sp.file.Close() // nothing depends on its content any more
+}
 
 // explainSpool replaces the hint for a lack of room, which is meant for queries.
 func explainSpool(err error) error {

@@ -17,7 +17,7 @@ func openIndexes(s *Server) *index.Registry {
 	r := index.NewRegistry(index.Config{Catalog: c.Catalog, Keys: c.Keys, Peers: c.Peers, Memory: s.memory, Node: c.Node,
 		Turns: s.turns, Usage: s.cluster.Usage.Local, Release: c.Version, Describe: streamDesc, SetHeader: reading.SetHeader})
 	if c.Keys != nil {
-		c.Keys.Define(r.Definitions)
+		c.Keys.Define(r.DueDefinitions)
 	}
 	return r
 }

@@ -19,7 +19,7 @@ import (
 // That is why Settle need not wait for it: its fence will stop it.
 //
 // The sequencer tells the sender about a request that it sets aside, so the sender expects that answer out of order. A
-// node of an older release does not say which session a request belongs to. Its whole pipe then counts as one session,
+// node of release 0.10 whose catalog is far behind does not say which session a request belongs to. Its whole pipe then counts as one session,
 // so its answers stay in order.
 
 // aside has the requests that wait for the archive, for another transaction block (marks.go), or behind such a

@@ -48,3 +48,49 @@ func TestFoldFurtherKeys(t *testing.T) {
 		t.Errorf("before that change, the keys were %+v", then.Keys)
 	}
 }
+
+// A key that is being built must survive a save, and never go back to that state. A restore to its time must not take it
+// for valid if its validation has failed.
+func TestFoldBuildingKey(t *testing.T) {
+	l := newLog(t)
+	l.fold.raiseTo(VersionNewest)
+	create := created("s")
+	create.Shared, create.Schema = true, &Schema{Table: true, Columns: []Column{{Name: "a"}}}
+	d := l.add(create).Desc
+	change := func(edit func(*Schema)) error {
+		ch, _ := Redefined(d, func(to *Schema) error {
+			edit(to)
+			return nil
+		})
+		out := l.add(ch)
+		d = out.Desc
+		return out.Err
+	}
+	if err := change(func(to *Schema) {
+		to.Keys = []UniqueKey{{Name: "late", Columns: []int{1}, NotValid: true, Building: true}}
+	}); err != nil {
+		t.Fatal(err)
+	}
+	saved, err := decodeFold(l.fold.Encode())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if read, _ := saved.now.Stream("s"); !reflect.DeepEqual(read.Schema.Keys, d.Schema.Keys) || len(read.Schema.EnforcedKeys()) > 0 {
+		t.Errorf("the saved keys are %+v, want %+v", read.Schema.Keys, d.Schema.Keys)
+	}
+	if err := change(func(to *Schema) { to.Keys[0].Building = false }); err != nil {
+		t.Fatal(err)
+	}
+	if change(func(to *Schema) { to.Keys[0].Building = true }) == nil {
+		t.Error("an enforced key is Building again")
+	}
+	if err := change(func(to *Schema) { to.Keys[0].Dropped = true }); err != nil {
+		t.Fatal(err)
+	}
+	then := d.Schema.clone()
+	then.Keys[0].Until = then.Keys[0].Since + 1
+	then.RewindKeys(time.UnixMicro(then.Keys[0].Since))
+	if len(then.FurtherKeys()) != 1 || len(then.ValidKeys()) > 0 {
+		t.Errorf("before it was taken back, the key was %+v", then.Keys)
+	}
+}

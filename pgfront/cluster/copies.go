@@ -85,7 +85,7 @@ func (v *View) SizesOf(ctx context.Context, streams []state.Desc, list []Copies)
 		}
 	}
 	sizes := make([]uint64, len(streams))
-	_ = InParallel(ctx, len(questions), func(i int) { // a node of an older release does not answer
+	_ = InParallel(ctx, len(questions), func(i int) {
 		q := questions[i]
 		answer, _ := v.Engine.Status.Sizes(ctx, q.node, q.ids)
 		for k, size := range answer {

@@ -2,6 +2,7 @@ package index
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -19,6 +20,18 @@ const (
 	// keyPatience is how long a member may make no progress. It allows for the merge of large segments.
 	keyPatience = time.Minute
 )
+
+// DueDefinitions is Definitions without the indexes by which queries use a key that is Building. The key's own index takes
+// a processor without a turn, so these would take the one that is left for appends.
+func (r *Registry) DueDefinitions(d state.Desc) []keys.Definition {
+	p, isDue := r.plannedFor(&d), make(map[segment.Fingerprint]bool)
+	for i, x := range p.indexes {
+		if key := p.sources[i].Key; key == 0 || !d.Schema.FurtherKey(key).Building {
+			isDue[segment.Fingerprint(x.Fingerprint)] = true
+		}
+	}
+	return slices.DeleteFunc(r.Definitions(d), func(x keys.Definition) bool { return !isDue[x.Fingerprint] })
+}
 
 // keyQuestion is a request of rpc.KeyProgress.
 type keyQuestion struct {

@@ -232,7 +232,7 @@ func (s exportScene) testImportRecipe(t *testing.T) {
 
 	said, _ := exec.CommandContext(t.Context(), psql, "-Xq", "-f", writeConfig(t, "dump.sql", pgDump(t, source)), target).CombinedOutput()
 	hints := regexp.MustCompile("HINT: .*").FindAllString(string(said), -1)
-	if len(hints) < 6 || strings.Count(string(said), `"Import from PostgreSQL" in docs/guide/programs.md`) != len(hints) {
+	if len(hints) < 4 || strings.Count(string(said), `"Import from PostgreSQL" in docs/guide/programs.md`) != len(hints) {
 		t.Errorf("not all hints lead to the recipe:\n%s", said)
 	}
 

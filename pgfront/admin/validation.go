@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/query/pgerror"
 )
@@ -164,7 +165,8 @@ func (v *validation) change(ctx context.Context, edit func(state.Desc, *state.Sc
 		return errChangedMeanwhile(v.desc.Name)
 	}
 	isSame := func(now state.Desc) error {
-		if found = now; now.ID != v.desc.ID || !now.Schema.Extends(v.desc.Schema) {
+		found = now
+		if now.ID != v.desc.ID || !now.Schema.Extends(v.desc.Schema) {
 			return errChangedMeanwhile(v.desc.Name)
 		}
 		return nil
@@ -263,9 +265,12 @@ func (r rules) areAll(s standing, schema *state.Schema) bool {
 func (v *validation) errHalfDone(cause error, stands, hint string) error {
 	told := v.session.Explain(cause)
 	why := strings.TrimSpace(fmt.Sprintf("The cause was error %s, %s. %s", told.Code, told.Message, told.Detail))
-	return pgerror.Newf(pgerrcode.TransactionResolutionUnknown, "relation \"%s\" was altered only in part", v.desc.Name).
+	return pgerror.Newf(codeOf(v.session, engine.KindUnknown), "relation \"%s\" was altered only in part", v.desc.Name).
 		WithDetail("%s %s", stands, why).WithHint("%s", hint)
 }
+
+// codeOf returns the SQLSTATE of an outcome, which only the session's table of kinds may give.
+func codeOf(s Session, kind engine.Kind) string { return s.Explain(&engine.Error{Kind: kind}).Code }
 
 func errChangedMeanwhile(table string) error {
 	return pgerror.Newf(pgerrcode.SerializationFailure, "relation \"%s\" has changed during the statement", table).WithHint("Run it again.")

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/keycheck"
 	"github.com/walle-log/walle/pgfront/rowrule"
@@ -120,7 +121,8 @@ func (t *rowTest) findDuplicate(ctx context.Context, d state.Desc) error {
 		}
 		return errEnough
 	})
-	told := pgerror.Newf(pgerrcode.UniqueViolation, "could not create unique index \"%s\"", k.Name).WithDetail("%s is duplicated.", what).
+	told := pgerror.Newf(codeOf(t.session, engine.KindEntryExists), "could not create unique index \"%s\"", k.Name).
+		WithDetail("%s is duplicated.", what).
 		WithHint("Rows cannot be deleted. Add a column to the key, or copy the distinct rows into another table that has it.")
 	told.Schema, told.Table, told.Constraint = "public", d.Name, k.Name
 	return told

@@ -50,7 +50,7 @@ var harmlessFields = map[string]string{
 	"the parser gets one statement at a time": `
 		ParseResult.Version RawStmt.StmtLen RawStmt.StmtLocation`,
 	"there is no inheritance, and nothing for CASCADE to drop": `
-		AlterTableCmd.Behavior Constraint.IsNoInherit DropStmt.Behavior GrantRoleStmt.Behavior RangeVar.Inh`,
+		Constraint.IsNoInherit GrantRoleStmt.Behavior RangeVar.Inh`,
 	"these statements never hold up others, or wait for a lock": `
 		DropStmt.Concurrent IndexStmt.Concurrent LockStmt.Nowait`,
 	"they tune an index, and change no result": `

@@ -89,6 +89,9 @@ func TestStoredCluster(t *testing.T) {
 			startTogether(c.nodes...)
 			n3.wantEntries(entries)
 			n1.runCommand("verify")
+			if release == "0.8" {
+				n1.wantVeteran()
+			}
 			for _, script := range clusterScripts(release) {
 				n2.runScript(script + ".check")
 			}
@@ -103,6 +106,19 @@ func TestStoredCluster(t *testing.T) {
 				n3.compareRows("SELECT n FROM trimmed", []string{"15", "16", "17", "18", "19", "20"})
 			}
 		})
+	}
+}
+
+// wantVeteran checks that a role whose settings no longer exist logs in, also after a backup and a restore.
+func (n storedNode) wantVeteran() {
+	restored := newStoredNode(n.t)
+	restored.start()
+	backup := filepath.Join(restored.dir, "backup")
+	n.runCommand("backup", backup)
+	restored.runCommand("restore", backup)
+	for _, n := range []storedNode{n, restored} {
+		conn := connect(n.t, strings.Replace(n.dsn(), "walle@", "veteran@", 1))
+		waitFor(n.t, conn, "{enforce_isolation=off,tail_accepts_null=on}", "SELECT rolconfig::text FROM pg_roles WHERE rolname = current_user")
 	}
 }
 

@@ -229,7 +229,7 @@ func (s *scope) mayRepeat(lateral bool) bool {
 func queryNames(alias string, columns []outColumn) namespace {
 	entry := &rangeEntry{alias: alias}
 	for i, c := range columns {
-		entry.columns = append(entry.columns, nameColumn{name: c.name, synonym: c.synonym, exposure: c.exposure,
+		entry.columns = append(entry.columns, nameColumn{name: c.name, exposure: c.exposure,
 			e: &column{index: i, t: c.t, typmod: c.typmod, name: qualified(alias, c.name), shape: c.shape}})
 	}
 	return namespace{columns: slices.Clone(entry.columns), entries: []*rangeEntry{entry}}
@@ -358,9 +358,7 @@ func (a *analyzer) joinConditions(j *pg_query.JoinExpr, left, right *source, kin
 			return nil, err
 		}
 		conds, merged = append(conds, cond), append(merged, nameColumn{name: name, e: e})
-		isMerged := func(c nameColumn) bool {
-			return c.name == name || (c.synonym == name && containsExpr([]expr{l, r}, c.e))
-		}
+		isMerged := func(c nameColumn) bool { return c.name == name }
 		on.names.columns = slices.DeleteFunc(on.names.columns, isMerged)
 	}
 	on.names.columns = slices.Concat(merged, on.names.columns)
@@ -386,7 +384,7 @@ func (a *analyzer) commonNames(left, right namespace) []string {
 }
 
 func usingColumn(names namespace, name, side string) (expr, error) {
-	found, err := findColumn(withSynonyms(names.columns, name), name, 0)
+	found, err := findColumn(names.columns, name, 0)
 	if err != nil {
 		return nil, pgerror.Newf(pgerrcode.AmbiguousColumn, "common column name \"%s\" appears more than once in %s table", name, side)
 	}

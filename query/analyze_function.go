@@ -96,8 +96,6 @@ func functionSource(node *functionNode, r *pg_query.RangeFunction, siblings *sco
 		alias = syntax.ColumnName(r.Functions[0].GetList().GetItems()[0])
 	case single && node.calls[0].unnamed:
 		columns[0].name = alias // the alias of a scalar function names its column too
-	case single:
-		columns[0].synonym = alias
 	}
 	if r.Ordinality {
 		columns = append(columns, outColumn{name: "ordinality", t: datum.Int8OID, typmod: -1})

@@ -70,9 +70,9 @@ func (a *analyzer) queryWith(stmt *pg_query.SelectStmt, outer *scope, visible ma
 
 // target is an item of a select list.
 type target struct {
-	name, synonym string
-	e             expr
-	node          *pg_query.Node // nil if it came from a star
+	name string
+	e    expr
+	node *pg_query.Node // nil if it came from a star
 	// firstUse to lastUse are its own among the level's outerUses.
 	firstUse, lastUse int
 	// isKey says that GROUP BY means this very item, and not only one that is written alike.
@@ -200,7 +200,7 @@ func (a *analyzer) star(ref *pg_query.ColumnRef, s *scope) ([]target, error) {
 		if err != nil {
 			return nil, err
 		}
-		targets = append(targets, target{name: c.name, synonym: c.synonym, e: e, exposure: c.exposure})
+		targets = append(targets, target{name: c.name, e: e, exposure: c.exposure})
 	}
 	return targets, nil
 }

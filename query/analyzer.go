@@ -234,11 +234,10 @@ type query struct {
 
 // outColumn is a column of a query's result.
 type outColumn struct {
-	name    string
-	t       OID
-	typmod  int32
-	origin  relation.Origin
-	synonym string // see nameColumn
+	name   string
+	t      OID
+	typmod int32
+	origin relation.Origin
 	// literal is set for a literal of unknown type, which UNION may still give one.
 	literal *constant
 	shape   []outColumn // of a record, nil if unknown

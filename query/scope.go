@@ -88,20 +88,7 @@ type nameColumn struct {
 	e      expr
 	used   *bool
 	hidden bool // it is not part of * and of the whole row
-	// synonym is the alias of a function that names its one result, as in jsonb_array_elements(doc) AS item. Programs
-	// call that column item.item, which PostgreSQL does not know. So it counts only where PostgreSQL finds no such name.
-	// The column also yields its own name to any other, where PostgreSQL would find that ambiguous.
-	synonym string
 	exposure
-}
-
-// withSynonyms returns the columns among which a name is looked up.
-func withSynonyms(list []nameColumn, name string) []nameColumn {
-	i := slices.IndexFunc(list, func(c nameColumn) bool { return c.synonym == name })
-	if i < 0 || slices.ContainsFunc(list, func(c nameColumn) bool { return c.name == name }) {
-		return list
-	}
-	return []nameColumn{{name: name, e: list[i].e}}
 }
 
 // shown returns the columns that are not hidden.
@@ -115,7 +102,7 @@ func shown(list []nameColumn) (out []*nameColumn) {
 }
 
 func (c *nameColumn) rename(table, name string) {
-	c.name, c.synonym, c.exposure = name, "", exposure{}
+	c.name, c.exposure = name, exposure{}
 	if e, ok := c.e.(*column); ok {
 		renamed := *e
 		renamed.name = qualified(table, name)
@@ -194,9 +181,8 @@ func (n *namespace) entry(schema, alias string, at int32) (*rangeEntry, error) {
 
 func findColumn(list []nameColumn, name string, at int32) (expr, error) {
 	var found expr
-	owns := func(c nameColumn) bool { return c.name == name && c.synonym == "" }
 	for _, c := range list {
-		if owns(c) || (c.name == name && !slices.ContainsFunc(list, owns)) {
+		if c.name == name {
 			if found != nil {
 				return nil, pgerror.Newf(pgerrcode.AmbiguousColumn, "column reference \"%s\" is ambiguous", name).At(at)
 			}
@@ -273,7 +259,7 @@ func (s *scope) column(parts []string, at int32, outermost *pg_query.SelectStmt)
 	if err != nil {
 		return nil, err
 	}
-	e, err := findColumn(withSynonyms(preferDeclared(entry.columns, name), name), name, at)
+	e, err := findColumn(preferDeclared(entry.columns, name), name, at)
 	if err != nil {
 		return nil, err
 	}
@@ -408,14 +394,7 @@ func (s *scope) unqualified(name string, at int32, outermost *pg_query.SelectStm
 	if entry != nil {
 		return s.variable(entry.wholeRow(outermost, at), level, at)
 	}
-	level, _ = s.search(func(n *namespace) (_ bool, err error) {
-		e, err = findColumn(withSynonyms(n.columns, name), name, at)
-		return e != nil, err
-	})
-	if e == nil {
-		return nil, s.noColumn(name, at)
-	}
-	return s.variable(e, level, at)
+	return nil, s.noColumn(name, at)
 }
 
 // noColumn is the error for an unknown column, with the hint of a near name.

@@ -25,7 +25,7 @@ func (c nameColumn) isUndeclared() bool { return c.hidden || c.exposed }
 
 // has reports whether a name stands for something here that PostgreSQL would find too.
 func (n *namespace) has(name string) bool {
-	return slices.ContainsFunc(n.columns, func(c nameColumn) bool { return (c.name == name || c.synonym == name) && !c.isUndeclared() }) ||
+	return slices.ContainsFunc(n.columns, func(c nameColumn) bool { return c.name == name && !c.isUndeclared() }) ||
 		slices.ContainsFunc(n.entries, func(e *rangeEntry) bool { return e.alias == name })
 }
 

@@ -281,7 +281,7 @@ func (b *selectBuilder) finish() (*query, error) {
 			return nil, err
 		}
 		c := columnOf(t.name, e, b.s)
-		c.synonym, c.exposure = t.synonym, t.exposure
+		c.exposure = t.exposure
 		if lit, ok := t.e.(*constant); ok && lit.t == datum.UnknownOID {
 			c.literal = lit
 		}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/consumer/dispatch"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/datum"
 	"github.com/walle-log/walle/query/pgerror"
@@ -34,7 +33,7 @@ func (s *session) dumpCatalog(ctx context.Context) ([][]query.Value, error) {
 	if err := s.mustReadAll(snapshot, backupCatalogDesc); err != nil {
 		return nil, err
 	}
-	dump, err := json.Marshal(dispatch.DumpCatalog(snapshot, began))
+	dump, err := json.Marshal(snapshot.Dump(began))
 	if err != nil {
 		return nil, err
 	}

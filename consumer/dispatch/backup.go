@@ -20,25 +20,6 @@ const (
 	savedMax    = 16 << 20 // bytes of the snapshot
 )
 
-// CatalogDump is the dump that walle backup gets from a node.
-type CatalogDump struct {
-	state.Dump
-	// SelectiveConsumers makes the command of release 0.4 refuse the cluster, as any unknown field does. It would save
-	// consumers without their due and WHERE, and after a restore these would deliver all entries at once.
-	SelectiveConsumers bool `json:",omitempty"`
-}
-
-// DumpCatalog is state.Snapshot.Dump for that command.
-func DumpCatalog(s *state.Snapshot, began time.Time) CatalogDump {
-	dump := CatalogDump{Dump: *s.Dump(began)}
-	for d := range s.Consumers() {
-		if d.HasWorkers() && d.Consumer.Workers.IsSelective() {
-			dump.SelectiveConsumers = true
-		}
-	}
-	return dump
-}
-
 // Saved is a queue from a backup.
 type Saved struct {
 	Snapshot []byte

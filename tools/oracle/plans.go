@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -156,7 +155,6 @@ func (p *panel) compare(ctx context.Context, sql string) (d difference, err erro
 		return difference{kind: undecided}, err
 	}
 	var usual answer
-	allFail := true
 	for i, v := range variants {
 		if d.ours, err = p.ours[i].askBound(ctx, sql); err != nil {
 			return d, err
@@ -164,7 +162,6 @@ func (p *panel) compare(ctx context.Context, sql string) (d difference, err erro
 		if i == 0 {
 			usual = d.ours
 		}
-		allFail = allFail && d.ours.code != ""
 		kind := d.classify(false)
 		if kind != same && !d.ours.dependsOnPlan() && (d.ours.code != "" || !d.theirs.dependsOnPlan()) {
 			d.kind = kind + v.name
@@ -172,9 +169,7 @@ func (p *panel) compare(ctx context.Context, sql string) (d difference, err erro
 		}
 	}
 	d.ours = usual
-	// Release 0.6 ran a WITH query that reads a correlated one only once, and so missed errors that every plan has.
-	asksRelease := p.released != nil && (!allFail || !chainedWith.MatchString(sql))
-	if asksRelease && (usual.code != "" || usual.warnings != nil || strings.Contains(sql, "trimmed_")) {
+	if p.released != nil && (usual.code != "" || usual.warnings != nil || strings.Contains(sql, "trimmed_")) {
 		if old, err := p.compareReleased(ctx, sql, d); err != nil || old.kind != same {
 			return old, err
 		}
@@ -184,8 +179,6 @@ func (p *panel) compare(ctx context.Context, sql string) (d difference, err erro
 	}
 	return d, nil
 }
-
-var chainedWith = regexp.MustCompile(`with p as|\) , w\d|with .*with |with .*(union|intersect|except)`)
 
 // dependsOnPlan reports whether an answer is an error that not every right plan has: division by zero, a timeout, or
 // trimmed entries. Such an error counts only beside the previous release.

@@ -210,7 +210,7 @@ func addColumns(ctx context.Context, s Session, name string, defs []sql.ColumnDe
 		err := alterColumns(ctx, s, req)
 		i := skippedColumn(defs, err)
 		if i < 0 {
-			return warnUnheard(s, explainColumns(name, err))
+			return judgeUnheard(explainColumns(name, err))
 		}
 		s.Notice("NOTICE", noticeColumnExists(name, defs[i].Name))
 		defs, req.Add = slices.Delete(defs, i, i+1), slices.Delete(req.Add, i, i+1)
@@ -249,7 +249,7 @@ func renameColumn(ctx context.Context, s Session, name string, action sql.Rename
 		refused.Column == action.From {
 		return pgerror.Newf(pgerrcode.FeatureNotSupported, "cannot rename system column \"%s\"", action.From)
 	}
-	return warnUnheard(s, explainColumns(name, err))
+	return judgeUnheard(explainColumns(name, err))
 }
 
 // explainColumns turns a *state.ColumnError into PostgreSQL's error. stream is "" if it does not exist yet.

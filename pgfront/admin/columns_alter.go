@@ -71,7 +71,7 @@ func attemptRedefinition(ctx context.Context, s Session, name string, actions []
 	if errors.Is(err, errUntested) {
 		return newValidation(s, found, e.schema, e.wanted), nil
 	}
-	if err := warnUnheard(s, explainColumns(name, err)); err != nil {
+	if err := judgeUnheard(explainColumns(name, err)); err != nil {
 		return nil, err
 	}
 	e.report()

@@ -95,7 +95,7 @@ func (d *Draft) Propose(ctx context.Context, s Session) (_ *Commit, err error) {
 	if d.forcesAll() {
 		judge = forced
 	}
-	c.Tables, c.Unconfirmed = done.Tables, cmp.Or(judge.judge(done.Lost), warnUnheard(s, done.Redefined))
+	c.Tables, c.Unconfirmed = done.Tables, cmp.Or(judge.judge(done.Lost), judgeUnheard(done.Redefined))
 	if d.takesRights {
 		c.Unconfirmed = cmp.Or(c.Unconfirmed, judgeUnheardRights(s, done.Unheard))
 	}

@@ -120,7 +120,7 @@ func (e *eviction) judge(outcome error) error {
 		noticeForced(e.session, unheard)
 		return nil
 	}
-	return warnUnheard(e.session, outcome)
+	return judgeUnheard(outcome)
 }
 
 // end lets other sessions claim again.

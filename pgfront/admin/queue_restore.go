@@ -44,7 +44,7 @@ func restoreQueue(ctx context.Context, s Session, stmt *sql.CreateConsumer, req 
 	}
 	_, err = s.Cluster().Catalog.Statements.AlterStream(ctx,
 		alteration{Name: d.Name, Consumer: true, Flow: state.Flow{Paused: state.Off}, Guard: s.MustOwn})
-	return warnUnheard(s, err)
+	return judgeUnheard(err)
 }
 
 // readSaved reads the options queue and queue_tail.

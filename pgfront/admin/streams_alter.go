@@ -93,7 +93,7 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 	if err == nil {
 		reportOptions(ctx, s, d, a, expired)
 	}
-	return warnUnheard(s, err)
+	return judgeUnheard(err)
 }
 
 // checkSetOptions returns an error if new options do not fit the others of a stream or a consumer.

@@ -17,8 +17,8 @@ import (
 // A change is in the catalog before it is in force. If nodes that have not heard of it can go on without it, the statement
 // has neither succeeded nor failed, and its outcome is reported as unknown.
 
-// warnUnheard turns the error about a change that a stream's writer or readers may not know into an unknown outcome.
-func warnUnheard(_ Session, err error) error {
+// judgeUnheard turns the error about a change that a stream's writer or readers may not know into an unknown outcome.
+func judgeUnheard(err error) error {
 	unheard, ok := errors.AsType[*catalog.UnheardError](err)
 	if !ok {
 		return err

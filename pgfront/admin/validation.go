@@ -174,7 +174,7 @@ func (v *validation) change(ctx context.Context, edit func(state.Desc, *state.Sc
 	lasting, cancel := v.session.Uninterrupted(ctx) // or a cancel would leave the outcome unknown
 	defer cancel()
 	d, err := catalog.Statements.RedefineColumns(lasting, found.Name, isSame, func(schema *state.Schema) error { return edit(found, schema) })
-	if err = warnUnheard(v.session, err); err == nil {
+	if err = judgeUnheard(err); err == nil {
 		v.desc = d
 	}
 	return err

@@ -1,6 +1,7 @@
 package pgfront
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -49,7 +50,7 @@ func (r *verifyRelation) Scan(ctx context.Context, spec relation.ScanSpec) (rela
 	if spec.Entries.To != math.MaxInt64 {
 		to = replication.EntryID(spec.Entries.To)
 	}
-	if err := r.stream.MayStill(); err != nil {
+	if err := cmp.Or(r.stream.MayStill(), r.stream.MustHaveLog("verify")); err != nil {
 		return nil, err
 	}
 	verifier, id, border := r.stream.session.server.cfg.Engine.Verifier, r.stream.Planned().ID, replication.EntryID(r.border)

@@ -79,6 +79,9 @@ func (r *Stream) Backup(first, format int64, local bool) relation.Relation {
 func (r *backupRelation) Desc() *relation.Desc { return BackupDesc }
 
 func (r *backupRelation) Scan(ctx context.Context, _ relation.ScanSpec) (relation.Rows, error) {
+	if err := r.stream.MustHaveLog("back up"); err != nil {
+		return nil, err
+	}
 	v, rd := r.stream.newView(), r.stream.reader
 	if v.desc.Schema != nil && r.format < backupFormatColumns {
 		return nil, errOldBackupFormat(v.desc.Name)

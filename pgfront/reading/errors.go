@@ -36,7 +36,11 @@ type Overtaken struct{ error }
 
 func (e Overtaken) Unwrap() error { return e.error }
 
-func errUncommitted(table string) error {
-	return pgerror.Newf(pgerrcode.ActiveSQLTransaction, "cannot follow table \"%s\" in the transaction that has created it", table).
+// MustHaveLog returns an error if the transaction has created the table. verb is what needs its log.
+func (r *Stream) MustHaveLog(verb string) error {
+	if !r.isNew() {
+		return nil
+	}
+	return pgerror.Newf(pgerrcode.ActiveSQLTransaction, "cannot %s table \"%s\" in the transaction that has created it", verb, r.desc.Name).
 		WithHint("COMMIT the transaction first.")
 }

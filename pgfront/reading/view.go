@@ -134,10 +134,10 @@ func (v *streamView) Scan(ctx context.Context, spec relation.ScanSpec) (relation
 	if spec.Entries.Empty() || spec.Entries.To < 1 {
 		return relation.RowsOf(), nil
 	}
-	if spec.Follow && v.isNew() {
-		return nil, errUncommitted(v.desc.Name)
-	}
 	if spec.Follow {
+		if err := v.MustHaveLog("follow"); err != nil {
+			return nil, err
+		}
 		return v.follow(ctx, spec)
 	}
 	if err := v.open(ctx, spec.Entries); err != nil {

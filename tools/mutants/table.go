@@ -16,7 +16,7 @@ func mutants() []mutant {
 		processorMutants(), tableColumnMutants(), claimingMutants(),
 		loanMutants(), boundMutants(),
 		probeMutants(), formatMutants(), lastBackupMutants(), ageMutants(),
-		counterMutants(),
+		counterMutants(), draftMutants(),
 		pagingMutants(), bulkMutants(), validationMutants(), tailMutants(),
 		sequencerMutants(), logicalMutants(), consumerMutants(), workerMutants(), jobMutants(), damageMutants(), historyMutants(),
 		healthMutants(), holderMutants(), regionalMutants(), eraseMutants(), nearnessMutants(), linkMutants(), postgresMutants(), outboxMutants(),

@@ -19,6 +19,15 @@ func TestTransactions_Slow(t *testing.T) {
 	}
 }
 
+// TestMigrations_Slow fails if a transaction with DDL leaves another catalog or other rows than in PostgreSQL.
+func TestMigrations_Slow(t *testing.T) {
+	longtest.Slow(t)
+	c, program := newTestCampaign(t, 40)
+	if err := c.migrations(t.Context(), program, t.Output()); err != nil {
+		t.Error(err)
+	}
+}
+
 // TestPlans_Slow fails if a nested query has another answer than in PostgreSQL, under any of the planner's settings.
 func TestPlans_Slow(t *testing.T) {
 	longtest.Slow(t)

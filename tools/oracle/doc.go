@@ -13,6 +13,8 @@
 //	                                            on a table; -only prints the statements that make a case's stream
 //	go run ./tools/oracle -walle ./walle -transactions -n 1000
 //	                                            interleaved transactions of two or three sessions on a shared stream
+//	go run ./tools/oracle -walle ./walle -migrations -n 300
+//	                                            transactions of DDL, rows and savepoints: answers, catalogs and rows
 //	go run ./tools/oracle -walle ./walle -plans [-released ./walle-0.6]
 //	                                            nested, correlated and volatile queries, each also without the planner's
 //	                                            steps and with a small work_mem; errors and warnings beside that release's
@@ -41,5 +43,5 @@
 // queries that there are. table.go makes columns and rows, and streams.go runs them. interleaving.go makes transactions,
 // transactions.go runs them, and judge.go says which answers are valid. nested.go makes queries from the grammar in
 // nested_forms.go, and plans.go runs them over the streams of fixture.go. distort.go makes statements invalid, and
-// survival.go runs those.
+// survival.go runs those. migrations.go makes and runs transactions with DDL.
 package main

@@ -35,6 +35,7 @@ func run(args []string) error {
 	dsn := flags.String("dsn", "", "ask this `server` instead of starting one")
 	program := flags.String("walle", "", "compare streams with columns in a node of this `program` with tables")
 	interleaved := flags.Bool("transactions", false, "with -walle: run -n interleavings of transactions on a shared stream")
+	migrations := flags.Bool("migrations", false, "with -walle: run -n series of transactions with DDL, rows and savepoints")
 	plans := flags.Bool("plans", false, "with -walle: run nested queries, also without the planner's steps and with a small work_mem")
 	indexes := flags.Bool("indexes", false, "with -walle: compare queries with and without random indexes")
 	laws := flags.Bool("laws", false, "with -walle: check that another index or order at most doubles the entries read")
@@ -46,8 +47,8 @@ func run(args []string) error {
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
-	if (*interleaved || *plans || *indexes || *laws || *distort || *trips) && *program == "" {
-		return errors.New("-transactions, -plans, -indexes, -laws, -distort and -roundtrip need -walle")
+	if (*interleaved || *migrations || *plans || *indexes || *laws || *distort || *trips) && *program == "" {
+		return errors.New("-transactions, -migrations, -plans, -indexes, -laws, -distort and -roundtrip need -walle")
 	}
 	if *released != "" && !*plans {
 		return errors.New("-released needs -plans")
@@ -80,6 +81,9 @@ func run(args []string) error {
 	}
 	if *interleaved {
 		return c.transactions(ctx, *program, os.Stdout)
+	}
+	if *migrations {
+		return c.migrations(ctx, *program, os.Stdout)
 	}
 	run := c.run
 	if files := flags.Args(); len(files) > 0 {

@@ -126,8 +126,11 @@ func (s *session) commitWork(ctx context.Context) (r engine.AppendResult, err er
 	appends, changes := !s.tx.group.empty(), !s.tx.draft.changes().IsEmpty()
 	if changes {
 		r, err = s.tx.draft.commit(ctx)
-	} else if s.tx.dropDraft(); appends {
-		r, err = s.appendNow(ctx)
+	} else {
+		s.tx.dropDraft()
+		if appends {
+			r, err = s.appendNow(ctx)
+		}
 	}
 	if err == nil && appends {
 		s.batch.noteAppend()

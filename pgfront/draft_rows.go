@@ -58,7 +58,8 @@ func (t *transaction) rowsOf(stream replication.StreamID) *group {
 // count charges the session for another row.
 func (n *newTables) count(a *memory.Account, payload []byte) error {
 	const step = 32 << 10
-	if n.bytes += int64(len(payload) + rowOverhead); n.bytes < n.kept.Bytes()+step {
+	n.bytes += int64(len(payload) + rowOverhead)
+	if n.bytes < n.kept.Bytes()+step {
 		return nil
 	}
 	return n.kept.Keep(a, n.bytes)

@@ -24,7 +24,7 @@ func (s *scanner) planFiltered(ctx context.Context) error {
 	batch, f := s.index.cfg.Batch, *s.req.Filter
 	s.most = min(max(4*s.most, batch/4, 1), searchBatches*batch)
 	if s.req.Cutoff != nil {
-		s.stride = min(max(2*s.stride, batch/4, 1), s.rest.len())
+		s.stride = min(s.nextStride(), s.rest.len())
 		f = AllOf(f, s.req.Cutoff())
 	}
 	_, hosted := s.index.cfg.Engine.Progress(s.req.Stream)
@@ -43,6 +43,16 @@ func (s *scanner) planFiltered(ctx context.Context) error {
 	return nil
 }
 
+// nextStride begins with no more than the reader needs if that reads backwards: the latest rows are mostly the last entries.
+func (s *scanner) nextStride() int {
+	if few := s.req.CutoffAfter; s.stride == 0 && s.order == descending && few > 0 {
+		return min(few, s.usualStride())
+	}
+	return max(2*s.stride, s.usualStride())
+}
+
+func (s *scanner) usualStride() int { return max(s.index.cfg.Batch/4, 1) }
+
 // sift takes the next part from the indexes on this node. It reports whether one of them is so far behind that a
 // member should be asked instead.
 func (s *scanner) sift(ctx context.Context, f *Filter) (lacks bool) {
@@ -51,6 +61,9 @@ func (s *scanner) sift(ctx context.Context, f *Filter) (lacks bool) {
 	s.runs, s.planned = found.intersect(runs{q.part}), s.order.end(q.part)
 	if s.order == descending {
 		slices.Reverse(s.runs)
+	}
+	if q.listed { // each listed entry moves the cutoff, and costs more than one that is scanned
+		s.stride = min(s.stride, max(s.usualStride(), 2*s.req.CutoffAfter))
 	}
 	for i, left := 0, s.stride; left > 0 && i < len(s.runs); i++ {
 		s.runs[i] = s.order.head(s.runs[i], left)

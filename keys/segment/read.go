@@ -3,6 +3,7 @@ package segment
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"sort"
 	"sync"
 	"syscall"
@@ -122,6 +123,19 @@ func (r *Reader) Count(h Hash, from, to replication.EntryID) (count int, first, 
 		return 0, 0, 0
 	}
 	return end - begin, base + replication.EntryID(r.record(begin)%MaxEntries), base + replication.EntryID(r.record(end-1)%MaxEntries)
+}
+
+// Between returns how many entries have a hash from low to high, and yields them in the order of their hashes.
+func (r *Reader) Between(low, high Hash) (count int, entries iter.Seq[replication.EntryID]) {
+	begin := r.search(func(record uint64) bool { return record >= uint64(low) })
+	end := r.search(func(record uint64) bool { return record > uint64(high)|(MaxEntries-1) })
+	return max(end-begin, 0), func(yield func(replication.EntryID) bool) {
+		for i := begin; i < end; i++ {
+			if !yield(r.segment.First() + replication.EntryID(r.record(i)%MaxEntries)) {
+				return
+			}
+		}
+	}
 }
 
 // ReadPiece returns a part of a segment's file, after it has checked its blocks. offset and size are multiples of 4 KiB.

@@ -46,6 +46,9 @@ type Rank [4]uint64
 // MaxRank is the highest rank. The lowest is the zero value.
 var MaxRank = Rank{math.MaxUint64, math.MaxUint64, math.MaxUint64, math.MaxUint64}
 
+// Hash returns the first bits of the rank. An index with such hashes has its records in the order of the values.
+func (r Rank) Hash() Hash { return Hash(r[0] >> offsetBits << offsetBits) }
+
 func (r *Rank) below(o *Rank) bool {
 	for i := range r {
 		if r[i] != o[i] {

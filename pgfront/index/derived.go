@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/query/datum"
 	"github.com/walle-log/walle/query/pgcatalog"
 	"github.com/walle-log/walle/query/relation"
 )
@@ -24,4 +25,10 @@ func withDerived(stored state.Indexes, rel *relation.Desc) state.Indexes {
 		}
 	}
 	return append(slices.Clip(stored), state.Index{Name: pgcatalog.IndexesOf(rel)[1].Name(), Method: state.BRIN, Value: value})
+}
+
+// isSorted reports whether an index keeps the first bits of each value in place of a hash: see keys.Filter. Random UUIDs
+// are scattered along the log, so summaries alone would not find a range of them.
+func isSorted(x *relation.Index) bool {
+	return x.IsDerived() && x.Method == string(state.BRIN) && x.Type == datum.UUIDOID
 }

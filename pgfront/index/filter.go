@@ -54,7 +54,7 @@ func (t Translator) Filter(l relation.Lookup) (f keys.Filter) {
 			f.Hashes = append(f.Hashes, h.hash(l.Index.Type, v))
 		}
 	case relation.LookupRange, relation.LookupNull:
-		f = keys.Filter{Kind: keys.Within, Index: segment.Fingerprint(l.Index.Fingerprint), Range: rangeOf(l)}
+		f = keys.Filter{Kind: keys.Within, Index: segment.Fingerprint(l.Index.Fingerprint), Range: rangeOf(l), Sorted: isSorted(l.Index)}
 	}
 	slices.Sort(f.Hashes)
 	f.Hashes = slices.Compact(f.Hashes)

@@ -111,7 +111,8 @@ func (r *Registry) describe(d state.Desc, x state.Index) relation.Index {
 		out.Type, out.Column, out.Invalid = datum.TextOID, -1, err
 		return out
 	}
-	out.IndexedValue, out.Fingerprint = e.IndexedValue, r.fingerprint(d.Schema, x.Method, e)
+	out.IndexedValue = e.IndexedValue
+	out.Fingerprint = r.fingerprint(d.Schema, &out, e)
 	out.Hashes, out.Ranks = x.Method != state.BRIN, x.Method != state.Hash && hasRanks(e.Type)
 	return out
 }
@@ -125,8 +126,11 @@ const (
 
 // fingerprint covers all that decides the content of an index, and no name. Any release may correct a function, and a
 // function may round differently on another processor. So an index with functions belongs to one program.
-func (r *Registry) fingerprint(schema *state.Schema, method state.IndexMethod, e *query.IndexedExpr) uint64 {
-	text := fmt.Appendf(nil, "%d %d %s %d %q %q", revision, summarized, method, e.Type, e.Signature, e.Conditions)
+func (r *Registry) fingerprint(schema *state.Schema, x *relation.Index, e *query.IndexedExpr) uint64 {
+	text := fmt.Appendf(nil, "%d %d %s %d %q %q", revision, summarized, x.Method, e.Type, e.Signature, e.Conditions)
+	if isSorted(x) {
+		text = append(text, " sorted"...)
+	}
 	if !e.IsPlain() {
 		text = fmt.Appendf(text, " %q %s %s", r.cfg.Release, runtime.Version(), runtime.GOARCH)
 	}
@@ -200,6 +204,9 @@ func (r *Registry) newEvaluator(schema *state.Schema, x *relation.Index, expr *q
 			}
 			if x.Ranks {
 				out.Rank = rankOf(x.Type, v)
+			}
+			if isSorted(x) {
+				out.Hash, out.HasHash = out.Rank.Hash(), true
 			}
 		}
 		return nil

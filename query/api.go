@@ -212,7 +212,8 @@ type Prepared struct {
 	tables []relation.Relation
 
 	readsNothing bool
-	hasTail      bool // see analyzer
+	hasTail      bool  // see analyzer
+	readsAnew    *bool // nil until ReadsAnew has walked the plan
 }
 
 // HasTable reports whether a relation is among the tables of the statement's snapshot.

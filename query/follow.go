@@ -19,10 +19,15 @@ func resumable(p planNode) bool {
 }
 
 // Follows tells whether the statement has no end, because it reads a tail.
-func (p *Prepared) Follows() bool { return p.hasTail && follows(p.root) }
+func (p *Prepared) Follows() bool { return p.hasTail && p.ReadsAnew() }
 
 // ReadsAnew tells whether the statement reads streams for entries that are newer than its snapshot.
-func (p *Prepared) ReadsAnew() bool { return follows(p.root) }
+func (p *Prepared) ReadsAnew() bool {
+	if p.readsAnew == nil {
+		p.readsAnew = new(follows(p.root))
+	}
+	return *p.readsAnew
+}
 
 func follows(p planNode) (found bool) {
 	walkPlan(p, func(p planNode) bool {

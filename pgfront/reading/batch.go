@@ -3,6 +3,7 @@ package reading
 import (
 	"context"
 	"slices"
+	"sync"
 
 	"github.com/walle-log/walle/pgfront/wire"
 	"github.com/walle-log/walle/query"
@@ -25,9 +26,38 @@ type entryDecoder struct {
 	// query uses. A decoder is nil if it would have no column.
 	tests          []relation.Prefilter
 	tested, others *rowcodec.Decoder
+	pooled         *decoderParts // has the memory of these three; nil for a stream of bytes
 
 	buffer relation.BatchBuffer
 	data   [][]byte // of each row's entry
+}
+
+// decoderParts is the memory that a closed scan leaves to a later one.
+type decoderParts struct {
+	tested, others rowcodec.Decoder
+	tests          [2]relation.Prefilter
+}
+
+var decoderPool = sync.Pool{New: func() any { return new(decoderParts) }}
+
+// recycle gives up the decoders. The values that they have decoded stay as they are.
+func (r *entryDecoder) recycle() {
+	if p := r.pooled; p != nil {
+		p.tested.Reset(nil, nil)
+		p.others.Reset(nil, nil)
+		clear(p.tests[:])
+		decoderPool.Put(p)
+	}
+	*r = entryDecoder{}
+}
+
+// decoderOf returns d as a decoder of some columns, or nil if there are none.
+func (r *Stream) decoderOf(d *rowcodec.Decoder, used []bool) *rowcodec.Decoder {
+	if !slices.Contains(used, true) {
+		return nil
+	}
+	d.Reset(r.desc.Schema, used)
+	return d
 }
 
 func (r *Stream) newEntryDecoder(columns []bool, prefilters []relation.Prefilter) entryDecoder {
@@ -37,6 +67,8 @@ func (r *Stream) newEntryDecoder(columns []bool, prefilters []relation.Prefilter
 		d.bytes, d.prefilters = columns == nil || columns[DataColumn], prefilters
 		return d
 	}
+	d.pooled = decoderPool.Get().(*decoderParts)
+	d.tests = d.pooled.tests[:0]
 	tested, others := make([]bool, d.width), make([]bool, d.width)
 	for _, p := range prefilters {
 		tested[p.Column] = true
@@ -49,7 +81,7 @@ func (r *Stream) newEntryDecoder(columns []bool, prefilters []relation.Prefilter
 	for i := range others {
 		others[i] = !tested[i] && (columns == nil || columns[i])
 	}
-	d.tested, d.others = r.decoderOf(tested[DataColumn:]), r.decoderOf(others[DataColumn:])
+	d.tested, d.others = r.decoderOf(&d.pooled.tested, tested[DataColumn:]), r.decoderOf(&d.pooled.others, others[DataColumn:])
 	return d
 }
 

@@ -2,10 +2,10 @@ package reading
 
 import (
 	"context"
-	"slices"
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/borrowed"
+	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/pgfront/access"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/datum"
@@ -55,13 +55,6 @@ func (r *Stream) newRows(scan engine.Scanner, spec relation.ScanSpec) *streamRow
 	rows.single = rows.readers != nil || spec.Follow || (spec.Limit > 0 && spec.Limit < fewestBatched)
 	rows.follows = spec.Follow
 	return rows
-}
-
-func (r *Stream) decoderOf(used []bool) *rowcodec.Decoder {
-	if !slices.Contains(used, true) {
-		return nil
-	}
-	return rowcodec.NewDecoder(r.desc.Schema, used)
 }
 
 func (r *streamRows) Next(ctx context.Context) bool {
@@ -223,9 +216,19 @@ func (r *streamRows) nextOf(rows *[][]query.Value) bool {
 func (r *streamRows) Row() []query.Value { return r.row }
 func (r *streamRows) Err() error         { return r.err }
 
+// Close drops the only pointers to the scan and the decoders before other reads get their memory.
 func (r *streamRows) Close() error {
-	r.ahead, r.buffer, r.data = nil, relation.BatchBuffer{}, nil
-	return r.scan.Close()
+	scan := r.scan
+	if scan == nil {
+		return nil
+	}
+	r.scan, r.ahead = nil, nil
+	r.recycle()
+	err := scan.Close()
+	if r.view != nil { // it has opened the scan, which is no tail
+		keys.Recycle(scan)
+	}
+	return err
 }
 
 // pageBytes returns the size of the data in a page of entries.

@@ -28,10 +28,18 @@ type usedColumn struct {
 
 // NewDecoder returns a decoder of the columns that are true in used, which is like Columns; nil means all.
 func NewDecoder(schema *state.Schema, used []bool) *Decoder {
+	d := new(Decoder)
+	d.Reset(schema, used)
+	return d
+}
+
+// Reset makes d a new decoder, which refers to no value that it has decoded before.
+func (d *Decoder) Reset(schema *state.Schema, used []bool) {
+	*d = Decoder{bytes: schema == nil, used: d.used[:0]}
 	if schema == nil {
-		return &Decoder{bytes: true}
+		return
 	}
-	d, next := &Decoder{}, 0
+	next := 0
 	for index, i := range visible(schema) {
 		if used != nil && !used[index] {
 			continue
@@ -46,7 +54,6 @@ func NewDecoder(schema *state.Schema, used []bool) *Decoder {
 		}
 		d.used, next = append(d.used, u), i+1
 	}
-	return d
 }
 
 // Decoder is NewDecoder for this stream.

@@ -62,12 +62,17 @@ func (it *scanRows) heed(h *scanHorizon) {
 			}
 			return all
 		}
+		if h.of.sort != nil && !h.path.changesRows {
+			it.spec.CutoffAfter = h.of.sort.most
+		}
 		if h.key.desc && !h.path.seesOrder && !it.spec.Descending {
 			it.spec.Descending = true
 			it.readSpans(it.spans)
 		}
 		if (h.readsAhead() || h.skipsOffset()) && !slices.ContainsFunc(it.conds, isSample) {
 			it.unfixed = h
+		} else {
+			it.guessHorizon(h)
 		}
 	}
 	c, isColumn := h.key.e.(*column)

@@ -157,6 +157,11 @@ func (c *indexedCase) build(run func(sql string) error) error {
 		create = "create table " + c.name + " (" + definitions + ", primary key (id), unique (k, id)) with (members = 'n1')"
 		c.id = pick(c.generator, []string{"g", "-g", "g # 5", "g * 7919 % 10007", "case when g % 300 = 0 then 9000 - g else g end"})
 		c.indexes = []indexedValue{{"id", "true", datum.Int4OID}, {"k", "true", datum.Int4OID}}
+		if c.chance(40) {
+			create = "create table " + c.name + " (" + definitions + ", u uuid primary key default gen_random_uuid(), unique (k, id))" +
+				" with (members = 'n1')"
+			c.indexes[0] = indexedValue{"u", "true", datum.UUIDOID}
+		}
 	}
 	if err := run(create); err != nil {
 		return err

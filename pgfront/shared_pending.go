@@ -72,17 +72,32 @@ func (p pendingRows) vet(ctx context.Context, commit replication.EntryID) error 
 	return nil
 }
 
+// vetSome is vet for a read that shows only some of the rows. Beside other writers, each look-up would otherwise send all
+// rows of the transaction to the sequencer.
+func (p pendingRows) vetSome(ctx context.Context, commit replication.EntryID, rows [][]byte) error {
+	g := p.group
+	if commit <= g.vetted || p.session.tx.deferred {
+		return nil
+	}
+	trial := &group{shared: g.shared, planned: g.planned}
+	g.copyRelated(trial, p.count, rows)
+	return p.session.shared.try(ctx, trial).checkDuplicates(ctx)
+}
+
 // matching returns the rows for a scan that has found the stream at commit.
 func (p pendingRows) matching(ctx context.Context, spec relation.ScanSpec, commit replication.EntryID) ([][]byte, error) {
 	if p.count == 0 || spec.Entries.To <= int64(commit) {
 		return nil, nil
 	}
-	rows := p.withKeys(spec.Keys)
+	rows, some := p.withKeys(&spec)
 	if len(rows) == 0 {
 		return nil, nil
 	}
 	if column := p.missingColumn(spec, rows); column != "" {
 		return nil, errUnassigned(p.stream.Planned().Name, column)
+	}
+	if some && p.group.vetted > 0 {
+		return rows, p.vetSome(ctx, commit, rows)
 	}
 	return rows, p.vet(ctx, commit)
 }
@@ -105,20 +120,32 @@ func (p pendingRows) missingColumn(spec relation.ScanSpec, rows [][]byte) string
 	return ""
 }
 
-// withKeys returns the rows that are not skipped. If the reader wants only some keys, it leaves out the others.
-func (p pendingRows) withKeys(wanted []relation.IndexKey) (rows [][]byte) {
-	g, schema, keys := p.group, p.stream.Planned().Schema, map[string]bool{}
-	if len(wanted) > 0 {
-		for _, key := range reading.StoredKeys(schema, wanted[0].Values) {
-			keys[string(key)] = true
+// withKeys returns the rows that are not skipped. If the reader wants only some values of a key, it leaves out the others,
+// and some is true.
+func (p pendingRows) withKeys(spec *relation.ScanSpec) (rows [][]byte, some bool) {
+	g := p.group
+	add := func(i int) {
+		if i >= len(g.rules) || !g.rules[i].skipped {
+			rows = append(rows, g.payloads[i])
 		}
 	}
-	for i, data := range g.payloads[:p.count] {
-		if skipped := i < len(g.rules) && g.rules[i].skipped; !skipped && (len(wanted) == 0 || keys[string(keyOf(schema, data))]) {
-			rows = append(rows, data)
+	wanted, some := reading.WantedKeys(g.desc().Schema, p.stream.Planned().Schema, spec)
+	if !some {
+		for i := range p.count {
+			add(i)
 		}
+		return rows, false
 	}
-	return rows
+	var found []int
+	byKey := g.rowsByKey(p.count)
+	for _, key := range wanted {
+		found = append(found, byKey[key]...)
+	}
+	slices.Sort(found)
+	for _, i := range slices.Compact(found) {
+		add(i)
+	}
+	return rows, true
 }
 
 // decoded is matching, with the values of the rows.

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"math"
+	"slices"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/pgfront/index"
 	"github.com/walle-log/walle/query"
@@ -81,8 +83,11 @@ func (r *Stream) seekVersions(ctx context.Context, req *engine.ReadRequest, spec
 
 // StoredKeys returns the bytes of each value as a row would store them as its key. A value that no key can have is left
 // out, or becomes one that is not equal to it, whose rows the query's filter drops.
-func StoredKeys(schema *state.Schema, values []query.Value) (stored [][]byte) {
-	c := &schema.Columns[schema.Key-1]
+func StoredKeys(schema *state.Schema, values []query.Value) [][]byte {
+	return storedValues(&schema.Columns[schema.Key-1], values)
+}
+
+func storedValues(c *state.Column, values []query.Value) (stored [][]byte) {
 	for _, v := range values {
 		var key []byte
 		var err error
@@ -90,10 +95,57 @@ func StoredKeys(schema *state.Schema, values []query.Value) (stored [][]byte) {
 			v, err = datum.Fit(v, datum.NumericOID, c.Typmod, false)
 		}
 		if err == nil && !v.IsNull() {
-			if key, err = rowcodec.AppendValue(nil, c, v); err == nil {
+			if key, err = rowcodec.AppendValue([]byte{}, c, v); err == nil {
 				stored = append(stored, key)
 			}
 		}
 	}
 	return stored
+}
+
+// WantedKeys returns values of a key, one of which each row has that a scan looks at. ok is false if the scan names no
+// key. The rows are stored with one schema, and the scan was planned with another one, or the same.
+func WantedKeys(stored, planned *state.Schema, spec *relation.ScanSpec) (wanted []state.KeyValue, ok bool) {
+	if len(spec.Keys) > 0 {
+		for _, key := range StoredKeys(planned, spec.Keys[0].Values) {
+			wanted = append(wanted, state.KeyValue{Value: string(key)})
+		}
+		return wanted, true
+	}
+	if len(spec.Lookups) == 0 || !stored.Equal(planned) {
+		return nil, false
+	}
+	for _, k := range planned.FurtherKeys() {
+		if wanted, ok = wantedOf(k, planned, spec.Lookups); ok {
+			return wanted, true
+		}
+	}
+	return nil, false
+}
+
+// wantedOf is WantedKeys for one further key. The look-ups must give values for each of its columns.
+func wantedOf(k state.FurtherKey, schema *state.Schema, lookups []relation.Lookup) (wanted []state.KeyValue, ok bool) {
+	prefixes := [][]byte{nil} // of the key's values
+	for i, position := range k.Columns {
+		at := slices.IndexFunc(lookups, func(l relation.Lookup) bool {
+			return l.Kind == relation.LookupEqual && l.Index.Column == DataColumn+schema.Visible(position-1)
+		})
+		isPadded := datum.OID(k.Column(i).Type) == datum.BPCharOID // so equal values differ in their bytes
+		if at < 0 || isPadded || len(prefixes)*len(lookups[at].Values) > index.MaxValues {
+			return nil, false
+		}
+		var longer [][]byte
+		for _, value := range storedValues(k.Column(i), lookups[at].Values) {
+			for _, prefix := range prefixes {
+				b := row.NewBuilder(slices.Clone(prefix))
+				b.Add(value)
+				longer = append(longer, b.Bytes())
+			}
+		}
+		prefixes = longer
+	}
+	for _, value := range prefixes {
+		wanted = append(wanted, state.KeyValue{Further: k.Number, Value: string(value)})
+	}
+	return wanted, true
 }

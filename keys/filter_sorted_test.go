@@ -56,7 +56,8 @@ func TestSortedRanges(t *testing.T) {
 			var seen []uint64
 			req := Request{ReadRequest: engine.ReadRequest{Stream: testStream, Config: f.config}, Filter: new(sorted(low, math.MaxUint64))}
 			req.CutoffAfter, req.Cutoff = wanted, func() Filter {
-				if slices.Sort(seen); len(seen) < wanted {
+				slices.Sort(seen)
+				if len(seen) < wanted {
 					return Filter{}
 				}
 				return sorted(0, seen[wanted-1])
@@ -71,7 +72,8 @@ func TestSortedRanges(t *testing.T) {
 			}
 			f.must(scan.Err())
 			f.must(scan.Close())
-			if slices.Sort(seen); !slices.Equal(seen[:wanted], values[first:][:wanted]) || read > entries/20 {
+			slices.Sort(seen)
+			if !slices.Equal(seen[:wanted], values[first:][:wanted]) || read > entries/20 {
 				t.Errorf("the first values are %v after %d entries, want %v", seen[:wanted], read, values[first:][:wanted])
 			}
 		}

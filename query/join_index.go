@@ -13,7 +13,7 @@ import (
 
 // keptIndex finds the kept rows that may match the passing row, which is in the frame.
 type keptIndex interface {
-	// find appends their numbers, in any order. ok is false if it cannot tell, since a value of the row has failed.
+	// find appends their numbers, in any order. ok is false if a value of the row has failed, or they are too many.
 	find(f *frame, rows []int32) (_ []int32, ok bool)
 }
 
@@ -23,6 +23,9 @@ const (
 	// maxIndexed bounds the comparisons that a join indexes, since each takes memory for every kept row.
 	maxIndexed = 8
 )
+
+// tooMany reports whether it is faster to compare all kept rows than to find and sort the candidates.
+func tooMany(candidates []int32, kept int) bool { return len(candidates) > fewKept+kept/16 }
 
 // keptCandidates is the state of a join without keys.
 type keptCandidates struct {
@@ -175,10 +178,9 @@ func (h *keptHash) find(f *frame, rows []int32) (_ []int32, ok bool) {
 	for _, v := range values {
 		h.key = datum.AppendKey(h.key[:0], h.t, v) // no row has the key of a null
 		for row := h.table.first(h.key); row >= 0; row = h.table.next[row] {
-			rows = append(rows, row)
-		}
-		if len(rows) > maxIndexed*len(h.table.next) { // the list repeats its values
-			return rows, false
+			if rows = append(rows, row); tooMany(rows, len(h.table.next)) {
+				return rows, false
+			}
 		}
 	}
 	return rows, true
@@ -258,10 +260,14 @@ func (r *keptRanges) find(f *frame, rows []int32) (_ []int32, ok bool) {
 		}
 	}
 	r.call.Statement = &f.run.Statement
-	return r.search(1, rows), true
+	rows = r.search(1, rows)
+	return rows, !tooMany(rows, len(r.leaves))
 }
 
 func (r *keptRanges) search(node int, rows []int32) []int32 {
+	if tooMany(rows, len(r.leaves)) {
+		return rows
+	}
 	for _, b := range r.bounds {
 		if best := b.best[node]; best.IsNull() || !b.holds(b.order(&r.call, best, b.passing)) {
 			return rows

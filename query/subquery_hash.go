@@ -1,18 +1,11 @@
 package query
 
-import (
-	"math"
-
-	"github.com/walle-log/walle/query/relation"
-)
-
 // keyLookups is the state of a scan that looks up a key of each enclosing row, as NOT EXISTS does. Once the look-ups have
 // cost as much as reading all entries would, it reads them into a hash table.
 type keyLookups struct {
 	lookup *lookupNode // nil if the scan never does
-	spent  int64       // in entries of a scan
-	hashAt int64       // 0 until the entries have been counted
-	table  *memoryTable
+	lookupDebt
+	table *memoryTable
 }
 
 // singleLookup is about how many entries are hashed in the time of one look-up.
@@ -28,7 +21,7 @@ func (n *scanNode) maybeOpenHashed(r *run, outer *frame) (rows Rows, ok bool) {
 		s = &keyLookups{lookup: n.asLookup()}
 		r.keep(n, s)
 	}
-	if s.lookup != nil && s.table == nil && s.isDue(n, r) {
+	if s.lookup != nil && s.isDue(n.rel, r) {
 		s.hash(n, r)
 	}
 	if s.table != nil {
@@ -44,25 +37,11 @@ func (n *scanNode) maybeOpenHashed(r *run, outer *frame) (rows Rows, ok bool) {
 	return nil, false
 }
 
-func (s *keyLookups) isDue(n *scanNode, r *run) bool {
-	if s.hashAt == 0 && s.spent >= minBatch*singleLookup {
-		s.hashAt = math.MaxInt64
-		if stats, counts := implements[relation.RangeStats](n.rel); counts { // not of the view, for which a count is a read
-			if kept, err := stats.CountRange(r.Ctx, relation.FullSpan()); err == nil {
-				s.hashAt = 1 + kept.Count*int64(entryCost(r.view(n.rel), r))
-			}
-		}
-	}
-	return s.hashAt > 0 && s.spent >= s.hashAt
-}
-
 // hash fills the table. If the rows exceed work_mem, or one of them fails, the look-ups go on as before.
 func (s *keyLookups) hash(n *scanNode, r *run) {
 	s.lookup.all = n.withoutFilter()
 	if table, err := s.lookup.readIntoMemory(r, nil, s.lookup); err == nil {
 		s.table = table
-	} else {
-		s.lookup = nil
 	}
 }
 

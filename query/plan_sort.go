@@ -145,6 +145,9 @@ type sortNode struct {
 	on      []expr            // the columns of a DISTINCT ON right above, which needs only the first row of each key; or nil
 	site    *horizonSite      // nil unless scans heed its horizon
 	spilled *tempfile.Spilled // for EXPLAIN ANALYZE; or nil
+
+	showsOffset bool // a step looks at the rows that OFFSET drops
+	keepsAll    bool // the limit also takes the peers of its last row
 }
 
 func (n *sortNode) children() []planNode       { return []planNode{n.input} }
@@ -170,10 +173,10 @@ func (n *sortNode) explain(x *explainer) *ExplainNode {
 		keys = append(keys, k.String())
 	}
 	out.detail("Sort Key", keys...)
-	if n.limit != nil {
+	if n.limit != nil && !n.keepsAll {
 		out.detail("Sort Method", "top-N heapsort")
-		out.detail("Sort Index", n.indexesOfOrder(x.run)...)
 	}
+	out.detail("Sort Index", n.indexesOfOrder(x.run)...)
 	if n.on != nil {
 		out.detail("Sort Method", "first row of each key")
 	}
@@ -188,7 +191,14 @@ func (n *sortNode) open(r *run, outer *frame) (Rows, error) {
 	if err != nil {
 		return nil, err
 	}
-	for h := n.site.firstHorizon(n.keys[0], int(most), int(offset)); ; {
+	if n.showsOffset {
+		offset = 0
+	}
+	h := n.site.firstHorizon(n.keys[0], int(most), int(offset))
+	if n.keepsAll {
+		most = 0
+	}
+	for {
 		h.sort = n.sorter(r, n, int(most))
 		rows, next, err := n.read(&f, h)
 		if next == nil {
@@ -200,7 +210,7 @@ func (n *sortNode) open(r *run, outer *frame) (Rows, error) {
 
 // read reads the input once. It returns either the result, or the horizon for another reading.
 func (n *sortNode) read(f *frame, h *horizon) (rows Rows, next *horizon, err error) {
-	if n.site != nil && h.sort.most > 0 {
+	if n.site != nil && h.needed > 0 {
 		f.run.keep(n.site, h)
 		defer delete(f.run.shared, n.site)
 	}
@@ -324,6 +334,14 @@ func (s *firstRows) Swap(i, j int)      { s.rows[i], s.rows[j] = s.rows[j], s.ro
 func (s *firstRows) Push(any)           {} // only heap.Fix is used
 func (s *firstRows) Pop() any           { return nil }
 
+// last returns the last row of a sorter that is full.
+func (s *firstRows) last() []Value {
+	if s.isSorted {
+		return s.rows[len(s.rows)-1].row
+	}
+	return s.rows[0].row
+}
+
 func (s *firstRows) offer(row []Value) error {
 	if s.carrier != nil {
 		row = s.carrier.hold(row)
@@ -335,15 +353,19 @@ func (s *firstRows) offer(row []Value) error {
 		return s.add(row)
 	case len(s.rows) < s.most:
 		err := s.add(row)
-		if len(s.rows) == s.most { // rows in falling order are a heap. They often come in order, which makes this quick
+		if len(s.rows) == s.most { // they often come in order, and then no later row displaces one
 			s.sort()
-			slices.Reverse(s.rows)
+			s.isSorted = true
 		}
 		return err
 	}
-	last := s.rows[0].row
+	last := s.last()
 	if s.compareRows(row, last) >= 0 {
 		return nil
+	}
+	if s.isSorted {
+		slices.Reverse(s.rows) // rows in falling order are a heap
+		s.isSorted = false
 	}
 	s.forget(datum.RowSize(last))
 	s.rows[0] = sorted{row: datum.CloneRow(row), seq: s.added} // not in the arena, since it may be dropped alone

@@ -83,6 +83,9 @@ func (n *scanNode) narrowingConds(r *run, out *ExplainNode) (conds []expr) {
 
 // indexesOfOrder returns the names of the indexes with which the scans below a sort find its first rows.
 func (n *sortNode) indexesOfOrder(r *run) (names []string) {
+	if n.site == nil {
+		return nil
+	}
 	walkPlan(n.input, func(p planNode) bool {
 		if scan, ok := p.(*scanNode); ok && scan.sorted != nil && scan.sorted.site == n.site && scan.order == nil {
 			if x := scan.indexes(scan.rel, &frame{run: r}).on(scan.sorted.key.e, false); x != nil {

@@ -131,14 +131,20 @@ func (s *simplifier) through(p step, d demand) planNode {
 	}
 	if n, ok := p.(*projectNode); ok {
 		p = n.computing(d.columns)
+	} else if n, ok := p.(*windowNode); ok && s.narrows && s.mayReadAhead {
+		p = n.firstRanks(stopped)
 	}
 	inputs := mapped(p.children(), func(input planNode) planNode { return s.step(input, below) })
 	out := p.with(inputs)
 	if n, ok := out.(*filterNode); ok {
 		n.readsAhead = s.plansJoins && s.mayReadAhead && !n.returned && correlates(n.cond)
 	}
-	if n, ok := out.(*sortNode); ok && n.limit != nil && s.narrows && s.effort >= 0 {
-		n.orderScans(s.simplifies, s.mayReadAhead)
+	if s.narrows && s.effort >= 0 {
+		if n, ok := out.(*sortNode); ok && n.limit != nil {
+			n.orderScans(s.simplifies, s.mayReadAhead)
+		} else if n, ok := out.(*limitNode); ok {
+			n.input = s.limitSort(n, n.input)
+		}
 	}
 	if s.simplifies {
 		s.deferErrors(out, d.columns)

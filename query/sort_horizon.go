@@ -20,6 +20,7 @@ type horizon struct {
 	// worker that sees an old one merely passes more rows.
 	last atomic.Pointer[Value]
 
+	needed int // the first rows of the sort; 0 for all
 	rows   int // of each scan within a fixed horizon; 0 if none may be fixed
 	offset int // the rows of the sort that nobody looks at
 	round  int
@@ -57,6 +58,9 @@ func (n *sortNode) orderScans(entersWith, mayRepeat bool) {
 		return
 	}
 	o := ordering{keys: n.keys[:1], entersSubqueries: true, entersWith: entersWith, atScan: atScan}
+	if n.keepsAll { // its horizon does not move
+		o.path = orderPath{changesRows: true, readsAhead: true, seesOrder: true}
+	}
 	if input, ok := o.push(n.input); ok {
 		n.input, n.site, site.mayFix = input, site, mayRepeat
 	}
@@ -64,7 +68,7 @@ func (n *sortNode) orderScans(entersWith, mayRepeat bool) {
 
 // firstHorizon returns the horizon for a sort's first reading of its input.
 func (site *horizonSite) firstHorizon(key sortKey, most, offset int) *horizon {
-	h := &horizon{key: key}
+	h := &horizon{key: key, needed: most}
 	if site != nil && site.mayFix && most > 0 {
 		h.offset = offset
 		if most <= maxFixedRows {
@@ -87,17 +91,17 @@ func (h *horizon) count() {
 // wider returns the horizon for another reading, or nil if the outcome of this one stands. An error counts only without a
 // fixed horizon, since a window or a group beyond it is incomplete.
 func (h *horizon) wider(err error) *horizon {
-	s, next := h.sort, &horizon{key: h.key, round: h.round + 1}
+	next := &horizon{key: h.key, needed: h.needed, round: h.round + 1}
 	if h.reach == nil && (err == nil || !h.gaveUp) {
 		return nil
 	}
 	if err != nil {
 		return next
 	}
-	if h.within == s.most {
+	if h.within >= h.needed {
 		return nil
 	}
-	if rows := 2 * h.rows * s.most / max(h.within, 1); h.within > 0 && next.round < maxRounds && rows <= maxFixedRows {
+	if rows := 2 * h.rows * h.needed / max(h.within, 1); h.within > 0 && next.round < maxRounds && rows <= maxFixedRows {
 		next.rows = rows
 	}
 	return next
@@ -106,6 +110,6 @@ func (h *horizon) wider(err error) *horizon {
 // follow moves the horizon to the sort's last row, which never changes once it is kept.
 func (h *horizon) follow() {
 	if s := h.sort; s.most > 0 && s.runs == nil && len(s.rows) == s.most {
-		h.last.Store(&s.rows[0].row[s.at[0]])
+		h.last.Store(&s.last()[s.at[0]])
 	}
 }

@@ -15,17 +15,18 @@ import (
 // rowSorter sorts rows by some of their columns: in memory if they fit into work_mem, else in runs, which
 // are files of sorted rows, and are merged. Equal rows keep their order.
 type rowSorter struct {
-	by      []sortKey // only their types and directions count
-	at      []int     // the column of each key
-	run     *run
-	kept    *memory.Budget // which others may use, too
-	stays   bool           // in memory, or it is an error
-	arena   rowArena
-	rows    []sorted
-	size    int64 // of rows, in kept
-	added   int
-	runs    [][]*tempfile.RowFile // runs of level n are merged from those of level n-1, and are older
-	spilled *tempfile.Spilled
+	by       []sortKey // only their types and directions count
+	at       []int     // the column of each key
+	run      *run
+	kept     *memory.Budget // which others may use, too
+	stays    bool           // in memory, or it is an error
+	arena    rowArena
+	rows     []sorted
+	size     int64 // of rows, in kept
+	added    int
+	isSorted bool                  // rows are
+	runs     [][]*tempfile.RowFile // runs of level n are merged from those of level n-1, and are older
+	spilled  *tempfile.Spilled
 }
 
 // byColumns sorts by the first columns of a row, so that rows which are equal in them follow each other.
@@ -66,7 +67,7 @@ func (s *rowSorter) add(row []Value) error {
 		s.rows = slices.Grow(s.rows, len(s.rows))
 	}
 	s.rows = append(s.rows, sorted{row: s.arena.clone(row), seq: s.added})
-	s.added++
+	s.added, s.isSorted = s.added+1, false
 	return s.grow(datum.RowSize(row))
 }
 
@@ -83,7 +84,11 @@ func (s *rowSorter) grow(size int64) error {
 }
 
 // sort sorts the rows in memory, in turns.
-func (s *rowSorter) sort() { s.sortFrom(0, s.rows, new(turn.Counter)) }
+func (s *rowSorter) sort() {
+	if !s.isSorted {
+		s.sortFrom(0, s.rows, new(turn.Counter))
+	}
+}
 
 // sortFrom sorts rows that are equal in the keys before one. It compares the leads of that key, and looks at the rows
 // themselves only if those leave a doubt: they are seldom in the processor's cache.

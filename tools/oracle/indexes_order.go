@@ -22,6 +22,10 @@ var orderedForms = []string{
 	"select id, n from (select KEY as v, id, 1 as n FROM union all select KEY, id, 2 FROM and k > 50) s order by v UP, id, n LIMIT",
 	"select id from (select KEY as v, id FROM except select KEY, id FROM and k > 20) s order by v UP, id LIMIT",
 	"with w as (select KEY as v, id, k FROM) select id, oid from w JOIN OTHER on TIE order by v UP, id, oid LIMIT",
+	"select id + 1 from (select id FROM order by KEY UP, id) s LIMIT",
+	"select count(*), sum(id) from (select id FROM order by KEY UP offset 2 fetch first 9 rows with ties) s",
+	"select sum(n), sum(w) from (select WINDOW as w, rank() over (order by KEY UP) as n FROM) s where n between 3 and 40",
+	"select id, w from (select id, WINDOW as w, row_number() over (order by KEY UP, id) as n FROM) s where n OP 20 order by n LIMIT",
 	"select count(*), sum(id) FROM group by KEY order by KEY UP LIMIT",
 	"select id, WINDOW FROM order by KEY UP, id LIMIT",
 	"select id, WINDOW, WINDOW FROM order by KEY UP, id LIMIT",
@@ -30,8 +34,9 @@ var orderedForms = []string{
 	"select count(*), sum(a.id), sum(b.id) from (select KEY as v, id FROM and k = 3) a JOIN (select KEY as v, id FROM and k < 3) b on a.v OP b.v",
 	"select count(*), sum(id) FROM and (k, id) IN (PAIRS)",
 	"select count(*), sum(id) FROM and (k, id) IN (values PAIRS)",
-	"select count(*), sum(oid) from OTHER where EXISTS (select FROM and k = ok and id OP oid)",
+	"select count(*), sum(oid) from OTHER where ok < 9 and EXISTS (select FROM and k = ok and id OP oid)",
 	"select sum((select id FROM and id OP oid order by id UP limit 1)) from OTHER where ok < 2",
+	"select sum((select id FROM and KEY OP v order by KEY UP, id limit 1 offset 2)) from (select KEY as v FROM order by id limit 25) o",
 }
 
 // orderedParts has the alternatives for the other words of orderedForms. Within a query, UP stays the same.

@@ -31,7 +31,7 @@ func lastBackupMutants() []mutant {
 	return []mutant{
 		{name: "the last backup may lack a stream", dir: backup, file: "backup.go",
 			rests: "only a complete backup counts", test: test{backup, "TestReportOnlyCompleteRuns"},
-			old: "err == nil && r.failed == nil", new: "err == nil"},
+			old: "r.failed == nil && r.unsound == nil {\n\t\tr.report(", new: "r.unsound == nil {\n\t\tr.report("},
 		{name: "the last backup of a read-only role is not recorded", dir: backup, file: "report.go",
 			rests: "a backup needs no new right", test: test{backup, "TestReportByReadOnlyRole"},
 			old: "SET TRANSACTION READ WRITE; ", new: ""},

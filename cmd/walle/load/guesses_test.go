@@ -268,6 +268,8 @@ func TestHeaderOrRow(t *testing.T) {
 		{nil, "Guest Name,Home\n" + people, "", rows, "guest_name text"},
 		{nil, "Guest,Seat\nAnna,A1\nBo,C12\n", "", "Anna|A1\nBo|C12\n", "seat text"},
 		{nil, "Guest,From\nAnna,IT\nBo,FR\n", "", "Anna|IT\nBo|FR\n", "guest text"},
+		{nil, "src,dst\nanna,bo\nbo,cy\n", "", "anna|bo\nbo|cy\n", "src text"},
+		{nil, "Artist,Album\nQueen,Innuendo\nAdele,Hello\n", "", "Queen|Innuendo\nAdele|Hello\n", "artist text"},
 		{nil, "Guest,Age\nAnna,31\n", "", "Anna|31\n", "age bigint"},
 		{nil, "Meal\n" + strings.Repeat("Fish\nVeal\n", 4), "", strings.Repeat("Fish\nVeal\n", 4), "meal text"},
 	})

@@ -135,5 +135,7 @@ var commonName = regexp.MustCompile(`(?i)^(` + strings.Join(strings.Fields(`
 	text data message description comment note subject body content summary question answer word term definition translation
 	date time city town country region address street location email phone url path file host language source target
 	user author owner customer company department team role product item brand model colou?r size level action event
+	src dst parent child prompt completion instruction input output review sentiment feature price amount currency
+	login password employee manager artist album genre species
 	vorname nachname stadt ort titel beschreibung kunde nom prénom ville pays nombre apellido ciudad país nome città cidade
 	naam имя название город 姓名 名称 名前`), "|") + `)s?$`)

@@ -14,7 +14,7 @@ import (
 type Node interface {
 	// Send is that of node.Transport.
 	Send(envelopes []replication.Envelope)
-	// Question returns a replication.AskEnd, or a replication.Probe while some node may not know that message.
+	// Question returns the replication.AskEnd for a stream.
 	Question(stream replication.StreamID) replication.Message
 	// Answer returns this node's answer to a question of any node, itself included.
 	Answer(stream replication.StreamID, from replication.NodeID, m replication.AskEnd) Answer

@@ -84,7 +84,7 @@ func (d *Draft) Add(ctx context.Context, ch state.Change) (state.Outcome, error)
 	} else if out.Err != nil {
 		return out, out.Err
 	}
-	err := d.catalog.Versions.Requires(ctx, view.Draft().Needs(), "A transaction with several changes of tables")
+	err := d.catalog.Versions.Requires(ctx, view.Draft().Needs(), "A transaction with several changes of tables or their privileges")
 	if err == nil {
 		d.view = view
 	}

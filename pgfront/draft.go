@@ -177,11 +177,8 @@ func (d *draft) repeating(ctx context.Context, step func() error) error {
 	return explainOvertaken(err)
 }
 
-// isRepeatable leaves out a draft that drops or renames something. The name may now mean a table that its client has never seen.
-func (d *draft) isRepeatable() bool { return d.statements != nil && !d.losesAny() }
-
-func (d *draft) losesAny() bool {
-	return slices.ContainsFunc(d.Changes().Tables(), func(t state.DraftTable) bool { return t.LosesName() || t.LosesColumn() })
+func (d *draft) isRepeatable() bool {
+	return d.statements != nil && d.Changes().MeansSame(d.session.server.cfg.Catalog.Snapshot())
 }
 
 func (d *draft) repeat(ctx context.Context) error {
@@ -256,7 +253,8 @@ func (d *draft) savepoint() (p draftSavepoint, size int64) {
 	return p, size
 }
 
-// rollbackTo leaves the counters of the remaining tables as they are, like PostgreSQL.
+// rollbackTo leaves the counters of the earlier tables as they are, like PostgreSQL. That includes a table that was dropped,
+// since an earlier savepoint can bring it back.
 func (d *draft) rollbackTo(p draftSavepoint) {
 	if d.Changes() != p.view.Draft() {
 		d.session.audit.write("transaction", "outcome", "rolled back to a savepoint")
@@ -266,7 +264,7 @@ func (d *draft) rollbackTo(p draftSavepoint) {
 		g.rollbackTo(p.rows[id])
 	}
 	maps.DeleteFunc(d.tables.counters, func(id replication.StreamID, _ state.Counted) bool {
-		_, remains := d.Changes().Table(id)
+		remains := d.Changes().HasCreated(id)
 		if !remains {
 			d.session.view.counters.move(id, 0)
 		}

@@ -120,7 +120,7 @@ func (d *draft) prepare(ctx context.Context) error {
 func (d *draft) tryRows(ctx context.Context, g *group) error {
 	s := d.session
 	if g.shared == nil {
-		return g.claim.Err()
+		return cmp.Or(g.claim.Err(), g.claim.checkStored(&engine.AppendRequest{First: g.first}))
 	}
 	// Step 4 vouches that the rows know all rules of the table, which includes any that came between them and the ALTER.
 	if t, changed := d.Changes().Table(g.desc().ID); changed && t.Before != nil && t.Before.Schema != nil && !g.planned.Knows(t.Before.Schema) {
@@ -128,8 +128,11 @@ func (d *draft) tryRows(ctx context.Context, g *group) error {
 	}
 	trial := g.trialUpTo(len(g.payloads))
 	trial.unchanged, trial.repeats = g.unchanged, g.repeats
-	_, err := s.shared.try(ctx, trial).verdict(ctx)
-	return err
+	r, err := s.shared.try(ctx, trial).verdict(ctx)
+	if err != nil || skipsAll(r) {
+		return err
+	}
+	return checkStoredIn(s.server, d.Snapshot(), g.desc())
 }
 
 // pendingAppends is step 4.

@@ -14,7 +14,12 @@ import (
 
 // checkStored returns an error if the owner of a stream may store no more.
 func checkStored(s *Server, d *state.Desc) error {
-	excess, reached := s.cfg.Quotas.BeforeAppend(d.ID)
+	return checkStoredIn(s, s.cfg.Catalog.Snapshot(), d)
+}
+
+// checkStoredIn takes the owner and its quota from known, which may be the view of a draft.
+func checkStoredIn(s *Server, known *state.Snapshot, d *state.Desc) error {
+	excess, reached := s.cfg.Quotas.BeforeAppend(known, d.ID)
 	if !reached {
 		return nil
 	}

@@ -71,6 +71,7 @@ type draftRights struct {
 	before       *rights.State
 	change       rights.Change                          // without Streams
 	access       map[replication.StreamID]rights.Access // of existing streams
+	names        map[replication.StreamID]string        // by which the statements have found those
 	withinQuotas bool
 }
 
@@ -126,6 +127,9 @@ func (d *Draft) Bytes() int64 {
 	}
 	return int64(changeBytes*d.changes + expansion*d.bytes)
 }
+
+// HasCreated reports whether the draft has given a provisional id to a table, which it may have dropped since.
+func (d *Draft) HasCreated(id replication.StreamID) bool { return d != nil && id >= d.lastNew }
 
 // ChangesRights reports whether a statement has changed roles or privileges.
 func (d *Draft) ChangesRights() bool { return d != nil && d.rights != nil }
@@ -203,22 +207,55 @@ func (d *Draft) noteTable(before, after *Snapshot, t DraftTable, ch Change, id r
 }
 
 func (d *Draft) noteRights(before, after *Snapshot, ch *RightsChanged) {
-	r := draftRights{before: before.rights, access: make(map[replication.StreamID]rights.Access)}
+	r := draftRights{before: before.rights, access: make(map[replication.StreamID]rights.Access), names: make(map[replication.StreamID]string)}
 	if d.rights != nil {
 		r = *d.rights
-		r.access = maps.Clone(r.access)
+		r.access, r.names = maps.Clone(r.access), maps.Clone(r.names)
 	}
 	r.change, r.withinQuotas = after.rights.Since(r.before), r.withinQuotas || ch.WithinQuotas
 	for _, changed := range ch.Streams {
 		for _, id := range changed.Streams {
-			if IsProvisional(id) {
-				d.tables[d.index(id)].After, _ = after.byID.Get(id)
-			} else {
-				r.access[id] = changed.Access
+			if stream, exists := before.byID.Get(id); exists && !IsProvisional(id) {
+				r.access[id], r.names[id] = changed.Access, stream.Name
 			}
 		}
 	}
+	// From now on the entry states the access of each new table. The access that a table had at its CREATE may name a role
+	// that another transaction has dropped since.
+	for i, t := range d.tables {
+		if t.Before == nil {
+			d.tables[i].After, _ = after.byID.Get(t.ID())
+		}
+	}
 	d.rights = &r
+}
+
+// MeansSame reports whether the draft's statements, if they ran again on base, would find the existing streams that they
+// have changed. It is false for a draft that drops or renames a table, a column or a role: its name may now belong to one
+// that the client has never seen.
+func (d *Draft) MeansSame(base *Snapshot) bool {
+	hasName := func(id replication.StreamID, name string) bool {
+		now, exists := base.byID.Get(id)
+		return exists && now.Name == name
+	}
+	for _, t := range d.Tables() {
+		if t.LosesName() || t.LosesColumn() || (t.Before != nil && !hasName(t.ID(), t.Before.Name)) {
+			return false
+		}
+	}
+	if !d.ChangesRights() {
+		return true
+	}
+	for id, name := range d.rights.names {
+		if !hasName(id, name) {
+			return false
+		}
+	}
+	isRenamed := func(r rights.Role) bool {
+		was, existed := d.rights.before.ByOID(r.OID)
+		return existed && was.Name != r.Name
+	}
+	return len(d.rights.change.Dropped) == 0 && !slices.ContainsFunc(d.rights.change.Roles, isRenamed)
 }
 
 // On returns the view of the draft on a snapshot of the catalog, or the reason why it does not fit that.
@@ -296,6 +333,9 @@ func (d *Draft) WithSchema(id replication.StreamID, schema *Schema) *Draft {
 
 // Needs returns the cluster version from which one entry can express the draft.
 func (d *Draft) Needs() ClusterVersion {
+	if d.ChangesRights() && len(d.rights.change.Dropped) > 0 && len(d.rights.access) > 0 {
+		return Version13 // RightsChanged refuses to drop a role whose grants it takes away itself
+	}
 	if len(d.Tables()) == 0 || d.changes == 1 {
 		return Version12
 	}

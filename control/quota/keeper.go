@@ -88,11 +88,10 @@ func (k *Keeper) excess(r *rights.Role) (e Excess, reached bool) {
 }
 
 // BeforeAppend reports whether the owner of a stream has reached its quota, and makes Run measure that role soon.
-func (k *Keeper) BeforeAppend(stream replication.StreamID) (e Excess, reached bool) {
+func (k *Keeper) BeforeAppend(s *state.Snapshot, stream replication.StreamID) (e Excess, reached bool) {
 	if !k.inUse.Load() {
 		return e, false
 	}
-	s := k.Catalog.Snapshot()
 	d, _ := s.StreamByID(stream)
 	r, ok := s.Rights().ByOID(d.Access.Owner)
 	if !ok {

@@ -25,7 +25,7 @@ func draftMutants() []mutant {
 		{name: "a draft's rules need no validation", dir: "pgfront/admin", file: "draft.go", rests: atomic, test: scripts,
 			old: "if wanted.isEmpty() {", new: "if true {"},
 		{name: "a draft is committed before its rows are tried", dir: "pgfront", file: "draft_commit.go", rests: atomic, test: scripts,
-			old: "_, err := s.shared.try(ctx, trial).verdict(ctx)", new: "_, err := s, error(nil)"},
+			old: "s.shared.try(ctx, trial).verdict(ctx)", new: "sequencer.Result{}, error(nil)"},
 		{name: "a draft vouches for rows without a check", dir: "sequencer", file: "empty.go", rests: "S10", test: scripts,
 			old: "return p.after >= columns.ChangedAt()", new: "return true"},
 		{name: "a draft's rows miss its own check", dir: "pgfront", file: "draft_commit.go", rests: "S10", test: scripts,
@@ -37,6 +37,6 @@ func draftMutants() []mutant {
 		{name: "a draft with rows is repeated", dir: "pgfront", file: "draft.go", rests: atomic, test: scripts,
 			old: "d.statements = nil\n\treturn explainOvertaken", new: "return explainOvertaken"},
 		{name: "a draft's drop is repeated", dir: "pgfront", file: "draft.go", rests: atomic, test: scripts,
-			old: "d.statements != nil && !d.losesAny()", new: "d.statements != nil"},
+			old: " && d.Changes().MeansSame(d.session.server.cfg.Catalog.Snapshot())", new: ""},
 	}
 }

@@ -1,0 +1,77 @@
+package pgfront_test
+
+import (
+	"testing"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine/enginetest"
+)
+
+// A quota that was reached before COMMIT must refuse the whole transaction, and not only its rows.
+func TestDraftBeyondQuota(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		leader, _ := fillQuota(t)
+		for _, table := range []string{"fresh VALUES (1)", "plain VALUES ('x')", "log VALUES ('x')"} {
+			exec(t, leader, "BEGIN", "CREATE TABLE fresh (n int)", "INSERT INTO "+table)
+			refused(t, leader, "COMMIT", "53100")
+			refused(t, leader, "TABLE fresh", "42P01")
+		}
+		exec(t, leader, "CREATE TABLE empty (n int); INSERT INTO events (k, version) VALUES (1, 1) ON CONFLICT DO NOTHING")
+		exec(t, leader, "RESET ROLE", "BEGIN", "ALTER ROLE tenant RESET max_stored_bytes", "INSERT INTO events (k) VALUES (2)", "COMMIT")
+		eventually(t, leader, "{1,2}", "SELECT array_agg(k ORDER BY k)::text FROM events")
+	})
+}
+
+// A transaction that has lost a race must not be repeated on another table or role that has got the name meanwhile.
+func TestDraftKeepsItsTargets(t *testing.T) {
+	const swapTables = "ALTER TABLE t RENAME TO former; CREATE TABLE t (secret int); CREATE ROLE unrelated"
+	const swapRoles = "ALTER ROLE r RENAME TO former; CREATE ROLE r"
+	for statement, rival := range map[string]string{
+		"GRANT SELECT ON t TO r": swapTables, "ALTER TABLE t ADD note text": swapTables,
+		"DROP ROLE r": swapRoles, "ALTER ROLE r RENAME TO s": swapRoles,
+	} {
+		t.Run(statement, func(t *testing.T) {
+			enginetest.Run(t, func(t *testing.T) {
+				s := serveVersion(t, 1, state.VersionNewest)
+				conn, other := s.connect(0), s.connect(0)
+				exec(t, conn, "CREATE TABLE t (n int)", "CREATE ROLE r", "BEGIN", statement)
+				exec(t, other, rival)
+				refused(t, conn, "COMMIT", "40001")
+				eventually(t, conn, "false 1", "SELECT has_table_privilege('r', 't', 'SELECT') || ' ' || count(*) FROM information_schema.columns WHERE table_name = 't'")
+			})
+		})
+	}
+}
+
+// A new table must not be committed with a default privilege of a role that no longer exists.
+func TestDraftForgetsDroppedRole(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serveVersion(t, 1, state.VersionNewest)
+		conn, other := s.connect(0), s.connect(0)
+		exec(t, conn, "CREATE ROLE gone", "ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO gone", "BEGIN", "CREATE TABLE t (n int)")
+		exec(t, other, "ALTER DEFAULT PRIVILEGES REVOKE SELECT ON TABLES FROM gone", "DROP ROLE gone")
+		exec(t, conn, "CREATE ROLE unrelated", "COMMIT")
+		eventually(t, conn, "none", "SELECT coalesce(relacl::text, 'none') FROM pg_class WHERE relname = 't'")
+	})
+}
+
+// A new table that a savepoint brings back must not hand out its numbers again.
+func TestDraftKeepsCounterOfDroppedTable(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		conn := serveVersion(t, 1, state.VersionNewest).connect(0)
+		exec(t, conn, "BEGIN", "CREATE TABLE t (id serial)", "INSERT INTO t DEFAULT VALUES", "SAVEPOINT a", "DROP TABLE t", "SAVEPOINT b",
+			"CREATE TABLE u (id serial)", "INSERT INTO u DEFAULT VALUES", "ROLLBACK TO b", "ROLLBACK TO a",
+			"CREATE TABLE u (id serial)", "INSERT INTO u DEFAULT VALUES", "INSERT INTO t DEFAULT VALUES", "COMMIT")
+		eventually(t, conn, "{1,2} 1", "SELECT array_agg(id ORDER BY id)::text || ' ' || (SELECT id FROM u) FROM t")
+	})
+}
+
+// During an upgrade, a transaction that no entry can express must not get 40001, which its program would repeat for ever.
+func TestDraftDropsRoleBeforeVersion13(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		conn := serveVersion(t, 1, state.Version12).connect(0)
+		exec(t, conn, "CREATE TABLE t (n int)", "CREATE ROLE r; GRANT SELECT ON t TO r")
+		refused(t, conn, "REVOKE ALL ON t FROM r; DROP ROLE r", "0A000")
+		exec(t, conn, "REVOKE ALL ON t FROM r", "DROP ROLE r")
+	})
+}

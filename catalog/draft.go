@@ -61,7 +61,8 @@ func (e *OvertakenError) Error() string { return e.Cause.Error() }
 
 // Check returns an *OvertakenError if the changes do not fit the catalog that this node knows.
 func (d *Draft) Check() error {
-	if d.Snapshot(); d.conflict != nil {
+	d.Snapshot()
+	if d.conflict != nil {
 		return &OvertakenError{d.conflict}
 	}
 	return nil

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/jackc/pgerrcode"
-
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
@@ -176,7 +174,7 @@ func (p *pendingAppends) appendAll(ctx context.Context) (r engine.AppendResult, 
 			_, err = s.shared.submit(ctx, g, s.shared.request(g)).await(ctx)
 		}
 		if err != nil {
-			if s.server.explain(err).Code == pgerrcode.TransactionResolutionUnknown {
+			if s.server.explain(err).Code == p.unknownCode() {
 				p.unknown = rows
 			}
 			return r, err
@@ -184,6 +182,11 @@ func (p *pendingAppends) appendAll(ctx context.Context) (r engine.AppendResult, 
 		p.appended, p.rows = append(p.appended, p.names[0]), p.rows+rows
 	}
 	return r, nil
+}
+
+// unknownCode is 08007, which only the table of kinds may give.
+func (p *pendingAppends) unknownCode() string {
+	return p.session.server.explain(&engine.Error{Kind: engine.KindUnknown}).Code
 }
 
 // errHalfDone says what stands after a failure in step 3 or 4.
@@ -203,7 +206,7 @@ func (p *pendingAppends) errHalfDone(cause error, rules string) error {
 		detail = append(detail, fmt.Sprintf("The rows for %s were not appended.", strings.Join(missing, ", ")))
 	}
 	detail = append(detail, fmt.Sprintf("The cause was error %s, %s.", told.Code, told.Message), told.Detail)
-	return pgerror.Newf(pgerrcode.TransactionResolutionUnknown, "the transaction was committed only in part").
+	return pgerror.Newf(p.unknownCode(), "the transaction was committed only in part").
 		WithDetail("%s", strings.TrimSpace(strings.Join(detail, " "))).
 		WithHint("Do not repeat all of it. Look at its tables, and add the rows and constraints that are missing.").
 		WithFact("ddl_committed", true).WithFact("rows_appended", p.rows).WithFact("rows_unknown", p.unknown)

@@ -1,6 +1,8 @@
 """query and execute."""
 
 import asyncio
+import signal
+from unittest import mock
 
 from scene import Scene, until
 
@@ -34,6 +36,22 @@ class Statements(Scene):
         sql = "BEGIN; INSERT INTO @ VALUES (1); COMMIT; SELECT pg_terminate_backend(pg_backend_pid()), pg_sleep(60)"
         self.assertRaises(walle.UnknownOutcome, self.sql, sql)
         self.assertEqual(self.sql("SELECT n FROM @"), [(1,)])
+
+    def test_prompt_answer_needs_no_thread(self):
+        self.client.query("SELECT 1")
+        with mock.patch("threading.Thread", side_effect=AssertionError), mock.patch("walle._session.PROBE_AFTER", 60):
+            self.assertEqual(self.client.query("SELECT 2 AS n"), [{"n": 2}])
+
+    def test_signal_leaves_no_busy_session(self):
+        client = self.enterContext(walle.Client(self.url))
+        client.query("SELECT 1")
+        previous = signal.signal(signal.SIGALRM, signal.default_int_handler)
+        self.addCleanup(signal.signal, signal.SIGALRM, previous)
+        with self.assertRaises(KeyboardInterrupt):
+            signal.setitimer(signal.ITIMER_REAL, 0.5)
+            client.query("SELECT pg_sleep(3600)", timeout=3600)
+        until(lambda: self.sessions() == 0)
+        self.assertEqual(client.query("SELECT 2 AS n"), [{"n": 2}])
 
     async def test_cancelled_queries_free_their_sessions(self):
         queries = asyncio.gather(*(self.aio.query("SELECT pg_sleep(3600)", timeout=3600) for _ in range(40)))

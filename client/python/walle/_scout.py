@@ -7,14 +7,13 @@ on another node and asks how slow that is. A move that ends too late loses the c
 
 import time
 from collections.abc import Callable
-from concurrent.futures import FIRST_COMPLETED, Future, wait
-from typing import Any
 
 import psycopg
 
+from ._answer import Answer
 from ._errors import Temporary
 from ._lease import TICK, Predicate, now
-from ._session import Session, log
+from ._session import GLANCE, Session, log
 from ._threads import spawn
 
 MIN_LEASE_STEPS = 20  # with fewer, one slower sync or a pause of the next node could depose a moving leader
@@ -28,15 +27,15 @@ class Scout:
         self.session, self.lease, self.left = session, lease, left
         self.warn_at = 0.0
 
-    def linger(self, give_up: Predicate, answer: Future[Any], since: float) -> None:
+    def linger(self, give_up: Predicate, answer: Answer, since: float) -> None:
         """Return when the answer has come, or it is time to leave. Then the session may have a successor."""
 
         def is_over() -> bool:
-            return answer.done() or give_up()
+            return answer.done or give_up()
 
         search = spawn(lambda: self._find(since, is_over))
         while not search.done() and not is_over():
-            wait([answer, search], TICK, FIRST_COMPLETED)
+            answer.wait(GLANCE)
         if is_over():
             search.add_done_callback(lambda found: found.result().close())
         else:

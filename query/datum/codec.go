@@ -57,7 +57,7 @@ func (c *Codec) parseClientText(typ OID, data []byte) (Value, error) {
 		if err := ValidText(data); err != nil {
 			return Null, err
 		}
-		if v, ok := c.smallDocument(typ, data); ok {
+		if v, ok := c.usualArgument(typ, data); ok {
 			return v, nil
 		}
 		return c.ParseText(typ, string(data))
@@ -71,15 +71,26 @@ func (c *Codec) parseClientText(typ OID, data []byte) (Value, error) {
 
 // ParseArgument is Parse for a valid text in UTF-8.
 func (c *Codec) ParseArgument(typ OID, text string) (Value, error) {
-	if v, ok := c.smallDocument(typ, String(text).Bytes()); ok {
+	if v, ok := c.usualArgument(typ, String(text).Bytes()); ok {
 		return v, nil
 	}
 	return c.ParseText(typ, text)
 }
 
+// usualArgument reads the common forms of the types whose input functions are slow. It gives up on all others.
+func (c *Codec) usualArgument(typ OID, data []byte) (v Value, ok bool) {
+	switch typ {
+	case DateOID, TimestampOID, TimestamptzOID:
+		return c.parseISO(typ, Bytes(data).Str())
+	case JSONBOID:
+		return c.smallDocument(data)
+	}
+	return Null, false
+}
+
 // smallDocument reads a short jsonb without building its tree, since most go straight into a row.
-func (c *Codec) smallDocument(typ OID, data []byte) (v Value, ok bool) {
-	if typ != JSONBOID || len(data) > 4<<10 {
+func (c *Codec) smallDocument(data []byte) (v Value, ok bool) {
+	if len(data) > 4<<10 {
 		return Null, false
 	}
 	if c.reprinter == nil {

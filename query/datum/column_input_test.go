@@ -51,8 +51,10 @@ func FuzzColumnInput(tf *testing.F) {
 				return fmt.Append(data, err)
 			}
 			got, want := stored(in.Read([]byte(text))), stored(codec.Parse(in.typ, in.format, []byte(text)))
-			if in.typ == JSONBOID && in.format == TextFormat { // Parse has the same shortcut
-				want = stored(codec.ParseText(in.typ, text))
+			if in.format == TextFormat { // Parse has the same shortcuts
+				if slow := stored(codec.ParseText(in.typ, text)); !bytes.Equal(want, slow) {
+					t.Errorf("%q as an argument of type %s: %q, want %q", text, TypeName(in.typ), want, slow)
+				}
 			}
 			if !bytes.Equal(got, want) {
 				t.Errorf("%q as %s in format %d: %q, want %q", text, TypeName(in.typ), in.format, got, want)

@@ -40,7 +40,7 @@ func (p *pass) value(column *target, from cell) (datum.Value, error) {
 	case datum.IntervalOID:
 		return p.interval(column, text)
 	}
-	return p.local[0].ParseText(column.Type, text)
+	return p.local[0].ParseArgument(column.Type, text)
 }
 
 // number reads a number. An integer may be written as 12.0 or 1.2e1.
@@ -102,7 +102,7 @@ func (p *pass) parseWhole(column *target, order int, text string) (datum.Value, 
 	if p.options.YearsFrom != 0 && datum.IsMoment(column.Type) {
 		text = withCentury(p.utc[order], text, p.options.YearsFrom)
 	}
-	v, err := p.local[order].ParseText(column.Type, text)
+	v, err := p.local[order].ParseArgument(column.Type, text)
 	if err != nil {
 		return v, err
 	}

@@ -26,7 +26,7 @@ func ZeroOf(t OID) Value {
 }
 
 // TypeInfo returns the row of pg_type, nil if there is none.
-func TypeInfo(t OID) *pgdata.Type { return pgdata.Load().TypeByOID(uint32(t)) }
+func TypeInfo(t OID) *pgdata.Type { return pgdata.LoadTypes().TypeByOID(uint32(t)) }
 
 // Category is pg_type.typcategory.
 func Category(t OID) byte {

@@ -75,15 +75,27 @@ type Cast struct {
 	Args    int
 }
 
+// TypeCatalog is the types alone, which is all that a command needs to read values.
+type TypeCatalog struct {
+	Types []Type
+
+	typeByOID  map[uint32]*Type
+	typeByName map[string]*Type
+}
+
+// LoadTypes returns the types, parsed once.
+var LoadTypes = sync.OnceValue(loadTypes)
+
+func (c *TypeCatalog) TypeByOID(oid uint32) *Type   { return c.typeByOID[oid] }
+func (c *TypeCatalog) TypeByName(name string) *Type { return c.typeByName[name] }
+
 // Catalog is everything, indexed.
 type Catalog struct {
-	Types     []Type
+	*TypeCatalog
 	Procs     []Proc
 	Operators []Operator
 	Casts     []Cast
 
-	typeByOID   map[uint32]*Type
-	typeByName  map[string]*Type
 	procByOID   map[uint32]*Proc
 	procByName  map[string][]*Proc
 	opByName    map[string][]*Operator
@@ -94,8 +106,6 @@ type Catalog struct {
 // Load returns the catalog, parsed once.
 var Load = sync.OnceValue(load)
 
-func (c *Catalog) TypeByOID(oid uint32) *Type           { return c.typeByOID[oid] }
-func (c *Catalog) TypeByName(name string) *Type         { return c.typeByName[name] }
 func (c *Catalog) ProcByOID(oid uint32) *Proc           { return c.procByOID[oid] }
 func (c *Catalog) ProcsByName(name string) []*Proc      { return c.procByName[name] }
 func (c *Catalog) OperatorByOID(oid uint32) *Operator   { return c.opByOID[oid] }
@@ -104,12 +114,11 @@ func (c *Catalog) Cast(source, target uint32) *Cast     { return c.castByTypes[[
 
 func load() *Catalog {
 	c := &Catalog{
-		typeByOID: map[uint32]*Type{}, typeByName: map[string]*Type{},
-		procByOID: map[uint32]*Proc{}, procByName: map[string][]*Proc{},
+		TypeCatalog: LoadTypes(),
+		procByOID:   map[uint32]*Proc{}, procByName: map[string][]*Proc{},
 		opByName: map[string][]*Operator{}, opByOID: map[uint32]*Operator{},
 		castByTypes: map[[2]uint32]*Cast{},
 	}
-	c.loadTypes()
 	c.loadProcs()
 	c.addProcs()
 	c.loadOperators()
@@ -139,7 +148,8 @@ func qualified(schema, name string) string {
 	return schema + "." + name
 }
 
-func (c *Catalog) loadTypes() {
+func loadTypes() *TypeCatalog {
+	c := &TypeCatalog{typeByOID: map[uint32]*Type{}, typeByName: map[string]*Type{}}
 	for r := range Table("pg_type") {
 		c.Types = append(c.Types, Type{
 			OID: r.oid("oid"), Schema: schemaOf(r, "typnamespace"), Name: r.text("typname"), Len: int16(r.int("typlen")),
@@ -153,6 +163,7 @@ func (c *Catalog) loadTypes() {
 		t := &c.Types[i]
 		c.typeByOID[t.OID], c.typeByName[qualified(t.Schema, t.Name)] = t, t
 	}
+	return c
 }
 
 func (c *Catalog) loadProcs() {

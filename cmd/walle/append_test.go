@@ -127,6 +127,29 @@ func testLostCommit(s shell) {
 	}
 }
 
+// A batch takes several INSERTs, some of which repeat the previous statement. All its rows must arrive once and in order,
+// each with its own defaults, also if the COMMIT gets no answer.
+func testLongBatch(s shell) {
+	var lines, want []string
+	for i := range 1000 {
+		line, note := fmt.Sprintf(`{"id":%d,"note":"n%d"}`, i, i), fmt.Sprint("n", i)
+		if i == 450 || i == 551 {
+			line, note = fmt.Sprintf(`{"id":%d}`, i), "none"
+		}
+		lines, want = append(lines, line), append(want, fmt.Sprintf(`{"id":%d,"note":%q}`, i, note))
+	}
+	for kind, id := range map[string]string{"STREAM": "int", "TABLE": "int PRIMARY KEY"} {
+		for _, delivered := range []bool{false, true} {
+			name := strings.ToLower(fmt.Sprint("long_", kind, "_", delivered))
+			s.want("…", "", "sql", "-c", fmt.Sprintf("CREATE %s %s (id %s, note text DEFAULT 'none')", kind, name, id))
+			proxy := &cutter{node: s.nodes[0].SQL, delivered: delivered, meanwhile: func() {}}
+			dsn := fmt.Sprintf("postgres://walle@%s/walle", proxy.listen(s.T))
+			s.want("appended 1,000 entries to …ids 1 to 1000", strings.Join(lines, "\n")+"\n", "append", name, "--dsn", dsn)
+			s.want(strings.Join(want, "\n"), "", "tail", "--all", name)
+		}
+	}
+}
+
 // A unique key or a version shows that the entries with the values of a lost COMMIT are the command's own.
 func testLostCommitWithKey(s shell) {
 	for name, c := range map[string]struct{ definition, line string }{

@@ -120,7 +120,7 @@ func TestEverydayCommands_Slow(t *testing.T) {
 		{"lost commit with a key", testLostCommitWithKey}, {"lost commit with a rival", testLostCommitWithRival},
 		{"renamed column", testRenamedColumn}, {"fenced append", testFencedAppend}, {"schema", testSchema},
 		{"table", testTable}, {"interrupted pipe", testInterruptedPipe},
-		{"table keys", testTableKeys},
+		{"table keys", testTableKeys}, {"long batch", testLongBatch},
 		{"failover", testFailover}, // last, because it kills a node
 	} {
 		t.Run(c.name, func(t *testing.T) { c.test(shell{t, all}) })

@@ -37,10 +37,11 @@ var inBinary = []int16{pgtype.BinaryFormatCode}
 func bigint(value []byte) int64 { return int64(binary.BigEndian.Uint64(value)) }
 
 // stage begins a transaction, and inserts rows. In a shared stream it also asks for the columns that the rows leave out,
-// because another program's entry may differ only in those. So it tries again if a column has been renamed.
+// because another program's entry may differ only in those. So it tries again if a column has been renamed,
+// or has changed its type between two INSERTs.
 func (w *writer) stage(ctx context.Context, rows []row) (group, error) {
 	g, err := w.stageOnce(ctx, rows)
-	if client.Code(err) != "42703" {
+	if code := client.Code(err); code != "42703" && code != "0A000" {
 		return g, err
 	}
 	if _, err := w.Conn.Exec(ctx, "ROLLBACK"); err != nil {
@@ -56,34 +57,35 @@ func (w *writer) stage(ctx context.Context, rows []row) (group, error) {
 
 func (w *writer) stageOnce(ctx context.Context, rows []row) (group, error) {
 	batch := w.Begin()
-	columns := w.target.columnsOf(rows)
-	insert, values, formats := w.target.statement(columns, rows)
 	g := group{size: int64(len(rows))}
 	g.search = appender.Group{Writer: w.Writer, Columns: sqlList(w.knownBeforeCommit(w.target.current, rows))}
+	var returning string
 	switch {
 	case !w.Stream.Shared:
-		insert += " RETURNING entry_id, term"
+		returning = " RETURNING entry_id, term"
 	case w.Stream.CanRead:
 		batch.ExecParams("SELECT coalesce(max(entry_id), 0) FROM "+w.Quoted(), nil, nil, nil, inBinary)
-		if w.target.holdsBytes() && len(w.target.current) == 1 && len(columns) == 1 && len(values) == len(rows) {
-			g.rows = slices.Collect(slices.Chunk(values, 1)) // they are stored as they are sent
-		} else {
-			insert += " RETURNING " + g.search.Columns
+		if g.rows = w.target.storedAsSent(rows); g.rows == nil {
+			returning = " RETURNING " + g.search.Columns
 		}
 	}
-	batch.ExecParams(insert, values, nil, formats, inBinary)
+	inserts := w.target.queueInserts(batch, rows, returning)
 	results, err := w.Conn.PgConn().ExecBatch(ctx, batch).ReadAll()
 	if err != nil {
 		return group{}, err
 	}
-	returned := results[len(results)-1].Rows
+	first, last := len(results)-inserts, results[len(results)-1]
 	switch {
 	case !w.Stream.Shared:
-		g.last, g.term = bigint(returned[g.size-1][0]), replication.Term(bigint(returned[g.size-1][1]))
+		entry := last.Rows[len(last.Rows)-1]
+		g.last, g.term = bigint(entry[0]), replication.Term(bigint(entry[1]))
 	case w.Stream.CanRead:
-		g.search.After = max(w.done.Last, bigint(results[len(results)-2].Rows[0][0]))
+		g.search.After = max(w.done.Last, bigint(results[first-1].Rows[0][0]))
 		g.identified = w.Stream.Key != "" && allGive(rows, w.Stream.Key) && (w.Stream.Unique || allGive(rows, "version"))
-		g.rows, g.fields = append(g.rows, returned...), results[len(results)-1].FieldDescriptions
+		for _, result := range results[first:] {
+			g.rows = append(g.rows, result.Rows...)
+		}
+		g.fields = last.FieldDescriptions
 	}
 	return g, nil
 }

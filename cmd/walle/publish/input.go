@@ -16,7 +16,7 @@ import (
 const (
 	maxEntry   = 16 << 20
 	bufferSize = 256 << 10
-	maxValues  = 2000 // in a statement; a row of the widest stream has fewer
+	maxValues  = 10_000 // in a batch; a row of the widest stream has fewer
 )
 
 var errTooLarge = errors.New("an entry can have at most 16 MiB")
@@ -52,7 +52,7 @@ func (t *target) readWhole(ctx context.Context, in io.Reader) ([]row, error) {
 
 // appendLines appends lines until the input ends. Its error says how far it has come.
 func (w *writer) appendLines(ctx context.Context, in io.Reader) error {
-	r := newBatcher(in)
+	r := newBatcher(newReadAhead(ctx, in))
 	for next := 1; ; { // the number of the first line that is not appended
 		lines, readErr := interruptible(ctx, func() ([][]byte, error) { return r.next(maxValues / len(w.target.declared)) })
 		rows, parsed, parseErr := w.target.parseLines(lines)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/walle-log/walle/cmd/walle/stream"
@@ -73,6 +74,38 @@ func (t *target) columnsOf(rows []row) []string {
 	return slices.Sorted(maps.Keys(named))
 }
 
+// storedAsSent returns the values of rows if a query would return the same bytes, and otherwise nil.
+func (t *target) storedAsSent(rows []row) (values [][][]byte) {
+	if !t.holdsBytes() || len(t.current) > 1 || !allGive(rows, "data") {
+		return nil
+	}
+	for _, r := range rows {
+		values = append(values, [][]byte{r["data"]})
+	}
+	return values
+}
+
+// insertValues is how many values one INSERT has, unless a single row has more.
+const insertValues = 200
+
+// queueInserts adds INSERTs for rows to a batch, and returns how many. Parsing and planning a value takes a node longer
+// than storing it, so the rows are split among short statements, of which most only repeat the previous one.
+func (t *target) queueInserts(batch *pgconn.Batch, rows []row, returning string) (inserts int) {
+	columns := t.columnsOf(rows)
+	var previous string
+	for part := range slices.Chunk(rows, max(insertValues/len(columns), 1)) {
+		insert, values, formats := t.statement(columns, part)
+		if insert == previous {
+			batch.ExecPrepared("", values, formats, inBinary)
+		} else {
+			batch.ExecParams(insert+returning, values, nil, formats, inBinary)
+		}
+		previous = insert
+		inserts++
+	}
+	return inserts
+}
+
 // statement returns an INSERT with a parameter for each value.
 func (t *target) statement(columns []string, rows []row) (statement string, values [][]byte, formats []int16) {
 	text := fmt.Appendf(nil, "INSERT INTO %s (%s) VALUES ", stream.SQL(t.name), sqlList(columns))
@@ -80,7 +113,7 @@ func (t *target) statement(columns []string, rows []row) (statement string, valu
 	for i, column := range columns {
 		formatOf[i] = t.format(column)
 	}
-	values = make([][]byte, 0, len(rows)*len(columns))
+	values, formats = make([][]byte, 0, len(rows)*len(columns)), make([]int16, 0, len(rows)*len(columns))
 	for _, r := range rows {
 		text = append(text, '(')
 		for i, column := range columns {

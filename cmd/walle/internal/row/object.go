@@ -75,6 +75,8 @@ type textDecoder struct {
 	jsontext.Decoder
 	buffer bytes.Buffer
 	text   string
+
+	members int // of the last object, as a guess for the next
 }
 
 var textDecoders = sync.Pool{New: func() any { return new(textDecoder) }}
@@ -104,6 +106,7 @@ func splitObject(text string) (members []Member, err error) {
 	if begin, err := d.ReadToken(); err != nil || begin.Kind() != '{' {
 		return nil, ErrNoObject
 	}
+	members = make([]Member, 0, d.members)
 	for d.PeekKind() == '"' {
 		var m Member
 		key, err := d.value()
@@ -121,6 +124,7 @@ func splitObject(text string) (members []Member, err error) {
 	if _, err := d.ReadToken(); err != nil || strings.Trim(text[d.InputOffset():], " \t\r\n") != "" {
 		return nil, ErrNoObject
 	}
+	d.members = len(members)
 	return members, nil
 }
 

@@ -69,7 +69,9 @@ func Lines(text string) string {
 }
 
 // isControl includes the characters that change the direction of the text that follows.
-func isControl(r rune) bool { return unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) }
+func isControl(r rune) bool {
+	return unicode.IsControl(r) || r >= utf8.RuneSelf && unicode.Is(unicode.Bidi_Control, r)
+}
 
 // escape writes characters the way psql shows them in a table.
 func escape(text string, escaped func(rune) bool) string {

@@ -35,6 +35,7 @@ func Run(ctx context.Context, session *client.Mover, statements []Statement, in 
 		}
 	}
 	stdin := &input{reader: interrupt.Reader(ctx, in), typed: terminal.IsInput(in)}
+	lines := output.NewLineBuffer(p.Out)
 	for i, statement := range statements {
 		if ctx.Err() != nil {
 			return statement.locate(interrupt.Err)
@@ -44,7 +45,7 @@ func Run(ctx context.Context, session *client.Mover, statements []Statement, in 
 		var e *exchange
 		var err error
 		_ = session.Do(ctx, func() error {
-			e = &exchange{conn: session.PgConn(), in: stdin, printer: p, record: output.Record{Types: session.TypeMap()}}
+			e = &exchange{conn: session.PgConn(), in: stdin, printer: p, lines: lines, record: output.Record{Types: session.TypeMap()}}
 			err = e.run(ctx, statement.Text)
 			if !repeatable || e.begun || ctx.Err() != nil {
 				return nil
@@ -69,6 +70,7 @@ type exchange struct {
 	conn    *pgconn.PgConn
 	in      *input
 	printer output.Printer
+	lines   output.LineBuffer // for the rows that are no table, while more of them have arrived
 
 	refusal error // the node's
 	begun   bool  // a part has had an effect, or has produced output
@@ -101,8 +103,11 @@ func (e *exchange) run(ctx context.Context, statement string) error {
 func (e *exchange) receiveRows(ctx context.Context) (err error) {
 	for err == nil && e.open {
 		err = e.receive(ctx)
+		if e.conn.Frontend().ReadBufferLen() == 0 {
+			err = cmp.Or(err, e.lines.Flush())
+		}
 	}
-	return err
+	return cmp.Or(err, e.lines.Flush())
 }
 
 // explain adds an error's context, which names the line of a COPY.
@@ -141,7 +146,7 @@ func (e *exchange) receive(ctx context.Context) error {
 		e.record.Values = msg.Values
 		e.rows++
 		if e.table == nil {
-			return e.printer.Object(e.record)
+			return output.Printer{Out: e.lines}.Object(e.record)
 		}
 		return e.table.Add(e.record.Cells()...)
 	case *pgproto3.CopyOutResponse:
@@ -207,6 +212,6 @@ func (e *exchange) copyOut(row []byte) error {
 		}
 		row = append(bytes.Join(fields, []byte("\t")), '\n')
 	}
-	_, err := e.printer.Out.Write(row)
+	_, err := e.lines.Write(row)
 	return err
 }

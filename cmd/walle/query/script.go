@@ -96,6 +96,9 @@ func checkToken(token string, bare bool) error {
 		return errors.New("backslash commands and the data of COPY need psql: walle sql -- -v ON_ERROR_STOP=1 -f FILE")
 	}
 	for _, r := range token {
+		if r < utf8.RuneSelf {
+			continue
+		}
 		if unicode.In(r, unicode.Z, unicode.Cf) {
 			return fmt.Errorf("%.40q has the invisible character %U: replace it by a plain space", token, r)
 		}

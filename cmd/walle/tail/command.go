@@ -74,8 +74,8 @@ func (o options) run(cmd *cobra.Command, name string) error {
 	case given("since") && !given("entries"):
 		o.all = true
 	}
-	d := &display{printer: output.New(cmd), raw: o.raw}
-	r := &reader{options: o, name: name, show: d.show}
+	d := newDisplay(output.New(cmd), o.raw)
+	r := &reader{options: o, name: name, show: d.show, flush: d.lines.Flush}
 	err := d.printer.WhileRead(cmd.Context(), func(ctx context.Context) error {
 		return o.cluster.Resume(ctx, client.Resumption{
 			Endless: o.follow,

@@ -23,18 +23,23 @@ const (
 // display prints entries.
 type display struct {
 	printer output.Printer
+	lines   output.LineBuffer         // for the printer's output, if that is not a table
 	raw     bool                      // values are printed even if a line cannot hold them
 	begun   bool                      // a plain line has been printed
 	table   *output.Table             // only on a terminal
 	fields  []pgconn.FieldDescription // of the table
 }
 
-// show prints an entry, which has all columns of its stream.
+func newDisplay(printer output.Printer, raw bool) *display {
+	return &display{printer: printer, lines: output.NewLineBuffer(printer.Out), raw: raw}
+}
+
+// show prints an entry, which has all columns of its stream. A line may be held back until d.lines is flushed.
 func (d *display) show(entry output.Record) error {
 	var line []byte
 	switch declared := row.Row(entry).Declared(); {
 	case d.printer.JSON:
-		line = row.Row(entry).AppendEntry(nil)
+		line = row.Row(entry).AppendEntry(d.lines.AvailableBuffer())
 	case d.printer.Terminal:
 		if len(declared.Fields) == 1 {
 			value, _ := declared.Line()
@@ -42,11 +47,11 @@ func (d *display) show(entry output.Record) error {
 		}
 		return d.addRow(entry, output.Record(declared))
 	case len(declared.Fields) > 1:
-		line = declared.AppendObject(nil)
+		line = declared.AppendObject(d.lines.AvailableBuffer())
 	default:
 		return d.showPlain(entry.Values[idColumn], declared)
 	}
-	_, err := d.printer.Out.Write(line)
+	_, err := d.lines.Write(line)
 	return err
 }
 
@@ -57,7 +62,7 @@ func (d *display) showPlain(id []byte, declared row.Row) error {
 		return fmt.Errorf("the value of entry %s %s, which a plain line cannot show. --json prints every value "+
 			"exactly, and --raw prints it anyway", id, obstacle)
 	}
-	_, err := d.printer.Out.Write(copyformat.AppendLine(nil, value, !d.begun && !d.raw))
+	_, err := d.lines.Write(copyformat.AppendLine(d.lines.AvailableBuffer(), value, !d.begun && !d.raw))
 	d.begun = true
 	return err
 }
@@ -81,7 +86,7 @@ func (d *display) addRow(entry, declared output.Record) error {
 
 func (d *display) flush() error {
 	if d.table == nil {
-		return nil
+		return d.lines.Flush()
 	}
 	return d.table.Flush()
 }

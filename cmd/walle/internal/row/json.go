@@ -8,6 +8,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
@@ -26,7 +27,7 @@ func (e *encoder) value(oid uint32, text []byte) {
 		e.out = fmt.Append(e.out, string(text) == "t")
 	case IsNumber(oid) && json.Valid(text): // NaN is not
 		e.out = append(e.out, text...)
-	case isJSON(oid) && json.Valid(text):
+	case isJSON(oid) && jsontext.Value(text).IsValid(lenient...):
 		e.document(oid, text)
 	case oid == pgtype.TimestamptzOID:
 		e.out = appendString(e.out, e.moment(text))
@@ -48,23 +49,24 @@ func (e *encoder) document(oid uint32, text []byte) {
 
 // moment returns a timestamptz as in RFC 3339, or unchanged if that has no form for it, as for infinity and 44 BC.
 func (e *encoder) moment(text []byte) string {
-	var t time.Time
-	if e.types.Scan(pgtype.TimestamptzOID, pgtype.TextFormatCode, text, &t) != nil || t.UTC().Year() < 1 {
+	var t pgtype.Timestamptz
+	if t.Scan(string(text)) != nil || t.InfinityModifier != pgtype.Finite || t.Time.UTC().Year() < 1 {
 		return string(text)
 	}
-	return t.UTC().Format(time.RFC3339Nano)
+	return t.Time.UTC().Format(time.RFC3339Nano)
 }
 
 func (e *encoder) arrayOrString(oid uint32, text []byte) {
-	var array pgtype.Array[pgtype.Text]
-	element, ok := elementType(e.types, oid)
-	if !ok || e.types.Scan(pgtype.TextArrayOID, pgtype.TextFormatCode, text, &array) != nil {
-		e.out = appendString(e.out, string(text))
-		return
+	if element, ok := elementType(e.types, oid); ok {
+		var array pgtype.Array[pgtype.Text]
+		if e.types.Scan(pgtype.TextArrayOID, pgtype.TextFormatCode, text, &array) == nil {
+			hasBounds := text[0] == '['
+			e.inexact = hasBounds || isJSON(element) && len(array.Dims) > 1
+			e.array(element, array.Dims, array.Elements)
+			return
+		}
 	}
-	hasBounds := text[0] == '['
-	e.inexact = hasBounds || isJSON(element) && len(array.Dims) > 1
-	e.array(element, array.Dims, array.Elements)
+	e.out = appendString(e.out, string(text))
 }
 
 func (e *encoder) array(oid uint32, dims []pgtype.ArrayDimension, elements []pgtype.Text) {
@@ -106,6 +108,9 @@ func IsNumber(oid uint32) bool {
 func isJSON(oid uint32) bool { return oid == pgtype.JSONOID || oid == pgtype.JSONBOID }
 
 func appendString(to []byte, text string) []byte {
+	if isPlain(text) {
+		return append(append(append(to, '"'), text...), '"')
+	}
 	var b bytes.Buffer
 	encoder := json.NewEncoder(&b)
 	encoder.SetEscapeHTML(false)
@@ -113,11 +118,21 @@ func appendString(to []byte, text string) []byte {
 	return append(to, EscapeControls(bytes.TrimSuffix(b.Bytes(), []byte("\n")))...)
 }
 
+// isPlain reports whether a text is printable ASCII that JSON does not escape.
+func isPlain(text string) bool {
+	for _, c := range []byte(text) {
+		if c < ' ' || c > '~' || c == '"' || c == '\\' {
+			return false
+		}
+	}
+	return true
+}
+
 // compact removes the spaces from valid JSON.
 func compact(text []byte) []byte {
-	var b bytes.Buffer
-	_ = json.Compact(&b, text) // it is valid
-	return b.Bytes()
+	value := jsontext.Value(bytes.Clone(text))
+	_ = value.Compact() // it is valid
+	return value
 }
 
 // EscapeControls escapes the control characters that JSON allows in strings, and that a terminal would obey.

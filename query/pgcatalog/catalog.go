@@ -15,4 +15,6 @@ type (
 type Catalog struct {
 	Resolver relation.Resolver // nil for no relations but those of the system
 	Session  Session           // nil where there is none, as in tests
+
+	withoutOptions bool // a scan of pg_class does not read reloptions, which takes long to make
 }

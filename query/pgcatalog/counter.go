@@ -94,7 +94,7 @@ func (cat Catalog) sequenceStates(desc *relation.Desc, session SessionCounters) 
 			if called {
 				rec["last_value"] = datum.Int(value)
 			}
-			rows = append(rows, rowOf(desc, rec))
+			rows = append(rows, rowOf(desc, rec, nil))
 		}
 		return rows, nil
 	})

@@ -45,13 +45,16 @@ func (t *systemTable) Scan(ctx context.Context, spec relation.ScanSpec) (relatio
 		return nil, err
 	}
 	cat := t.cat
+	if at := slices.IndexFunc(t.desc.Columns, func(c relation.Column) bool { return c.Name == "reloptions" }); at >= 0 {
+		cat.withoutOptions = spec.Columns != nil && !spec.Columns[at]
+	}
 	if cat.Resolver != nil && len(spec.Keys) > 0 && !t.asksForChecks(spec.Keys[0]) {
 		if found, ok := cat.find(spec.Keys[0].Values); ok {
 			cat.Resolver = &foundRelations{cat.Resolver, found}
 		}
 	}
 	return relation.TableFunc(t.desc, func(context.Context) ([][]Value, error) {
-		return layOut(t.desc, t.list(cat)), nil
+		return layOut(t.desc, t.list(cat), spec.Columns), nil
 	}).Scan(ctx, spec)
 }
 

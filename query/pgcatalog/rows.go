@@ -72,7 +72,7 @@ func listClasses(cat Catalog) []record {
 }
 
 func (cat Catalog) options(d *relation.Desc) Value {
-	if s, ok := cat.Session.(SessionStreams); ok && d.EntryID >= 0 && !cat.exports() {
+	if s, ok := cat.Session.(SessionStreams); ok && d.EntryID >= 0 && !cat.withoutOptions && !cat.exports() {
 		if options := s.StreamOptions(d.OID); options != nil {
 			return datum.TextArray(options)
 		}

@@ -4,7 +4,7 @@ import "github.com/walle-log/walle/query/datum"
 
 // SettingRows are the rows of pg_settings.
 func (cat Catalog) SettingRows() [][]Value {
-	return layOut(systemDescs()[relationKey{"pg_catalog", "pg_settings"}], listSettings(cat))
+	return layOut(systemDescs()[relationKey{"pg_catalog", "pg_settings"}], listSettings(cat), nil)
 }
 
 func listSettings(cat Catalog) []record {

@@ -85,7 +85,7 @@ func tableOf[T any](desc *relation.Desc, list func(context.Context) ([]T, error)
 	return relation.TableFunc(desc, func(ctx context.Context) (rows [][]Value, err error) {
 		items, err := list(ctx)
 		for _, item := range items {
-			rows = append(rows, rowOf(desc, show(item)))
+			rows = append(rows, rowOf(desc, show(item), nil))
 		}
 		return rows, err
 	})

@@ -87,17 +87,21 @@ func (cat Catalog) systemRelation(schema, name string) relation.Relation {
 }
 
 // layOut makes a row of each record.
-func layOut(d *relation.Desc, list []record) (rows [][]Value) {
+func layOut(d *relation.Desc, list []record, wanted []bool) (rows [][]Value) {
 	for _, rec := range list {
-		rows = append(rows, rowOf(d, rec))
+		rows = append(rows, rowOf(d, rec, wanted))
 	}
 	return rows
 }
 
-// rowOf lays a record out in the order of the columns.
-func rowOf(d *relation.Desc, rec record) []Value {
+// rowOf lays a record out in the order of the columns. Those that are not wanted stay null; nil wants all.
+func rowOf(d *relation.Desc, rec record, wanted []bool) []Value {
 	row := make([]Value, len(d.Columns))
-	for i, c := range d.Columns {
+	for i := range d.Columns {
+		if wanted != nil && !wanted[i] {
+			continue
+		}
+		c := &d.Columns[i]
 		v, ok := rec[c.Name]
 		if !ok && c.NotNull {
 			v = datum.ZeroOf(c.Type)

@@ -40,11 +40,15 @@ def refuse_equal_names(members: list[tuple[str, object]]) -> None:
         raise ValueError("two keys of a dict have the same name in JSON, like 1 and '1', so a value would be lost")
 
 
+# With an option, json.dumps and json.loads would make one of these for each value.
+ENCODER, DECODER = json.JSONEncoder(default=mark_decimal), json.JSONDecoder(parse_float=parse_fraction)
+
+
 def to_json(value: object) -> str:
-    text = json.dumps(value, default=mark_decimal)
+    text = ENCODER.encode(value)
     if CONVERTED_KEY.search(text):
         json.loads(text, object_pairs_hook=refuse_equal_names)
-    return MARKED.sub(r"\1", text)
+    return MARKED.sub(r"\1", text) if MARK in text else text
 
 
 def encode(value: object, column_type: int | None) -> object:
@@ -136,7 +140,7 @@ class LenientLoader(Loader):
             return bytes(data).decode()
         try:
             if self.oid in (JSON, JSONB):
-                return json.loads(bytes(data), parse_float=parse_fraction)
+                return DECODER.decode(bytes(data).decode())
             return self.standard.load(data)
         except (psycopg.DataError, ArithmeticError, RecursionError, ValueError):
             return bytes(data) if self.oid in (JSON, JSONB) else bytes(data).decode()

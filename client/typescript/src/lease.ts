@@ -23,7 +23,8 @@ export const clamp = (value: number, min: number, max: number): number => Math.m
 const MAX_TIMER = 1000;
 
 export class RenewedLease implements Lease {
-  readonly #controller = new AbortController();
+  #controller?: AbortController; // made on demand: an abort builds an error with a stack trace, which few jobs need
+  #interrupted = false;
   #seenInactive = false;
   #signalTaken = false;
   #timer?: NodeJS.Timeout;
@@ -38,18 +39,24 @@ export class RenewedLease implements Lease {
   }
 
   get active(): boolean {
-    this.#seenInactive = !this.remainingMs || this.#controller.signal.aborted;
+    this.#seenInactive = !this.remainingMs || this.#interrupted;
     return !this.#seenInactive;
   }
 
   get signal(): AbortSignal {
     this.#signalTaken = true;
+    return this.#signal();
+  }
+
+  #signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    if (this.#interrupted) this.#controller.abort();
     return this.#controller.signal;
   }
 
   /** Whether the holder may have stopped early, because it has learned that the lease is not active. */
   get toldToStop(): boolean {
-    return this.#seenInactive || (this.#signalTaken && this.#controller.signal.aborted);
+    return this.#seenInactive || (this.#signalTaken && this.#interrupted);
   }
 
   get renewalDue(): boolean {
@@ -58,7 +65,7 @@ export class RenewedLease implements Lease {
 
   async sleep(ms: number): Promise<boolean> {
     for (const deadline = now() + ms; this.active && now() < deadline; ) {
-      await delay(clamp(deadline - now(), 1, MAX_TIMER), null, { signal: this.#controller.signal }).catch(() => {});
+      await delay(clamp(deadline - now(), 1, MAX_TIMER), null, { signal: this.#signal() }).catch(() => {});
     }
     return this.active;
   }
@@ -70,7 +77,8 @@ export class RenewedLease implements Lease {
 
   /** Asks the holder to stop. The lease goes on. */
   interrupt(): void {
-    this.#controller.abort();
+    this.#interrupted = true;
+    this.#controller?.abort();
   }
 
   end(): void {

@@ -32,7 +32,8 @@ var (
 	window   = appends{contest.Rate("1 KiB appends, 1,000 in flight"), 1, 1000}
 )
 
-var loadNames = []string{"one", "paced", "sessions", "window", "copy", "jobs", "locks", "queries", "statements", "keys", "quiet", "busy", "followers"}
+var loadNames = []string{"one", "paced", "sessions", "window", "copy", "jobs", "locks", "queries", "statements", "keys", "quiet", "busy", "followers",
+	"commands", "catalogs", "python"}
 
 // loadsNamed returns all loads if there are no names.
 func loadsNamed(names []string) (list []load, err error) {
@@ -45,7 +46,7 @@ func loadsNamed(names []string) (list []load, err error) {
 			"one": {one}, "paced": {paced{}}, "sessions": {sessions}, "window": {window}, "copy": {bulk{}},
 			"jobs": {leasedJobs}, "locks": {lockedJobs},
 			"queries": queries(), "statements": scripts(), "keys": inEachMode(keyEvents), "followers": {followers{}},
-			"quiet": quiet, "busy": busy,
+			"quiet": quiet, "busy": busy, "commands": commands(), "catalogs": catalogs(), "python": pythonTasks(),
 		}[name]
 		if l == nil {
 			return nil, fmt.Errorf("there is no load %q: there are %s", name, strings.Join(loadNames, ", "))

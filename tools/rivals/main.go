@@ -15,6 +15,7 @@
 //	jobs      the load of workers, and how each system serves it
 //	application, reads, followers
 //	          what applications send to streams with columns and keys
+//	programs  what users do with commands, PostgreSQL's tools and the package for Python
 //	walle, postgresql, nats, valkey
 //	          how each is started and appended to; sql: the client of the first two
 package main
@@ -35,6 +36,7 @@ import (
 
 type options struct {
 	walle, old string
+	python     string
 	against    string
 	dir        string
 	rounds     int
@@ -43,6 +45,7 @@ type options struct {
 	settle     time.Duration
 	rows, jobs int
 	events     int
+	lines      int
 	followers  int
 	loads      []string
 }
@@ -60,6 +63,8 @@ func main() {
 	flag.IntVar(&o.rows, "rows", 500_000, "how many rows a turn of copy writes and scans")
 	flag.IntVar(&o.jobs, "jobs", 100_000, "the backlog of a turn of jobs or locks, which ends early if that is done")
 	flag.IntVar(&o.events, "events", 1_000_000, "how many rows queries, statements and keys read from")
+	flag.IntVar(&o.lines, "lines", 100_000, "how many rows a turn of commands appends or prints")
+	flag.StringVar(&o.python, "python", "python3", "a `program` that has psycopg")
 	flag.IntVar(&o.followers, "followers", 1000, "how many sessions follow a key each")
 	flag.Usage = func() {
 		fmt.Fprintf(os.Stderr, "usage: rivals [flags] [%s]\n", strings.Join(loadNames, "] ["))
@@ -104,8 +109,8 @@ func (o *options) entrants() ([]entrant, error) {
 }
 
 func (o *options) run(ctx context.Context, s *rig.Site) error {
-	if o.rounds < 1 || o.rate < 1 || o.rows < 1 || o.jobs < batchSize || o.duration <= 0 {
-		return errors.New("-rounds, -rate, -rows and -duration must be positive, and -jobs at least a batch")
+	if o.rounds < 1 || o.rate < 1 || o.rows < 1 || o.lines < 1 || o.jobs < batchSize || o.duration <= 0 {
+		return errors.New("-rounds, -rate, -rows, -lines and -duration must be positive, and -jobs at least a batch")
 	}
 	if o.followers < 1 || o.events < 1 || o.events%eventsPerKey != 0 {
 		return fmt.Errorf("-followers must be positive, and -events a positive multiple of %d", eventsPerKey)

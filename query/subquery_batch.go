@@ -98,7 +98,8 @@ func (n *scanNode) asLookup() *lookupNode {
 		return nil
 	}
 	if key, ok := outerKey(t.written); ok {
-		return &lookupNode{keys: []joinKey{key}, rest: n.filter, layout: columnSet(n.used).layout(len(n.used))}
+		rest := slices.DeleteFunc(slices.Clone(n.filter), func(e expr) bool { return e == t.written })
+		return &lookupNode{keys: []joinKey{key}, rest: rest, layout: columnSet(n.used).layout(len(n.used))}
 	}
 	return nil
 }

@@ -8,8 +8,8 @@ type keyLookups struct {
 	table *memoryTable
 }
 
-// singleLookup is about how many entries are hashed in the time of one look-up.
-const singleLookup = 32
+// About so many entries are hashed in the time of one look-up: by itself, and in a batch.
+const singleLookup, batchedLookup = 64, 8
 
 // maybeOpenHashed returns the rows of a scan for an enclosing row, if they are in a hash table or in a batch.
 func (n *scanNode) maybeOpenHashed(r *run, outer *frame) (rows Rows, ok bool) {
@@ -29,7 +29,7 @@ func (n *scanNode) maybeOpenHashed(r *run, outer *frame) (rows Rows, ok bool) {
 	}
 	if outer.ahead != nil {
 		if rows, ok = outer.ahead.maybeOpen(n, outer); ok {
-			s.spent += singleLookup / batchGain
+			s.spent += batchedLookup
 			return rows, true
 		}
 	}

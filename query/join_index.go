@@ -40,11 +40,13 @@ type keptCandidates struct {
 func (it *joinRows) firstCandidate(row []Value) int32 {
 	c, kept := &it.candidates, it.kept
 	mayIndex := it.node.narrows && it.merge == nil && kept.fresh == nil && len(kept.rows) > fewKept
-	if c.passed++; c.passed == fewPassing+1 && mayIndex && !slices.ContainsFunc(it.node.rest, isVolatile) {
+	c.passed++
+	if c.passed == fewPassing+1 && mayIndex && !slices.ContainsFunc(it.node.rest, isVolatile) {
 		isKnown := func(e expr) bool { return !mayHaveEffects(e) && (isFixed(e) || it.passing.computes(e)) }
 		c.index = it.indexBy(termOf(conjunction(it.node.rest), isKnown))
 	}
-	if c.next = 0; c.index != nil {
+	c.next = 0
+	if c.index != nil {
 		for _, column := range it.passing.columns {
 			it.out[it.passing.at+column] = row[column]
 		}
@@ -61,7 +63,8 @@ func (it *joinRows) firstCandidate(row []Value) int32 {
 
 // take returns the next of the rows, or -1.
 func (c *keptCandidates) take() int32 {
-	if c.next++; c.next > len(c.rows) {
+	c.next++
+	if c.next > len(c.rows) {
 		return -1
 	}
 	return c.rows[c.next-1]
@@ -118,7 +121,8 @@ func (it *joinRows) indexBy(t term) keptIndex {
 
 // keptValues evaluates an expression for each kept row. It leaves an error to the join, which may never get to that row.
 func (it *joinRows) keptValues(e expr) (values []Value, ok bool) {
-	if it.candidates.indexed++; it.candidates.indexed > maxIndexed {
+	it.candidates.indexed++
+	if it.candidates.indexed > maxIndexed {
 		return nil, false
 	}
 	values, size := make([]Value, len(it.kept.rows)), int64(0)
@@ -126,7 +130,8 @@ func (it *joinRows) keptValues(e expr) (values []Value, ok bool) {
 		it.kept.unpack(it.out[it.kept.at:], it.kept.shelf.Row(it.kept.rows, i))
 		it.f.row = it.out
 		v, err := e.eval(&it.f)
-		if size += v.Size(); err != nil || it.f.run.Tick() != nil || size > it.kept.size {
+		size += v.Size()
+		if err != nil || it.f.run.Tick() != nil || size > it.kept.size {
 			return nil, false
 		}
 		values[i] = v.Clone()
@@ -235,7 +240,8 @@ func (r *keptRanges) build() *keptRanges {
 		}
 		for node := r.first - 1; node > 0; node-- {
 			left, right := best[2*node], best[2*node+1]
-			if best[node] = left; left.IsNull() || !right.IsNull() && b.holds(datum.Compare(b.operand.typ(), right, left)) {
+			best[node] = left
+			if left.IsNull() || !right.IsNull() && b.holds(datum.Compare(b.operand.typ(), right, left)) {
 				best[node] = right
 			}
 		}

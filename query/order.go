@@ -70,7 +70,8 @@ func (o ordering) push(p planNode) (_ planNode, ok bool) {
 // intoLookup leaves the rows of the hash table complete, since they serve all enclosing rows.
 func (o ordering) intoLookup(n *lookupNode) (_ planNode, ok bool) {
 	out := *n
-	if o.path.changesRows = true; o.path.margin > 0 {
+	o.path.changesRows = true
+	if o.path.margin > 0 {
 		return n, false
 	}
 	if out.each, ok = o.push(n.each); ok && o.exact {
@@ -124,7 +125,8 @@ func (o ordering) below(p step) (_ ordering, ok bool) {
 		}
 		o.path.changesRows, o.path.margin = true, o.path.margin+margin
 	default:
-		if o.path.changesRows = true; o.path.margin > 0 {
+		o.path.changesRows = true
+		if o.path.margin > 0 {
 			return o, false
 		}
 	}

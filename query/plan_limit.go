@@ -89,7 +89,8 @@ func firstCounts(counts []expr, f *frame) (sum, offset int64, err error) {
 		if v.Int() < 0 || v.Int() > math.MaxInt64-sum {
 			return 0, 0, nil // refused, or endless, by the limit itself
 		}
-		if sum += v.Int(); i > 0 {
+		sum += v.Int()
+		if i > 0 {
 			offset = v.Int()
 		}
 	}

@@ -121,7 +121,8 @@ func (k *sortKey) lead(v Value) (lead uint64, exact bool) {
 	case v.IsNull():
 		return math.MaxUint64, true
 	}
-	if lead, exact = datum.Abbreviate(k.e.typ(), v); k.desc {
+	lead, exact = datum.Abbreviate(k.e.typ(), v)
+	if k.desc {
 		lead = ^lead
 	}
 	return lead, exact && lead != 0 && lead != math.MaxUint64

@@ -170,7 +170,8 @@ func (it *scanRows) fixHorizon() error {
 	if h.path.margin > 0 {
 		reach = &keys.beforeMark
 	}
-	if err != nil || h.path.margin > 0 && keys.count == keys.wanted && keys.countBefore == 0 { // the scan itself has the same error if it needs that row
+	lacksMargin := h.path.margin > 0 && keys.count == keys.wanted && keys.countBefore == 0
+	if err != nil || lacksMargin { // the next reading has the same error if it needs that row
 		h.of.gaveUp = true
 		return errNoHorizon
 	}
@@ -221,7 +222,8 @@ func (it *scanRows) readFirstKeys(h *scanHorizon, keys *firstKeys) error {
 	parts, cutoff := max(bits.Len(uint(keys.wanted)), 5)+1, probe.spec.Cutoff // each part of a scan has twice as many entries
 	if h.isSought {
 		probe.spec.Cutoff = func() relation.Lookup {
-			if parts--; parts < 0 {
+			parts--
+			if parts < 0 {
 				return relation.Lookup{Kind: relation.LookupAny}
 			}
 			return cutoff()

@@ -43,7 +43,8 @@ func (n *scanNode) maybeOpenSorted(r *run, outer *frame) (_ Rows, ok bool) {
 		s = n.newNeighborLookups()
 		r.keep(n.sorted, s)
 	}
-	if s.spent += neighborLookup; s.bounds != nil && s.isDue(n.rel, r) {
+	s.spent += neighborLookup
+	if s.bounds != nil && s.isDue(n.rel, r) {
 		s.read(n, r)
 	}
 	h, ok := r.shared[n.sorted.site].(*horizon)

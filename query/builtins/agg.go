@@ -395,7 +395,8 @@ func (a *intervalSum) Add(_ *Call, v []Value) (err error) {
 
 func (a *intervalSum) Remove(_ *Call, v []Value) bool {
 	negated, err := datum.NegInterval(v[0].Interval())
-	if a.n--; err == nil {
+	a.n--
+	if err == nil {
 		a.total, err = datum.AddInterval(a.total, negated)
 	}
 	return err == nil

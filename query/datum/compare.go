@@ -90,7 +90,8 @@ func abbreviateNumeric(d *apd.Decimal) (_ uint64, exact bool) {
 		millionths := new(apd.Decimal).Abs(d)
 		millionths.Exponent += scale
 		whole, fits := IntFromNumeric(TruncNumeric(millionths, 0))
-		if n = most; fits {
+		n = most
+		if fits {
 			n = min(uint64(whole), most)
 		}
 	}

@@ -26,7 +26,8 @@ type reused[T any] struct {
 }
 
 func (r *reused[T]) take(n int) []T {
-	if r.used += n; r.used > len(r.all) {
+	r.used += n
+	if r.used > len(r.all) {
 		return make([]T, n)
 	}
 	return r.all[r.used-n : r.used : r.used]
@@ -94,7 +95,8 @@ func (o *Outline) Open(j *JSON) {
 	if j.Raw == "" {
 		return
 	}
-	if o.left -= len(j.Raw); o.left < 0 {
+	o.left -= len(j.Raw)
+	if o.left < 0 {
 		j.Completed()
 		return
 	}

@@ -188,7 +188,8 @@ func printedElements(text string) iter.Seq[string] {
 // printedElement finds an element of a printed array; "" if there is none.
 func printedElement(text string, index int64) string {
 	for element := range printedElements(text) {
-		if index--; index < 0 {
+		index--
+		if index < 0 {
 			return element
 		}
 	}

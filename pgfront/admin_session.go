@@ -7,7 +7,6 @@ import (
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/admin"
-	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/keycheck"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/query"
@@ -20,17 +19,14 @@ import (
 // adminSession is a session as package admin sees it.
 type adminSession struct{ *session }
 
-func (s adminSession) Cluster() *cluster.View                   { return s.server.cluster }
 func (s adminSession) Notice(severity string, e *pgerror.Error) { s.out.notice(severity, e) }
-func (s adminSession) Explain(err error) *pgerror.Error         { return s.server.explain(err) }
+func (s adminSession) Explain(err error) *pgerror.Error         { return s.node.explain(err) }
 func (s adminSession) User() string                             { return s.user }
-func (s adminSession) Database() string                         { return s.database }
 func (s adminSession) Role() rights.OID                         { return s.access.Role() }
 func (s adminSession) SessionUser() rights.OID                  { return s.access.SessionUser }
 func (s adminSession) Sees(d *state.Desc) bool                  { return s.access.Sees(d) }
 func (s adminSession) MustOwn(d state.Desc) error               { return s.access.MustOwn(d) }
 func (s adminSession) MayCreate() (rights.OID, error)           { return s.access.MayCreate() }
-func (s adminSession) Codec() *query.Codec                      { return s.codec }
 func (s adminSession) RoleDefault(set *sql.Set) (string, error) { return s.settings.RoleDefault(set) }
 func (s adminSession) MayResetDefault(name string) error        { return s.settings.MayResetDefault(name) }
 
@@ -45,17 +41,13 @@ func (s adminSession) Draft() *admin.Draft {
 
 func (s adminSession) Statements() *catalog.Statements {
 	if s.tx.draft == nil {
-		return s.server.cfg.Catalog.Statements
+		return s.node.cfg.Catalog.Statements
 	}
 	return s.tx.draft.Statements
 }
 
 func (s adminSession) Planner() *query.Planner {
 	return query.NewPlanner(s.env(&resolver{session: s.session}, nil))
-}
-
-func (s adminSession) StreamName(stmt sql.Statement, name sql.Name) (string, error) {
-	return s.streamName(stmt, name)
 }
 
 func (s adminSession) NewStreamName(stmt sql.Statement, name sql.Name) (string, error) {
@@ -75,18 +67,13 @@ func (s adminSession) FindStream(
 // finderFor returns the fresh look-up for a statement. If the statement changes nothing, the members of an independent
 // stream can stand in for the catalog.
 func (s adminSession) finderFor(stmt sql.Statement) streamFinder {
-	c := s.server.cfg.Catalog
-	switch stmt := stmt.(type) {
-	case *sql.CreateConsumer:
+	c := s.node.cfg.Catalog
+	if stmt, ok := stmt.(*sql.CreateConsumer); ok {
 		_, exists := c.Snapshot().Consumer(stmt.Consumer)
 		if exists && admin.MayRestate(s, stmt) {
 			return c.Stream
 		}
 		if exists && (stmt.IfNotExists || stmt.OrAlter) {
-			return c.Names.Stream
-		}
-	case *SettleStreamStmt:
-		if stmt.Writer == nil {
 			return c.Names.Stream
 		}
 	}
@@ -98,13 +85,9 @@ func (s adminSession) Holds(ctx context.Context, id replication.StreamID) bool {
 	if c == nil || c.Err() != nil {
 		return false
 	}
-	ctx, cancel := s.server.cfg.Engine.Patience.WithTimeout(ctx, noWaitTimeout)
+	ctx, cancel := s.node.cfg.Engine.Patience.WithTimeout(ctx, noWaitTimeout)
 	defer cancel()
 	return c.Valid() > c.Lease()/4 || c.Renew(ctx, nil) == nil
-}
-
-func (s adminSession) WaitForLease(ctx context.Context) (context.Context, func()) {
-	return waitForLease(ctx, s.session)
 }
 
 func (s adminSession) WillDrop(name state.Ref) {

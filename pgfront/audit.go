@@ -27,48 +27,49 @@ import (
 // No line has a password, or the token of a claim: sql.Source.Text leaves them out.
 // Nor has any the values of rows, which could not be erased from a log.
 
-// LevelAudit is the level of these lines. No --log-level hides it.
-const LevelAudit = slog.Level(12)
+// levelAudit is the level of these lines. No --log-level hides it.
+const levelAudit = slog.Level(12)
 
-func (s *Server) audit(event string, about ...any) {
-	if s.cfg.Audit {
-		s.cfg.Logger.Log(context.Background(), LevelAudit, event, about...)
+func (n *sharedNode) audit(event string, about ...any) {
+	if n.cfg.Audit {
+		n.cfg.Logger.Log(context.Background(), levelAudit, event, about...)
 	}
 }
 
 // auditTrail writes the lines of one session.
 type auditTrail struct {
 	tx     *transaction
-	server *Server
+	node   *sharedNode
 	access *access.Session
 	who    []any // the attributes with which each line begins
 }
 
 func newAuditTrail(s *session) auditTrail {
-	return auditTrail{tx: &s.tx, server: s.server, access: &s.access,
+	return auditTrail{tx: &s.tx, node: s.node, access: &s.access,
 		who: []any{"role", s.user, "client", s.conn.RemoteAddr().String(), "pid", s.pid}}
 }
 
 // write writes a line. Any goroutine may call it.
 func (t *auditTrail) write(event string, about ...any) {
-	t.server.audit(event, slices.Concat(t.who, about)...)
+	t.node.audit(event, slices.Concat(t.who, about)...)
 }
 
-// statement notes the outcome of a statement, if that belongs to the trail.
-func (t *auditTrail) statement(p *prepared, err error) {
-	if !t.server.cfg.Audit {
+// statement notes the outcome of a statement, if that belongs to the trail. With always, it does. drafts says that its
+// change belongs to the transaction.
+func (t *auditTrail) statement(stmt sql.Statement, always, drafts bool, err error) {
+	if !t.node.cfg.Audit {
 		return
 	}
 	var told *pgerror.Error
 	if err != nil {
-		told = t.server.explain(err)
+		told = t.node.explain(err)
 	}
-	stmt, unseen, roles := p.stmt, t.access.Missed, t.access.Requested
+	unseen, roles := t.access.Missed, t.access.Requested
 	t.access.Missed, t.access.Requested = false, nil
-	if !p.kind.has(audited) && roles == nil && !isRefusal(told) {
+	if !always && roles == nil && !isRefusal(told) {
 		return
 	}
-	about := []any{"statement", auditedStatement(p)}
+	about := []any{"statement", auditedStatement(stmt, always)}
 	if a := t.access; a.Current != a.SignedIn {
 		about = append(about, "as", a.RoleName(a.Current))
 	}
@@ -77,7 +78,7 @@ func (t *auditTrail) statement(p *prepared, err error) {
 	} else {
 		about = append(about, "outcome", told.Code, "error", clipped(told.Message))
 	}
-	if told == nil && p.kind.has(drafts) && t.tx.draft != nil { // a later line has the outcome of the transaction
+	if told == nil && drafts && t.tx.draft != nil { // a later line has the outcome of the transaction
 		about = append(about, "committed", false)
 	}
 	if unseen && told != nil && told.Code == pgerrcode.UndefinedTable {
@@ -99,7 +100,7 @@ func (t *auditTrail) slot(command, slot string, err error) error {
 	if err == nil {
 		about = append(about, "outcome", "ok")
 	} else {
-		told := t.server.explain(err)
+		told := t.node.explain(err)
 		about = append(about, "outcome", told.Code, "error", clipped(told.Message))
 	}
 	t.write("slot", about...)
@@ -132,11 +133,11 @@ const auditedText = 4 << 10
 
 // auditedStatement is the text of a statement. A long one loses its comments first, or they could push out the rest.
 // The constants of an append or a query are users' data, so only SET and the statements that are always audited keep them.
-func auditedStatement(p *prepared) string {
-	if _, sets := p.stmt.(*sql.Set); !sets && !p.kind.has(audited) {
-		return p.stmt.Normalized()
+func auditedStatement(stmt sql.Statement, always bool) string {
+	if _, sets := stmt.(*sql.Set); !sets && !always {
+		return stmt.Normalized()
 	}
-	text := p.stmt.Text()
+	text := stmt.Text()
 	if len(text) > auditedText {
 		text = sql.Compact(text)
 	}

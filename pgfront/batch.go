@@ -46,6 +46,23 @@ func (b *batch) isAtLast() bool { return b.ends || b.isAtLastOfQuery() }
 // noteAppend notes that a statement has appended all rows so far.
 func (b *batch) noteAppend() { b.appends, b.complete = b.appends+1, true }
 
+// noteExplained notes that the running statement is EXPLAIN ANALYZE INSERT.
+func (b *batch) noteExplained() { b.explained = true }
+
+// noteSync says before an Execute whether a Sync has arrived directly behind it.
+func (b *batch) noteSync(follows bool) { b.ends = follows }
+
+// enter notes that statement i of a Query is about to run.
+func (b *batch) enter(query []sql.Statement, i int) {
+	b.several, b.following = len(query) > 1, query[i+1:]
+}
+
+// Several reports whether the batch is a Query of several statements.
+func (b *batch) Several() bool { return b.several }
+
+// Following returns the statements of a Query after the running one.
+func (b *batch) Following() []sql.Statement { return b.following }
+
 // admitToBatch returns an error if a statement must not come next.
 func (s *session) admitToBatch(stmt sql.Statement) error {
 	b, refused := &s.batch, false

@@ -9,7 +9,6 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/claiming"
 	"github.com/walle-log/walle/pgfront/cluster"
@@ -26,15 +25,6 @@ func (cs *claims) WarnDetached(c *claiming.Claim) {
 		warning.Hint += " If another client has claimed it, a pool shares this session: use session mode."
 	}
 	cs.notice("WARNING", warning)
-}
-
-// errClaimInUse explains claiming.ErrInUse.
-func errClaimInUse(desc state.Desc) error {
-	noun := cluster.Noun(desc)
-	return pgerror.Newf(pgerrcode.ObjectInUse, "this session already holds %s \"%s\"", noun, desc.Name).
-		WithDetail("If a pool shares the session, the claim may be another program's.").
-		WithHint("Claim on a connection of your own. If the claim is yours, go on using it, or use RELEASE %s %s before you claim again.",
-			strings.ToUpper(noun), quote.Name(desc.Name))
 }
 
 // close ends all claims with the session, within the timeout.

@@ -14,7 +14,7 @@ func (w *claimWatcher) recordEnd(revoked error) {
 	c.meters.ClaimEnded(end)
 	if cause, lost := w.causeOfLoss(end); lost {
 		c.meters.ClaimLost(cause)
-		w.server.cfg.Logger.Info("a session has lost its claim", "stream", c.Desc().Label(), "writer", c.writer,
+		w.node.cfg.Logger.Info("a session has lost its claim", "stream", c.Desc().Label(), "writer", c.writer,
 			"term", uint64(c.Term()), "cause", string(cause), "token", !c.Attempt().IsZero())
 	}
 }
@@ -40,7 +40,7 @@ func (w *claimWatcher) causeOfLoss(end metrics.ClaimEnd) (cause metrics.ClaimLos
 		return "", false
 	case ending != engine.EndedHere:
 		return lossByEnding[ending], true
-	case w.server.isDrained() || w.server.isStopping():
+	case w.node.isDrained() || w.node.sessions.isStopping():
 		return metrics.LossNodeStopped, true
 	}
 	return metrics.LossSessionEnded, true

@@ -46,9 +46,9 @@ func planClaimOptions(
 	if err != nil {
 		return nil, err
 	}
-	plan := &funcPlan{fields: fieldsOfClaim(stmt)}
-	plan.types, err = planner.Params()
-	plan.do = func(ctx context.Context, args []query.Value) (*result, error) {
+	plan := &funcPlan{Fields: fieldsOfClaim(stmt)}
+	plan.Types, err = planner.Params()
+	plan.Do = func(ctx context.Context, args []query.Value) (*result, error) {
 		values, err := parameters.Eval(ctx, args, nil)
 		if err != nil {
 			return nil, err

@@ -8,7 +8,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-func newOverdraft(c Config) *overdraft.Ledger {
+func newOverdraft(c nodeConfig) *overdraft.Ledger {
 	limit := overdraft.NodeLimit(c.Engine.Status.SpaceHere().Reserve)
 	return &overdraft.Ledger{Limit: limit, Keeps: func(stream replication.StreamID, entry replication.EntryID) bool {
 		_, exists := c.Catalog.Snapshot().StreamByID(stream)
@@ -36,7 +36,7 @@ func (c *claim) appendWithinSpace(ctx context.Context, req engine.AppendRequest,
 func (c *claim) borrow(group [][]byte) (cancel func(), ok bool) {
 	d := c.Desc()
 	c.First(d.Config) // tells the engine of the trims that only the claim has heard of
-	return c.server.overdraft.Borrow(overdraft.Loan{
+	return c.node.overdraft.Borrow(overdraft.Loan{
 		Owner: d.Access.Owner, Stream: d.ID, Last: c.Next() + replication.EntryID(len(group)) - 1,
 		Entries: len(group), Bytes: engine.SizeOf(group),
 	})

@@ -47,9 +47,9 @@ const claimLook = 2 * time.Second
 
 func newClaimWait(s *session, desc state.Desc, lease time.Duration, force bool, stop context.CancelCauseFunc) *claimWait {
 	ctx, cancel := context.WithCancel(context.Background())
-	w := &claimWait{session: s, permit: s.access.PermitToClaim(&desc, lease), stop: stop, desc: desc, force: force,
+	w := &claimWait{session: s, permit: s.Access().PermitToClaim(&desc, lease), stop: stop, desc: desc, force: force,
 		since: time.Now(), cancel: cancel, done: make(chan struct{})}
-	quiet := !s.settings.Wants("NOTICE")
+	quiet := !s.Settings().Wants("NOTICE")
 	go w.run(ctx, quiet)
 	return w
 }
@@ -95,14 +95,14 @@ func (w *claimWait) run(ctx context.Context, quiet bool) {
 			continue
 		}
 		told = kind
-		w.session.tellOfWait(w.desc, kind, reason)
+		tellOfWait(w.session, w.desc, kind, reason)
 	}
 }
 
 // look asks the members. kind changes when something else is waited for; reason
 // is a sentence with the particulars.
 func (w *claimWait) look(ctx context.Context) (kind, reason string) {
-	cfg := w.session.server.cfg
+	cfg := w.session.Config()
 	if now, ok := cfg.Catalog.Snapshot().StreamByID(w.desc.ID); ok {
 		w.desc.Config = now.Config
 	}
@@ -118,7 +118,7 @@ func (w *claimWait) look(ctx context.Context) (kind, reason string) {
 	writer, written := cfg.Engine.Status.WriterOf(ctx, w.desc.ID, w.desc.Config, replicas)
 	kind, reason = w.blocker(replicas, writer, written)
 	if kind != w.plain {
-		restart := w.session.server.cluster.RestartDetail(ctx, w.desc.ID, w.desc.Config.Nodes()...)
+		restart := w.session.Cluster().RestartDetail(ctx, w.desc.ID, w.desc.Config.Nodes()...)
 		if restart != "" {
 			return kind, strings.TrimSpace(reason + " " + restart)
 		}
@@ -132,9 +132,9 @@ func (w *claimWait) look(ctx context.Context) (kind, reason string) {
 func (w *claimWait) explainHeld(ctx context.Context, err error) error {
 	held, _ := errors.AsType[*engine.Error](err)
 	explained := *held
-	server := w.session.server
-	self, _ := server.cfg.Catalog.Snapshot().Node(server.cfg.Node)
-	explained.Detail = server.cluster.RestartDetail(ctx, w.desc.ID, self.ID)
+	server := w.session.Node()
+	self, _ := server.Config().Catalog.Snapshot().Node(server.Config().Node)
+	explained.Detail = server.Cluster().RestartDetail(ctx, w.desc.ID, self.ID)
 	if explained.Detail != "" {
 		explained.Hint = "Wait for the lease to end. FORCE has to wait for it too."
 	}
@@ -158,7 +158,7 @@ func (w *claimWait) blocker(replicas []status.Replica, writer status.Writer, wri
 	case won:
 		return "its replicas", "It has won the stream, but a majority has not stored that yet. Their disks may be slow or full."
 	case written:
-		return fmt.Sprintf("the lease of term %d", writer.Term), w.session.server.holder(writer)
+		return fmt.Sprintf("the lease of term %d", writer.Term), holder(w.session.Config().Catalog.Snapshot(), writer)
 	case own > 0 && w.force:
 		return "the lease of the writer that it has fenced", fmt.Sprintf("The lease runs for another %v.", own.Round(time.Millisecond))
 	case others > 0:
@@ -170,21 +170,39 @@ func (w *claimWait) blocker(replicas []status.Replica, writer status.Writer, wri
 }
 
 // holder is a sentence about the writer of a stream.
-func (s *Server) holder(w status.Writer) string {
+func holder(known *state.Snapshot, w status.Writer) string {
 	return fmt.Sprintf("It belongs to writer \"%s\" on node %s, and runs for another %v unless it is renewed.",
-		quote.Line(w.Name), cluster.NodeName(s.cfg.Catalog.Snapshot(), w.Node), w.Remaining.Round(time.Millisecond))
+		quote.Line(w.Name), cluster.NodeName(known, w.Node), w.Remaining.Round(time.Millisecond))
 }
 
 // noticeLeaseWait tells the client if its claim has to wait because the stream was recovered.
-func (s *session) noticeLeaseWait(desc state.Desc, mode engine.Mode) {
-	left := s.server.cfg.Catalog.LeaseWait(desc)
-	if left > 0 && mode != engine.NoWait && s.settings.Wants("NOTICE") {
-		s.tellOfWait(desc, "the leases of its lost replicas", catalog.LeaseWaitDetail(left))
+func noticeLeaseWait(s *session, desc state.Desc, mode engine.Mode) {
+	left := s.Config().Catalog.LeaseWait(desc)
+	if left > 0 && mode != engine.NoWait && s.Settings().Wants("NOTICE") {
+		tellOfWait(s, desc, "the leases of its lost replicas", catalog.LeaseWaitDetail(left))
 	}
 }
 
 // tellOfWait sends a NOTICE at once. Any goroutine may call it.
-func (s *session) tellOfWait(desc state.Desc, what, detail string) {
-	s.out.notify("NOTICE", &pgerror.Error{Code: pgerrcode.SuccessfulCompletion, Detail: detail,
+func tellOfWait(s *session, desc state.Desc, what, detail string) {
+	s.Out().notify("NOTICE", &pgerror.Error{Code: pgerrcode.SuccessfulCompletion, Detail: detail,
 		Message: fmt.Sprintf("claim of %s \"%s\" waits for %s", cluster.Noun(desc), desc.Name, what)})
+}
+
+// The limits of the time in which a client's machine must acknowledge the answer to its CLAIM. Between them it is half
+// the lease. The lower one allows for three retransmissions.
+const minReceiptTimeout, maxReceiptTimeout = 2 * time.Second, 30 * time.Second
+
+// expectClaimReceipt closes a connection if the answer to a CLAIM, which is about to be written, never arrives. A
+// standby's machine may have died while it waited in line. Its node would renew the claim until the keepalives have
+// failed, and no program would lead for a minute.
+//
+// The lease still has to run out: perhaps only the acknowledgement was lost, and the client goes by valid_ms.
+func expectClaimReceipt(s *session, lease time.Duration) {
+	timeout := min(max(lease/2, minReceiptTimeout), maxReceiptTimeout)
+	conn, log := s.Conn(), s.Config().Logger // the timer must not keep a closed server in memory
+	conn.ExpectReceipt(timeout, func() {
+		log.Info("connection lost before the answer to a claim", "client", conn.RemoteAddr(), "silent", timeout)
+		conn.Close()
+	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/access"
+	"github.com/walle-log/walle/replication"
 )
 
 // claimWatchers holds the watchers of all claims on a node. None has a goroutine while its claim is held: the
@@ -26,7 +27,7 @@ func (ws *claimWatchers) add(w *claimWatcher, running *sync.WaitGroup) {
 	}
 	ws.all[w] = struct{}{}
 	ws.mu.Unlock()
-	w.check(w.server.isDrained()) // an earlier change has not found it in all
+	w.check(w.node.isDrained()) // an earlier change has not found it in all
 	running.Add(1)
 	w.claim.AfterLost(func() {
 		defer running.Done()
@@ -56,10 +57,10 @@ func (ws *claimWatchers) check(drained bool) {
 type claimWatcher struct {
 	claim *claim
 
-	server *Server
-	out    *output // only for notify
-	life   *lifecycle
-	audit  *auditTrail
+	node  *sharedNode
+	out   *output // only for notify
+	life  *lifecycle
+	audit *auditTrail
 
 	mu       sync.Mutex    // guards what follows
 	permit   access.Permit // a copy of the claim's
@@ -125,4 +126,18 @@ func (w *claimWatcher) reportLoss() {
 	w.notify(c.Desc().Ref().Named(err))
 }
 
-func (w *claimWatcher) notify(err error) { w.out.notify("NOTICE", w.server.explain(err)) }
+func (w *claimWatcher) notify(err error) { w.out.notify("NOTICE", w.node.explain(err)) }
+
+// findClaim returns the claim of an attempt, or nil. It leaves out a claim whose lease has expired, because only its own
+// session can check that the stream still has its name.
+func (n *sharedNode) findClaim(stream replication.StreamID, attempt replication.Attempt) *claim {
+	ws := &n.watchers
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
+	for w := range ws.all {
+		if c := w.claim; c.Stream() == stream && c.Attempt() == attempt && c.Err() == nil && c.Valid() > 0 {
+			return c
+		}
+	}
+	return nil
+}

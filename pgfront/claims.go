@@ -28,6 +28,9 @@ type claims struct {
 	lastIDs map[replication.StreamID]*atomic.Int64
 }
 
+// noteConsumer notes that the session reads a consumer, so an ACK may follow a failure: see pipeline.go.
+func (cs *claims) noteConsumer() { cs.consumes = true }
+
 // AwaitAppends is claiming.Session's.
 func (cs *claims) AwaitAppends(ctx context.Context) error { return cs.waits.box.AwaitAppends(ctx) }
 

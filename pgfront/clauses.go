@@ -20,6 +20,9 @@ type clause struct {
 	value *sql.Value // nil if it was left out, which is the same as NULL
 }
 
+// newClause takes a nil value for a clause that was left out.
+func newClause(name string, typ query.OID, value *sql.Value) clause { return clause{name, typ, value} }
+
 // planClauses plans a statement that runs with the values of its clauses, and returns rows with these fields.
 func planClauses(
 	env query.Env, clauses []clause, fields []query.Field, run func(context.Context, []query.Value) (*result, error),
@@ -40,14 +43,14 @@ func planClauses(
 	if err != nil {
 		return nil, err
 	}
-	plan := &funcPlan{fields: fields, do: func(ctx context.Context, args []query.Value) (*result, error) {
+	plan := &funcPlan{Fields: fields, Do: func(ctx context.Context, args []query.Value) (*result, error) {
 		values, err := exprs.Eval(ctx, args, nil)
 		if err != nil {
 			return nil, err
 		}
 		return run(ctx, values)
 	}}
-	plan.types, err = planner.Params()
+	plan.Types, err = planner.Params()
 	return plan, err
 }
 

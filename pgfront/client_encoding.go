@@ -25,6 +25,9 @@ func converting(name string) *datum.Encoding {
 	return nil
 }
 
+// set takes nil if texts need no conversion.
+func (e *clientEncoding) set(client *datum.Encoding) { e.client.Store(client) }
+
 // clientStrings says where the strings of a message are: so many of them, after so many bytes.
 var clientStrings = [256]struct{ skip, count int }{
 	'Q': {0, 1}, 'P': {0, 2}, 'B': {0, 2}, 'E': {0, 1}, 'D': {1, 1}, 'C': {1, 1}, 'f': {0, 1},

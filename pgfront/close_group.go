@@ -46,10 +46,19 @@ func (s *session) closeGroup(ctx context.Context, stmt sql.Statement) error {
 	return nil
 }
 
+// closeExplained precedes an INSERT into a stream. It commits the rows that EXPLAIN ANALYZE has left for another one: see
+// batch.explained.
+func (s *session) closeExplained(ctx context.Context, stmt sql.Statement, stream string) error {
+	if s.batch.explained && !s.tx.block && s.tx.draft == nil && !s.tx.group.hasRowsOf(stream) {
+		return s.closeGroup(ctx, stmt)
+	}
+	return nil
+}
+
 // noteClosed adds a context to an error, if a statement of the batch has appended rows or committed a draft.
 func (s *session) noteClosed(err error) error {
 	if s.batch.changed {
-		err = withContext(s.server.explain(err), contextChanged).WithFact("ddl_committed", true)
+		err = withContext(s.node.explain(err), contextChanged).WithFact("ddl_committed", true)
 	}
 	if s.batch.appends == 0 {
 		return err
@@ -58,7 +67,7 @@ func (s *session) noteClosed(err error) error {
 	if s.batch.complete && (sql.Acknowledges(s.tx.latest) || s.batch.acked) {
 		note, appended = contextAppended, "all"
 	}
-	return withContext(s.server.explain(err), note).WithFact("batch_appended", appended)
+	return withContext(s.node.explain(err), note).WithFact("batch_appended", appended)
 }
 
 func withContext(e *pgerror.Error, note string) *pgerror.Error {
@@ -74,12 +83,12 @@ func withContext(e *pgerror.Error, note string) *pgerror.Error {
 func (s *session) failsBeforeClosing() bool { return s.out.reply != nil && latestIsIrrevocable(s) }
 
 func latestIsIrrevocable(s *session) bool {
-	return s.tx.latest != nil && s.server.kinds.kindOf(s.tx.latest).has(irrevocable)
+	return s.tx.latest != nil && s.protocol.isIrrevocable(s.tx.latest)
 }
 
 // keepSessionChanges commits the SET and LISTEN before a statement that cannot be undone, whatever its outcome.
 // Programs send "SET lock_timeout = …; CLAIM …", and after an error they repeat only the CLAIM.
-func keepSessionChanges(s *session) {
+func (s *session) keepSessionChanges() {
 	s.settings.KeepChanges()
 	s.channels.settle(false)
 }
@@ -87,7 +96,7 @@ func keepSessionChanges(s *session) {
 // undoSessionChanges takes back the SET and LISTEN of an implicit transaction that has failed.
 func undoSessionChanges(s *session) {
 	if latestIsIrrevocable(s) { // it may have failed while it was planned, before admit
-		keepSessionChanges(s)
+		s.keepSessionChanges()
 	}
 	s.settings.EndTransaction(true)
 	s.channels.settle(true)

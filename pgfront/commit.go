@@ -150,6 +150,21 @@ func (s *session) appendNow(ctx context.Context) (engine.AppendResult, error) {
 	return s.appendSharedNow(ctx)
 }
 
+// appendEarly appends the rows of an implicit transaction whose statements have written no messages, as EXPLAIN ANALYZE
+// does, and waits for the outcome. Only a claimed stream fills in the trace.
+func (s *session) appendEarly(ctx context.Context, trace *engine.Trace) (r engine.AppendResult, err error) {
+	if s.tx.group.shared != nil {
+		r, err = s.appendNow(ctx)
+	} else {
+		r, err = s.appendTraced(ctx, trace)
+	}
+	s.out.release() // whatever the outcome
+	if err == nil {
+		s.batch.noteAppend()
+	}
+	return r, err
+}
+
 // appendTraced is appendNow with measurements.
 func (s *session) appendTraced(ctx context.Context, trace *engine.Trace) (engine.AppendResult, error) {
 	if err := s.checkReads(); err != nil {
@@ -189,8 +204,8 @@ func (s *session) appendSharedNow(ctx context.Context) (engine.AppendResult, err
 	}
 	if err := s.out.rewrite(context.WithoutCancel(ctx), r, g.payloads); err != nil {
 		// Any other code would promise that nothing was appended.
-		told := s.server.describe(&engine.Error{Op: "append", Stream: g.shared.desc.ID, Kind: engine.KindUnknown,
-			Detail: fmt.Sprintf("The rows are in the stream, but RETURNING has failed: %s.", s.server.explain(err).Message),
+		told := s.node.describe(&engine.Error{Op: "append", Stream: g.shared.desc.ID, Kind: engine.KindUnknown,
+			Detail: fmt.Sprintf("The rows are in the stream, but RETURNING has failed: %s.", s.node.explain(err).Message),
 			Hint:   "Do not append them again."})
 		return r.AppendResult, told.WithFact("rows_appended", uint64(r.Last-r.First)+1)
 	}

@@ -1,10 +1,16 @@
 package pgfront
 
 import (
+	"errors"
+
+	"github.com/jackc/pgerrcode"
+
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/socket"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // serveConn lives as long as a connection.
@@ -20,16 +26,16 @@ func (s *Server) serveConn(conn *socket.Conn, pending *login.Pending) {
 		s.relay(client)
 		return
 	}
-	session, err := s.newSession(client)
+	conv, err := s.newConversation(client)
 	if err != nil {
 		s.countRefusal(err)
-		client.Refuse(s.explain(err))
+		client.Refuse(s.node.explain(err))
 		return
 	}
-	defer s.unregister(session)
-	client.OnDistrust(session.life.expel)
-	session.audit.write("login", "database", client.Database, "proof", string(client.Proof))
-	session.serve()
+	defer s.unregister(conv)
+	client.OnDistrust(conv.Life().expel)
+	conv.Audit().write("login", "database", client.Database, "proof", string(client.Proof))
+	conv.serve()
 	client.Close() // once walle.sessions no longer shows the session, its slot is free
 }
 
@@ -37,7 +43,7 @@ func (s *Server) serveConn(conn *socket.Conn, pending *login.Pending) {
 func (s *Server) relay(client *login.Client) {
 	s.countRelayed(1)
 	defer s.countRelayed(-1)
-	s.relays.Serve(client)
+	s.node.Relays().Serve(client)
 }
 
 func (s *Server) countRelayed(delta int) {
@@ -50,15 +56,15 @@ func (s *Server) countRelayed(delta int) {
 // serveRequest cancels or ends the session that a request names. If no session here has that pid and secret, the
 // request goes to the relayed connections, which ignore it unless it is theirs.
 func (s *Server) serveRequest(r login.Request) {
-	switch session := s.sessionWith(r.Key.PID); {
-	case session == nil || session.secret != r.Key.Secret:
-		s.relays.Forward(r)
+	switch conv := s.sessionWith(r.Key.PID); {
+	case conv == nil || conv.secret != r.Key.Secret:
+		s.node.Relays().Forward(r)
 	case r.Kind == login.Cancel:
-		session.interrupt(errCancelled)
+		conv.interrupt(errCancelled)
 	case r.Kind == login.Leave:
-		session.life.leave()
+		conv.Life().leave()
 	case r.Kind == login.Stop:
-		session.life.stop()
+		conv.Life().stop()
 	}
 }
 
@@ -79,4 +85,20 @@ func (c loginCatalog) ClusterNames() (names []string) {
 		names = append(names, cluster.Name)
 	}
 	return names
+}
+
+// countRefusal counts a login that has failed, unless the client has only gone away.
+func (s *Server) countRefusal(err error) {
+	told, ok := errors.AsType[*pgerror.Error](err)
+	switch {
+	case !ok:
+	case told.Code == pgerrcode.TooManyConnections:
+		s.cfg.Metrics.Refused(metrics.RefusedLimit)
+	case pgerrcode.IsInvalidAuthorizationSpecification(told.Code):
+		s.cfg.Metrics.Refused(metrics.RefusedAuthentication)
+	case pgerrcode.IsOperatorIntervention(told.Code):
+		s.cfg.Metrics.Refused(metrics.RefusedUnavailable)
+	default:
+		s.cfg.Metrics.Refused(metrics.RefusedOther)
+	}
 }

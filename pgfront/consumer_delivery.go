@@ -67,7 +67,7 @@ func (s *session) checkDelivered(ctx context.Context, c *claim, n replication.En
 	if c.delivery == nil {
 		return nil
 	}
-	ctx, cancel := s.server.bounded(ctx, s.settings.AppendTimeout(), "renew", *c.Desc())
+	ctx, cancel := s.node.bounded(ctx, s.settings.AppendTimeout(), "renew", *c.Desc())
 	defer cancel()
 	return ended(ctx, c.Note(c.delivery.MayAck(ctx, n)))
 }

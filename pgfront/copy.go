@@ -49,6 +49,12 @@ func (p *copyPlan) run(context.Context, []query.Value) (*result, error) {
 	return nil, pgerror.Unsupported("COPY within another statement")
 }
 
+// readsInput reports whether the statement reads the client's messages while it runs.
+func (p *copyPlan) readsInput() bool { return p.stmt.From }
+
+// Source returns the query of COPY TO, or nil.
+func (p *copyPlan) Source() *selectPlan { return p.source }
+
 func isCopyFrom(stmt *sql.Copy) bool { return stmt.From }
 
 func planCopy(s *session, stmt *sql.Copy, _ []query.OID, r *resolver) (statementPlan, error) {
@@ -74,7 +80,7 @@ func planCopyFrom(s *session, p *copyPlan, r *resolver) (err error) {
 	if p.given, err = newGivenColumns(s, p.desc, p.stmt, p.stmt.Columns); err != nil {
 		return err
 	}
-	p.id, p.data, p.width = p.given.id, slices.Index(p.given.places, 0), len(p.given.places)
+	p.id, p.data, p.width = p.given.ID(), p.given.indexOfData(), len(p.given.Targets())
 	if p.data < 0 && p.desc.Schema == nil {
 		return rowcodec.NullError(p.desc.Name, "data")
 	}
@@ -139,7 +145,7 @@ func (p *copyPlan) checkForced(option string, named map[string]bool, copied []st
 // does, rather than as the SELECT that it is made into.
 func (p *copyPlan) checkStreamColumns(r *resolver) error {
 	stmt := p.stmt
-	if _, err := r.session.streamName(stmt, stmt.Stream); err != nil {
+	if _, err := p.session.StreamName(stmt, stmt.Stream); err != nil {
 		return nil // another relation: the SELECT will tell
 	}
 	desc, err := r.streamFor(stmt, stmt.Stream)
@@ -225,10 +231,10 @@ var errOneColumn = &pgerror.Error{Code: pgerrcode.FeatureNotSupported, Message: 
 // backslash may be half of a letter.
 func (p *copyPlan) codec() *query.Codec {
 	s := p.session
-	if f := p.options.Format; f == copyformat.Binary || f == copyformat.Lines || s.codec.Client == nil {
-		return s.codec
+	if f := p.options.Format; f == copyformat.Binary || f == copyformat.Lines || s.Codec().Client == nil {
+		return s.Codec()
 	}
-	codec := *s.codec
+	codec := *s.Codec()
 	codec.Client = nil
 	return &codec
 }

@@ -25,13 +25,13 @@ type columnsIn struct {
 
 func newColumnsIn(in *copyIn) *columnsIn {
 	given, format := in.plan.given, int16(in.plan.options.Format.Code())
-	c := &columnsIn{copyIn: in, given: given, values: make([]query.Value, len(given.targets))}
-	c.room = memory.Room{Node: in.session.server.memory, Account: in.session.account}
+	c := &columnsIn{copyIn: in, given: given, values: make([]query.Value, len(given.Targets()))}
+	c.room = memory.Room{Node: in.session.Node().Memory(), Account: in.session.Account()}
 	codec := *in.codec
-	if in.plan.options.Format == copyformat.Lines && given.targets[0].Type != datum.ByteaOID {
+	if in.plan.options.Format == copyformat.Lines && given.Targets()[0].Type != datum.ByteaOID {
 		c.isText, format, codec.Client = true, datum.TextFormat, nil
 	}
-	for _, t := range given.targets {
+	for _, t := range given.Targets() {
 		c.inputs = append(c.inputs, codec.NewColumnInput(t.Type, t.Typmod, format))
 	}
 	return c
@@ -45,10 +45,10 @@ func (c *columnsIn) row(ctx context.Context, fields [][]byte) error {
 	if len(fields) < len(c.columns) {
 		return errMissingData(c.columns[len(fields)])
 	}
-	if id := c.given.id; id >= 0 && c.values[id].IsNull() {
+	if id := c.given.ID(); id >= 0 && c.values[id].IsNull() {
 		return rowcodec.NullError(c.plan.desc.Name, "entry_id")
 	}
-	if !c.given.generates(c.given.counter, nil) {
+	if !c.given.needsNumbers() {
 		return c.addValues(ctx, c.values)
 	}
 	c.lines = append(c.lines, c.place.Line)
@@ -73,7 +73,7 @@ func (c *columnsIn) flush(ctx context.Context) error {
 
 func (c *columnsIn) addValues(ctx context.Context, values []query.Value) error {
 	payload, err := c.given.encode(ctx, c.codec, values, nil)
-	if id := c.given.id; id >= 0 && err == nil {
+	if id := c.given.ID(); id >= 0 && err == nil {
 		err = c.checkID(ctx, values[id].Int())
 	}
 	if err != nil {

@@ -24,34 +24,34 @@ const copyAppendCost = 3
 // finish ends a COPY whose input has ended, with an error or without.
 func (in *copyIn) finish(ctx context.Context, err error) error {
 	s, g := in.session, in.group
-	loan := &memory.Loan{Account: s.account, Purpose: memory.Copy, Cost: copyAppendCost}
+	loan := &memory.Loan{Account: s.Account(), Purpose: memory.Copy, Cost: copyAppendCost}
 	defer loan.Repay()
-	if err == nil && g.spooled > 0 {
+	if err == nil && g.Spooled() > 0 {
 		err = in.unspool(ctx, loan)
 	}
-	rows, outcome := g.spooled+len(g.payloads)-in.start, copyOutcome{failed: cmp.Or(err, in.plan.given.stillMeant(s))}
+	rows, outcome := g.Spooled()+g.Len()-in.start, copyOutcome{failed: cmp.Or(err, in.plan.given.stillMeant(s))}
 	switch {
 	case outcome.failed != nil:
-	case g.spooled > 0:
+	case g.Spooled() > 0:
 		outcome = in.appendSpooled(ctx, loan)
-	case s.tx.block, isNew(&in.plan.desc):
-		outcome.failed = s.shared.checkInserted(ctx, g, in.start)
-	case s.batch.isAtLastOfQuery() && s.tx.draft == nil: // the commit would follow at once, and its error would not know of the COPY
-		s.meter.countGroup(g)
+	case s.Tx().Block(), isNew(&in.plan.desc):
+		outcome.failed = s.Shared().checkInserted(ctx, g, in.start)
+	case s.Batch().isAtLastOfQuery() && !s.Tx().hasDraft(): // the commit would follow at once, and its error would not know of the COPY
+		s.Meter().countGroup(g)
 		if outcome.failed = s.closeGroup(ctx, in.plan.stmt); engine.KindOf(outcome.failed) == engine.KindUnknown {
 			outcome.unknown = rows
 		}
 	case rows > 0:
-		s.out.openReply()
+		s.Out().beginReply()
 	}
 	if outcome.failed != nil {
-		g.spooled = 0
-		g.cut(min(in.start, len(g.payloads)))
-		s.meter.cost.Rows = int64(outcome.durable)
+		g.forgetSpooled()
+		g.cut(min(in.start, g.Len()))
+		s.Meter().addRows(int64(outcome.durable))
 		return in.explain(outcome, ended(ctx, outcome.failed))
 	}
-	s.meter.cost.Rows = int64(rows)
-	s.out.sendTag(countedTag("COPY", int64(rows)))
+	s.Meter().addRows(int64(rows))
+	s.Out().sendTag(countedTag("COPY", int64(rows)))
 	return nil
 }
 
@@ -61,11 +61,11 @@ func (in *copyIn) unspool(ctx context.Context, loan *memory.Loan) error {
 	if err := in.spoolGroup(); err != nil || !in.spool.fitsGroup() {
 		return err
 	}
-	s.reserved.release() // the statements that have such loans may need this one for their own long messages
+	s.Reserved().release() // the statements that have such loans may need this one for their own long messages
 	if err := loan.Await(ctx, copyAppendCost*int64(in.spool.bytes+rowOverhead*in.spool.rows)); err != nil {
 		return err
 	}
-	g.spooled = 0
+	g.forgetSpooled()
 	for _, chunk := range in.spool.chunks {
 		payloads, err := in.spool.read(chunk)
 		for i := 0; i < len(payloads) && err == nil; i++ {
@@ -78,31 +78,24 @@ func (in *copyIn) unspool(ctx context.Context, loan *memory.Loan) error {
 	return nil
 }
 
-// rowOverhead is the memory for a row in the list of a group.
-const rowOverhead = 32
-
 // appendSpooled checks and appends rows that are all in the spool. It leaves the transaction's group empty.
 func (in *copyIn) appendSpooled(ctx context.Context, loan *memory.Loan) copyOutcome {
-	s, like := in.session, *in.group
-	*in.group, like.payloads, like.spooled = group{}, nil, 0
-	if now, exists := s.server.cfg.Catalog.Snapshot().StreamByID(in.plan.desc.ID); exists {
-		like.learnKeys(now.Schema)
-	}
-	hasKeys, need := in.plan.mayConflict(&like), copyAppendCost*int64(in.spool.largestChunk)
+	s, bulk := in.session, in.session.beginBulk(in.group, in.plan.desc.ID)
+	hasKeys, need := in.plan.mayConflict(bulk.desc()), copyAppendCost*int64(in.spool.largestChunk)
 	if hasKeys {
 		need += keycheck.Bytes
 	}
-	s.reserved.release()
+	s.Reserved().release()
 	err := loan.Await(ctx, need)
 	if err == nil && hasKeys {
-		err = copyKeys{s, &like, in.spool}.check(ctx)
+		err = copyKeys{s, bulk, in.spool}.check(ctx)
 	}
 	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return copyOutcome{failed: err}
 	}
-	outcome := (&copyGroups{plan: in.plan, next: like}).appendAll(ctx, in.spool)
+	outcome := (&copyGroups{plan: in.plan, bulk: bulk}).appendAll(ctx, in.spool)
 	if outcome.failed == nil {
-		s.batch.noteAppend()
+		bulk.noteDone()
 	}
 	return outcome
 }
@@ -110,16 +103,16 @@ func (in *copyIn) appendSpooled(ctx context.Context, loan *memory.Loan) copyOutc
 // explain returns the error of a COPY.
 func (in *copyIn) explain(o copyOutcome, err error) error {
 	s := in.session
-	if s.tx.block {
+	if s.Tx().Block() {
 		return err
 	}
-	told := s.server.explain(err)
+	told := s.Node().explain(err)
 	if in.plan.desc.Schema.HasUniqueKey() && strings.Contains(told.Hint, "ON CONFLICT") {
 		told = new(*told).WithHint("%s That needs INSERT; for a file, use walle load --skip-existing.", told.Hint)
 	}
 	if o.durable+o.unknown > 0 && in.spool != nil && !in.spool.fitsGroup() { // any other code would promise that nothing was appended
 		cause := strings.TrimSpace(fmt.Sprintf("The cause was error %s, %s. %s", told.Code, told.Message, told.Detail))
-		told = s.server.describe(&engine.Error{Op: "append", Stream: in.plan.desc.ID, Name: in.plan.desc.Name, Kind: engine.KindUnknown,
+		told = s.Node().describe(&engine.Error{Op: "append", Stream: in.plan.desc.ID, Name: in.plan.desc.Name, Kind: engine.KindUnknown,
 			Detail: fmt.Sprintf("The first %d of the %d rows are in the stream, and the next %d may be. %s", o.durable, in.spool.rows, o.unknown, cause),
 			Hint:   "Find out how many rows the stream has got, and copy only the others."})
 	}

@@ -89,7 +89,7 @@ func (in *copyIn) warnForm(fields [][]byte) {
 
 // namesColumns reports whether a row is the names of the columns, and their types will accept it.
 func (in *copyIn) namesColumns(fields [][]byte) bool {
-	return slices.EqualFunc(fields, in.plan.given.targets, func(field []byte, t query.Target) bool {
+	return slices.EqualFunc(fields, in.plan.given.Targets(), func(field []byte, t query.Target) bool {
 		return strings.EqualFold(string(field), t.Name) && (t.Type == datum.ByteaOID || datum.Category(t.Type) == 'S')
 	})
 }
@@ -122,14 +122,14 @@ func (in *copyIn) warnLineEnds(lines *copyformat.LinesReader) {
 }
 
 func (in *copyIn) warn(message, hint string) {
-	in.session.out.notice("WARNING", &pgerror.Error{Code: pgerrcode.Warning, Message: message, Hint: hint})
+	in.session.Out().notice("WARNING", &pgerror.Error{Code: pgerrcode.Warning, Message: message, Hint: hint})
 }
 
 // noteMarker tells a client that may have meant to end its data with \. that it did not. In the format
 // lines it is an entry.
 func (in *copyIn) noteMarker(line int64) {
 	if line > 0 {
-		in.session.out.notice("NOTICE", &pgerror.Error{Code: pgerrcode.SuccessfulCompletion, Message: fmt.Sprintf(`line %d is "\." and an entry, as all lines are`, line),
+		in.session.Out().notice("NOTICE", &pgerror.Error{Code: pgerrcode.SuccessfulCompletion, Message: fmt.Sprintf(`line %d is "\." and an entry, as all lines are`, line),
 			Hint: "Lines that are typed into psql end with Ctrl-D."})
 	}
 }

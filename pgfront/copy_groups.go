@@ -7,15 +7,13 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/replication"
-	"github.com/walle-log/walle/sequencer"
 )
 
 // copyGroups appends the rows of a COPY that is too large for one group: each chunk is a group, and several may be in
 // flight. After a failure, the stream has a prefix of the input.
 type copyGroups struct {
 	plan *copyPlan
-	next group // empty, and opened for the stream
+	bulk *bulkAppend
 
 	running sync.WaitGroup // groups in flight
 	mu      sync.Mutex     // guards what follows
@@ -34,17 +32,17 @@ type copyOutcome struct {
 // without its client, since to stop would leave a part.
 func (c *copyGroups) appendAll(ctx context.Context, spool *copySpool) copyOutcome {
 	s := c.plan.session
-	if err := cmp.Or(checkRoom(ctx, s, c.next.desc(), spool), ctx.Err()); err != nil {
+	if err := cmp.Or(checkRoom(ctx, s, c.bulk.desc(), spool), ctx.Err()); err != nil {
 		return copyOutcome{failed: err}
 	}
-	ctx, cancel := s.unlimited.uninterrupted(ctx)
+	ctx, cancel := s.Unlimited().uninterrupted(ctx)
 	defer cancel()
-	defer func() { s.shared.outlivesClient = false }()
+	defer c.bulk.outliveClient(false)
 	for number, chunk := range spool.chunks {
 		payloads, err := spool.read(chunk)
-		s.server.turns.NoteLogUse(time.Now())
-		s.life.turns.Pause() // the group may have to wait for those in flight
-		if c.plan.mayConflict(&c.next) {
+		s.Node().Turns().NoteLogUse(time.Now())
+		s.Life().Turns().Pause() // the group may have to wait for those in flight
+		if c.plan.mayConflict(c.bulk.desc()) {
 			c.running.Wait() // or a refused group would leave a hole
 		}
 		if c.hasFailed() {
@@ -52,12 +50,12 @@ func (c *copyGroups) appendAll(ctx context.Context, spool *copySpool) copyOutcom
 		}
 		answer := c.expect(number, chunk.rows)
 		if err == nil {
-			err = c.start(ctx, payloads, func(err error) { answer(chunk.rows, err) })
+			err = c.bulk.start(ctx, payloads, func(err error) { answer(chunk.rows, err) })
 		}
 		if err != nil {
 			answer(0, err)
 		}
-		s.shared.outlivesClient = true
+		c.bulk.outliveClient(true)
 	}
 	return c.outcome()
 }
@@ -65,30 +63,12 @@ func (c *copyGroups) appendAll(ctx context.Context, spool *copySpool) copyOutcom
 // expect counts a group as in flight, until the function is called, or the session gives up: see unlimitedWaits.
 func (c *copyGroups) expect(number, rows int) (answer func(rows int, err error)) {
 	c.running.Add(1)
-	disarm := context.AfterFunc(c.plan.session.unlimited.over, func() { c.answered(number, rows, errAbandoned(c.plan.desc.ID)) })
+	disarm := context.AfterFunc(c.plan.session.Unlimited().Over(), func() { c.answered(number, rows, errAbandoned(c.plan.desc.ID)) })
 	return func(rows int, err error) {
 		if disarm() {
 			c.answered(number, rows, err)
 		}
 	}
-}
-
-// start starts to append a group. Unless it returns an error, it calls done once.
-func (c *copyGroups) start(ctx context.Context, payloads [][]byte, done func(error)) error {
-	s, g := c.plan.session, c.next
-	g.payloads = payloads
-	for _, p := range payloads {
-		g.bytes += len(p)
-	}
-	c.next.first += replication.EntryID(len(payloads))
-	s.meter.countGroup(&g)
-	if g.shared != nil {
-		return s.shared.start(ctx, &g, s.shared.request(&g), func(r sequencer.Result) { done(r.Err) })
-	}
-	claim := g.claim
-	g.promised = true // groups in flight keep their order, or fail
-	req := g.request(s.settings.AppendTimeout())
-	return claim.Note(claim.Append(ctx, req, func(r engine.AppendResult) { done(s.claims.answered(claim, r)) }))
 }
 
 // answered notes the outcome of a group. Any goroutine may call it.

@@ -2,7 +2,6 @@ package pgfront
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,18 +24,18 @@ import (
 // copyFrom takes the rows that the client sends. copy_end.go says what becomes of them.
 func (p *copyPlan) copyFrom(ctx context.Context) error {
 	s := p.session
-	if s.out.reply.hasGaps() { // the request for the rows would have to wait behind that result
-		return errResultHeld
+	if err := s.Out().mustHaveNoGaps(); err != nil { // the request for the rows would have to wait behind that result
+		return err
 	}
-	in := &copyIn{session: s, plan: p, columns: p.inputColumns(), group: s.tx.groupOf(p.desc.ID)}
+	in := &copyIn{session: s, plan: p, columns: p.inputColumns(), group: s.Tx().groupOf(p.desc.ID)}
 	if err := in.mayAppend(); err != nil {
 		return err
 	}
 	in.codec = p.codec()
-	in.decoder = copyformat.NewDecoder(p.options.Format, p.options.LineEncoding(s.encoding.client.Load()))
+	in.decoder = copyformat.NewDecoder(p.options.Format, p.options.LineEncoding(s.Codec().Client))
 	in.place.Relation = p.desc.Name
 	in.reader = copyformat.NewReader(p.options, in.columns, &in.place)
-	if !s.tx.block && !s.tx.hasWork() && s.temp != nil {
+	if !s.Tx().Block() && !s.Tx().hasWork() && s.Temp() != nil {
 		in.spool = newCopySpool(s)
 		defer in.spool.close()
 	}
@@ -46,17 +45,17 @@ func (p *copyPlan) copyFrom(ctx context.Context) error {
 	if err := p.given.stillMeant(s); err != nil {
 		return err
 	}
-	in.start, in.use = len(in.group.payloads), in.row
+	in.start, in.use = in.group.Len(), in.row
 	var columns *columnsIn
 	if p.desc.Schema != nil {
 		columns = newColumnsIn(in)
 		in.use = columns.row
 	}
-	s.view.counters.noteAppend(&p.desc)
+	s.Counters().noteAppend(&p.desc)
 
-	buf, mark := s.out.Begin('G')
-	s.out.End(appendCopyFormats(buf, p.options.Format, p.width), mark)
-	s.out.flush()
+	buf, mark := s.Out().Begin('G')
+	s.Out().End(appendCopyFormats(buf, p.options.Format, p.width), mark)
+	s.Out().flush()
 	err := in.receive(ctx)
 	if err == nil && columns != nil {
 		if err = columns.flush(ctx); err != nil {
@@ -76,7 +75,7 @@ func (p *copyPlan) copyFrom(ctx context.Context) error {
 // inputColumns names the columns of the input in their order.
 func (p *copyPlan) inputColumns() []string {
 	names := make([]string, p.width)
-	for i, t := range p.given.targets {
+	for i, t := range p.given.Targets() {
 		names[i] = t.Name
 	}
 	return names
@@ -102,25 +101,22 @@ type copyIn struct {
 }
 
 func (in *copyIn) mayAppend() error {
-	return in.session.access.MayRun(&in.plan.desc, rights.Insert, new(*rights.Actor))
+	return in.session.Access().MayRun(&in.plan.desc, rights.Insert, new(*rights.Actor))
 }
 
 // openGroup makes the group one for the stream of the COPY.
 func (in *copyIn) openGroup(ctx context.Context) error {
 	s, p := in.session, in.plan
 	if p.desc.Shared {
-		if err := cmp.Or(s.shared.mustBeExpected(&p.desc), s.tx.draft.mustFit(&p.desc)); err != nil {
+		if _, err := s.Shared().openGroup(&p.desc, nil); err != nil {
 			return err
 		}
-		if err := in.group.openShared(s.shared.open(&p.desc), s.tx.statementTime); err != nil {
-			return err
-		}
-		return s.shared.sequencer.Admit(ctx) // now that no data is in the way, it needs no probe: see presence.go
+		return s.Shared().admit(ctx) // now that no data is in the way, it needs no probe
 	}
 	if err := s.checkUndated(true); err != nil {
 		return err
 	}
-	c, err := s.claims.forAppend(ctx, p.desc, p.id >= 0)
+	c, err := s.Claims().forAppend(ctx, p.desc, p.id >= 0)
 	if err != nil {
 		return err
 	}
@@ -130,32 +126,32 @@ func (in *copyIn) openGroup(ctx context.Context) error {
 // receive reads messages up to CopyDone.
 func (in *copyIn) receive(ctx context.Context) error {
 	s := in.session
-	stop := context.AfterFunc(ctx, func() { _ = s.life.setReadDeadline(time.Unix(1, 0)) })
+	stop := context.AfterFunc(ctx, func() { _ = s.Life().setReadDeadline(time.Unix(1, 0)) })
 	defer func() {
 		if !stop() {
-			_ = s.life.setReadDeadline(time.Time{}) // what is wrong with the connection the next read will say
+			_ = s.Life().setReadDeadline(time.Time{}) // what is wrong with the connection the next read will say
 		}
 	}()
 	for {
 		if len(in.rest) <= wire.ShortMax {
-			s.reserved.release()
+			s.Reserved().release()
 		}
-		refills := !s.reader.Ready()
-		if refills && !s.conn.HasInput() {
-			s.life.turns.Pause()
+		refills := !s.Reader().Ready()
+		if refills && !s.Conn().HasInput() {
+			s.Life().Turns().Pause()
 		}
-		kind, body, err := s.reader.Message()
+		kind, body, err := s.Reader().Message()
 		if long, ok := errors.AsType[*wire.LongError](err); ok {
 			body, err = s.receiveLong(ctx, kind, long.Length)
 		}
 		if refused := new(refusal); errors.As(err, &refused) {
-			return refused.reason
+			return refused.Reason
 		}
 		if err != nil {
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
-			s.broken = s.readError(err)
+			s.breakWith(s.readError(err))
 			return errClientGone
 		}
 		switch kind {
@@ -172,25 +168,25 @@ func (in *copyIn) receive(ctx context.Context) error {
 		case 'c':
 			return in.readRows(ctx, nil, true)
 		case 'f':
-			if body, err = s.encoding.decode(kind, body); err != nil {
+			if body, err = s.Encoding().decode(kind, body); err != nil {
 				return in.at(err)
 			}
 			m := wire.NewBody(body)
 			return in.at(&pgerror.Error{Code: pgerrcode.QueryCanceled, Message: fmt.Sprintf("COPY from stdin failed: %s", m.CString())})
 		case 'H', 'S':
 		default:
-			s.broken = pgerror.Protocol("unexpected message type 0x%02X during COPY from stdin", kind)
-			return s.broken
+			s.breakWith(pgerror.Protocol("unexpected message type 0x%02X during COPY from stdin", kind))
+			return s.Broken()
 		}
 	}
 }
 
 // keepClaim renews a lease that appends would have renewed, had they not to wait for the end of the input.
 func (in *copyIn) keepClaim(ctx context.Context) error {
-	if in.spool == nil || in.group.claim == nil || in.group.claim.Valid() > in.group.claim.Lease()/2 {
+	if in.spool == nil || in.group.Claim() == nil || in.group.Claim().Valid() > in.group.Claim().Lease()/2 {
 		return nil
 	}
-	return renewClaim(ctx, in.session, in.group.claim)
+	return in.session.renewClaim(ctx, in.group.Claim())
 }
 
 // readRows reads the rows of data, and of what was left of the data before.
@@ -198,7 +194,7 @@ func (in *copyIn) readRows(ctx context.Context, data []byte, last bool) error {
 	if in.ended {
 		return nil
 	}
-	if err := in.session.reserved.holdInput(ctx, len(in.rest)+len(data)); err != nil {
+	if err := in.session.Reserved().holdInput(ctx, len(in.rest)+len(data)); err != nil {
 		return in.at(err)
 	}
 	data, broken := in.decoder.Decode(data, last)
@@ -247,7 +243,7 @@ func (in *copyIn) readRows(ctx context.Context, data []byte, last bool) error {
 
 // at adds to an error where in the input it is.
 func (in *copyIn) at(err error) error {
-	told := *in.session.server.explain(err)
+	told := *in.session.Node().explain(err)
 	told.Context = in.place.String()
 	return &told
 }
@@ -290,7 +286,7 @@ func (in *copyIn) row(ctx context.Context, fields [][]byte) (err error) {
 // follows at once, since the next one may need its memory.
 func (in *copyIn) add(payload []byte) error {
 	g := in.group
-	if in.spool != nil && (g.bytes+len(payload) > copyChunkBytes || len(g.payloads) == copyChunkRows) {
+	if in.spool != nil && (g.Bytes()+len(payload) > copyChunkBytes || g.Len() == copyChunkRows) {
 		if err := in.spoolGroup(); err != nil {
 			return err
 		}
@@ -299,22 +295,20 @@ func (in *copyIn) add(payload []byte) error {
 		return err
 	}
 	g.noteGenerated(in.plan.given.identifier(nil))
-	if in.spool != nil && g.bytes > copyChunkBytes {
+	if in.spool != nil && g.Bytes() > copyChunkBytes {
 		return in.spoolGroup()
 	}
 	return nil
 }
 
-// spoolGroup moves the group's rows to the spool. Its witness stays, since the first row of any chunk can be one.
+// spoolGroup moves the group's rows to the spool.
 func (in *copyIn) spoolGroup() error {
 	g := in.group
 	if err := in.mayAppend(); err != nil || g.empty() {
 		return err
 	}
-	err := in.spool.write(g.payloads)
-	in.session.tx.rowsKept.Release()
-	clear(g.payloads)
-	g.payloads, g.bytes, g.spooled = g.payloads[:0], 0, in.spool.rows
+	err := in.spool.write(g.rowsFrom(0))
+	in.session.noteSpooled(g, in.spool.rows)
 	return err
 }
 
@@ -325,8 +319,8 @@ func errMissingData(column string) error {
 // checkID returns an error unless the next row gets this id.
 func (in *copyIn) checkID(ctx context.Context, id int64) error {
 	if id == int64(in.group.next()) {
-		in.group.promised = true
-		return in.session.pipeline.mayGiveID(in.group)
+		in.group.promise()
+		return in.session.Pipeline().mayGiveID(in.group)
 	}
 	return in.session.wrongID(ctx, in.group, id)
 }

@@ -16,20 +16,20 @@ import (
 // compares each chunk with the stream, and package keycheck compares the chunks with each other.
 type copyKeys struct {
 	session *session
-	like    *group // empty, and opened for the stream
+	bulk    *bulkAppend
 	spool   *copySpool
 }
 
 // mayConflict reports whether the sequencer can refuse a group because of its keys or versions. Unlike a failure, such a
 // conflict does not stop the session's later appends.
-func (p *copyPlan) mayConflict(g *group) bool {
-	return g.desc().Schema.HasUniqueKey() || slices.Contains(p.given.places, p.given.version)
+func (p *copyPlan) mayConflict(desc *state.Desc) bool {
+	return desc.Schema.HasUniqueKey() || p.given.hasVersion()
 }
 
 // check returns the error that one of the groups would get, unless another session appends meanwhile.
 func (k copyKeys) check(ctx context.Context) error {
-	desc, check := k.like.desc(), keycheck.New(k.spool.file)
-	last, err := k.session.server.cfg.Engine.ReadPoint(ctx, desc.ID, desc.Config)
+	desc, check := k.bulk.desc(), keycheck.New(k.spool.file)
+	last, err := k.session.Config().Engine.ReadPoint(ctx, desc.ID, desc.Config)
 	if err != nil {
 		return desc.Ref().Named(err)
 	}
@@ -75,12 +75,7 @@ func takeVersions(schema *state.Schema, payloads [][]byte) []int64 {
 // findStored fails if the stream has a unique key of the rows. For the first row of each key, it sets stored to that key's
 // version in the stream.
 func (k copyKeys) findStored(ctx context.Context, payloads [][]byte, stored []int64) error {
-	shared, trial := &k.session.shared, *k.like
-	trial.payloads = payloads
-	req := shared.request(&trial)
-	req.DryRun = true
-	k.session.life.turns.Pause()
-	r, err := runningTrial{shared.submit(ctx, &trial, req)}.verdict(ctx)
+	r, err := k.bulk.try(ctx, payloads)
 	for i, version := range r.Versions {
 		stored[i] = version - 1
 	}
@@ -105,14 +100,14 @@ func (k copyKeys) explain(c *keycheck.Conflict) error {
 	if err != nil {
 		return err
 	}
-	desc, kind := k.like.desc(), engine.KindEntryExists
+	desc, kind := k.bulk.desc(), engine.KindEntryExists
 	if c.Version > c.Next {
 		kind = engine.KindHole
 	}
 	keys := desc.Schema.KeyValues(data)
 	key := keys[slices.IndexFunc(keys, func(key state.KeyValue) bool { return key.Further == c.Further })]
 	refusal := &sequencer.VersionError{Further: c.Further, Key: []byte(key.Value), Given: c.Version, Current: c.Stored}
-	told := *k.session.server.explain(k.session.server.explainShared(desc, nil, &engine.Error{Kind: kind, Err: refusal}))
+	told := *k.session.Node().explain(k.session.Node().explainSequencer(desc, &engine.Error{Kind: kind, Err: refusal}))
 	told.Context = fmt.Sprintf("COPY %s, row %d", desc.Name, c.Row+1)
 	return &told
 }

@@ -15,7 +15,7 @@ import (
 func (p *copyPlan) copyTo(ctx context.Context) error {
 	s := p.session
 	out := &copyOut{session: s, plan: p, fields: p.source.columns(),
-		encoder: rowEncoder{p.codec(), s.server.memory}, encoding: p.options.LineEncoding(s.encoding.client.Load())}
+		encoder: newRowEncoder(p.codec(), s.Node().Memory()), encoding: p.options.LineEncoding(s.Codec().Client)}
 	out.writer = copyformat.Writer{Options: p.options, Columns: len(out.fields)}
 	begin := sync.OnceValue(out.begin)
 	n, err := repeatOvertaken(s, p.source.prepared, func() (int64, error) {
@@ -33,7 +33,7 @@ func (p *copyPlan) copyTo(ctx context.Context) error {
 		return err
 	}
 	out.end()
-	s.out.sendTag(countedTag("COPY", n))
+	s.Out().sendTag(countedTag("COPY", n))
 	return nil
 }
 
@@ -57,19 +57,19 @@ func (c *copyOut) rows(ctx context.Context, r *result) (n int64, _ error) {
 	for r.rows.Next(ctx) {
 		steps.Tick(ctx)
 		row := r.rows.Row()
-		if err := s.reserved.holdRow(ctx, row); err != nil {
+		if err := s.Reserved().holdRow(ctx, row); err != nil {
 			return n, err
 		}
 		if err := c.row(ctx, row); err != nil {
 			return n, err
 		}
 		n++
-		s.meter.cost.Rows++
-		if err := s.out.spillRows(&s.tx.group); err != nil {
+		s.Meter().addRows(1)
+		if err := s.spillRows(); err != nil {
 			return n, err
 		}
-		if s.reserved.held() {
-			s.reserved.release()
+		if s.Reserved().held() {
+			s.Reserved().release()
 			c.scratch = nil
 		}
 	}
@@ -78,7 +78,7 @@ func (c *copyOut) rows(ctx context.Context, r *result) (n int64, _ error) {
 
 // begin sends CopyOutResponse and the header of text and csv, if there is one.
 func (c *copyOut) begin() error {
-	out := &c.session.out
+	out := c.session.Out()
 	buf, mark := out.Begin('H')
 	width := len(c.fields)
 	if c.writer.Format == copyformat.Lines {
@@ -106,7 +106,7 @@ func (c *copyOut) endLine(buf []byte, mark int) error {
 	if err != nil {
 		return err
 	}
-	c.session.out.End(buf, mark)
+	c.session.Out().End(buf, mark)
 	return nil
 }
 
@@ -124,7 +124,7 @@ func (c *copyOut) row(ctx context.Context, row []query.Value) (err error) {
 	if c.writer.Format == copyformat.Lines {
 		return c.rawLine(ctx, row)
 	}
-	out := &c.session.out
+	out := c.session.Out()
 	buf, mark := out.Begin('d')
 	if c.writer.Format == copyformat.Binary {
 		if buf, err = c.encoder.appendRow(ctx, append(buf, c.head...), c.fields, []int16{datum.BinaryFormat}, row); err != nil {
@@ -150,7 +150,7 @@ func (c *copyOut) row(ctx context.Context, row []query.Value) (err error) {
 
 // end sends the trailer and CopyDone.
 func (c *copyOut) end() {
-	out := &c.session.out
+	out := c.session.Out()
 	if c.writer.Format == copyformat.Binary {
 		buf, mark := out.Begin('d')
 		out.End(append(append(buf, c.head...), copyformat.BinaryTrailer...), mark)

@@ -28,7 +28,7 @@ func (c *copyOut) rawLine(ctx context.Context, row []query.Value) (err error) {
 	if fault := copyformat.LineFault(c.scratch); fault != "" {
 		return &pgerror.Error{Code: pgerrcode.BadCopyFileFormat, Message: c.rowName(row) + " " + fault, Hint: "Use another format."}
 	}
-	out := &c.session.out
+	out := c.session.Out()
 	buf, mark := out.Begin('d')
 	out.End(copyformat.AppendLine(buf, c.scratch, c.written == 1), mark)
 	return nil

@@ -43,7 +43,7 @@ func isRestore(stmt *sql.Copy) bool {
 }
 
 func planRestore(s *session, stmt *sql.Copy, _ []query.OID, _ *resolver) (statementPlan, error) {
-	p := &copyPlan{session: s, stmt: stmt, restore: &state.CreateRequest{Owner: s.access.Role()}, width: len(reading.BackupDesc.Columns)}
+	p := &copyPlan{session: s, stmt: stmt, restore: &state.CreateRequest{Owner: s.Access().Role()}, width: len(reading.BackupDesc.Columns)}
 	if stmt.Columns != nil || stmt.Where != nil {
 		return nil, pgerror.Unsupported("COPY walle.restore with columns or WHERE")
 	}
@@ -98,7 +98,7 @@ func (p *copyPlan) restoreStream(ctx context.Context) error {
 	s := p.session
 	req := *p.restore
 	var err error
-	if req.Owner, err = s.access.MayCreate(); err != nil {
+	if req.Owner, err = s.Access().MayCreate(); err != nil {
 		return err
 	}
 	access, err := p.restoredAccess()
@@ -107,28 +107,28 @@ func (p *copyPlan) restoreStream(ctx context.Context) error {
 	}
 	rows, err := rowcodec.NewVerifier(req.Schema)
 	if err == nil && req.Schema.HasRules() && req.Schema.Check() == nil { // BeginRestore reports that error
-		err = rowrule.Verify(adminSession{s}.Planner(), req.Name, req.Schema)
+		err = rowrule.Verify(s.Admin().Planner(), req.Name, req.Schema)
 	}
 	if err != nil {
 		return pgerror.Newf(pgerrcode.InvalidTableDefinition, "the columns cannot be restored: %v", err)
 	}
 	if p.inheritance.RemovedRetention != (state.Retention{}) {
-		err := s.server.cfg.Catalog.Versions.Requires(ctx, state.Version13, "Restoring a stream whose retention was removed")
+		err := s.Config().Catalog.Versions.Requires(ctx, state.Version13, "Restoring a stream whose retention was removed")
 		if err != nil {
 			return ended(ctx, err)
 		}
 	}
-	restore, err := s.server.cfg.Catalog.Statements.BeginRestore(ctx, req, access)
+	restore, err := s.Config().Catalog.Statements.BeginRestore(ctx, req, access)
 	if err != nil {
 		return ended(ctx, err)
 	}
 	restore.Inheritance = p.inheritance
 	restore.Inheritance.Indexes = restorableIndexes(ctx, s, req.Schema, p.inheritance.Indexes)
-	to := restoreIn{engine: s.server.cfg.Engine, restore: restore, rows: rows, limit: state.RestoreMaxUnprivileged}
+	to := restoreIn{engine: s.Config().Engine, restore: restore, rows: rows, limit: state.RestoreMaxUnprivileged}
 	if p.archived {
-		to.archive, to.keys, to.schema = s.server.cfg.Archive, s.server.cfg.Keys, req.Schema
+		to.archive, to.keys, to.schema = s.Config().Archive, s.Config().Keys, req.Schema
 	}
-	if s.access.MustBeSuper(p.stmt) == nil {
+	if s.Access().MustBeSuper(p.stmt) == nil {
 		to.limit = state.RestoreMax
 	}
 	var columns []string
@@ -150,8 +150,8 @@ func (p *copyPlan) restoreStream(ctx context.Context) error {
 		restore.Abandon()
 		return ended(ctx, wholeStreamError(err, p.restore.Name))
 	}
-	admin.WarnFewMembers(adminSession{s}, restored)
-	s.out.sendTag(countedTag("COPY", to.entries))
+	admin.WarnFewMembers(s.Admin(), restored)
+	s.Out().sendTag(countedTag("COPY", to.entries))
 	return nil
 }
 
@@ -162,16 +162,16 @@ func (p *copyPlan) restoredAccess() (*rights.Access, error) {
 	if p.access == nil {
 		return nil, nil
 	}
-	self := s.access.RoleName(s.access.Role())
+	self := s.Access().RoleName(s.Access().Role())
 	byOther := func(i rights.ItemDump) bool { return i.Grantor != self }
 	if p.access.Owner != self || slices.ContainsFunc(p.access.ACL, byOther) { // an owner could make its own grants anyway
-		if err := s.access.MustBeSuper(p.stmt); err != nil {
+		if err := s.Access().MustBeSuper(p.stmt); err != nil {
 			return nil, err
 		}
 	}
-	access, missing := s.server.cfg.Catalog.Snapshot().Rights().LoadAccess(rights.Streams, *p.access, s.access.Role())
+	access, missing := s.Config().Catalog.Snapshot().Rights().LoadAccess(rights.Streams, *p.access, s.Access().Role())
 	for _, role := range missing {
-		s.out.notice("WARNING", pgerror.Newf(pgerrcode.Warning,
+		s.Out().notice("WARNING", pgerror.Newf(pgerrcode.Warning,
 			"role %q does not exist, so its rights on stream %q are not restored", role, p.restore.Name))
 	}
 	return &access, nil
@@ -181,14 +181,14 @@ func (p *copyPlan) restoredAccess() (*rights.Access, error) {
 func (p *copyPlan) receiveBinary(ctx context.Context, name string, columns []string,
 	use func(in *copyIn, fields [][]byte) error) error {
 	s := p.session
-	in := &copyIn{session: s, plan: p, codec: s.codec, columns: columns}
+	in := &copyIn{session: s, plan: p, codec: s.Codec(), columns: columns}
 	in.decoder = copyformat.NewDecoder(copyformat.Binary, nil)
 	in.place.Relation = name
 	in.reader = copyformat.NewReader(p.options, in.columns, &in.place)
 	in.use = func(_ context.Context, fields [][]byte) error { return use(in, fields) }
-	buf, mark := s.out.Begin('G')
-	s.out.End(appendCopyFormats(buf, copyformat.Binary, p.width), mark)
-	s.out.flush()
+	buf, mark := s.Out().Begin('G')
+	s.Out().End(appendCopyFormats(buf, copyformat.Binary, p.width), mark)
+	s.Out().flush()
 	return in.receive(ctx)
 }
 
@@ -297,4 +297,21 @@ func (r *restoreIn) close() {
 	if r.objects != nil {
 		r.objects.Close()
 	}
+}
+
+// restorableIndexes returns those indexes of a backup that the restored stream can have, and warns of the others. The
+// entries matter more than an index, so none fails a restore.
+func restorableIndexes(ctx context.Context, s *session, schema *state.Schema, saved state.Indexes) (list state.Indexes) {
+	for parts := range saved.Grouped() {
+		if !parts.Fit(schema) { // at the time to which the stream is restored
+			continue
+		}
+		if err := s.Cluster().Indexes.Check(ctx, schema, parts); err != nil {
+			s.Out().notice("WARNING", pgerror.Newf(pgerrcode.Warning, "index \"%s\" is not restored", parts[0].Name).
+				WithDetail("%v", err).WithHint("Create it again with CREATE INDEX."))
+			continue
+		}
+		list = append(list, parts...)
+	}
+	return list
 }

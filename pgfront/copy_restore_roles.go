@@ -42,7 +42,7 @@ func planRestoreRoles(s *session, stmt *sql.Copy) (statementPlan, error) {
 
 func (p *copyPlan) restoreRoles(ctx context.Context) error {
 	s := p.session
-	if err := s.access.MustBeSuper(p.stmt); err != nil {
+	if err := s.Access().MustBeSuper(p.stmt); err != nil {
 		return err
 	}
 	var dump *rights.Dump
@@ -59,11 +59,11 @@ func (p *copyPlan) restoreRoles(ctx context.Context) error {
 	if err != nil {
 		return ended(ctx, err)
 	}
-	restored, err := admin.RestoreRoles(ctx, adminSession{s}, dump, p.onlyMissing)
+	restored, err := admin.RestoreRoles(ctx, s.Admin(), dump, p.onlyMissing)
 	if err != nil {
 		return ended(ctx, err)
 	}
-	s.out.sendTag(countedTag("COPY", int64(restored)))
+	s.Out().sendTag(countedTag("COPY", int64(restored)))
 	return nil
 }
 

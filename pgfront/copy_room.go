@@ -28,14 +28,14 @@ func checkRoom(ctx context.Context, s *session, d *state.Desc, spool *copySpool)
 		records += 2 // for its values, and for their ranges
 	}
 	need := int64(spool.bytes) + int64(spool.rows)*int64(records*storedOverhead)
-	code := conditions[engine.KindDiskFull].code
-	if excess, exceeds := s.server.cfg.Quotas.WouldExceed(ctx, d.ID, need); exceeds {
+	code := codeOf(engine.KindDiskFull)
+	if excess, exceeds := s.Config().Quotas.WouldExceed(ctx, d.ID, need); exceeds {
 		return pgerror.Newf(code, "the rows would exceed the quota of the owner of stream \"%s\"", quote.Line(d.Name)).
 			WithDetail("They take up to %s. The streams of role \"%s\" take %s, and its max_stored_bytes is %s.",
 				size.Text(need), quote.Line(excess.Role), size.Text(excess.Stored), size.Text(excess.Limit)).
 			WithHint(nothingAppended+"Trim a stream, or have a superuser run ALTER ROLE %s SET max_stored_bytes. "+hintCopyLess, quote.Name(excess.Role))
 	}
-	if !haveRoom(d.Config, s.server.cfg.Engine.Status.Spaces(ctx, d.Config.Nodes()), uint64(need)) {
+	if !haveRoom(d.Config, s.Config().Engine.Status.Spaces(ctx, d.Config.Nodes()), uint64(need)) {
 		return pgerror.Newf(code, "the rows would fill the disks of stream \"%s\"", quote.Line(d.Name)).
 			WithDetail("They take up to %s, which a majority of the stream's members does not have beyond --min-free.", size.Text(need)).
 			WithHint(nothingAppended + "Free some space: walle.nodes shows where. " + hintCopyLess)

@@ -41,7 +41,7 @@ type copyChunk struct {
 
 // newCopySpool makes no file yet. The caller must close the spool.
 func newCopySpool(s *session) *copySpool {
-	return &copySpool{file: tempfile.NewSpool(s.temp, s.settings.TempFileLimit())}
+	return &copySpool{file: tempfile.NewSpool(s.Temp(), s.Settings().TempFileLimit())}
 }
 
 // write adds a chunk, and keeps none of its memory. It may leave an error to the next write or read.

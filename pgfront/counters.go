@@ -63,15 +63,16 @@ func (c *counters) hasAhead(d *state.Desc, count int) bool {
 }
 
 // drawAhead gets the count numbers that an INSERT is about to draw, together with those of the statements behind it.
-func (c *counters) drawAhead(ctx context.Context, p *insertPlan, count int) error {
-	if count == 0 || isNew(&p.desc) || c.hasAhead(&p.desc, count) {
+// following counts these, and returns the offset in the input up to which they go.
+func (c *counters) drawAhead(ctx context.Context, d *state.Desc, count int, following func() (count int, until int64)) error {
+	if count == 0 || isNew(d) || c.hasAhead(d, count) {
 		return nil
 	}
-	following := lookAhead(p)
-	count += following.count
-	before, err := c.ask(ctx, &p.desc, count)
+	more, until := following()
+	count += more
+	before, err := c.ask(ctx, d, count)
 	if err == nil && before <= math.MaxInt64-int64(count) { // otherwise the sequencer has handed out none
-		c.ahead = drawnAhead{table: p.desc.ID, before: before, count: count, until: following.until}
+		c.ahead = drawnAhead{table: d.ID, before: before, count: count, until: until}
 	}
 	return err
 }
@@ -82,11 +83,11 @@ func (c *counters) ask(ctx context.Context, d *state.Desc, count int) (int64, er
 	if isNew(d) {
 		return s.tx.draft.tables.draw(d, int64(count)), nil
 	}
-	s.life.turns.Pause()
+	s.life.Turns().Pause()
 	req := sequencer.Request{Stream: d.ID, Name: s.tx.draft.committedName(d), Timeout: s.settings.AppendTimeout()}
-	before, err := s.server.cfg.Sequencer.Draw(ctx, req, int64(count))
+	before, err := s.node.cfg.Sequencer.Draw(ctx, req, int64(count))
 	if err != nil {
-		return 0, s.server.explainShared(d, nil, ended(ctx, err))
+		return 0, s.node.explainShared(d, nil, ended(ctx, err))
 	}
 	return before, nil
 }
@@ -177,11 +178,11 @@ func (c *counters) SetValue(ctx context.Context, table query.OID, value int64, c
 		return pgerror.Newf(pgerrcode.NumericValueOutOfRange, "setval: value %d is out of bounds for sequence \"%s\" (1..%d)", value, name, greatest)
 	}
 	c.ahead = drawnAhead{}
-	s.life.turns.Pause()
+	s.life.Turns().Pause()
 	if set := (state.CounterSet{ID: d.ID, Value: value, Called: called}); isNew(&d) {
 		s.tx.draft.tables.setCounter(d.ID, set.Applied(state.Counted{}))
 	} else {
-		err = s.server.cfg.Catalog.Statements.SetCounter(ctx, set)
+		err = s.node.cfg.Catalog.Statements.SetCounter(ctx, set)
 	}
 	if errors.As(err, new(*catalog.UnheardError)) {
 		return &engine.Error{Op: "alter", Stream: d.ID, Name: d.Name, Kind: engine.KindUnknown,
@@ -214,4 +215,12 @@ func (c *counters) CounterState(ctx context.Context, table query.OID) (value int
 	}
 	_, greatest := sequenceOf(&d)
 	return min(last, greatest), true, nil
+}
+
+// drawnAhead are the numbers that a session has drawn and not used yet.
+type drawnAhead struct {
+	table  replication.StreamID
+	before int64 // the number before the next one
+	count  int
+	until  int64 // the wire.Reader.Offset after the last message that may use them
 }

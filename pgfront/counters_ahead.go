@@ -5,7 +5,6 @@ import (
 
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/pgfront/wire"
-	"github.com/walle-log/walle/replication"
 )
 
 // A driver's executemany sends hundreds of INSERTs without waiting for their results, and a draw is a round trip. So an
@@ -21,20 +20,12 @@ import (
 // smallserial.
 const aheadShare = 2048
 
-// drawnAhead are the numbers that a session has drawn and not used yet.
-type drawnAhead struct {
-	table  replication.StreamID
-	before int64 // the number before the next one
-	count  int
-	until  int64 // the wire.Reader.Offset after the last message that may use them
-}
-
 // lookahead counts the numbers that the statements behind a running INSERT are going to need. It plans nothing, so it
 // can be wrong about a statement that is going to fail, which only leaves a gap.
 type lookahead struct {
 	plan  *insertPlan
 	count int
-	until int64 // as in drawnAhead
+	until int64 // the wire.Reader.Offset after the last message that was counted
 
 	parsed map[string]sql.Statement // the statements of the Parse messages so far, by name
 	bound  sql.Statement            // the statement that was last bound to the unnamed portal
@@ -43,36 +34,36 @@ type lookahead struct {
 	lastCount int
 }
 
-// lookAhead returns the lookahead of an INSERT of VALUES that is about to draw.
-func lookAhead(p *insertPlan) lookahead {
+// lookAhead counts the numbers of the statements behind an INSERT of VALUES that is about to draw.
+func (p *insertPlan) lookAhead() (count int, until int64) {
 	s := p.session
-	l := lookahead{plan: p, until: s.reader.Offset()}
+	l := lookahead{plan: p, until: s.Reader().Offset()}
 	switch {
-	case s.batch.several:
-		for _, stmt := range s.batch.following {
+	case s.Batch().Several():
+		for _, stmt := range s.Batch().Following() {
 			if !l.addStatement(stmt) {
 				break
 			}
 		}
-	case s.tx.latest == p.stmt && isPipelined(p): // during other statements, the session's watch uses the reader
+	case s.Tx().Latest() == p.stmt && p.isPipelined(): // during other statements, the session's watch uses the reader
 		l.addInput()
 	}
 	if l.count > 0 && p.stmt.NoticesDraws() {
 		l.count = 0
 	}
-	return l
+	return l.count, l.until
 }
 
 // addInput counts the messages that have arrived.
 func (l *lookahead) addInput() {
 	s := l.plan.session
-	for s.conn.HasInput() { // with TLS, the reader gets one record at a time
-		if s.reader.Fill() != nil {
+	for s.Conn().HasInput() { // with TLS, the reader gets one record at a time
+		if s.Reader().Fill() != nil {
 			break // its buffer is full, or the next read gets the connection's error again
 		}
 	}
 	const lengthBytes = 4
-	for rest := wire.NewBody(s.reader.Rest()); ; {
+	for rest := wire.NewBody(s.Reader().Rest()); ; {
 		kind, length := rest.Byte(), int(rest.Int32())
 		body := rest.Bytes(length - lengthBytes)
 		if rest.Broken() || !l.addMessage(kind, wire.NewBody(body)) {
@@ -88,7 +79,7 @@ func (l *lookahead) addMessage(kind byte, body wire.Body) bool {
 	case 'S', 'H', 'D':
 		return true
 	case 'P':
-		stmt, err := l.plan.session.server.cache.ParseOne(string(body.CString()))
+		stmt, err := l.plan.session.Node().Cache().ParseOne(string(body.CString()))
 		if l.parsed == nil {
 			l.parsed = make(map[string]sql.Statement)
 		}
@@ -108,10 +99,7 @@ func (l *lookahead) prepared(name string) sql.Statement {
 	if stmt, ok := l.parsed[name]; ok {
 		return stmt
 	}
-	if kept, ok := l.plan.session.statements[name]; ok {
-		return kept.stmt
-	}
-	return nil
+	return l.plan.session.Protocol().statementNamed(name)
 }
 
 // addStatement returns false if the series of INSERTs ends before a statement, which may be nil.

@@ -11,8 +11,8 @@ import (
 
 // fullDisks says which members of a stream have too little room, in sentences. If none is full, a group
 // was too large for what is left, and it describes all.
-func (s *Server) fullDisks(stream replication.StreamID) string {
-	snapshot := s.cfg.Catalog.Snapshot()
+func (x *explainer) fullDisks(stream replication.StreamID) string {
+	snapshot := x.catalog.Snapshot()
 	var members []replication.NodeID
 	if desc, ok := snapshot.StreamByID(stream); ok {
 		members = desc.Config.Members
@@ -22,7 +22,7 @@ func (s *Server) fullDisks(stream replication.StreamID) string {
 		}
 	}
 	var full, all []string
-	for _, n := range s.cfg.Engine.Status.Spaces(context.Background(), members) {
+	for _, n := range x.engine.Status.Spaces(context.Background(), members) {
 		text := fmt.Sprintf("Node %s has %s of disk space free, and keeps %s in reserve.",
 			cluster.NodeName(snapshot, n.Node), mebibytes(n.Free), mebibytes(n.Reserve))
 		if n.Full() {

@@ -44,7 +44,7 @@ func (s *session) knownCatalog() *state.Snapshot {
 	if s.tx.draft != nil {
 		return s.tx.draft.Snapshot()
 	}
-	return s.server.cfg.Catalog.Snapshot()
+	return s.node.cfg.Catalog.Snapshot()
 }
 
 // changes returns nil if d is nil.
@@ -55,20 +55,18 @@ func (d *draft) changes() *state.Draft {
 	return d.Changes()
 }
 
-// drafted is the row of a command that a transaction can roll back.
-func drafted[S sql.Statement](run func(context.Context, admin.Session, S) error) row[S] {
-	return task(func(ctx context.Context, s *session, stmt S) error {
-		if !needsDraft(s, stmt) {
-			if err := s.closeGroup(ctx, stmt); err != nil {
-				return err
-			}
-			return run(ctx, adminSession{s}, stmt)
+// runDrafted runs a command that a transaction can roll back.
+func (s *session) runDrafted(ctx context.Context, stmt sql.Statement, run func(context.Context, admin.Session) error) error {
+	if !needsDraft(s, stmt) {
+		if err := s.closeGroup(ctx, stmt); err != nil {
+			return err
 		}
-		if s.tx.draft == nil {
-			s.tx.draft = newDraft(s)
-		}
-		return s.tx.draft.run(ctx, stmt.Footprint(), func(ctx context.Context, s admin.Session) error { return run(ctx, s, stmt) })
-	}, perObject, writes|audited|drafts)
+		return run(ctx, adminSession{s})
+	}
+	if s.tx.draft == nil {
+		s.tx.draft = newDraft(s)
+	}
+	return s.tx.draft.run(ctx, stmt.Footprint(), run)
 }
 
 // needsDraft reports whether a statement's change has to wait for the end of its transaction.
@@ -105,36 +103,19 @@ func takenNames(stmt sql.Statement) []sql.Name {
 	return nil
 }
 
-func createsTable(stmt *sql.CreateStream) bool { return stmt.Table && !stmt.OrAlter }
-
-// altersTable leaves out the options, which say where and for how long a table is stored.
-func altersTable(stmt *sql.AlterStream) bool {
-	switch action := stmt.Action.(type) {
-	case sql.SetOptions:
-		return stmt.Table && len(action.Options) == 0 // it had only PostgreSQL's storage parameters
-	case sql.ResetOptions:
-		return stmt.Table && len(action.Options) == 0
-	}
-	return stmt.Table
-}
-
 func newDraft(s *session) *draft {
-	d := &draft{Draft: admin.NewDraft(s.server.cfg.Catalog), session: s, outcome: "rolled back"}
+	d := &draft{Draft: admin.NewDraft(s.node.cfg.Catalog), session: s, outcome: "rolled back"}
 	if s.tx.group.empty() {
 		d.statements = []draftedStatement{}
 	}
 	return d
 }
 
-// admit is called before each statement of the transaction.
-func (d *draft) admit(k *kind, stmt sql.Statement) error {
-	_, begins := stmt.(*sql.Begin)
-	commits := k.has(irrevocable) && !d.session.tx.block
-	if k.has(drafts|afterFailure) || begins || commits {
-		return nil
-	}
-	d.statements = nil
-	return explainOvertaken(d.Check())
+// exposeDraft precedes a statement whose client may rely on what the draft has changed. It returns an error if another
+// transaction has overtaken the draft, which cannot be made anew from now on.
+func (t *transaction) exposeDraft() error {
+	t.draft.statements = nil
+	return explainOvertaken(t.draft.Check())
 }
 
 // run runs a statement that adds to the draft. footprint is the memory of its syntax tree.
@@ -178,11 +159,11 @@ func (d *draft) repeating(ctx context.Context, step func() error) error {
 }
 
 func (d *draft) isRepeatable() bool {
-	return d.statements != nil && d.Changes().MeansSame(d.session.server.cfg.Catalog.Snapshot())
+	return d.statements != nil && d.Changes().MeansSame(d.session.node.cfg.Catalog.Snapshot())
 }
 
 func (d *draft) repeat(ctx context.Context) error {
-	d.Reset(d.session.server.cfg.Catalog.Snapshot())
+	d.Reset(d.session.node.cfg.Catalog.Snapshot())
 	for _, statement := range d.statements {
 		if err := statement(ctx, quietSession{adminSession{d.session}}); err != nil {
 			return err

@@ -41,7 +41,7 @@ func (d *draft) commit(ctx context.Context) (engine.AppendResult, error) {
 		return err
 	})
 	if err != nil {
-		d.outcome = s.server.explain(ended(ctx, err)).Code
+		d.outcome = s.node.explain(ended(ctx, err)).Code
 		return engine.AppendResult{}, ended(ctx, err)
 	}
 	d.outcome = "ok"
@@ -130,7 +130,7 @@ func (d *draft) tryRows(ctx context.Context, g *group) error {
 	if err != nil || skipsAll(r) {
 		return err
 	}
-	return checkStoredIn(s.server, d.Snapshot(), g.desc())
+	return checkStoredIn(s.node, d.Snapshot(), g.desc())
 }
 
 // pendingAppends is step 4.
@@ -174,7 +174,7 @@ func (p *pendingAppends) appendAll(ctx context.Context) (r engine.AppendResult, 
 			_, err = s.shared.submit(ctx, g, s.shared.request(g)).await(ctx)
 		}
 		if err != nil {
-			if s.server.explain(err).Code == p.unknownCode() {
+			if s.node.explain(err).Code == p.unknownCode() {
 				p.unknown = rows
 			}
 			return r, err
@@ -186,12 +186,12 @@ func (p *pendingAppends) appendAll(ctx context.Context) (r engine.AppendResult, 
 
 // unknownCode is 08007, which only the table of kinds may give.
 func (p *pendingAppends) unknownCode() string {
-	return p.session.server.explain(&engine.Error{Kind: engine.KindUnknown}).Code
+	return p.session.node.explain(&engine.Error{Kind: engine.KindUnknown}).Code
 }
 
 // errHalfDone says what stands after a failure in step 3 or 4.
 func (p *pendingAppends) errHalfDone(cause error, rules string) error {
-	told, missing := p.session.server.explain(cause), p.names
+	told, missing := p.session.node.explain(cause), p.names
 	detail := []string{"Its changes of tables, roles and privileges are committed."}
 	if rules != "" {
 		detail = append(detail, rules)

@@ -186,3 +186,6 @@ func (d *draft) checkLoss() error {
 	}
 	return nil
 }
+
+// checkCopies is checkLoss after an INSERT.
+func (t *transaction) checkCopies() error { return t.draft.checkLoss() }

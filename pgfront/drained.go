@@ -15,17 +15,17 @@ import (
 const drainTimeout = 10 * time.Second
 
 // isDrained reports whether this node is drained.
-func (s *Server) isDrained() bool {
-	snapshot := s.cfg.Catalog.Snapshot()
-	self, ok := snapshot.Node(s.cfg.Node)
+func (n *sharedNode) isDrained() bool {
+	snapshot := n.cfg.Catalog.Snapshot()
+	self, ok := snapshot.Node(n.cfg.Node)
 	return ok && snapshot.Drained(self.ID)
 }
 
 // shutdownError is what the client is told when its session ends because the node stops or is drained.
 func (s *session) shutdownError() *pgerror.Error {
 	told := *s.claims.shutdownError()
-	if s.server.isDrained() {
-		told.Message = fmt.Sprintf("terminating connection because node \"%s\" is drained", s.server.cfg.Node)
+	if s.node.isDrained() {
+		told.Message = fmt.Sprintf("terminating connection because node \"%s\" is drained", s.node.cfg.Node)
 	}
 	return &told
 }

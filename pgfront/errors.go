@@ -13,6 +13,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
+	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/control/quota"
 	"github.com/walle-log/walle/engine"
@@ -107,6 +108,13 @@ var errOldList = &pgerror.Error{Code: pgerrcode.Warning, Message: "the list of s
 // hintLocal is the hint when a node cannot tell what there is elsewhere.
 const hintLocal = "Try again, or on another node. SET read_consistency = 'local' reads what this node has."
 
+// nothingAppended begins the hint of a group that was refused.
+const nothingAppended = "Nothing was appended. "
+
+// hintSharedUnknown is the hint for an append to a shared stream whose outcome is unknown.
+const hintSharedUnknown = "The rows may be in the stream, or may still arrive. " +
+	"Repeat them only with a key and a version, and with ON CONFLICT DO NOTHING."
+
 // condition is how a kind of engine's errors looks to a client.
 type condition struct {
 	code    string
@@ -188,6 +196,9 @@ var conditions = map[engine.Kind]condition{
 		says("another role holds stream %s with this token", described.name),
 		nil, says("Claim as the role that made the earlier attempts, or use a new token.")},
 }
+
+// codeOf returns the SQLSTATE of a kind, for an error that has a wording of its own.
+func codeOf(kind engine.Kind) string { return conditions[kind].code }
 
 // says fills fields into a format.
 func says(format string, fields ...func(described) string) func(described) string {
@@ -355,21 +366,34 @@ func (e described) holderDetail() string {
 // with that code have no constraint.
 const trimmedConstraint = "first_entry_id"
 
+// explainer words errors for the clients of one node. Any goroutine may call it.
+type explainer struct {
+	catalog *catalog.Catalog
+	engine  *engine.Engine
+	node    string
+	alive   func(replication.NodeID) bool
+}
+
+// newExplainer takes the node's name, and a function that reports whether the node is connected to another.
+func newExplainer(c *catalog.Catalog, e *engine.Engine, node string, alive func(replication.NodeID) bool) *explainer {
+	return &explainer{catalog: c, engine: e, node: node, alive: alive}
+}
+
 // explain turns any error into one for the client.
-func (s *Server) explain(err error) *pgerror.Error {
+func (x *explainer) explain(err error) *pgerror.Error {
 	var told *pgerror.Error
 	var failed *engine.Error
 	var long *state.ListError
 	switch {
 	case errors.As(err, &failed) && failed.Kind == engine.KindUnknown: // its cause may be a told one
-		return s.describe(failed)
+		return x.describe(failed)
 	case errors.As(err, &told):
 		return told
 	case errors.As(err, &long):
 		return &pgerror.Error{Code: pgerrcode.ProgramLimitExceeded, Message: "too many " + long.Of,
 			Detail: long.Error(), Hint: long.Hint}
 	case errors.As(err, &failed):
-		return s.describe(failed)
+		return x.describe(failed)
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return errCancelled
 	}
@@ -377,10 +401,10 @@ func (s *Server) explain(err error) *pgerror.Error {
 }
 
 // describe looks e up in the table.
-func (s *Server) describe(e *engine.Error) *pgerror.Error {
-	snapshot, remote := s.cfg.Catalog.Snapshot(), false
+func (x *explainer) describe(e *engine.Error) *pgerror.Error {
+	snapshot, remote := x.catalog.Snapshot(), false
 	if desc, ok := snapshot.StreamByID(e.Stream); ok {
-		self, _ := snapshot.Node(s.cfg.Node)
+		self, _ := snapshot.Node(x.node)
 		remote = !slices.Contains(desc.Config.Members, self.ID)
 		known := *e
 		known.Name, known.Consumer = cmp.Or(e.Name, desc.Name), desc.Consumer != nil
@@ -405,7 +429,7 @@ func (s *Server) describe(e *engine.Error) *pgerror.Error {
 		d.node = quote.Line(n.Name)
 	}
 	if e.Kind == engine.KindDiskFull {
-		d.full = s.fullDisks(e.Stream)
+		d.full = x.fullDisks(e.Stream)
 	}
 	c, ok := conditions[e.Kind]
 	if !ok {
@@ -418,12 +442,12 @@ func (s *Server) describe(e *engine.Error) *pgerror.Error {
 	out := &pgerror.Error{Code: c.code, Message: c.message(d), Detail: e.Detail, Hint: e.Hint}
 	switch e.Kind {
 	case engine.KindEntryExists:
-		out.Schema, out.Table, out.Constraint = schemaPublic, e.Name, pgcatalog.PrimaryKeyName(e.Name)
+		out.Schema, out.Table, out.Constraint = "public", e.Name, pgcatalog.PrimaryKeyName(e.Name)
 		fallthrough
 	case engine.KindHole:
 		out = out.WithFact("last_entry_id", uint64(e.Tail))
 	case engine.KindTrimmed:
-		out.Schema, out.Table, out.Column, out.Constraint = schemaPublic, e.Name, "entry_id", trimmedConstraint
+		out.Schema, out.Table, out.Column, out.Constraint = "public", e.Name, "entry_id", trimmedConstraint
 		out = out.WithFact("first_entry_id", uint64(e.First))
 	}
 	if c.detail != nil {
@@ -432,7 +456,7 @@ func (s *Server) describe(e *engine.Error) *pgerror.Error {
 	if c.hint != nil && out.Hint == "" {
 		out.Hint = c.hint(d)
 	}
-	s.blameSlowness(out, d)
+	x.blameSlowness(out, d)
 	return withConsumerFacts(out, e)
 }
 

@@ -17,7 +17,7 @@ import (
 
 // explainPlan is EXPLAIN of a query or an INSERT.
 type explainPlan struct {
-	session *session
+	conv    *conversation
 	stmt    *sql.Explain
 	options explainOptions
 	inner   statementPlan // *selectPlan or *insertPlan
@@ -29,19 +29,19 @@ type explainOptions struct {
 	analyze, costs, timing, summary, json bool
 }
 
-func planExplain(s *session, stmt *sql.Explain, types []query.OID, r *resolver) (statementPlan, error) {
+func planExplain(s *conversation, stmt *sql.Explain, types []query.OID, r *resolver) (statementPlan, error) {
 	options, err := readExplainOptions(stmt)
 	if err != nil {
 		return nil, err
 	}
-	e := &explainPlan{session: s, stmt: stmt, options: options}
+	e := &explainPlan{conv: s, stmt: stmt, options: options}
 	switch inner := stmt.Statement.(type) {
 	case *sql.Insert:
-		e.inner, err = planInsert(s, inner, types, r)
+		e.inner, err = planInsert(s.session, inner, types, r)
 	case *sql.Select:
-		e.inner, err = planSelect(s, inner, types, r)
+		e.inner, err = planSelect(s.session, inner, types, r)
 	case *sql.TailStream:
-		e.inner, err = planTail(s, inner, types, r)
+		e.inner, err = planTail(s.session, inner, types, r)
 	case *sql.DeclareCursor:
 		return planExplain(s, &sql.Explain{Source: stmt.Source, Options: stmt.Options, Analyze: stmt.Analyze, Format: stmt.Format, Statement: inner.Query}, types, r)
 	case *sql.Execute:
@@ -59,9 +59,9 @@ func planExplain(s *session, stmt *sql.Explain, types []query.OID, r *resolver) 
 }
 
 // planExplainCommand plans EXPLAIN of a statement whose row says how. The statement itself is never executed.
-func planExplainCommand(s *session, stmt *sql.Explain, options explainOptions) (statementPlan, error) {
+func planExplainCommand(s *conversation, stmt *sql.Explain, options explainOptions) (statementPlan, error) {
 	inner := stmt.Statement
-	k := s.server.kinds.kindOf(inner)
+	k := s.kinds.kindOf(inner)
 	switch {
 	case k.explainer == nil:
 		return nil, pgerror.Unsupported("EXPLAIN of %s", inner.Tag())
@@ -71,11 +71,11 @@ func planExplainCommand(s *session, stmt *sql.Explain, options explainOptions) (
 	options.costs = false
 	return newFuncPlan((&explainPlan{options: options}).columns(), func(ctx context.Context) (*result, error) {
 		if k.needs == superuser {
-			if err := s.access.MustBeSuper(inner); err != nil {
+			if err := s.Access().MustBeSuper(inner); err != nil {
 				return nil, err
 			}
 		}
-		tree, err := k.explainer(ctx, adminSession{s}, inner)
+		tree, err := k.explainer(ctx, s.Admin(), inner)
 		if err != nil {
 			return nil, err
 		}
@@ -85,7 +85,7 @@ func planExplainCommand(s *session, stmt *sql.Explain, options explainOptions) (
 
 // explainExecute explains the statement that EXECUTE names. It gets a plan of
 // its own: a plan that ANALYZE has measured is of no use afterwards.
-func explainExecute(s *session, e *explainPlan, stmt *sql.Execute) error {
+func explainExecute(s *conversation, e *explainPlan, stmt *sql.Execute) error {
 	made, err := planExecute(s, stmt, nil, nil)
 	if err != nil {
 		return err
@@ -182,11 +182,11 @@ func (e *explainPlan) insert(ctx context.Context, p *insertPlan, args []query.Va
 	if err := p.mayRun(); err != nil {
 		return nil, nil, err
 	}
-	top := &query.ExplainNode{Type: "Insert", Relation: p.desc.Name}
-	source := &query.ExplainNode{Type: "Values Scan", Estimate: query.EstimateValues(len(p.stmt.Rows))}
-	if p.query != nil {
+	top := &query.ExplainNode{Type: "Insert", Relation: p.target().Name}
+	source := &query.ExplainNode{Type: "Values Scan", Estimate: query.EstimateValues(len(p.Stmt().Rows))}
+	if p.Query() != nil {
 		var err error
-		if source, err = p.query.Explain(ctx, args); err != nil {
+		if source, err = p.Query().Explain(ctx, args); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -205,37 +205,33 @@ func (e *explainPlan) insert(ctx context.Context, p *insertPlan, args []query.Va
 func (e *explainPlan) analyzeInsert(
 	ctx context.Context, p *insertPlan, args []query.Value, top *query.ExplainNode,
 ) (times *appendTimes, err error) {
-	s, g := e.session, e.session.tx.groupOf(p.desc.ID)
-	if err := s.server.kinds.kindOf(p.stmt).admit(ctx, s, p.stmt); err != nil {
+	s, g := e.conv, e.conv.Tx().groupOf(p.target().ID)
+	if err := s.kinds.kindOf(p.Stmt()).admit(ctx, s.session, p.Stmt()); err != nil {
 		return nil, err
 	}
-	s.batch.explained = true
+	s.Batch().noteExplained()
 	began, before := time.Now(), 0
-	if g.hasRowsOf(p.desc.Name) {
-		before = len(g.payloads)
+	if g.hasRowsOf(p.target().Name) {
+		before = g.Len()
 	}
 	r, err := p.run(ctx, args)
 	if err != nil {
 		return nil, err
 	}
-	if r.insert != nil {
-		r.insert.withdraw()
-	}
+	r.withdraw()
 	var rows int64
 	switch {
-	case s.tx.block || s.tx.draft != nil || before > 0 || s.batch.continues(s.reader.Rest()):
-		text := "at COMMIT, " + plural.Count(len(g.payloads), "row is", "rows are") + " buffered"
+	case s.Tx().Block() || s.Tx().hasDraft() || before > 0 || s.Batch().continues(s.Reader().Rest()):
+		text := "at COMMIT, " + plural.Count(g.Len(), "row is", "rows are") + " buffered"
 		top.Details = append(top.Details, query.ExplainDetail{Name: "Append", Text: text})
-		if rows, err = bufferedRows(ctx, s, g, before); err != nil {
+		if rows, err = s.bufferedRows(ctx, g, before); err != nil {
 			return nil, err
 		}
 	case !g.empty():
-		times, err = s.appendTimed(ctx)
-		s.out.release() // whatever the outcome: the INSERT has written no messages
+		times, err = appendTimed(ctx, s.session)
 		if err != nil {
 			return nil, err
 		}
-		s.batch.noteAppend()
 		began = began.Add(times.waited)
 		if times.result.First != 0 { // a sequencer may skip rows
 			rows = int64(times.result.Last-times.result.First) + 1
@@ -244,18 +240,4 @@ func (e *explainPlan) analyzeInsert(
 	took := time.Since(began)
 	top.Actual = &query.ExplainActual{Startup: took, Total: took, Rows: rows, Loops: 1}
 	return times, nil
-}
-
-// bufferedRows counts the rows of the transaction from start on, without those that ON CONFLICT skips.
-func bufferedRows(ctx context.Context, s *session, g *group, start int) (int64, error) {
-	if err := (pendingRows{session: s, group: g, count: len(g.payloads)}).decide(ctx); err != nil {
-		return 0, err
-	}
-	rows := len(g.payloads) - start
-	for _, rule := range g.rules[min(start, len(g.rules)):] {
-		if rule.skipped {
-			rows--
-		}
-	}
-	return int64(rows), nil
 }

@@ -39,20 +39,20 @@ func (r *replicaTimes) disk() time.Duration { return max(r.total-r.network, 0) }
 const traceTimeout = 250 * time.Millisecond
 
 // appendTimed appends the transaction's group, and measures what that takes.
-func (s *session) appendTimed(ctx context.Context) (*appendTimes, error) {
-	if s.tx.group.shared != nil { // only the sequencer's node sees the replicas answer
+func appendTimed(ctx context.Context, s *session) (*appendTimes, error) {
+	if s.Tx().Group().Claim() == nil { // only the sequencer's node sees the replicas answer
 		began := time.Now()
-		r, err := s.appendNow(ctx)
+		r, err := s.appendEarly(ctx, nil)
 		return &appendTimes{result: r, quorum: time.Since(began)}, err
 	}
-	c := s.tx.group.claim
+	c := s.Tx().Group().Claim()
 	config := c.Desc().Config
 	asked := time.Now()
-	network := s.server.roundTrips(ctx, c.Desc().ID, config)
+	network := roundTrips(ctx, s.Config().Engine, c.Desc().ID, config)
 	measured := time.Since(asked)
 	began := time.Now()
 	trace := c.NewTrace(len(config.Members))
-	r, err := s.appendTraced(ctx, trace)
+	r, err := s.appendEarly(ctx, trace)
 	if err != nil {
 		return nil, err
 	}
@@ -66,8 +66,8 @@ func (s *session) appendTimed(ctx context.Context) (*appendTimes, error) {
 	t.queue, _ = trace.Queued()
 	for i, m := range config.Members {
 		total, known := trace.Durable(m)
-		name := cluster.NodeName(s.server.cfg.Catalog.Snapshot(), m)
-		t.replicas = append(t.replicas, replicaTimes{node: name, here: name == s.server.cfg.Node, known: known, total: total, network: network[i]})
+		name := cluster.NodeName(s.Config().Catalog.Snapshot(), m)
+		t.replicas = append(t.replicas, replicaTimes{node: name, here: name == s.Config().Node, known: known, total: total, network: network[i]})
 	}
 	slices.SortFunc(t.replicas, func(a, b replicaTimes) int { return strings.Compare(a.node, b.node) })
 	return t, nil
@@ -75,7 +75,7 @@ func (s *session) appendTimed(ctx context.Context) (*appendTimes, error) {
 
 // roundTrips asks each member something that it answers from memory, and
 // returns how long that took.
-func (s *Server) roundTrips(ctx context.Context, id replication.StreamID, config replication.Configuration) []time.Duration {
+func roundTrips(ctx context.Context, e *engine.Engine, id replication.StreamID, config replication.Configuration) []time.Duration {
 	times := make([]time.Duration, len(config.Members))
 	var asking sync.WaitGroup
 	for i, m := range config.Members {
@@ -84,7 +84,7 @@ func (s *Server) roundTrips(ctx context.Context, id replication.StreamID, config
 		asking.Go(func() {
 			began := time.Now()
 			// A member that does not answer has no time; the append will tell.
-			if st, err := s.cfg.Engine.Status.Replicas(ctx, id, one); err == nil && st[0].Reached {
+			if st, err := e.Status.Replicas(ctx, id, one); err == nil && st[0].Reached {
 				times[i] = time.Since(began)
 			}
 		})

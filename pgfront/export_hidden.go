@@ -50,9 +50,9 @@ func (h hiddenStreams) addTo(list []relation.Relation) []relation.Relation {
 	return append(list, relation.TableFunc(rowrule.Describe(hiddenTable, hiddenOID, nil), refuse))
 }
 
-// checkLock returns an error if a dump includes the hidden streams.
-func (h hiddenStreams) checkLock(table string) error {
-	if table == hiddenTable && h.exist() {
+// checkDumpLock returns an error if a dump includes the hidden streams.
+func (r *resolver) checkDumpLock(table string) error {
+	if h := (hiddenStreams{r}); table == hiddenTable && h.exist() {
 		return h.errDenied().WithHint("Dump as a member of pg_read_all_data. To leave them out, add -T %s.", hiddenTable)
 	}
 	return nil
@@ -64,12 +64,13 @@ const patternQuery = "(array['r', 'S', 'v', 'm', 'f', 'p'])"
 // patternName finds the regular expression for the table's name in that query.
 var patternName = regexp.MustCompile(`c\.relname OPERATOR\(pg_catalog\.~\) +E?'\^\((.*)\)\$'`)
 
-// checkPattern returns an error if a query expands a pattern that may match a hidden stream. Whether it really does must
+// checkDumpPattern returns an error if a query expands a pattern that may match a hidden stream. Whether it really does must
 // make no difference, or a role could guess names letter by letter.
-func (h hiddenStreams) checkPattern(text string) error {
+func (r *resolver) checkDumpPattern(text string) error {
 	if !strings.Contains(text, patternQuery) {
 		return nil
 	}
+	h := hiddenStreams{r}
 	h.refreshList()
 	if !h.exist() {
 		return nil

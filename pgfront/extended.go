@@ -22,7 +22,7 @@ import (
 
 var errFormat = pgerror.Protocol("invalid message format")
 
-func (s *session) parseMessage(body []byte) error {
+func (s *conversation) parseMessage(body []byte) error {
 	m := wire.NewBody(body)
 	name, text := string(m.CString()), string(m.CString())
 	types := make([]query.OID, 0, 8)
@@ -39,7 +39,7 @@ func (s *session) parseMessage(body []byte) error {
 	if err != nil {
 		return err
 	}
-	s.tx.latest = stmt
+	s.noteStatement(stmt)
 	if s.failedRefuses(stmt) {
 		return errInFailed
 	}
@@ -55,7 +55,7 @@ func (s *session) parseMessage(body []byte) error {
 		p.made = time.Now()
 		err = s.makePlan(p)
 	}
-	if err == nil && (name != "" || !s.reader.ExecuteFollows()) {
+	if err == nil && (name != "" || !s.Reader().ExecuteFollows()) {
 		err = s.confirmResult(p)
 	}
 	if err != nil {
@@ -64,11 +64,11 @@ func (s *session) parseMessage(body []byte) error {
 	if err := s.keepStatement(p); err != nil {
 		return err
 	}
-	s.out.Send(&pgproto3.ParseComplete{})
+	s.Out().Send(&pgproto3.ParseComplete{})
 	return nil
 }
 
-func (s *session) bindMessage(body []byte) error {
+func (s *conversation) bindMessage(body []byte) error {
 	m := wire.NewBody(body)
 	name, from := string(m.CString()), m.CString()
 	var formatArray [16]int16
@@ -80,7 +80,7 @@ func (s *session) bindMessage(body []byte) error {
 	if err != nil {
 		return err
 	}
-	s.tx.latest = p.stmt
+	s.noteStatement(p.stmt)
 	if s.failedRefuses(p.stmt) {
 		return errInFailed
 	}
@@ -116,14 +116,14 @@ func (s *session) bindMessage(body []byte) error {
 		}
 	}
 	s.portals[name] = portal
-	s.out.Raw(bindComplete)
+	s.Out().Raw(bindComplete)
 	return nil
 }
 
 var bindComplete = []byte{'2', 0, 0, 0, 4}
 
 // bindArgs reads the parameters of Bind.
-func (s *session) bindArgs(p *prepared, formats []int16, m *wire.Body) ([]query.Value, error) {
+func (s *conversation) bindArgs(p *prepared, formats []int16, m *wire.Body) ([]query.Value, error) {
 	n := int(uint16(m.Int16()))
 	types := p.params()
 	switch {
@@ -136,7 +136,7 @@ func (s *session) bindArgs(p *prepared, formats []int16, m *wire.Body) ([]query.
 	case n == 0:
 		return nil, nil
 	}
-	args, tally := make([]query.Value, n), memory.Tally{Room: memory.Room{Node: s.server.memory, Account: s.account}}
+	args, tally := make([]query.Value, n), memory.Tally{Room: memory.Room{Node: s.Node().Memory(), Account: s.Account()}}
 	for i := range args {
 		data := m.Value()
 		if m.Broken() {
@@ -145,9 +145,9 @@ func (s *session) bindArgs(p *prepared, formats []int16, m *wire.Body) ([]query.
 		if data == nil {
 			continue // null
 		}
-		v, err := s.codec.Parse(types[i], formatOf(formats, i), data)
+		v, err := s.Codec().Parse(types[i], formatOf(formats, i), data)
 		if err == nil && formatOf(formats, i) == datum.TextFormat {
-			err = checkJSONArgument(p.plan, s.codec, types[i], data)
+			err = checkJSONArgument(p.plan, s.Codec(), types[i], data)
 		}
 		if err == nil {
 			err = tally.Add(v)
@@ -172,7 +172,7 @@ func checkFormats(formats []int16, columns int) error {
 	return nil
 }
 
-func (s *session) describeMessage(body []byte) error {
+func (s *conversation) describeMessage(body []byte) error {
 	m := wire.NewBody(body)
 	what, name := m.Byte(), string(m.CString())
 	if !m.Valid() {
@@ -187,24 +187,24 @@ func (s *session) describeMessage(body []byte) error {
 		if s.failedRefuses(p.stmt) {
 			return errInFailed
 		}
-		buf, mark := s.out.Begin('t')
+		buf, mark := s.Out().Begin('t')
 		buf = binary.BigEndian.AppendUint16(buf, uint16(len(p.params())))
 		for _, t := range p.params() {
 			buf = binary.BigEndian.AppendUint32(buf, uint32(t))
 		}
-		s.out.End(buf, mark)
-		return s.out.sendColumns(p.columns(), nil)
+		s.Out().End(buf, mark)
+		return s.Out().sendColumns(p.columns(), nil)
 	case 'P':
 		p, err := s.portals.find(name)
 		if err != nil {
 			return err
 		}
-		return s.out.sendColumns(p.prepared.columns(), p.formats)
+		return s.Out().sendColumns(p.prepared.columns(), p.formats)
 	}
 	return pgerror.Protocol("invalid DESCRIBE message subtype %d", what)
 }
 
-func (s *session) executeMessage(body []byte) error {
+func (s *conversation) executeMessage(body []byte) error {
 	m := wire.NewBody(body)
 	name, most := m.CString(), m.Int32()
 	if !m.Valid() {
@@ -215,15 +215,15 @@ func (s *session) executeMessage(body []byte) error {
 		return err
 	}
 	if p.prepared.plan == nil {
-		s.out.Send(&pgproto3.EmptyQueryResponse{})
+		s.Out().Send(&pgproto3.EmptyQueryResponse{})
 		return nil
 	}
-	next := s.reader.Rest()
-	s.batch.ends = len(next) > 0 && next[0] == 'S'
+	next := s.Reader().Rest()
+	s.Batch().noteSync(len(next) > 0 && next[0] == 'S')
 	return s.execute(p, int64(max(most, 0)))
 }
 
-func (s *session) closeMessage(body []byte) error {
+func (s *conversation) closeMessage(body []byte) error {
 	m := wire.NewBody(body)
 	what, name := m.Byte(), string(m.CString())
 	if !m.Valid() {
@@ -237,11 +237,11 @@ func (s *session) closeMessage(body []byte) error {
 	default:
 		return pgerror.Protocol("invalid CLOSE message subtype %d", what)
 	}
-	s.out.Send(&pgproto3.CloseComplete{})
+	s.Out().Send(&pgproto3.CloseComplete{})
 	return nil
 }
 
-func (s *session) syncMessage([]byte) error {
+func (s *conversation) syncMessage([]byte) error {
 	s.skipping = false
 	s.endQuery()
 	return nil
@@ -249,48 +249,42 @@ func (s *session) syncMessage([]byte) error {
 
 // endQuery ends the implicit transaction, if it is one, and says that the session
 // is ready for the next.
-func (s *session) endQuery() {
-	defer s.reserved.release()
-	if s.tx.block {
-		s.sendReady()
-	} else {
-		s.commitImplicit()
-	}
-	s.batch = batch{}
-	s.life.turns.Rest()
+func (s *conversation) endQuery() {
+	defer s.Reserved().release()
+	s.endBatch()
 	if len(s.portals) == 0 {
-		s.account.RepayAll()
+		s.Account().RepayAll()
 	}
 }
 
 // flushMessage sends what there is.
-func (s *session) flushMessage([]byte) error {
-	if next := s.reader.Rest(); s.out.reply.hasGaps() && len(next) > 0 && next[0] == 'S' {
+func (s *conversation) flushMessage([]byte) error {
+	if next := s.Reader().Rest(); s.Out().hasGaps() && len(next) > 0 && next[0] == 'S' {
 		return nil // the client has not waited for the results: its Sync is here
 	}
-	s.out.flush()
-	return s.out.mustHaveNoGaps()
+	s.Out().flush()
+	return s.Out().mustHaveNoGaps()
 }
 
 // execute runs a portal, or goes on with it. Rows beyond most are left for the
 // next time.
-func (s *session) execute(p *portal, most int64) error {
+func (s *conversation) execute(p *portal, most int64) error {
 	stmt := p.prepared.stmt
-	s.tx.latest = stmt
+	s.noteStatement(stmt)
 	if s.failedRefuses(stmt) {
 		return errInFailed
 	}
-	ctx, end := s.begin(p.prepared)
+	ctx, end := s.beginPrepared(p.prepared)
 	defer end()
-	began := s.tx.statementAt // COMMIT resets it
+	began := s.Tx().StatementAt() // COMMIT resets it
 	if usesLog(p.prepared.audited().stmt) {
-		s.server.turns.NoteLogUse(began)
+		s.Node().Turns().NoteLogUse(began)
 	}
-	if s.tx.block {
+	if s.Tx().Block() {
 		s.overlapped.offer(p, most)
 	}
 	if !isPipelined(p.prepared.plan) {
-		if err := s.reserved.keep(); err != nil {
+		if err := s.Reserved().keep(); err != nil {
 			return err
 		}
 		if !readsInput(p.prepared.plan) {
@@ -298,11 +292,11 @@ func (s *session) execute(p *portal, most int64) error {
 			defer s.watch.stop()
 		}
 		// What the session has appended comes before all that it asks for now.
-		if err := s.out.box.AwaitAppends(ctx); err != nil {
+		if err := s.Out().Box().AwaitAppends(ctx); err != nil {
 			return ended(ctx, err)
 		}
 	}
-	s.meter.begin()
+	s.Meter().begin()
 	var err error
 	if selected, isQuery := p.prepared.audited().plan.(*selectPlan); isQuery && p.result == nil {
 		err = s.executeFirst(ctx, p, selected.prepared, most)
@@ -312,16 +306,18 @@ func (s *session) execute(p *portal, most int64) error {
 	if err != nil {
 		err = ended(ctx, err)
 	}
-	if !s.tx.block && p.prepared.kind.has(irrevocable) {
-		s.tx.reads.Unpin() // it has ended the transaction, and later reads must see its effect
+	if !s.Tx().Block() && p.prepared.kind.has(irrevocable) {
+		s.Tx().Reads().Unpin() // it has ended the transaction, and later reads must see its effect
 	}
-	s.audit.statement(p.prepared.audited(), err)
+	p.prepared.audited().audit(s, err)
 	took := time.Since(began)
-	outcomes := s.meter.end(p, took, err)
+	hasMore := err == nil && !p.ended && p.result != nil && p.result.rows != nil
+	outcomes, suspended := s.Meter().end(p.prepared.audited(), p.suspended, hasMore, took, err)
+	p.suspended = suspended
 	if p.result == postponed {
 		s.overlapped.countLastIn(outcomes)
 	}
-	s.timeStatement(p, took)
+	s.timeStatement(kindForMetrics(p.prepared), took)
 	return err
 }
 
@@ -336,17 +332,17 @@ func usesLog(stmt sql.Statement) bool {
 
 // isPipelined tells what does not wait for the appends before it.
 func isPipelined(p statementPlan) bool {
-	insert, ok := p.(*insertPlan)
-	return ok && insert.query == nil && !insert.reads
+	plan, ok := p.(*insertPlan)
+	return ok && plan.isPipelined()
 }
 
 // readsInput tells what reads messages while it runs.
 func readsInput(p statementPlan) bool {
 	c, ok := p.(*copyPlan)
-	return ok && c.stmt.From
+	return ok && c.readsInput()
 }
 
-func (s *session) executeIn(ctx context.Context, p *portal, most int64) error {
+func (s *conversation) executeIn(ctx context.Context, p *portal, most int64) error {
 	stmt := p.prepared.stmt
 	if err := s.run(ctx, p); err != nil {
 		return sql.Located(stmt, err)
@@ -357,32 +353,30 @@ func (s *session) executeIn(ctx context.Context, p *portal, most int64) error {
 		return nil
 	case r == postponed:
 		return nil
-	case r.insert != nil && r.rows == nil:
-		return s.out.sendOrLeaveGap(ctx, r.insert, most, p.formats)
+	case r.isDeferred():
+		return s.Out().sendOrLeaveGap(ctx, r, most, p.formats)
 	case p.ended:
-		s.out.sendTag(r.endTag(0))
+		s.Out().sendTag(r.endTag(0))
 		return nil
 	case r.rows == nil:
-		s.out.sendTag(r.tag)
+		s.Out().sendTag(r.tag)
 		return nil
 	}
-	from := s.out.Len()
+	from := s.Out().Len()
 	n, last, err := s.sendRows(ctx, p, most)
-	s.meter.cost.Rows += n
+	s.Meter().addRows(n)
 	if err != nil {
 		return sql.Located(stmt, err)
 	}
 	if last {
 		p.ended = true
-		s.out.sendTag(r.endTag(n))
+		s.Out().sendTag(r.endTag(n))
 	} else {
-		s.out.Send(&pgproto3.PortalSuspended{})
+		s.Out().Send(&pgproto3.PortalSuspended{})
 	}
-	if r.insert != nil {
-		r.insert.all.addSpan(span{result: r.insert, from: from, to: s.out.Len(), most: most, formats: p.formats, encoder: s.out.encoder})
-	}
+	s.Out().noteSent(r, from, most, p.formats)
 	if r.urgent {
-		s.out.flush()
+		s.Out().flush()
 	}
 	if !last || p.cursor != nil { // a cursor may go back
 		return nil
@@ -391,7 +385,7 @@ func (s *session) executeIn(ctx context.Context, p *portal, most int64) error {
 }
 
 // run starts a portal, if it does not run yet.
-func (s *session) run(ctx context.Context, p *portal) error {
+func (s *conversation) run(ctx context.Context, p *portal) error {
 	_, isCopy := p.prepared.plan.(*copyPlan)
 	switch {
 	case p.entered, isCopy && p.ended, p.result != nil && !p.result.hasRows():
@@ -399,16 +393,16 @@ func (s *session) run(ctx context.Context, p *portal) error {
 	case p.result != nil:
 		return s.mayGoOn(p)
 	}
-	hadDraft := s.tx.draft != nil
-	if err := p.prepared.kind.admit(ctx, s, p.prepared.stmt); err != nil {
+	hadDraft := s.Tx().hasDraft()
+	if err := p.prepared.kind.admit(ctx, s.session, p.prepared.stmt); err != nil {
 		return err
 	}
-	if hadDraft && s.tx.draft == nil { // admit has committed it, so its tables have other ids than in the plan
+	if hadDraft && !s.Tx().hasDraft() { // admit has committed it, so its tables have other ids than in the plan
 		if err := s.refresh(p.prepared, false); err != nil {
 			return err
 		}
 	}
-	p.role, p.ended = s.access.Role(), isCopy
+	p.role, p.ended = s.Access().Role(), isCopy
 	p.entered = true
 	r, err := s.start(ctx, p)
 	p.entered = false

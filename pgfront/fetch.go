@@ -12,13 +12,13 @@ import (
 
 // declarePlan is DECLARE. Its parameters are those of the query.
 type declarePlan struct {
-	session *session
-	stmt    *sql.DeclareCursor
-	query   *prepared
+	conv  *conversation
+	stmt  *sql.DeclareCursor
+	query *prepared
 }
 
-func planDeclare(s *session, stmt *sql.DeclareCursor, types []query.OID, r *resolver) (statementPlan, error) {
-	inner := &prepared{stmt: stmt.Query, kind: s.server.kinds.kindOf(stmt.Query)}
+func planDeclare(s *conversation, stmt *sql.DeclareCursor, types []query.OID, r *resolver) (statementPlan, error) {
+	inner := &prepared{stmt: stmt.Query, kind: s.kinds.kindOf(stmt.Query)}
 	var err error
 	if inner.plan, err = inner.kind.plan(s, stmt.Query, types, r); err != nil {
 		return nil, err
@@ -31,17 +31,17 @@ func (d *declarePlan) columns() []query.Field { return nil }
 
 // run lets the query run, and wait for FETCH.
 func (d *declarePlan) run(ctx context.Context, args []query.Value) (*result, error) {
-	s, stmt := d.session, d.stmt
+	s, stmt := d.conv, d.stmt
 	if !stmt.Hold {
-		if err := s.tx.inBlock("DECLARE CURSOR"); err != nil {
+		if err := s.Tx().mustBeBlock("DECLARE CURSOR"); err != nil {
 			return nil, err
 		}
 	}
 	if s.portals[stmt.Name] != nil {
 		return nil, errPortalExists(stmt.Name)
 	}
-	p := &portal{prepared: d.query, args: args, depth: len(s.tx.savepoints), hold: stmt.Hold,
-		made: s.tx.statementAt, declared: stmt}
+	p := &portal{prepared: d.query, args: args, depth: s.Tx().depth(), hold: stmt.Hold,
+		made: s.Tx().StatementAt(), declared: stmt}
 	if stmt.Hold && p.follows() {
 		return nil, pgerror.Unsupported("DECLARE CURSOR … WITH HOLD of a tail, which has no end,")
 	}
@@ -56,7 +56,7 @@ func (d *declarePlan) run(ctx context.Context, args []query.Value) (*result, err
 	return &result{tag: stmt.Tag()}, nil
 }
 
-func openCursor(ctx context.Context, s *session, p *portal, stmt *sql.DeclareCursor) error {
+func openCursor(ctx context.Context, s *conversation, p *portal, stmt *sql.DeclareCursor) error {
 	if err := p.count(s, int(datum.RowSize(p.args))); err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func openCursor(ctx context.Context, s *session, p *portal, stmt *sql.DeclareCur
 	case stmt.NoScroll, p.follows():
 		p.cursor.keeps = keepsNone
 	}
-	if stmt.Hold && !s.tx.block {
+	if stmt.Hold && !s.Tx().Block() {
 		p.held = true
 		return p.cursor.hold(ctx)
 	}
@@ -80,21 +80,21 @@ func openCursor(ctx context.Context, s *session, p *portal, stmt *sql.DeclareCur
 // fetchPlan is FETCH and MOVE. Which cursor is meant is found out each time: a
 // statement that was prepared may meet another of the same name.
 type fetchPlan struct {
-	session *session
-	stmt    *sql.Fetch
+	conv *conversation
+	stmt *sql.Fetch
 }
 
-func planFetch(s *session, stmt *sql.Fetch, _ []query.OID, _ *resolver) (statementPlan, error) {
+func planFetch(s *conversation, stmt *sql.Fetch, _ []query.OID, _ *resolver) (statementPlan, error) {
 	if _, err := s.portals.cursor(stmt.Cursor); err != nil {
 		return nil, err
 	}
-	return &fetchPlan{session: s, stmt: stmt}, nil
+	return &fetchPlan{conv: s, stmt: stmt}, nil
 }
 
 func (f *fetchPlan) params() []query.OID { return nil }
 
 func (f *fetchPlan) columns() []query.Field {
-	p, err := f.session.portals.cursor(f.stmt.Cursor)
+	p, err := f.conv.portals.cursor(f.stmt.Cursor)
 	if err != nil || f.stmt.Move || p.entered {
 		return nil
 	}
@@ -105,14 +105,14 @@ func (f *fetchPlan) columns() []query.Field {
 
 // formats are those that a simple Query gets its rows in.
 func (f *fetchPlan) formats() []int16 {
-	if p, err := f.session.portals.cursor(f.stmt.Cursor); err == nil {
+	if p, err := f.conv.portals.cursor(f.stmt.Cursor); err == nil {
 		return p.formats
 	}
 	return nil
 }
 
 func (f *fetchPlan) run(ctx context.Context, _ []query.Value) (*result, error) {
-	s := f.session
+	s := f.conv
 	p, err := s.portals.cursor(f.stmt.Cursor)
 	if err != nil {
 		return nil, err
@@ -128,9 +128,7 @@ func (f *fetchPlan) run(ctx context.Context, _ []query.Value) (*result, error) {
 	} else if err := s.mayGoOn(p); err != nil {
 		return nil, err
 	}
-	if p.result.insert != nil { // the rows of FETCH are in no span of the reply
-		p.result.insert.all.exposed = true
-	}
+	p.result.expose()
 	if f.stmt.Move && f.stmt.Count == 0 && f.stmt.Direction != sql.FetchAbsolute {
 		n := int64(0)
 		if p.cursor.onRow() {
@@ -142,7 +140,7 @@ func (f *fetchPlan) run(ctx context.Context, _ []query.Value) (*result, error) {
 	if err != nil {
 		return nil, err
 	}
-	if timeout := s.settings.Timeouts.Fetch; timeout > 0 && p.canPause() {
+	if timeout := s.Settings().Timeouts.Fetch; timeout > 0 && p.canPause() {
 		rows.until = time.Now().Add(timeout)
 	}
 	if !f.stmt.Move {

@@ -15,15 +15,15 @@ import (
 
 // Follow counts the session as a follower of the stream, until end is called.
 func (s readingSession) Follow(id replication.StreamID) (end func()) {
-	s.conn.CapUnsent(s.server.cfg.unsentCap())
+	s.conn.CapUnsent(s.node.cfg.unsentCap())
 	s.followers++
 	s.followed = true
 	s.tailed.add(id, s.settings.Wants("WARNING"))
-	s.server.cfg.Metrics.Tails.Add(1)
+	s.node.cfg.Metrics.Tails.Add(1)
 	s.out.box.SetWriteTimeout(s.settings.Timeouts.Follower)
 	endWait := s.life.await()
 	return func() {
-		s.server.cfg.Metrics.Tails.Add(-1)
+		s.node.cfg.Metrics.Tails.Add(-1)
 		s.tailed.remove(id)
 		s.followers--
 		if s.followers == 0 {
@@ -35,7 +35,7 @@ func (s readingSession) Follow(id replication.StreamID) (end func()) {
 
 // AwaitTails is query.TailWaiter's.
 func (q *querySession) AwaitTails(ctx context.Context, ready <-chan struct{}) error {
-	q.session.life.turns.Rest()
+	q.session.life.Turns().Rest()
 	return q.session.awaitEntries(ctx, reading.Place{}, func(ctx context.Context) error {
 		select {
 		case <-ready:
@@ -101,7 +101,7 @@ func (s *session) beatIfDue(at reading.Place, idleSince time.Time) (next time.Ti
 	}
 	if time.Since(s.out.quietSince) >= interval {
 		switch {
-		case s.life.progress.recent(): // a heartbeat would say that no entry is on its way
+		case s.life.Progress().recent(): // a heartbeat would say that no entry is on its way
 		case !s.tailed.checkReach(): // this node cannot know that the streams are idle
 		case time.Since(idleSince) < interval:
 			err = s.heartbeat(at.Stream, at.Last)
@@ -121,7 +121,7 @@ const heartbeatStatus = "walle.heartbeat"
 func (s *session) heartbeat(r *reading.Stream, limit replication.EntryID) error {
 	tail := ""
 	if r != nil {
-		known, _ := s.server.cfg.Engine.Known(r.Planned().ID) // without a replica, it is what the members have told
+		known, _ := s.node.cfg.Engine.Known(r.Planned().ID) // without a replica, it is what the members have told
 		tail = strconv.FormatUint(uint64(min(known.Commit, limit)), 10)
 	}
 	s.out.Send(&pgproto3.ParameterStatus{Name: heartbeatStatus, Value: tail})

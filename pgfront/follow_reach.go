@@ -54,7 +54,7 @@ func (f *followedStreams) checkReach() (reachesAll bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	reachesAll = true
-	cfg := &f.out.server.cfg
+	cfg := &f.out.node.cfg
 	for id, stream := range f.streams {
 		desc, exists := cfg.Catalog.Snapshot().StreamByID(id)
 		cutOff := exists && !desc.Config.Majority(cfg.Alive)

@@ -15,31 +15,95 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// group is what a transaction is going to append, atomically: rows of one
-// stream. The zero group is empty.
+// group is what a transaction is going to append, atomically: rows of one stream. The zero group is empty. The session's
+// goroutine owns it.
+//
+// The first statement that appends opens the group, which resets all fields but repeats. The group is reset again when its
+// append starts, its implicit transaction fails, or its transaction ends. A savepoint is a copy of it. A trial is a group of
+// its own, which is never appended.
 type group struct {
-	claim     *claim               // nil for a shared stream
-	shared    *sharedStream        // nil for any other
-	rules     []rowRule            // of the first rows of a shared stream; the others have the zero rule
-	repeats   repeatedRows         // what a transaction block has skipped as retries, also in other streams
-	unchanged *replication.EntryID // see sequencer.Request; checkReads sets it
-	payloads  [][]byte
-	bytes     int
-	spooled   int                 // rows before payloads, which a running COPY has in its spool
-	inserts   usage.Inserts       // the statements that the rows count for
-	first     replication.EntryID // the id of the first row, as the claim expects it
-	// promised: the client was told of ids, or asked for them. The group must get
-	// them, or fail.
+	// claim or shared is the stream, as open or openShared has set it. A group with rows has exactly one of the two.
+	claim  *claim
+	shared *sharedStream
+
+	// payloads are the rows, in the order of their entries. Their bytes never change, since savepoints, trials and the
+	// append share them. There are at most maxGroupRows.
+	payloads [][]byte
+	// bytes is the size of payloads, at most maxGroupBytes. A trial does not keep it.
+	bytes int
+	// spooled counts the rows before payloads that a running COPY has in its spool. It is 0 between statements.
+	spooled int
+	// inserts are the statements that the rows count for in the statistics, once the outcome is known.
+	inserts usage.Inserts
+
+	// The following are for a claimed stream.
+
+	// first is the id of the first row, as the claim expects it. It changes only while the group is empty.
+	first replication.EntryID
+	// promised says that the client was told of ids, or has asked for them. The group must then get them, or fail. A
+	// rollback to a savepoint with rows does not reset it.
 	promised bool
-	// stamp is the term and time that the client was told. The group must get
-	// them, too. Each is zero until told has returned it.
+	// stamp is the term and the time that the client was told, which the group must get too. Each is zero until told has
+	// returned it, and lasts as long as promised.
 	stamp engine.Stamp
 
-	// These are for a shared stream.
-	planned sequencer.Planned // of the last statement
+	// The following are for a shared stream.
+
+	// rules are those of the first rows, and the others have the zero rule. So there are never more rules than rows.
+	rules []rowRule
+	// repeats is what a transaction block has skipped as retries, also in other streams. It lasts until the transaction ends.
+	repeats repeatedRows
+	// unchanged is set by checkReads just before the append: see sequencer.Request.
+	unchanged *replication.EntryID
+	// planned says which columns the statements have made their rows for. Each openShared advances it.
+	planned sequencer.Planned
+	// witness is the first row with a generated value that identifies it. cut resets it together with that row.
 	witness sequencer.Witness
-	keyed   *keyedRows          // nil until a statement of a block needs it; savepoints share it
-	vetted  replication.EntryID // no row has a conflict with the entries up to there: see pendingRows.vet
+	// keyed finds rows by their keys. It is nil until a statement of a block needs it, and again when the table gets a key.
+	// Savepoints share it, so a rollback truncates it.
+	keyed *keyedRows
+	// vetted is an entry up to which no row has a conflict with the stream: see pendingRows.vet.
+	vetted replication.EntryID
+}
+
+// Len returns the number of rows, without those in a spool.
+func (g *group) Len() int { return len(g.payloads) }
+
+// Bytes returns the size of these rows.
+func (g *group) Bytes() int { return g.bytes }
+
+// rowsFrom returns the rows behind the first n. The caller must not change them, nor keep the list beyond a cut.
+func (g *group) rowsFrom(n int) [][]byte { return g.payloads[n:] }
+
+// Claim returns nil for a shared stream.
+func (g *group) Claim() *claim { return g.claim }
+
+// First returns the id that the first row of a claimed stream is going to get.
+func (g *group) First() replication.EntryID { return g.first }
+
+// renumber makes an empty group follow what its claim has appended by now.
+func (g *group) renumber() { g.first = g.claim.Next() }
+
+// promise notes that the client has given a row its id.
+func (g *group) promise() { g.promised = true }
+
+// promiseRow returns the id of row n for RETURNING. With stamped, it also has what told returns.
+func (g *group) promiseRow(n int, stamped, dated bool) entryRow {
+	g.promised = true
+	row := entryRow{id: g.first}
+	if stamped {
+		row = g.told(dated)
+	}
+	row.id += replication.EntryID(n)
+	return row
+}
+
+// countSince counts the rows that a postponed INSERT has added to a group of so many rows and bytes.
+func (g *group) countSince(rows, bytes int, outcomes *usage.Outcomes) {
+	if len(g.payloads) > rows {
+		g.inserts.Add(rows, outcomes)
+		outcomes.Gave(len(g.payloads)-rows, g.bytes-bytes)
+	}
 }
 
 // desc is the stream of a group that was opened.
@@ -191,3 +255,6 @@ func (g *group) last() replication.EntryID {
 	}
 	return g.next() - 1
 }
+
+// rowOverhead is the memory for a row in the list of a group.
+const rowOverhead = 32

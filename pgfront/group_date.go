@@ -47,10 +47,3 @@ func (s *session) checkUndated(late bool) error {
 		WithDetail("All rows of a transaction have one time, which would precede what these rows may depend on.").
 		WithHint(nothingAppended + "Leave appended_at out of RETURNING and of queries, or commit before the next rows.")
 }
-
-func errDateInBlock(stream string) error {
-	return pgerror.Newf(pgerrcode.FeatureNotSupported,
-		"RETURNING cannot show appended_at of stream \"%s\" within a transaction block", stream).
-		WithDetail("Rows get their appended_at at COMMIT. Nothing was appended.").
-		WithHint("Use autocommit, or name the other columns in RETURNING.")
-}

@@ -3,14 +3,13 @@ package pgfront
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"slices"
 
 	"github.com/jackc/pgerrcode"
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/query"
@@ -67,6 +66,29 @@ func (p *insertPlan) columns() []query.Field {
 	return p.returning.Columns()
 }
 
+func (p *insertPlan) target() *state.Desc { return &p.desc }
+func (p *insertPlan) hasReturning() bool  { return p.returning != nil }
+
+// Stmt returns the statement.
+func (p *insertPlan) Stmt() *sql.Insert { return p.stmt }
+
+// Query returns the SELECT that makes the rows, or nil.
+func (p *insertPlan) Query() *query.Prepared { return p.query }
+
+// isPipelined reports whether the statement reads nothing, and so need not wait for the appends before it.
+func (p *insertPlan) isPipelined() bool { return p.query == nil && !p.reads }
+
+// isPlain reports whether all values are parameters, and there is no RETURNING.
+func (p *insertPlan) isPlain() bool { return p.direct != nil && p.returning == nil }
+
+// pinsStreams reports whether a run finds out by itself that its columns are outdated.
+func (p *insertPlan) pinsStreams() bool { return p.reads || p.wholeRow }
+
+func (p *insertPlan) givesData() bool {
+	isData := func(t query.Target) bool { return t.Name == "data" && t.Type == datum.ByteaOID }
+	return !p.desc.Schema.IsTable() && slices.ContainsFunc(p.given.targets, isData)
+}
+
 func planInsert(s *session, stmt *sql.Insert, types []query.OID, r *resolver) (statementPlan, error) {
 	desc, err := r.streamFor(stmt, stmt.Stream)
 	if err != nil {
@@ -79,7 +101,7 @@ func planInsert(s *session, stmt *sql.Insert, types []query.OID, r *resolver) (s
 	if err := p.planConflict(); err != nil {
 		return nil, err
 	}
-	env, known := s.env(r, types), len(r.used)
+	env, known := s.env(r, types), len(r.Used())
 	env.Snapshot = func(context.Context, []relation.Relation, bool) (relation.Snapshot, error) { return p.snapshot, nil }
 	env.CheckBytea = byteaCheck(p)
 	planner := query.NewPlanner(env)
@@ -104,13 +126,13 @@ func planInsert(s *session, stmt *sql.Insert, types []query.OID, r *resolver) (s
 	if p.types, err = planner.Params(); err != nil {
 		return nil, err
 	}
-	if r.hasRowType {
-		p.rowTypes = r.used
+	if r.HasRowType() {
+		p.rowTypes = r.Used()
 	}
 	p.findDirect()
 	p.bare = p.isBare()
 	p.versions, p.repetition = planVersions(p), newRepetitionCheck(p)
-	p.reads, p.tables = len(r.used) > known || planner.HasTail(), planner.Tables()
+	p.reads, p.tables = len(r.Used()) > known || planner.HasTail(), planner.Tables()
 	return p, nil
 }
 
@@ -159,8 +181,6 @@ func (p *insertPlan) planValues(planner *query.Planner) (err error) {
 	return err
 }
 
-var nullNode = &pg_query.Node{Node: &pg_query.Node_AConst{AConst: &pg_query.A_Const{Isnull: true}}}
-
 func (p *insertPlan) checkWidth(row []sql.Value) error {
 	switch width := len(p.given.targets); {
 	case len(row) > width:
@@ -191,7 +211,7 @@ func (p *insertPlan) findDirect() {
 
 // mayRun returns an error unless the session may append to the stream, and read what the rows are made of.
 func (p *insertPlan) mayRun() error {
-	err := p.session.access.MayRun(&p.desc, rights.Insert, &p.granted)
+	err := p.session.Access().MayRun(&p.desc, rights.Insert, &p.granted)
 	if err == nil && p.query != nil {
 		err = p.query.MayRun()
 	}
@@ -208,24 +228,22 @@ func (p *insertPlan) run(ctx context.Context, args []query.Value) (*result, erro
 		return nil, err
 	}
 	if p.rowTypes != nil {
-		if err := confirmRowTypes(ctx, p); err != nil {
+		if err := s.confirmRowTypes(ctx, &p.desc, p.rowTypes); err != nil {
 			return nil, err
 		}
-	} else if p.wholeRow && len(s.tx.group.payloads) == 0 { // once for a transaction
-		if err := s.checkUnpinned(); err != nil {
+	} else if p.wholeRow && s.Tx().Group().empty() { // once for a transaction
+		if err := s.Protocol().checkUnpinned(); err != nil {
 			return nil, err
 		}
 	}
-	if s.batch.explained && !s.tx.block && s.tx.draft == nil && !s.tx.group.hasRowsOf(p.desc.Name) {
-		if err := s.closeGroup(ctx, p.stmt); err != nil {
-			return nil, err
-		}
+	if err := s.closeExplained(ctx, p.stmt, p.desc.Name); err != nil {
+		return nil, err
 	}
 	if err := p.openGroup(ctx); err != nil {
 		return nil, err
 	}
 	if p.bare && !args[0].IsNull() {
-		s.view.counters.noteAppend(&p.desc)
+		s.Counters().noteAppend(&p.desc)
 		return p.addBare(args[0])
 	}
 	if err := p.given.stillMeant(s); err != nil {
@@ -235,10 +253,10 @@ func (p *insertPlan) run(ctx context.Context, args []query.Value) (*result, erro
 	if _, err := repeatOvertaken(s, p.query, func() (int64, error) { return 0, p.addRows(ctx, in, args) }); err != nil {
 		return nil, err
 	}
-	if err := s.tx.draft.checkLoss(); err != nil {
+	if err := s.Tx().checkCopies(); err != nil {
 		return nil, err
 	}
-	s.view.counters.noteAppend(&p.desc) // only now, since the rows may call lastval()
+	s.Counters().noteAppend(&p.desc) // only now, since the rows may call lastval()
 	if p.desc.Shared {
 		return in.sharedResult(ctx, args)
 	}
@@ -247,13 +265,13 @@ func (p *insertPlan) run(ctx context.Context, args []query.Value) (*result, erro
 
 // addRows adds all rows of the statement to the transaction's group, or none.
 func (p *insertPlan) addRows(ctx context.Context, in *insertion, args []query.Value) (err error) {
-	s, g := p.session, p.session.tx.groupOf(p.desc.ID)
+	s, g := p.session, p.session.Tx().groupOf(p.desc.ID)
 	if p.reads {
 		if p.snapshot, err = s.snapshot(ctx, p.tables, p.query != nil && p.query.ReadsAnew()); err != nil {
 			return err
 		}
 	}
-	*in = insertion{plan: p, group: g, start: len(g.payloads)}
+	*in = insertion{plan: p, group: g, start: g.Len()}
 	switch {
 	case p.query != nil:
 		err = in.addQuery(ctx, args)
@@ -263,10 +281,10 @@ func (p *insertPlan) addRows(ctx context.Context, in *insertion, args []query.Va
 		err = in.addValues(ctx, args)
 	}
 	if err == nil {
-		err = p.checkReturnedCalls(len(g.payloads) - in.start)
+		err = p.checkReturnedCalls(g.Len() - in.start)
 	}
 	if err == nil && in.trimmedTo > 0 {
-		s.pipeline.noteDiverged(p.desc.ID)
+		s.Pipeline().noteDiverged(p.desc.ID)
 		err = errNotCompared(p.desc.Name, in.trimmedTo)
 	}
 	if err != nil {
@@ -283,18 +301,18 @@ func (p *insertPlan) openGroup(ctx context.Context) error {
 	if err := p.session.checkUndated(p.reads); err != nil {
 		return err
 	}
-	if p.needsDate && p.session.tx.block {
+	if p.needsDate && p.session.Tx().Block() {
 		return errDateInBlock(p.desc.Name)
 	}
 	if c := p.kept.current(); c != nil {
-		return p.session.tx.group.open(c)
+		return p.session.Tx().Group().open(c)
 	}
-	c, err := p.session.claims.forAppend(ctx, p.desc, p.given.id >= 0)
+	c, err := p.session.Claims().forAppend(ctx, p.desc, p.given.id >= 0)
 	if err != nil {
 		return err
 	}
 	p.kept = keptClaim{c, c.Desc()}
-	return p.session.tx.group.open(c)
+	return p.session.Tx().Group().open(c)
 }
 
 // insertion is one run of an insertPlan.
@@ -344,7 +362,7 @@ func (p *insertPlan) evalValues(ctx context.Context, args []query.Value) (values
 	for i, n := range p.direct {
 		values[i] = args[n]
 		if t := &targets[i%len(targets)]; t.Typmod >= 0 {
-			values[i], err = p.session.codec.Fit(args[n], t.Type, t.Typmod, false)
+			values[i], err = p.session.Codec().Fit(args[n], t.Type, t.Typmod, false)
 			size += len(values[i].Str()) // char(n) grows
 			if err = cmp.Or(err, datum.CheckLength(size)); err != nil {
 				return nil, err
@@ -367,9 +385,9 @@ func (in *insertion) addQuery(ctx context.Context, args []query.Value) error {
 	add := func(_ int, row []query.Value) error { return in.add(ctx, row, p.defaults) }
 	numbered := p.given.generates(p.given.counter, p.defaults)
 	flush := func() error { return waiting.flush(ctx, p.session, p.given, add) }
-	if counters := &p.session.view.counters; numbered {
-		counters.pending = p.pendingDrawOfQuery(flush)
-		defer func() { counters.pending = pendingDraw{} }()
+	if numbered {
+		p.putOffDrawOfQuery(flush)
+		defer p.session.Counters().endPutOff()
 	}
 	for rows.Next(ctx) {
 		steps.Tick(ctx)
@@ -395,7 +413,7 @@ func (in *insertion) addQuery(ctx context.Context, args []query.Value) error {
 // add adds one row, unless its entry is there already and that is no error.
 func (in *insertion) add(ctx context.Context, row []query.Value, defaults []bool) error {
 	p := in.plan
-	data, err := p.given.encode(ctx, p.session.codec, row, defaults)
+	data, err := p.given.encode(ctx, p.session.Codec(), row, defaults)
 	if err != nil {
 		return err
 	}
@@ -411,7 +429,7 @@ func (in *insertion) add(ctx context.Context, row []query.Value, defaults []bool
 		if taken || err != nil {
 			return err
 		}
-		in.group.promised = true
+		in.group.promise()
 	}
 	if err := p.session.addRow(in.group, data); err != nil {
 		return err
@@ -425,43 +443,21 @@ func (in *insertion) add(ctx context.Context, row []query.Value, defaults []bool
 func (in *insertion) place(ctx context.Context, id int64, data []byte, defaults []bool) (taken bool, err error) {
 	g, p := in.group, in.plan
 	if id >= int64(g.next()) {
-		if err := p.session.pipeline.mayGiveID(g); err != nil || id == int64(g.next()) {
+		if err := p.session.Pipeline().mayGiveID(g); err != nil || id == int64(g.next()) {
 			return false, err
 		}
 	}
 	if g.empty() { // what is in flight may yet fail, and then the next id is another
-		if err := p.session.out.box.AwaitAppends(ctx); err != nil {
+		if err := p.session.Out().Box().AwaitAppends(ctx); err != nil {
 			return false, err
 		}
-		if g.first = g.claim.Next(); id == int64(g.first) {
-			return false, p.session.pipeline.mayGiveID(g)
+		g.renumber()
+		if id == int64(g.First()) {
+			return false, p.session.Pipeline().mayGiveID(g)
 		}
 	}
 	if p.stmt.OnConflictDoNothing && id >= 1 && id < int64(g.next()) {
 		return true, in.repeats(ctx, replication.EntryID(id), data, p.given.fields(defaults))
 	}
 	return false, p.session.wrongID(ctx, g, id)
-}
-
-// wrongID says why the next row of g cannot be entry id. Nothing is in flight then.
-func (s *session) wrongID(ctx context.Context, g *group, id int64) error {
-	if id < 1 {
-		return &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: fmt.Sprintf("entry_id %d is not positive", id), Hint: "Entries are numbered from 1."}
-	}
-	desc := g.claim.Desc()
-	failed := &engine.Error{Op: "append", Stream: desc.ID, Name: desc.Name, Kind: engine.KindHole, Entry: replication.EntryID(id)}
-	if failed.Entry < g.next() {
-		failed.Kind = engine.KindEntryExists
-	}
-	if failed.Entry < g.first { // it exists once a majority has it
-		if err := s.waits.committed(ctx, g.claim, failed.Entry); err != nil {
-			return err
-		}
-	}
-	failed.Tail = g.last()
-	if !g.empty() { // its rows are not in the stream, and a client that went on behind them would skip them
-		failed.Tail = g.first - 1
-		failed.Detail = fmt.Sprintf("The previous row would be entry %d, but is not appended.", g.last())
-	}
-	return failed
 }

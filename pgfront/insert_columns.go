@@ -71,6 +71,21 @@ func newGivenColumns(s *session, desc state.Desc, stmt sql.Statement, list []sql
 	return g, nil
 }
 
+// Targets returns the columns.
+func (g *givenColumns) Targets() []query.Target { return g.targets }
+
+// ID returns the index of entry_id among them, or -1.
+func (g *givenColumns) ID() int { return g.id }
+
+// indexOfData returns the index of the stream's first declared column, or of data; -1 if that is not given.
+func (g *givenColumns) indexOfData() int { return slices.Index(g.places, 0) }
+
+// hasVersion reports whether the version is among the columns.
+func (g *givenColumns) hasVersion() bool { return slices.Contains(g.places, g.version) }
+
+// needsNumbers reports whether the stream has a counter that is not among the columns.
+func (g *givenColumns) needsNumbers() bool { return g.generates(g.counter, nil) }
+
 // addNamed adds a column of the list. An INSERT into a shared stream may name entry_id, term and appended_at, as long as
 // it gives them no values: postgres_fdw and some ORMs name all columns.
 func (g *givenColumns) addNamed(stmt sql.Statement, name string) *pgerror.Error {
@@ -215,7 +230,7 @@ func (g *givenColumns) stillMeant(s *session) error {
 		return nil
 	}
 	isRolledBack := !now.Schema.Extends(g.desc.Schema)
-	if isRolledBack || sequencer.PlannedAt(s.tx.statementTime, g.desc.Schema).Misses(now.Schema) {
+	if isRolledBack || sequencer.PlannedAt(s.Tx().StatementTime(), g.desc.Schema).Misses(now.Schema) {
 		return reading.ErrColumnsChanged(g.desc.Name)
 	}
 	for _, target := range g.targets {

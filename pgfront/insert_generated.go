@@ -40,7 +40,7 @@ func planGenerated(s *session, desc state.Desc) (g generatedColumns, err error) 
 			g.generated = append(g.generated, place)
 		}
 	}
-	g.rules, err = rowrule.Plan(adminSession{s}.Planner, s.server.cache, rel)
+	g.rules, err = rowrule.Plan(s.Admin().Planner, s.Node().Cache(), rel)
 	return g, err
 }
 
@@ -76,7 +76,7 @@ func (g *givenColumns) identifier(isDefault []bool) (kind sequencer.Generated) {
 // draw gets the numbers for the next count rows that need one.
 func (g *givenColumns) draw(ctx context.Context, s *session, count int) (err error) {
 	if count > 0 {
-		g.next, err = s.view.counters.draw(ctx, &g.desc, count)
+		g.next, err = s.Counters().draw(ctx, &g.desc, count)
 	}
 	return err
 }
@@ -101,7 +101,7 @@ func (g *givenColumns) generate(ctx context.Context, isDefault []bool) (err erro
 // drawForValues gets the numbers for the rows of VALUES.
 func (p *insertPlan) drawForValues(ctx context.Context) error {
 	count := p.numberedRows()
-	if err := p.session.view.counters.drawAhead(ctx, p, count); err != nil {
+	if err := p.session.Counters().drawAhead(ctx, &p.desc, count, p.lookAhead); err != nil {
 		return err
 	}
 	return p.given.draw(ctx, p.session, count)

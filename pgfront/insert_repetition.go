@@ -45,9 +45,9 @@ func (c *repetitionCheck) checkRow(row []query.Value, isDefault []bool) error {
 	p, s := c.plan, c.plan.session
 	has := func(i int) bool { return i >= 0 && (isDefault == nil || !isDefault[i]) && !row[i].IsNull() }
 	switch {
-	case p.onConflict != sequencer.Fail && (s.settings.Strict || s.goPackage) && c.generatesKey(isDefault):
+	case p.onConflict != sequencer.Fail && (s.Settings().Strict || s.IsGoPackage()) && c.generatesKey(isDefault):
 		return errKeyGenerated
-	case !s.settings.Strict:
+	case !s.Settings().Strict:
 		return nil
 	case c.needsIdentity && !has(p.given.id) && !(has(p.versions.index) && p.onConflict == sequencer.SkipSame):
 		return errNeverSkips(&p.desc)
@@ -92,11 +92,11 @@ const renameWindow = 10 * time.Minute
 // checkName finds out whether the first attempt of a retry may have gone to another stream with this name.
 func (c *repetitionCheck) checkName() error {
 	s, desc := c.plan.session, &c.plan.desc
-	if !c.mayBeRenamed || s.settings.Get("shared_stream_id") != "" {
+	if !c.mayBeRenamed || s.Settings().Get("shared_stream_id") != "" {
 		return nil
 	}
-	for _, change := range slices.Backward(s.server.cfg.Catalog.Snapshot().NameChanges()) {
-		if s.tx.statementTime.Sub(change.At) > renameWindow {
+	for _, change := range slices.Backward(s.Config().Catalog.Snapshot().NameChanges()) {
+		if s.Tx().StatementTime().Sub(change.At) > renameWindow {
 			break
 		}
 		if change.Column == 0 && change.From == desc.Name && change.To != "" && change.ID != desc.ID {

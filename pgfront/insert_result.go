@@ -4,14 +4,13 @@ import (
 	"context"
 	"slices"
 
+	"github.com/jackc/pgerrcode"
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/query"
-	"github.com/walle-log/walle/query/datum"
-	"github.com/walle-log/walle/query/rowcodec"
-	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // This file plans and makes what an INSERT tells its client: the command tag, and the rows of RETURNING.
@@ -91,9 +90,6 @@ func refersTo(m protoreflect.Message, matches func(name string) bool) (found boo
 	return found
 }
 
-// insertTag is the tag of INSERT without its count.
-const insertTag = "INSERT 0"
-
 // insertedOne is the most frequent result. All sessions can share it, since a result without rows never changes.
 var insertedOne = &result{tag: insertTag + " 1"}
 
@@ -108,57 +104,22 @@ func inserted(rows int) *result {
 // result is what the client is told. Outside of a transaction block that waits for the append, in a reply.
 func (in *insertion) result(ctx context.Context, args []query.Value) (*result, error) {
 	p, s := in.plan, in.plan.session
-	payloads := in.group.payloads[in.start:]
-	if !s.tx.block && len(payloads) > 0 {
-		s.out.openReply()
+	payloads := in.group.rowsFrom(in.start)
+	if !s.Tx().Block() && len(payloads) > 0 {
+		s.Out().beginReply()
 	}
 	if p.returning == nil {
 		return inserted(len(payloads)), nil
 	}
-	in.group.promised = true
-	first := entryRow{id: in.group.first}
-	if p.stamped {
-		first = in.group.told(p.dated && !s.tx.block)
-	}
-	first.id += replication.EntryID(in.start)
+	first := in.group.promiseRow(in.start, p.stamped, p.dated && !s.Tx().Block())
 	rows, err := p.evalReturning(ctx, p.returning.Eval, args, payloads, first)
 	if err != nil {
 		return nil, err
 	}
-	out := rowResult(insertTag, rows...)
-	if p.stamped && !s.tx.block && !in.group.empty() {
-		out.insert = &insertResult{plan: p, from: in.start, to: len(in.group.payloads), rows: rows,
-			deferred: p.returning.Defer(args), early: slices.Clone(rows)}
-		s.out.openReply().addResult(out.insert)
-		if p.mixes {
-			s.out.reply.fixTerm()
-		}
+	if p.stamped && !s.Tx().Block() && !in.group.empty() {
+		return s.predictedResult(p, in.start, rows, p.returning.Defer(args), p.mixes), nil
 	}
-	return out, nil
-}
-
-// entryRow is the row of an entry but for its data.
-type entryRow struct {
-	id   replication.EntryID
-	term replication.Term
-	at   query.Value
-}
-
-// with returns the whole row, which has width columns.
-func (e entryRow) with(data []byte, decoder *rowcodec.Decoder, width int) ([]query.Value, error) {
-	row := make([]query.Value, width)
-	row[reading.EntryColumn], row[reading.TermColumn], row[reading.AppendedColumn] = datum.Int(int64(e.id)), datum.Int(int64(e.term)), e.at
-	return row, decoder.Decode(data, row[reading.DataColumn:])
-}
-
-// only returns some of idColumns, given by their indices.
-func (e entryRow) only(columns []int, version int64) []query.Value {
-	ids := [...]query.Value{number(e.id), number(e.term), e.at, number(version)}
-	row := make([]query.Value, len(columns))
-	for i, column := range columns {
-		row[i] = ids[column]
-	}
-	return row
+	return rowResult(insertTag, rows...), nil
 }
 
 // rowOf returns the row that RETURNING reads.
@@ -180,7 +141,7 @@ func (p *insertPlan) evalReturning(ctx context.Context, eval evaluator, args []q
 		if err != nil {
 			return nil, err
 		}
-		e.id++
+		e = e.next()
 	}
 	return rows, nil
 }
@@ -190,4 +151,11 @@ func (p *insertPlan) returningOf(ctx context.Context, eval evaluator, args, row 
 		defer p.rewindCounter(row)()
 	}
 	return eval(ctx, args, row)
+}
+
+func errDateInBlock(stream string) error {
+	return pgerror.Newf(pgerrcode.FeatureNotSupported,
+		"RETURNING cannot show appended_at of stream \"%s\" within a transaction block", stream).
+		WithDetail("Rows get their appended_at at COMMIT. Nothing was appended.").
+		WithHint("Use autocommit, or name the other columns in RETURNING.")
 }

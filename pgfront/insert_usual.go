@@ -32,11 +32,11 @@ func (p *insertPlan) isBare() bool {
 // addBare adds the row of a bare statement to the group, which is open.
 func (p *insertPlan) addBare(data query.Value) (*result, error) {
 	s := p.session
-	if err := s.addRow(&s.tx.group, data.Bytes()); err != nil {
+	if err := s.addRow(s.Tx().Group(), data.Bytes()); err != nil {
 		return nil, err
 	}
-	if !s.tx.block {
-		s.out.openReply()
+	if !s.Tx().Block() {
+		s.Out().beginReply()
 	}
 	return insertedOne, nil
 }

@@ -81,3 +81,18 @@ func relaysSentRows(q *pg_query.SelectStmt) bool {
 	}
 	return values != nil && !slices.ContainsFunc(values, isComputed)
 }
+
+func errVersionNotPositive(stream string, version int64) error {
+	told := pgerror.Newf(pgerrcode.InvalidParameterValue, "version %d is not positive", version).
+		WithHint("Versions are numbered from 1. Leave the version out, or give null, to get the next one.")
+	told.Schema, told.Table, told.Column = schemaPublic, stream, state.VersionColumn
+	return told
+}
+
+func errVersionNotFirst(stream string, version int64) error {
+	told := pgerror.Newf(pgerrcode.InvalidParameterValue, "a unique key cannot have version %d", version).
+		WithDetail("Each key of stream \"%s\" has one entry, which is version 1.", stream).
+		WithHint("Leave the version out.")
+	told.Schema, told.Table, told.Column = schemaPublic, stream, state.VersionColumn
+	return told
+}

@@ -3,7 +3,6 @@ package pgfront
 import (
 	"bytes"
 	"encoding/json"
-	"slices"
 	"strings"
 
 	"github.com/jackc/pgerrcode"
@@ -29,11 +28,16 @@ func checkJSONText(text string) error {
 
 // byteaCheck returns checkJSONText if the plan appends to the data of a stream, and otherwise nil.
 func byteaCheck(plan statementPlan) func(string) error {
-	isData := func(t query.Target) bool { return t.Name == "data" && t.Type == datum.ByteaOID }
-	if p, ok := plan.(*insertPlan); ok && !p.desc.Schema.IsTable() && slices.ContainsFunc(p.given.targets, isData) {
+	if p, ok := plan.(dataPlan); ok && p.givesData() {
 		return checkJSONText
 	}
 	return nil
+}
+
+// dataPlan is a plan that may append to a stream of bytes.
+type dataPlan interface {
+	// givesData reports whether it gives values to the column data of such a stream.
+	givesData() bool
 }
 
 // checkJSONArgument checks a parameter that is given as text, and has a type with bytea.

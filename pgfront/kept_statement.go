@@ -19,7 +19,7 @@ const fewBytes = 64 << 10
 // statement by then.
 type keptStatement struct {
 	*prepared // without a plan if that is in spare, or the statement is an EXECUTE
-	session   *session
+	conv      *conversation
 	kept      memory.Charge
 	spare     *sparePlan // nil unless the plan can be dropped
 }
@@ -33,17 +33,17 @@ type sparePlan struct {
 }
 
 // keepStatement makes a statement one that the client can use, if there is memory for it.
-func (s *session) keepStatement(p *prepared) error {
+func (s *conversation) keepStatement(p *prepared) error {
 	size := cmp.Or(p.source, p.stmt).Footprint() + int64(len(p.name))
 	named, executes := p.name != "", isExecute(p.stmt)
 	if named && !p.isRepeatable() && !executes {
 		size += p.price()
 	}
 	s.statements.remove(p.name)
-	k := keptStatement{prepared: p, session: s}
+	k := keptStatement{prepared: p, conv: s}
 	if named || size > fewBytes {
-		s.reserved.release()
-		if err := k.kept.Keep(s.account, size); err != nil {
+		s.Reserved().release()
+		if err := k.kept.Keep(s.Account(), size); err != nil {
 			return err
 		}
 	}
@@ -54,8 +54,8 @@ func (s *session) keepStatement(p *prepared) error {
 	}
 	if named && p.isRepeatable() {
 		k.prepared = p.unplanned()
-		k.spare = &sparePlan{params: p.params(), result: hashFields(p.columns()), style: s.view.style}
-		k.spare.Keep(s.account, p, p.price())
+		k.spare = &sparePlan{params: p.params(), result: hashFields(p.columns()), style: s.View().Style()}
+		k.spare.Keep(s.Account(), p, p.price())
 	}
 	s.statements[p.name] = k
 	return nil
@@ -93,33 +93,19 @@ func (k keptStatement) planned() (*prepared, error) {
 	} else if !isExecute(k.stmt) {
 		return k.prepared, nil
 	}
-	s, p := k.session, k.unplanned()
+	s, p := k.conv, k.unplanned()
 	if s.failedRefuses(p.stmt) {
 		return nil, errInFailed
 	}
 	if k.spare == nil {
 		return p, s.makePlan(p)
 	}
-	style := s.view.style
-	s.view.style = k.spare.style
-	defer func() { s.view.style = style }()
+	defer s.View().useStyle(k.spare.style)()
 	if err := s.replan(p, k.spare.params, k.spare.result); err != nil {
 		return nil, err
 	}
-	k.spare.Keep(s.account, p, p.price())
+	k.spare.Keep(s.Account(), p, p.price())
 	return p, nil
-}
-
-// hasPlan reports whether a running INSERT is this statement, which may be the zero value. If the node has just dropped
-// the plan, the parsed text decides.
-func (k keptStatement) hasPlan(running *insertPlan) bool {
-	if k.spare == nil {
-		return k.prepared != nil && k.plan == running
-	}
-	if p := k.spare.Get(); p != nil {
-		return p.plan == running
-	}
-	return k.stmt == running.stmt
 }
 
 func (k keptStatement) params() []query.OID {

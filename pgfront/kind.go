@@ -17,7 +17,7 @@ import (
 type kind struct {
 	needs right
 	rules rules
-	plan  func(*session, sql.Statement, []query.OID, *resolver) (statementPlan, error)
+	plan  func(*conversation, sql.Statement, []query.OID, *resolver) (statementPlan, error)
 	// explainer says what the statement would do, without doing it. It is nil unless the row has explain.
 	explainer func(context.Context, admin.Session, sql.Statement) (*query.ExplainNode, error)
 
@@ -31,7 +31,7 @@ type right uint8
 
 const (
 	anyRole   right = iota // the statement concerns only the session
-	perObject              // its function checks the privileges on what it names: see permission.go
+	perObject              // its function checks the privileges on what it names: see package access
 	superuser              // admit refuses it to all other roles
 )
 
@@ -57,26 +57,26 @@ func (k *kind) has(r rules) bool { return k.rules&r != 0 }
 
 // admit returns an error if the row of a statement does not let it run now. All ways to run a statement pass here.
 func (k *kind) admit(ctx context.Context, s *session, stmt sql.Statement) error {
-	if k.has(irrevocable) && !s.tx.block {
-		keepSessionChanges(s)
+	if k.has(irrevocable) && !s.Tx().Block() {
+		s.keepSessionChanges()
 	}
 	if k.has(queries) {
-		s.settings.BeginQuery()
+		s.Settings().BeginQuery()
 	}
-	if k.has(writes) && s.settings.ReadOnly() {
+	if k.has(writes) && s.Settings().ReadOnly() {
 		return errReadOnly(stmt)
 	}
 	if k.needs == superuser {
-		if err := s.access.MustBeSuper(stmt); err != nil {
+		if err := s.Access().MustBeSuper(stmt); err != nil {
 			return err
 		}
 	}
-	if d := s.tx.draft; d != nil {
-		if err := d.admit(k, stmt); err != nil {
+	if s.Tx().hasDraft() && k.seesDraft(s, stmt) {
+		if err := s.Tx().exposeDraft(); err != nil {
 			return err
 		}
 	}
-	if k.has(notInBlock) && s.tx.block {
+	if k.has(notInBlock) && s.Tx().Block() {
 		err := pgerror.Newf(pgerrcode.ActiveSQLTransaction, "%s cannot run inside a transaction block", stmt.Tag())
 		if _, receives := stmt.(*sql.Receive); receives || sql.OfConsumer(stmt) {
 			return err.WithHint("Turn autocommit on: many drivers begin a transaction by themselves.")
@@ -92,6 +92,13 @@ func (k *kind) admit(ctx context.Context, s *session, stmt sql.Statement) error 
 	return s.closeGroup(ctx, stmt)
 }
 
+// seesDraft is false for a statement that adds to the transaction's draft, ends it, or only begins a block.
+func (k *kind) seesDraft(s *session, stmt sql.Statement) bool {
+	_, begins := stmt.(*sql.Begin)
+	commits := k.has(irrevocable) && !s.Tx().Block()
+	return !k.has(drafts|afterFailure) && !begins && !commits
+}
+
 func errReadOnly(stmt sql.Statement) error {
 	what := stmt.Tag()
 	if _, ok := stmt.(*sql.Copy); ok {
@@ -100,7 +107,7 @@ func errReadOnly(stmt sql.Statement) error {
 	return pgerror.Newf(pgerrcode.ReadOnlySQLTransaction, "cannot execute %s in a read-only transaction", what)
 }
 
-// row is a kind for statements of type S. The four functions below make one, as does drafted.
+// row is a kind for statements of type S. The functions below make one.
 type row[S sql.Statement] struct{ *kind }
 
 // planned is for a statement that has parameters, or whose columns depend on its text.
@@ -108,9 +115,26 @@ func planned[S sql.Statement](
 	plan func(*session, S, []query.OID, *resolver) (statementPlan, error), needs right, rules rules,
 ) row[S] {
 	return row[S]{&kind{of: reflect.TypeFor[S](), needs: needs, rules: rules,
-		plan: func(s *session, stmt sql.Statement, types []query.OID, r *resolver) (statementPlan, error) {
-			return plan(s, stmt.(S), types, r)
+		plan: func(c *conversation, stmt sql.Statement, types []query.OID, r *resolver) (statementPlan, error) {
+			return plan(c.session, stmt.(S), types, r)
 		}}}
+}
+
+// protocolPlan is planned for a statement about other statements or cursors, which the session does not know.
+func protocolPlan[S sql.Statement](
+	plan func(*conversation, S, []query.OID, *resolver) (statementPlan, error), needs right, rules rules,
+) row[S] {
+	return row[S]{&kind{of: reflect.TypeFor[S](), needs: needs, rules: rules,
+		plan: func(c *conversation, stmt sql.Statement, types []query.OID, r *resolver) (statementPlan, error) {
+			return plan(c, stmt.(S), types, r)
+		}}}
+}
+
+// protocolTask is the same for a task.
+func protocolTask[S sql.Statement](run func(context.Context, *conversation, S) error, needs right, rules rules) row[S] {
+	return protocolPlan(func(c *conversation, stmt S, _ []query.OID, _ *resolver) (statementPlan, error) {
+		return newFuncPlan(nil, func(ctx context.Context) (*result, error) { return &result{tag: stmt.Tag()}, run(ctx, c, stmt) }), nil
+	}, needs, rules)
 }
 
 // returning is for a statement that makes its own result: rows with these fields, or only a tag.
@@ -132,7 +156,7 @@ func task[S sql.Statement](run func(context.Context, *session, S) error, needs r
 // command is a task of package admin.
 func command[S sql.Statement](run func(context.Context, admin.Session, S) error, needs right, rules rules) row[S] {
 	return task(func(ctx context.Context, s *session, stmt S) error {
-		return run(ctx, adminSession{s}, stmt)
+		return run(ctx, s.Admin(), stmt)
 	}, needs, rules)
 }
 
@@ -196,4 +220,11 @@ func (t statementTable) kindOf(stmt sql.Statement) *kind {
 		}
 	}
 	panic(fmt.Sprintf("no row for %T in the table of statements", stmt))
+}
+
+// drafted is the row of a command that a transaction can roll back.
+func drafted[S sql.Statement](run func(context.Context, admin.Session, S) error) row[S] {
+	return task(func(ctx context.Context, s *session, stmt S) error {
+		return s.runDrafted(ctx, stmt, func(ctx context.Context, s admin.Session) error { return run(ctx, s, stmt) })
+	}, perObject, writes|audited|drafts)
 }

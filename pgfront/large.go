@@ -2,13 +2,11 @@ package pgfront
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/sql"
-	"github.com/walle-log/walle/pgfront/wire"
 	"github.com/walle-log/walle/query/pgerror"
 )
 
@@ -45,30 +43,9 @@ func costOf(kind byte) int64 {
 const copyCost = 5
 
 // refusal is why a message was not read. What is left of it has to be skipped.
-type refusal struct{ reason error }
+type refusal struct{ Reason error }
 
-func (r *refusal) Error() string { return r.reason.Error() }
-
-// receive reads the next message. Before it reads a long one it waits until there is room
-// for it. The body of one that is ignored is not read.
-func (s *session) receive() (kind byte, body []byte, err error) {
-	kind, body, err = s.reader.Message()
-	if err == nil {
-		return kind, body, nil
-	}
-	var long *wire.LongError
-	if !errors.As(err, &long) {
-		return kind, body, err
-	}
-	if s.skipping || kind == 'd' || handlers[kind] == nil {
-		return kind, nil, nil
-	}
-	s.readLong = true
-	ctx := s.life.resume()
-	defer s.end()
-	body, err = s.receiveLong(ctx, kind, long.Length)
-	return kind, body, err
-}
+func (r *refusal) Error() string { return r.Reason.Error() }
 
 // receiveLong reads a long message.
 func (s *session) receiveLong(ctx context.Context, kind byte, size int) ([]byte, error) {
@@ -85,4 +62,12 @@ func (s *session) receiveLong(ctx context.Context, kind byte, size int) ([]byte,
 		}
 		return nil
 	})
+}
+
+// receiveBetween is receiveLong between two statements. The client can cancel the wait for memory.
+func (s *session) receiveBetween(kind byte, size int) ([]byte, error) {
+	s.readLong = true
+	ctx := s.life.resume()
+	defer s.end()
+	return s.receiveLong(ctx, kind, size)
 }

@@ -46,7 +46,7 @@ func (q *querySession) LastEntry(stream query.OID) (id int64, ok bool, err error
 		g.promised = true
 		return int64(g.next()) - 1, g.shared == nil, nil // the rows of a shared stream have no ids yet
 	}
-	d, exists := s.server.cfg.Catalog.Snapshot().StreamByOID(uint32(stream))
+	d, exists := s.node.cfg.Catalog.Snapshot().StreamByOID(uint32(stream))
 	if stream != 0 && !exists {
 		return 0, false, nil
 	}
@@ -56,8 +56,6 @@ func (q *querySession) LastEntry(stream query.OID) (id int64, ok bool, err error
 	id, ok = s.shared.lastEntry(d.ID)
 	return id, ok, nil
 }
-
-func isDiscardSequences(stmt *sql.Discard) bool { return stmt.Target == "SEQUENCES" }
 
 // discardSequences makes lastval() and currval() undefined again.
 func discardSequences(_ context.Context, s *session, _ *sql.Discard) error {

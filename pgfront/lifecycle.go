@@ -3,14 +3,12 @@ package pgfront
 import (
 	"cmp"
 	"context"
-	"errors"
 	"net"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/query/memory"
@@ -51,7 +49,24 @@ type sessionStatus struct {
 	since       time.Time
 }
 
-// open prepares a new session's lifecycle.
+// openFor prepares a new session's lifecycle. Its statements take these turns, and count their memory in that account.
+func (l *lifecycle) openFor(conn net.Conn, turns *turn.Taker, account *memory.Account) {
+	l.conn, l.turns, l.account = conn, turns, account
+	l.open()
+}
+
+// close ends the context of the statements, after the last one.
+func (l *lifecycle) close() { l.cancel(nil) }
+
+// Patience ends with stop and expel.
+func (l *lifecycle) Patience() context.Context { return l.patience }
+
+// Progress gets the reports of all statements.
+func (l *lifecycle) Progress() *progressSignal { return &l.progress }
+
+// signalProgress turns that signal on, before the first statement.
+func (l *lifecycle) signalProgress(notify func(messages []byte)) { l.progress.notify = notify }
+
 func (l *lifecycle) open() {
 	l.patience, l.endPatience = context.WithCancel(context.Background())
 	l.renewScope()
@@ -149,14 +164,14 @@ func (l *lifecycle) seen() sessionStatus {
 func (l *lifecycle) setApplication(name string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.status.application = clipped(name)
+	l.status.application = clip(name)
 }
 
 // shorten keeps only the beginning of the last statement, so that an idle session does not keep a long query alive.
 func (l *lifecycle) shorten() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.status.statement = strings.Clone(clipped(l.status.statement))
+	l.status.statement = strings.Clone(clip(l.status.statement))
 }
 
 // interrupt cancels the running statement, and reports whether there is one.
@@ -255,6 +270,12 @@ func (l *lifecycle) isStopped() bool {
 	return l.stopped
 }
 
+// isEnding reports whether leave or stop was called. It takes no lock.
+func (l *lifecycle) isEnding() bool { return l.ending.Load() }
+
+// Turns returns the session's place among those that take turns at the processors.
+func (l *lifecycle) Turns() *turn.Taker { return l.turns }
+
 // setReadDeadline moves the deadline of reads, unless stop has set one to end the session.
 func (l *lifecycle) setReadDeadline(t time.Time) error {
 	l.mu.Lock()
@@ -265,25 +286,17 @@ func (l *lifecycle) setReadDeadline(t time.Time) error {
 	return l.conn.SetReadDeadline(t)
 }
 
-// ended replaces err by the reason for which ctx has ended, if that is behind it.
-func ended(ctx context.Context, err error) error {
-	if err == nil || ctx.Err() == nil || engine.KindOf(err) == engine.KindUnknown {
-		return err // what is not known is not known, whatever ended the waiting
+// endTimeout is how long sessions may take to end once their statements are cancelled.
+const endTimeout = 2 * time.Second
+
+// clip shortens a text that other sessions can see.
+func clip(text string) string {
+	const most = 4 << 10
+	if len(text) > most {
+		return strings.ToValidUTF8(text[:most], "") + "…"
 	}
-	kind := engine.KindOf(err)
-	var failed *engine.Error
-	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) ||
-		errors.As(err, &failed) && kind == engine.KindCancelled || isCancelled(err) {
-		var told *pgerror.Error
-		if errors.As(context.Cause(ctx), &told) {
-			return told
-		}
-	}
-	return err
+	return text
 }
 
-// isCancelled tells of 57014 as query says it, which does not know why.
-func isCancelled(err error) bool {
-	var told *pgerror.Error
-	return errors.As(err, &told) && told.Code == errCancelled.Code && told.Detail == ""
-}
+// waitsForMemory is the state of a session that waits for a loan.
+const waitsForMemory = "waiting for memory"

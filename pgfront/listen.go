@@ -65,13 +65,13 @@ const maxChannels = 1000
 func listen(ctx context.Context, s *session, stmt *sql.Listen) (err error) {
 	c := channelChange{channel: stmt.Channel, listen: true}
 	name, ofWriter := strings.CutPrefix(stmt.Channel, sql.WriterChannel)
-	known := s.server.cfg.Catalog.Snapshot()
+	known := s.node.cfg.Catalog.Snapshot()
 	_, shadowed := known.Stream(stmt.Channel)
 	target, _ := known.Stream(name)
 	c.writer = ofWriter && !shadowed && target.Independent == state.On && s.access.Sees(&target)
 	if !c.writer {
 		c.desc, err = s.stream(ctx, stmt, sql.Name{Schema: schemaPublic, Name: stmt.Channel, Location: -1}, rights.Select)
-		c.writer = ofWriter && err != nil && s.server.explain(err).Code == pgerrcode.UndefinedTable
+		c.writer = ofWriter && err != nil && s.node.explain(err).Code == pgerrcode.UndefinedTable
 	}
 	if c.writer {
 		c.desc, err = s.stream(ctx, stmt, sql.Name{Schema: schemaPublic, Name: name, Location: -1}, rights.Select)
@@ -234,7 +234,7 @@ func (l *listener) run(ctx context.Context, next feed) {
 	for {
 		held, refused := l.permit.Hold(ctx)
 		if refused != nil {
-			l.ended(s.server.explain(refused))
+			l.ended(s.node.explain(refused))
 			return
 		}
 		err := next(held)

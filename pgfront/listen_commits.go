@@ -20,7 +20,7 @@ type commitFeed struct {
 
 // followCommits returns the feed for the commits from now on.
 func (l *listener) followCommits(ctx context.Context) (feed, error) {
-	e := l.session.server.cfg.Engine
+	e := l.session.node.cfg.Engine
 	f := &commitFeed{listener: l, batch: l.session.settings.Timeouts.Batch, history: e.Pins.Begin(l.desc.ID, l.desc.Config)}
 	b, err := e.Bounds(ctx, l.desc.ID, l.desc.Config)
 	f.seen = b.Commit
@@ -31,7 +31,7 @@ func (f *commitFeed) next(ctx context.Context) error {
 	if f.history.Check() != nil {
 		return f.restart(ctx)
 	}
-	tail, err := f.session.server.cfg.Engine.WaitCommit(ctx, f.desc.ID, f.desc.Config, f.seen)
+	tail, err := f.session.node.cfg.Engine.WaitCommit(ctx, f.desc.ID, f.desc.Config, f.seen)
 	if err == nil && ctx.Err() == nil && tail > f.seen {
 		f.tell(ctx, tail)
 	}
@@ -41,7 +41,7 @@ func (f *commitFeed) next(ctx context.Context) error {
 // restart goes on after a recovery, which may give the ids of lost entries to new ones. Some of those may be committed
 // already, so the client is told where the stream ends now.
 func (f *commitFeed) restart(ctx context.Context) error {
-	cfg := &f.session.server.cfg
+	cfg := &f.session.node.cfg
 	history := cfg.Engine.Pins.Begin(f.desc.ID, f.desc.Config)
 	now, _ := cfg.Catalog.Snapshot().StreamByID(f.desc.ID)
 	if _, err := cfg.Catalog.AwaitRecovered(ctx, now); err != nil {

@@ -18,7 +18,7 @@ type writerFeed struct {
 
 // followWriter notifies the client of the present writer, and returns the feed for the changes.
 func (l *listener) followWriter(ctx context.Context) (feed, error) {
-	watch, err := l.session.server.cfg.Engine.Status.WatchWriter(ctx, l.desc.ID, l.desc.Config)
+	watch, err := l.session.node.cfg.Engine.Status.WatchWriter(ctx, l.desc.ID, l.desc.Config)
 	if err != nil {
 		return nil, err
 	}
@@ -28,7 +28,7 @@ func (l *listener) followWriter(ctx context.Context) (feed, error) {
 }
 
 func (f *writerFeed) next(ctx context.Context) error {
-	cfg := f.session.server.cfg
+	cfg := f.session.node.cfg
 	if err := f.watch.Update(ctx, f.desc.Config); err != nil {
 		return err
 	}
@@ -55,6 +55,6 @@ func (f *writerFeed) tell(w status.Writer) {
 		Term   uint64 `json:"term"`
 		Writer string `json:"writer"`
 		Node   string `json:"node"`
-	}{uint64(w.Term), w.Name, cluster.NodeName(f.session.server.cfg.Catalog.Snapshot(), w.Node)})
+	}{uint64(w.Term), w.Name, cluster.NodeName(f.session.node.cfg.Catalog.Snapshot(), w.Node)})
 	f.notify(string(payload))
 }

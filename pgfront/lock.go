@@ -18,17 +18,17 @@ func planLock(s *session, stmt *sql.Lock, _ []query.OID, r *resolver) (statement
 	return newFuncPlan(nil, func(ctx context.Context) (*result, error) {
 		var streams []relation.Relation
 		for _, name := range stmt.Streams {
-			if err := (hiddenStreams{r}).checkLock(name.Name); err != nil {
+			if err := r.checkDumpLock(name.Name); err != nil {
 				return nil, err
 			}
 			d, err := r.streamFor(stmt, name)
-			if r.doubt != nil {
-				return nil, r.doubt
+			if doubt := r.Doubt(); doubt != nil {
+				return nil, doubt
 			}
 			if err != nil {
 				return nil, err
 			}
-			if err := s.access.MayUse(&d, rights.Select); err != nil {
+			if err := s.Access().MayUse(&d, rights.Select); err != nil {
 				return nil, err
 			}
 			streams = append(streams, newStreamRelation(s, d))

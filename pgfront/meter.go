@@ -4,7 +4,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/monitor/usage"
 )
@@ -39,7 +38,7 @@ type call struct {
 func (m *meter) begin() {
 	s := m.session
 	if role := s.access.Role(); role != m.acting.OID {
-		m.acting = s.server.cluster.Usage.Local.Role(role)
+		m.acting = s.node.cluster.Usage.Local.Role(role)
 	}
 	g := &s.tx.group
 	m.cost = usage.Cost{ReadBytes: -m.readBytes.Load(), Entries: -int64(len(g.payloads)), AppendedBytes: -int64(g.bytes)}
@@ -49,7 +48,7 @@ func (m *meter) begin() {
 // waitFor calls a function that waits for new entries or jobs. That lasts as long as the client likes and
 // costs nothing, so its time would only hide the statements that keep a node busy. What it computes meanwhile does count.
 func (m *meter) waitFor(wait func()) {
-	turns := m.session.life.turns
+	turns := m.session.life.Turns()
 	began, computed := time.Now(), turns.Computed()
 	wait()
 	m.idle += max(0, time.Since(began)-(turns.Computed()-computed))
@@ -61,8 +60,18 @@ func (m *meter) countGroup(g *group) {
 	m.cost.AppendedBytes += int64(g.bytes)
 }
 
-// end records what a portal has done since begin. It returns nil if the portal has rows left.
-func (m *meter) end(p *portal, took time.Duration, err error) (outcomes *usage.Outcomes) {
+// addRows counts rows that the running statement has returned or copied.
+func (m *meter) addRows(n int64) { m.cost.Rows += n }
+
+// rows returns how many addRows has counted.
+func (m *meter) rows() int64 { return m.cost.Rows }
+
+// addIdle leaves a wait for another client out of the running statement's time.
+func (m *meter) addIdle(wait time.Duration) { m.idle += wait }
+
+// end records what a statement has done since begin. earlier is nil unless it continues a call. If the statement has more
+// rows, end returns only the call that the next Execute continues.
+func (m *meter) end(stmt usage.Form, earlier *call, hasMore bool, took time.Duration, err error) (outcomes *usage.Outcomes, suspended *call) {
 	s, g := m.session, &m.session.tx.group
 	m.cost.ReadBytes += m.readBytes.Load()
 	m.countGroup(g)
@@ -76,14 +85,14 @@ func (m *meter) end(p *portal, took time.Duration, err error) (outcomes *usage.O
 		m.idle += s.conn.StalledInAll() - m.stalled
 	}
 	m.cost.Time = max(0, took-m.idle)
-	c := call{meter: m, role: m.acting, stmt: p.prepared.audited()}
-	if p.suspended != nil {
-		c, p.suspended = *p.suspended, nil
+	c := call{meter: m, role: m.acting, stmt: stmt}
+	if earlier != nil {
+		c = *earlier
 	}
 	c.cost.Add(m.cost)
 	inserts := len(g.payloads) > m.buffered
-	if hasMore := err == nil && !p.ended && p.result != nil && p.result.rows != nil; hasMore {
-		p.suspended = new(c)
+	if hasMore {
+		suspended = new(c)
 	} else {
 		if inserts {
 			c.cost.Rows = 0 // those of RETURNING count once they are appended
@@ -93,7 +102,7 @@ func (m *meter) end(p *portal, took time.Duration, err error) (outcomes *usage.O
 	if inserts {
 		g.inserts.Add(m.buffered, outcomes)
 	}
-	return outcomes
+	return outcomes, suspended
 }
 
 func (c *call) record() *usage.Outcomes {
@@ -123,10 +132,10 @@ func (m *meter) appended(stream string, entries, bytes int, took time.Duration) 
 		return
 	}
 	select {
-	case m.session.server.slowAppends <- struct{}{}:
+	case m.session.node.slowAppends <- struct{}{}:
 		go func() {
 			m.log("slow append", took, "stream", stream, "entries", entries, "bytes", bytes)
-			<-m.session.server.slowAppends
+			<-m.session.node.slowAppends
 		}()
 	default:
 	}
@@ -139,15 +148,6 @@ func (m *meter) isSlow(took time.Duration) bool {
 
 func (m *meter) log(event string, took time.Duration, about ...any) {
 	s := m.session
-	s.server.cfg.Logger.With(s.audit.who...).
+	s.node.cfg.Logger.With(s.audit.who...).
 		With("application", s.life.seen().application, "duration", took.Round(time.Microsecond)).Warn(event, about...)
-}
-
-// runningTimes is health.Load's Running.
-func (s *Server) runningTimes() map[rights.OID]time.Duration {
-	times := make(map[rights.OID]time.Duration)
-	for _, session := range s.sessionsNow() {
-		times[session.access.SignedIn] += session.life.runningFor()
-	}
-	return times
 }

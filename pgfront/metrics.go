@@ -4,12 +4,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/jackc/pgerrcode"
-
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/claiming"
-	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/sequencer"
 )
@@ -60,47 +57,13 @@ func countFailedAppend(m *metrics.Meters, err error) {
 	}
 }
 
-// byRequest reports whether the client or an operator has cancelled a statement. A timeout has the same SQLSTATE.
-func byRequest(err error) bool {
-	told, ok := errors.AsType[*pgerror.Error](err)
-	return ok && told.Code == errCancelled.Code && told.Message == errCancelled.Message
-}
-
 // countError is explain for an error that is about to be sent.
-func (s *Server) countError(err error) *pgerror.Error {
-	told := s.explain(err)
+func (n *sharedNode) countError(err error) *pgerror.Error {
+	told := n.explain(err)
 	if !byRequest(told) {
-		s.cfg.Metrics.Failed(told.Code)
+		n.cfg.Metrics.Failed(told.Code)
 	}
 	return told
-}
-
-// countRefusal counts a login that has failed, unless the client has only gone away.
-func (s *Server) countRefusal(err error) {
-	told, ok := errors.AsType[*pgerror.Error](err)
-	switch {
-	case !ok:
-	case told.Code == pgerrcode.TooManyConnections:
-		s.cfg.Metrics.Refused(metrics.RefusedLimit)
-	case pgerrcode.IsInvalidAuthorizationSpecification(told.Code):
-		s.cfg.Metrics.Refused(metrics.RefusedAuthentication)
-	case pgerrcode.IsOperatorIntervention(told.Code):
-		s.cfg.Metrics.Refused(metrics.RefusedUnavailable)
-	default:
-		s.cfg.Metrics.Refused(metrics.RefusedOther)
-	}
-}
-
-func outcomeOfClaim(err error) metrics.ClaimOutcome {
-	switch {
-	case err == nil:
-		return metrics.ClaimWon
-	case engine.KindOf(err) == engine.KindHeld, pgerror.HasCode(err, pgerrcode.LockNotAvailable):
-		return metrics.ClaimHeld
-	case engine.KindOf(err) == engine.KindCancelled, pgerror.HasCode(err, errCancelled.Code, errShutdown.Code):
-		return metrics.ClaimCancelled
-	}
-	return metrics.ClaimFailed
 }
 
 // endOfClaim says why c has ended. revoked is the result of whilePermitted.
@@ -118,40 +81,10 @@ func endOfClaim(c *claim, revoked error) metrics.ClaimEnd {
 	return metrics.EndAbandoned
 }
 
-// timeStatement records how long a portal has run. One that follows a stream runs as long as its client likes.
-func (s *session) timeStatement(p *portal, took time.Duration) {
+// timeStatement records how long a statement has run. One that follows a stream runs as long as its client likes.
+func (s *session) timeStatement(kind metrics.StatementKind, took time.Duration) {
 	if !s.followed && s.followers == 0 {
-		s.server.cfg.Metrics.Ran(kindForMetrics(p.prepared), took)
+		s.node.cfg.Metrics.Ran(kind, took)
 	}
 	s.followed = false
-}
-
-func kindForMetrics(p *prepared) metrics.StatementKind {
-	switch p.plan.(type) {
-	case *selectPlan, *fetchPlan:
-		return metrics.StatementSelect
-	case *copyPlan:
-		return metrics.StatementCopy
-	}
-	switch p.stmt.(type) {
-	case *sql.Insert:
-		return metrics.StatementInsert
-	case *sql.Commit:
-		return metrics.StatementCommit
-	case *sql.ClaimStream:
-		return metrics.StatementClaim
-	}
-	if p.kind.has(writes) && p.kind.has(audited) {
-		return metrics.StatementDDL
-	}
-	return metrics.StatementOther
-}
-
-// SessionStates counts the sessions of this node by their state in walle.sessions.
-func (s *Server) SessionStates() map[string]int {
-	states := map[string]int{"active": 0, "idle": 0, "idle in transaction": 0, "idle in transaction (aborted)": 0}
-	for _, session := range s.sessionsNow() {
-		states[session.life.seen().state]++
-	}
-	return states
 }

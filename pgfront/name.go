@@ -19,10 +19,10 @@ const (
 	schemaWalle  = "walle"
 )
 
-// streamName checks that n, which a stream verb or INSERT names, can be a
+// StreamName checks that n, which a stream verb or INSERT names, can be a
 // stream, and returns its name.
-func (s *session) streamName(stmt sql.Statement, n sql.Name) (string, error) {
-	if n.Database != "" && n.Database != s.server.cfg.Database && n.Database != s.database {
+func (s *session) StreamName(stmt sql.Statement, n sql.Name) (string, error) {
+	if n.Database != "" && n.Database != s.node.cfg.Database && n.Database != s.database {
 		return "", &pgerror.Error{Code: pgerrcode.FeatureNotSupported, Position: stmt.Position(n.Location),
 			Message: fmt.Sprintf("cross-database references are not implemented: \"%s.%s.%s\"", n.Database, n.Schema, n.Name)}
 	}
@@ -36,13 +36,13 @@ func (s *session) streamName(stmt sql.Statement, n sql.Name) (string, error) {
 	return "", &pgerror.Error{Code: pgerrcode.InvalidSchemaName, Position: stmt.Position(n.Location), Message: fmt.Sprintf("schema \"%s\" does not exist", n.Schema)}
 }
 
-// newStreamName is streamName for a stream that the statement creates.
+// newStreamName is StreamName for a stream that the statement creates.
 func (s *session) newStreamName(stmt sql.Statement, n sql.Name) (string, error) {
 	if err := s.view.checkCreatesOnPath(stmt, n); err != nil {
 		return "", err
 	}
 	n.Schema = cmp.Or(n.Schema, schemaPublic)
-	return s.streamName(stmt, n)
+	return s.StreamName(stmt, n)
 }
 
 // errNoRelation is PostgreSQL's error about a name that nothing has.
@@ -56,7 +56,7 @@ func errNoRelation(stmt sql.Statement, n sql.Name) *pgerror.Error {
 
 // stream finds the stream that a verb names. The session needs some privileges on it.
 func (s *session) stream(ctx context.Context, stmt sql.Statement, n sql.Name, needs rights.Privileges) (state.Desc, error) {
-	desc, err := s.streamNamed(ctx, stmt, n, s.server.cfg.Catalog.Stream)
+	desc, err := s.streamNamed(ctx, stmt, n, s.node.cfg.Catalog.Stream)
 	if t, _ := s.tx.draft.changes().Table(desc.ID); err == nil && (isNew(&desc) || t.LosesName()) {
 		return state.Desc{}, errUncommitted(stmt.Tag(), desc.Name)
 	}
@@ -72,23 +72,23 @@ type streamFinder func(ctx context.Context, name string) (state.Desc, bool, erro
 // streamNamed finds a stream of which the session may know. For a stream that is hidden from the session it always asks the
 // catalog, once: that takes as long as if there was none, and the right to see it may be new.
 func (s *session) streamNamed(ctx context.Context, stmt sql.Statement, n sql.Name, find streamFinder) (state.Desc, error) {
-	name, err := s.streamName(stmt, n)
+	name, err := s.StreamName(stmt, n)
 	if err != nil {
 		return state.Desc{}, err
 	}
-	bounded, cancel := context.WithTimeout(ctx, s.server.cfg.Engine.Patience.For(lookupTimeout))
+	bounded, cancel := context.WithTimeout(ctx, s.node.cfg.Engine.Patience.For(lookupTimeout))
 	defer cancel()
 	known, exists := s.knownCatalog().Stream(name)
 	hidden := exists && !s.access.Sees(&known)
 	if hidden {
-		find = s.server.cfg.Catalog.Fresh
+		find = s.node.cfg.Catalog.Fresh
 	}
 	desc, ok, err := find(bounded, name)
 	if s.tx.draft.changes() != nil {
 		desc, ok = s.knownCatalog().Stream(name)
 	}
 	switch {
-	case err != nil && ctx.Err() == nil && !hidden && known.Independent == state.On && s.server.caughtUp():
+	case err != nil && ctx.Err() == nil && !hidden && known.Independent == state.On && s.node.caughtUp():
 		return desc, errNeedsCatalog(stmt.Tag(), name)
 	case err != nil:
 		return desc, errDoubt(name, ended(bounded, err))

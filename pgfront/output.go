@@ -23,7 +23,7 @@ import (
 
 // output gathers a session's messages, and hands them to its outbox. The session's goroutine owns it.
 type output struct {
-	wire.Buffer
+	buf  wire.Buffer
 	box  *outbox.Outbox
 	conn *socket.Conn
 
@@ -34,14 +34,58 @@ type output struct {
 
 	reply *reply        // nil unless the last messages wait for an append that has yet to start
 	kept  memory.Charge // of messages that cannot be sent because the reply has gaps
-	held  bool          // the results of some statements are still missing among the messages: see overlappedInserts
 
-	server   *Server
+	// held says that the results of postponed INSERTs are missing among the messages, from the offset heldFrom on. Nothing
+	// is sent then, until dropHeld.
+	held     bool
+	heldFrom int
+
+	node     *sharedNode
 	settings *settings.Session
 	account  *memory.Account
 	encoding *clientEncoding
 	encoder  rowEncoder    // as the settings say
 	role     atomic.Uint32 // the rights.OID of current_user
+}
+
+// These add messages, as those of wire.Buffer do. No other package can remove or rewrite one.
+
+func (o *output) Send(m pgproto3.BackendMessage)         { o.buf.Send(m) }
+func (o *output) Begin(kind byte) (buf []byte, mark int) { return o.buf.Begin(kind) }
+func (o *output) End(buf []byte, mark int)               { o.buf.End(buf, mark) }
+func (o *output) Raw(messages []byte)                    { o.buf.Raw(messages) }
+func (o *output) Len() int                               { return o.buf.Len() }
+func (o *output) Err() error                             { return o.buf.Err() }
+
+// sender is an outbox.Outbox without the methods that queue, resolve or abandon replies.
+type sender interface {
+	Send(messages []byte) error
+	AwaitAppends(context.Context) error
+	InFlight() int
+	SetWriteTimeout(time.Duration)
+	Err() error
+}
+
+// Box returns the outbox.
+func (o *output) Box() sender { return o.box }
+
+// hold keeps the messages back, because a result is missing at their end. It returns that place among the held messages.
+func (o *output) hold() (at int) {
+	if !o.held {
+		o.held, o.heldFrom = true, o.Len()
+	}
+	return o.Len() - o.heldFrom
+}
+
+// copyHeld returns the messages from the first missing result on.
+func (o *output) copyHeld() []byte { return bytes.Clone(o.buf.Bytes()[o.heldFrom:]) }
+
+// dropHeld removes those messages, if there are any, and lets the others be sent.
+func (o *output) dropHeld() {
+	if o.held {
+		o.buf.Truncate(o.heldFrom)
+	}
+	o.held = false
 }
 
 // flush hands the messages to the outbox, unless they have gaps. Those of a reply go too: an error of the append then
@@ -50,8 +94,8 @@ func (o *output) flush() {
 	if o.Len() == 0 || o.held || o.reply.hasGaps() {
 		return
 	}
-	_ = o.box.Send(o.Bytes()) // the session's loop finds an error of the connection
-	o.Reset()
+	_ = o.box.Send(o.buf.Bytes()) // the session's loop finds an error of the connection
+	o.buf.Reset()
 	if o.reply != nil {
 		o.reply.from = 0
 		o.reply.expose()
@@ -75,8 +119,8 @@ func (o *output) gathers() int {
 	return spillEarlyAt
 }
 
-// spillRows is spill within a result, which may be longer than the client cares to read.
-func (o *output) spillRows(g *group) error {
+// spillWithin is spill within a result, which may be longer than the client cares to read.
+func (o *output) spillWithin(g *group) error {
 	if o.reply != nil || o.Len() < o.gathers() {
 		return o.spill(g)
 	}
@@ -84,13 +128,16 @@ func (o *output) spillRows(g *group) error {
 		return nil
 	}
 	if o.spilled || o.gathering.Bytes() == 0 {
-		o.conn.CapUnsent(o.server.cfg.unsentCap())
+		o.conn.CapUnsent(o.node.cfg.unsentCap())
 	}
 	o.spilled = true
 	o.account.Park() // the client may take any time to read
 	o.flush()
 	return o.box.Err()
 }
+
+// spillRows sends the rows so far if they are many.
+func (s *session) spillRows() error { return s.out.spillWithin(&s.tx.group) }
 
 // endRows says that no more rows follow for now.
 func (o *output) endRows() {
@@ -118,7 +165,7 @@ func (o *output) spill(g *group) error {
 
 // reported counts an error that is about to be sent, and returns it in the client's terms. Any goroutine may call it.
 func (o *output) reported(err error) *pgerror.Error {
-	return o.shown(o.server.countError(err))
+	return o.shown(o.node.countError(err))
 }
 
 // shown returns an error in the client's encoding, and without the archive's address unless its role may see that.
@@ -131,14 +178,14 @@ func (o *output) shown(e *pgerror.Error) *pgerror.Error {
 }
 
 func (o *output) seesStore() bool {
-	actor, ok := o.server.cfg.Catalog.Snapshot().Rights().Actor(rights.OID(o.role.Load()))
+	actor, ok := o.node.cfg.Catalog.Snapshot().Rights().Actor(rights.OID(o.role.Load()))
 	return ok && actor.Has(rights.PgReadAllStats)
 }
 
 // notice tells the client something that is no error, if it wants to hear it.
 func (o *output) notice(severity string, e *pgerror.Error) {
 	if o.settings.Wants(severity) {
-		sendNotice(&o.Buffer, severity, o.shown(e))
+		sendNotice(&o.buf, severity, o.shown(e))
 	}
 }
 
@@ -169,11 +216,11 @@ func (o *output) sendColumns(fields []query.Field, formats []int16) error {
 // retractColumns removes a description of rows, and reports whether it was the last message and had not been sent.
 func (o *output) retractColumns(fields []query.Field, formats []int16) bool {
 	end := o.Len()
-	found := o.sendColumns(fields, formats) == nil && bytes.HasSuffix(o.Bytes()[:end], o.Bytes()[end:])
+	found := o.sendColumns(fields, formats) == nil && bytes.HasSuffix(o.buf.Bytes()[:end], o.buf.Bytes()[end:])
 	if found {
 		end -= o.Len() - end
 	}
-	o.Truncate(end)
+	o.buf.Truncate(end)
 	return found
 }
 
@@ -183,7 +230,7 @@ func (o *output) sendRowDescription(fields []query.Field, formats []int16) error
 	buf = binary.BigEndian.AppendUint16(buf, uint16(len(fields)))
 	for i, f := range fields {
 		var err error
-		if buf, err = o.encoder.codec.Append(buf, datum.NameOID, datum.TextFormat, datum.String(f.Name)); err != nil {
+		if buf, err = o.encoder.Codec().Append(buf, datum.NameOID, datum.TextFormat, datum.String(f.Name)); err != nil {
 			return err
 		}
 		buf = append(buf, 0)
@@ -199,10 +246,10 @@ func (o *output) sendRowDescription(fields []query.Field, formats []int16) error
 }
 
 func (o *output) sendRow(ctx context.Context, fields []query.Field, formats []int16, row []query.Value) error {
-	return o.encoder.writeRow(ctx, &o.Buffer, fields, formats, row)
+	return o.encoder.writeRow(ctx, &o.buf, fields, formats, row)
 }
 
-func (o *output) sendTag(tag string) { writeTag(&o.Buffer, tag) }
+func (o *output) sendTag(tag string) { writeTag(&o.buf, tag) }
 
 func writeTag(out *wire.Buffer, tag string) {
 	buf, mark := out.Begin('C')

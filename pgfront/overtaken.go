@@ -1,7 +1,6 @@
 package pgfront
 
 import (
-	"context"
 	"errors"
 
 	"github.com/walle-log/walle/pgfront/reading"
@@ -18,27 +17,13 @@ const maxOvertaken = 8
 // A statement fails instead if it has changed a slot, or its query has a tail: its second run would succeed without the
 // entries that have arrived during the first. q may be nil.
 func repeatOvertaken(s *session, q *query.Prepared, run func() (rows int64, err error)) (rows int64, err error) {
-	changed := s.slotChanges
+	changed := s.SlotChanges()
 	for range maxOvertaken {
 		rows, err = run()
 		_, overtaken := errors.AsType[reading.Overtaken](err)
-		if !overtaken || rows > 0 || s.slotChanges > changed || q != nil && q.Follows() {
+		if !overtaken || rows > 0 || s.SlotChanges() > changed || q != nil && q.Follows() {
 			break
 		}
 	}
 	return rows, err
-}
-
-// executeFirst is executeIn for a query that has not started.
-func (s *session) executeFirst(ctx context.Context, p *portal, q *query.Prepared, most int64) error {
-	_, err := repeatOvertaken(s, q, func() (int64, error) {
-		if p.result != nil {
-			_ = p.result.rows.Close() // they have failed
-			p.result = nil
-		}
-		before := s.meter.cost.Rows
-		err := s.executeIn(ctx, p, most)
-		return s.meter.cost.Rows - before, err
-	})
-	return err
 }

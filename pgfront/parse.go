@@ -19,17 +19,17 @@ const (
 
 // parse reads the statements of a text. The parser may need several hundred times the length of the text, much of it
 // outside the heap, and seconds. So a long text borrows its memory as the parser goes, and can be stopped.
-func (s *session) parse(text string) ([]sql.Statement, error) {
+func (s *conversation) parse(text string) ([]sql.Statement, error) {
 	if len(text) <= shortQuery {
-		return s.server.cache.Parse(text)
+		return s.Node().Cache().Parse(text)
 	}
-	defer s.beginStep(s.life.resume())()
-	if !s.reserved.held() { // a statement may run for ever, and its tree is counted on its own
-		defer s.reserved.release()
+	defer s.beginStep(s.Life().resume())()
+	if !s.Reserved().held() { // a statement may run for ever, and its tree is counted on its own
+		defer s.Reserved().release()
 	}
-	p := longParse{session: s, ctx: s.current}
+	p := longParse{conv: s, ctx: s.Current()}
 	defer p.release()
-	statements, err := s.server.cache.ParseAdmitted(text, p.admit)
+	statements, err := s.Node().Cache().ParseAdmitted(text, p.admit)
 	if cause, stopped := context.Cause(p.ctx).(*pgerror.Error); stopped {
 		return nil, cause
 	}
@@ -37,7 +37,7 @@ func (s *session) parse(text string) ([]sql.Statement, error) {
 }
 
 // parseOne is parse for a prepared statement.
-func (s *session) parseOne(text string) (sql.Statement, error) {
+func (s *conversation) parseOne(text string) (sql.Statement, error) {
 	statements, err := s.parse(text)
 	if err != nil {
 		return nil, err
@@ -47,7 +47,7 @@ func (s *session) parseOne(text string) (sql.Statement, error) {
 
 // longParse admits the steps of parsing one long text.
 type longParse struct {
-	session  *session
+	conv     *conversation
 	ctx      context.Context
 	total    int64 // bytes of all steps so far
 	reserved int64 // for the present step
@@ -58,17 +58,17 @@ type longParse struct {
 func (p *longParse) admit(bytes int64) error {
 	p.release()
 	p.total += bytes
-	s := p.session
+	s := p.conv
 	if err := p.ctx.Err(); err != nil || p.total <= freeParse {
 		return err
 	}
-	if err := s.reserved.borrow(p.ctx, p.total); err != nil || p.total <= datum.MaxText {
+	if err := s.Reserved().borrow(p.ctx, p.total); err != nil || p.total <= datum.MaxText {
 		return err
 	}
-	err := s.server.memory.Reserve(bytes)
+	err := s.Node().Memory().Reserve(bytes)
 	if err == nil {
 		p.reserved = bytes
-	} else if p.total > s.server.memory.Bytes {
+	} else if p.total > s.Node().Memory().Bytes {
 		err = pgerror.Newf(pgerrcode.StatementTooComplex, "statement too complex").
 			WithDetail("To parse it would take more memory than this node has for queries.").
 			WithHint("Use several queries, parameters or COPY for bulk data.")
@@ -77,6 +77,6 @@ func (p *longParse) admit(bytes int64) error {
 }
 
 func (p *longParse) release() {
-	p.session.server.memory.Release(p.reserved)
+	p.conv.Node().Memory().Release(p.reserved)
 	p.reserved = 0
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/socket"
 	"github.com/walle-log/walle/pgfront/wire"
 	"github.com/walle-log/walle/query/pgerror"
@@ -101,16 +102,15 @@ func (p *pipeline) mayGiveID(g *group) error {
 		WithHint(nothingAppended + "Read all answers and the new entries, then decide what to append.")
 }
 
-// confirmFor runs confirm, which asks other nodes for the columns that a plan needs. If the plan appends to a shared stream,
+// confirmFor runs confirm, which asks other nodes for the columns that an INSERT into target needs. If that is shared,
 // a failure counts as one of that append.
-func (p *pipeline) confirmFor(plan statementPlan, confirm func() error) error {
-	insert, ok := plan.(*insertPlan)
-	if !ok || !insert.desc.Shared {
+func (p *pipeline) confirmFor(target *state.Desc, confirm func() error) error {
+	if !target.Shared {
 		return confirm()
 	}
-	p.shared.open(&insert.desc)
+	p.shared.open(target)
 	if p.shared.sequencer.Failed() {
-		return insert.session.server.explainShared(&insert.desc, nil, sequencer.ErrBehind)
+		return p.out.node.explainShared(target, nil, sequencer.ErrBehind)
 	}
 	err := confirm()
 	if err != nil {

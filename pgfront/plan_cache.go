@@ -15,7 +15,7 @@ import (
 // settings, so any change of the catalog or the settings empties the cache. A plan that depends on more is not kept: one
 // that has read the clock for a literal such as 'today', or that has to ask other nodes about names and columns.
 type planCache struct {
-	session *session
+	conv    *conversation
 	plans   map[planKey]*keptPlan
 	catalog state.Edition // that the plans were made with
 	recent  recentKeys    // see learn
@@ -57,18 +57,16 @@ func (c *planCache) planUnnamed(p *prepared, text string) error {
 
 // plan is makePlan after a call of find. It reports whether the plan may be kept.
 func (c *planCache) plan(p *prepared) (reusable bool, err error) {
-	if err := c.session.makePlan(p); err != nil {
+	if err := c.conv.makePlan(p); err != nil {
 		return false, err
 	}
-	r := p.names
-	asksOthers := r.refreshed || r.listed || r.follows || r.needsFreshColumns()
-	small := p.stmt.Footprint() <= min(fewBytes, int64(c.session.server.cfg.CacheBytes))
-	return p.isRepeatable() && !asksOthers && p.from == c.catalog && small, nil
+	small := p.stmt.Footprint() <= min(fewBytes, int64(c.conv.Config().CacheBytes))
+	return p.isRepeatable() && !p.names.asksOthers() && p.from == c.catalog && small, nil
 }
 
 // find returns a kept plan in the state of a new one, or nil. The caller must use a copy of the result.
 func (c *planCache) find(key planKey) *prepared {
-	snapshot := c.session.knownCatalog()
+	snapshot := c.conv.knownCatalog()
 	if snapshot.Edition() != c.catalog {
 		c.clear()
 		c.catalog = snapshot.Edition()
@@ -101,7 +99,7 @@ func (c *planCache) keep(key planKey, p *prepared) {
 		c.plans = make(map[planKey]*keptPlan)
 	}
 	c.plans[key] = new(keptPlan)
-	c.plans[key].Keep(c.session.account, p, p.stmt.Footprint()+p.price())
+	c.plans[key].Keep(c.conv.Account(), p, p.stmt.Footprint()+p.price())
 }
 
 func (c *planCache) remove(key planKey) {

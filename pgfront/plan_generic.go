@@ -61,14 +61,14 @@ func (c *planCache) bind(g *genericQuery) *portal {
 	if kept == nil {
 		return nil
 	}
-	s, args := c.session, make([]query.Value, len(g.Literals))
-	tally := memory.Tally{Room: memory.Room{Node: s.server.memory, Account: s.account}}
+	s, args := c.conv, make([]query.Value, len(g.Literals))
+	tally := memory.Tally{Room: memory.Room{Node: s.Node().Memory(), Account: s.Account()}}
 	for i, t := range kept.params() {
 		text := g.Literals[i].Text
 		if (t == datum.ByteaOID || datum.ElemType(t) == datum.ByteaOID) && strings.LastIndexByte(text, '\\') > 0 { // the planner may refuse it: see checkJSONText
 			return nil
 		}
-		v, err := s.codec.ParseArgument(t, text)
+		v, err := s.Codec().ParseArgument(t, text)
 		if err != nil || tally.Add(v) != nil {
 			return nil
 		}
@@ -91,12 +91,12 @@ func (c *planCache) planSimple(p *prepared, g *genericQuery) error {
 // learn plans a generic statement when it comes for the second time, so that a query that is never repeated is planned
 // only once.
 func (c *planCache) learn(g *genericQuery, written sql.Statement) {
-	server := c.session.server
+	server := c.conv.Node()
 	if c.get(g.key) != nil || !c.recent.repeats(g.key) {
 		return
 	}
 	kept := &prepared{stmt: written}
-	if stmt, err := server.cache.ParseOne(g.Text); err == nil {
+	if stmt, err := server.Cache().ParseOne(g.Text); err == nil {
 		p := &prepared{stmt: stmt, types: g.types}
 		if reusable, _ := c.plan(p); reusable && standsForLiterals(p) {
 			kept = p

@@ -8,7 +8,6 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/query/relation"
 )
@@ -24,16 +23,13 @@ import (
 // A client that prepares a statement, or binds a portal for later, relies on the columns before step 2. Then the members are
 // asked at once.
 
-// errOutdated ends step 2.
-var errOutdated = errors.New("the plan is outdated")
-
 // pinningPlan returns the part of a plan that takes step 2, or nil.
 func pinningPlan(plan statementPlan) statementPlan {
 	switch p := plan.(type) {
 	case *selectPlan:
 		return p
 	case *insertPlan:
-		if p.reads || p.wholeRow {
+		if p.pinsStreams() {
 			return p
 		}
 	case *declarePlan:
@@ -41,8 +37,8 @@ func pinningPlan(plan statementPlan) statementPlan {
 	case *executePlan:
 		return pinningPlan(p.inner.plan)
 	case *copyPlan:
-		if p.source != nil {
-			return p.source
+		if p.Source() != nil {
+			return p.Source()
 		}
 	}
 	return nil
@@ -50,15 +46,15 @@ func pinningPlan(plan statementPlan) statementPlan {
 
 // learnsColumns reports whether a statement that is being bound may leave the check of its columns to step 2. A
 // linearizable one must be sure to ask then: above READ COMMITTED, its streams may be pinned already.
-func (s *session) learnsColumns(p *prepared) bool {
-	if pinningPlan(p.plan) == nil || !s.reader.ExecuteFollows() {
+func (s *conversation) learnsColumns(p *prepared) bool {
+	if pinningPlan(p.plan) == nil || !s.Reader().ExecuteFollows() {
 		return false
 	}
 	if !p.names.needsFreshColumns() {
 		return true
 	}
 	q, isQuery := p.plan.(*selectPlan)
-	if !isQuery || p.names.follows || s.settings.Isolation() != "read committed" {
+	if !isQuery || p.names.Follows() || s.Settings().Isolation() != "read committed" {
 		return false
 	}
 	return !slices.ContainsFunc(p.deps, func(d dependency) bool { return !q.prepared.HasTable(streamOID(d.id)) })
@@ -66,12 +62,12 @@ func (s *session) learnsColumns(p *prepared) bool {
 
 // askMembers gives this node the changes of a statement's streams that a default read has to know. It returns the streams
 // unless their members have confirmed that.
-func (s *session) askMembers(p *prepared) (unconfirmed []dependency) {
-	if pinningPlan(p.plan) == nil || p.names.follows || s.reads.Consistency() != engine.Fresh {
+func (s *conversation) askMembers(p *prepared) (unconfirmed []dependency) {
+	if pinningPlan(p.plan) == nil || p.names.Follows() || s.Reads().Consistency() != engine.Fresh {
 		return nil
 	}
 	deps := p.audited().deps
-	if s.server.cfg.Engine.Ends.ConfirmDefinitions(s.life.running(), s.targetsOf(deps)...) {
+	if s.Config().Engine.Ends.ConfirmDefinitions(s.Life().running(), s.targetsOf(deps)...) {
 		return nil
 	}
 	return deps
@@ -79,9 +75,9 @@ func (s *session) askMembers(p *prepared) (unconfirmed []dependency) {
 
 // catchUp is askMembers for a statement that must not run with old columns. That leaves out the streams which a query only
 // mentions, as in 't'::regclass: pg_catalog answers without a majority.
-func (s *session) catchUp(p *prepared) error {
+func (s *conversation) catchUp(p *prepared) error {
 	unconfirmed := s.askMembers(p)
-	if q, isQuery := pinningPlan(p.plan).(*selectPlan); isQuery && !p.audited().names.hasRowType {
+	if q, isQuery := pinningPlan(p.plan).(*selectPlan); isQuery && !p.audited().names.HasRowType() {
 		isMention := func(d dependency) bool { return !q.prepared.NamesTable(streamOID(d.id)) }
 		unconfirmed = slices.DeleteFunc(slices.Clone(unconfirmed), isMention)
 	}
@@ -92,24 +88,19 @@ func (s *session) catchUp(p *prepared) error {
 }
 
 // confirmColumns returns an error unless this node knows all changes of some of a statement's streams.
-func (s *session) confirmColumns(p *prepared, deps []dependency) error {
-	return s.pipeline.confirmFor(p.audited().plan, func() error {
+func (s *conversation) confirmColumns(p *prepared, deps []dependency) error {
+	confirm := func() error {
 		_, err := p.names.confirm(lookupTimeout, deps)
 		return err
-	})
-}
-
-func (s *session) targetsOf(deps []dependency) (targets []engine.Target) {
-	for _, d := range deps {
-		if stream, ok := s.server.cfg.Catalog.Snapshot().StreamByID(d.id); ok {
-			targets = append(targets, engine.Target{Stream: stream.ID, Config: stream.Config})
-		}
 	}
-	return targets
+	if plan, ok := p.audited().plan.(*insertPlan); ok {
+		return s.Pipeline().confirmFor(plan.target(), confirm)
+	}
+	return confirm()
 }
 
 // confirmResult makes sure that a new plan has the present columns, before its client comes to rely on them.
-func (s *session) confirmResult(p *prepared) error {
+func (s *conversation) confirmResult(p *prepared) error {
 	if p.columns() == nil {
 		return nil
 	}
@@ -120,19 +111,16 @@ func (s *session) confirmResult(p *prepared) error {
 	return nil
 }
 
-func (s *session) isOutdated(p *prepared) bool {
-	now, p := resolver{session: s}, p.audited()
+func (s *conversation) isOutdated(p *prepared) bool {
+	now, p := s.newResolver(nil), p.audited()
 	return now.now().Edition() != p.from && now.outdates(p.deps)
 }
 
-// snapshot is query.Env's, and step 2.
-func (s *session) snapshot(ctx context.Context, tables []relation.Relation, growing bool) (relation.Snapshot, error) {
+// pin is step 2, which errOutdated ends.
+func (s *conversation) pin(ctx context.Context, tables []relation.Relation, growing bool) (relation.Snapshot, error) {
 	p := s.unchecked
 	s.unchecked = nil
-	if _, inserts := s.tx.latest.(*sql.Insert); inserts || s.inAnyBlock() {
-		s.tx.noteRead(tables)
-	}
-	sn, err := s.reads.Snapshot(ctx, tables, growing)
+	sn, err := s.Reads().Snapshot(ctx, tables, growing)
 	if p == nil || (err != nil && !pgerror.HasCode(err, pgerrcode.SerializationFailure)) {
 		return sn, err
 	}
@@ -148,7 +136,7 @@ func (s *session) snapshot(ctx context.Context, tables []relation.Relation, grow
 }
 
 // checkUnpinned is step 2 for a statement that shows the columns of a stream which it does not read.
-func (s *session) checkUnpinned() error {
+func (s *conversation) checkUnpinned() error {
 	if s.unchecked == nil {
 		return nil
 	}
@@ -161,8 +149,10 @@ func (s *session) checkUnpinned() error {
 	return nil
 }
 
+func (s *conversation) mayReplan() bool { return s.unchecked != nil }
+
 // start runs the plan of a portal. A second plan needs no check: it has all changes from before the statement began.
-func (s *session) start(ctx context.Context, p *portal) (*result, error) {
+func (s *conversation) start(ctx context.Context, p *portal) (*result, error) {
 	if !p.checkAtStart || pinningPlan(p.prepared.plan) == nil {
 		return p.runPlan(ctx)
 	}
@@ -184,16 +174,16 @@ func (s *session) start(ctx context.Context, p *portal) (*result, error) {
 
 // runPlan returns no result for COPY, which sends its own messages.
 func (p *portal) runPlan(ctx context.Context) (*result, error) {
-	if copying, ok := p.prepared.plan.(*copyPlan); ok {
-		return nil, copying.transfer(ctx)
+	if plan, ok := p.prepared.plan.(*copyPlan); ok {
+		return nil, plan.transfer(ctx)
 	}
 	return p.prepared.plan.run(ctx, p.args)
 }
 
 // replanPortal is step 3. The result may change only if the client has not seen it, nor chosen formats for its columns.
-func (s *session) replanPortal(portal *portal) error {
+func (s *conversation) replanPortal(portal *portal) error {
 	p := portal.prepared
-	if p.name != "" || len(portal.formats) > 1 || !s.out.retractColumns(p.columns(), portal.formats) {
+	if p.name != "" || len(portal.formats) > 1 || !s.Out().retractColumns(p.columns(), portal.formats) {
 		return s.replan(p, p.params(), hashFields(p.columns()))
 	}
 	portal.prepared = &prepared{stmt: p.stmt, types: p.params()} // other portals may share p
@@ -201,5 +191,14 @@ func (s *session) replanPortal(portal *portal) error {
 		portal.prepared = p
 		return err
 	}
-	return s.out.sendColumns(portal.prepared.columns(), portal.formats)
+	return s.Out().sendColumns(portal.prepared.columns(), portal.formats)
+}
+
+// checkRowTypes is step 2 for a query that names a row type, as in NULL::logs, and pins nothing for it.
+func checkRowTypes(s *conversation) error {
+	p := s.unchecked.audited()
+	if _, inserts := p.plan.(*insertPlan); inserts || !p.names.HasRowType() {
+		return nil
+	}
+	return s.checkUnpinned()
 }

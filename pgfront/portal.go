@@ -30,7 +30,7 @@ type portal struct {
 	cursor   *cursor // of DECLARE, or once it was named by FETCH
 	hold     bool    // WITH HOLD …
 	held     bool    // … and it has outlived its transaction
-	reused   bool    // it is session.insertPortal
+	reused   bool    // it is conversation.insertPortal
 	depth    int     // of savepoints when it was declared
 	made     time.Time
 	declared sql.Statement // the DECLARE, if it was one
@@ -43,8 +43,8 @@ type portal struct {
 }
 
 // newPortal returns a portal for Bind, which has closed the unnamed one.
-func (s *session) newPortal(name string, p *prepared) *portal {
-	if insert, ok := p.plan.(*insertPlan); !ok || name != "" || insert.direct == nil || insert.returning != nil {
+func (s *conversation) newPortal(name string, p *prepared) *portal {
+	if plan, ok := p.plan.(*insertPlan); !ok || name != "" || !plan.isPlain() {
 		return &portal{name: name, prepared: p}
 	}
 	s.insertPortal = portal{prepared: p, reused: true}
@@ -52,11 +52,11 @@ func (s *session) newPortal(name string, p *prepared) *portal {
 }
 
 // count charges the session for the portal, which was made from a message of so many bytes. Its query counts its own rows.
-func (p *portal) count(s *session, message int) error {
+func (p *portal) count(s *conversation, message int) error {
 	if p.name == "" && p.declared == nil { // it is replaced by the next one, and has waited for its share
-		return p.kept.Count(s.account, int64(message))
+		return p.kept.Count(s.Account(), int64(message))
 	}
-	return p.kept.Keep(s.account, int64(message)+p.prepared.stmt.Footprint()+reading.ScanBytes)
+	return p.kept.Keep(s.Account(), int64(message)+p.prepared.stmt.Footprint()+reading.ScanBytes)
 }
 
 // close frees what the portal keeps.
@@ -76,14 +76,14 @@ func (p *portal) close() {
 
 // mayGoOn returns an error if the role that has started a portal must not read its relations any more. Its rows may be in
 // memory already, where a scan would not notice.
-func (s *session) mayGoOn(p *portal) error {
+func (s *conversation) mayGoOn(p *portal) error {
 	selected, ok := p.prepared.plan.(*selectPlan)
 	if !ok {
 		return nil
 	}
-	now := s.access.Current
-	defer func() { s.access.Current = now }()
-	s.access.Current = p.role
+	now := s.Access().Current
+	defer func() { s.Access().Current = now }()
+	s.Access().Current = p.role
 	return selected.prepared.MayRun()
 }
 
@@ -103,8 +103,8 @@ func errPortalExists(name string) error {
 }
 
 // makeCursor lets a portal that runs be walked over.
-func (s *session) makeCursor(p *portal, k keeping) {
-	p.cursor = &cursor{rows: p.result.rows, keeps: k, kept: query.KeepRows(s.env(&resolver{session: s}, nil))}
+func (s *conversation) makeCursor(p *portal, k keeping) {
+	p.cursor = &cursor{rows: p.result.rows, keeps: k, kept: query.KeepRows(s.env(s.newResolver(nil), nil))}
 	p.result.rows = p.cursor
 }
 
@@ -150,7 +150,7 @@ func (ps portals) closeIf(ends func(*portal) bool) {
 
 func (ps portals) closeAll() { ps.closeIf(func(*portal) bool { return true }) }
 
-func closeCursor(_ context.Context, s *session, stmt *sql.CloseCursor) error {
+func closeCursor(_ context.Context, s *conversation, stmt *sql.CloseCursor) error {
 	ps := s.portals
 	if stmt.All {
 		ps.closeIf(func(p *portal) bool { return p.cursor != nil })

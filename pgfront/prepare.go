@@ -14,12 +14,12 @@ import (
 )
 
 // prepare runs PREPARE: what it names is what Parse would.
-func prepare(ctx context.Context, s *session, stmt *sql.Prepare) error {
+func prepare(ctx context.Context, s *conversation, stmt *sql.Prepare) error {
 	turn.Step(ctx)
 	if err := s.statements.checkNew(stmt.Name); err != nil {
 		return err
 	}
-	p := &prepared{name: stmt.Name, stmt: stmt.Statement, made: s.tx.statementAt, source: stmt}
+	p := &prepared{name: stmt.Name, stmt: stmt.Statement, made: s.Tx().StatementAt(), source: stmt}
 	for _, t := range stmt.Types {
 		oid, err := typeOf(t)
 		if err != nil {
@@ -49,7 +49,7 @@ func typeOf(t *pg_query.TypeName) (query.OID, error) {
 }
 
 // planExecute plans EXECUTE, whose arguments are expressions.
-func planExecute(s *session, stmt *sql.Execute, _ []query.OID, _ *resolver) (statementPlan, error) {
+func planExecute(s *conversation, stmt *sql.Execute, _ []query.OID, _ *resolver) (statementPlan, error) {
 	p, err := s.statements.find(stmt.Name)
 	if err != nil {
 		return nil, err
@@ -71,17 +71,17 @@ func planExecute(s *session, stmt *sql.Execute, _ []query.OID, _ *resolver) (sta
 	if err != nil {
 		return nil, err
 	}
-	return &executePlan{session: s, stmt: stmt, inner: *p, args: args}, nil
+	return &executePlan{conv: s, stmt: stmt, inner: *p, args: args}, nil
 }
 
-func planArgs(s *session, stmt *sql.Execute, p *prepared) (*query.Exprs, error) {
+func planArgs(s *conversation, stmt *sql.Execute, p *prepared) (*query.Exprs, error) {
 	var nodes []*pg_query.Node
 	var targets []query.Target
 	for i, a := range stmt.Args {
 		nodes = append(nodes, a.Node)
 		targets = append(targets, query.Target{Name: fmt.Sprintf("$%d", i+1), Type: p.params()[i], Typmod: -1})
 	}
-	env := s.env(&resolver{session: s}, nil)
+	env := s.env(s.newResolver(nil), nil)
 	env.CheckBytea = byteaCheck(p.plan)
 	planner := query.NewPlanner(env)
 	args, err := planner.Exprs(nodes, targets)
@@ -94,17 +94,17 @@ func planArgs(s *session, stmt *sql.Execute, p *prepared) (*query.Exprs, error) 
 
 // executePlan runs a prepared statement with arguments.
 type executePlan struct {
-	session *session
-	stmt    *sql.Execute
-	inner   prepared // as it was when EXECUTE was planned
-	args    *query.Exprs
+	conv  *conversation
+	stmt  *sql.Execute
+	inner prepared // as it was when EXECUTE was planned
+	args  *query.Exprs
 }
 
 func (p *executePlan) params() []query.OID    { return nil }
 func (p *executePlan) columns() []query.Field { return p.inner.columns() }
 
 func (p *executePlan) run(ctx context.Context, _ []query.Value) (*result, error) {
-	if err := p.inner.kind.admit(ctx, p.session, p.inner.stmt); err != nil {
+	if err := p.inner.kind.admit(ctx, p.conv.session, p.inner.stmt); err != nil {
 		return nil, err
 	}
 	args, err := p.args.Eval(ctx, nil, nil)

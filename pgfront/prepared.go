@@ -14,19 +14,7 @@ import (
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/pgcatalog"
 	"github.com/walle-log/walle/query/pgerror"
-	"github.com/walle-log/walle/replication"
 )
-
-// dependency is a stream that a plan was made for. The plan is void once its
-// name means another stream, or its columns or indexes change.
-type dependency struct {
-	name     string
-	id       replication.StreamID
-	schema   *state.Schema
-	indexes  uint64 // their Sum; it does not count with a consumer
-	consumer string // through which the statement has found the stream; "" if by its name
-	mayLack  bool   // the plan stays valid if the session finds no stream, and says why when it runs
-}
 
 // prepared is a statement with its plan, if it has one.
 type prepared struct {
@@ -81,6 +69,11 @@ func (p *prepared) audited() *prepared {
 		return e.inner.audited()
 	}
 	return p
+}
+
+// audit notes the outcome of the statement in the audit trail, if it belongs there.
+func (p *prepared) audit(s *conversation, err error) {
+	s.Audit().statement(p.stmt, p.kind.has(audited), p.kind.has(drafts), err)
 }
 
 // activityText is what other sessions see of a statement that runs. The arguments of EXECUTE may be a claim's token.
@@ -140,7 +133,7 @@ func (ss statements) checkNew(name string) error {
 	return &pgerror.Error{Code: pgerrcode.DuplicatePreparedStatement, Message: fmt.Sprintf("prepared statement \"%s\" already exists", name)}
 }
 
-func deallocate(_ context.Context, s *session, stmt *sql.Deallocate) error {
+func deallocate(_ context.Context, s *conversation, stmt *sql.Deallocate) error {
 	ss := s.statements
 	if stmt.All {
 		ss.removeAll()

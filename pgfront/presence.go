@@ -51,7 +51,7 @@ func (p *presence) check(ctx context.Context) error {
 	if !known {
 		return nil
 	}
-	woke := s.server.pauses.lastEnd()
+	woke := s.node.pauses.lastEnd()
 	p.note(now, peer, woke.After(p.seen) && woke.After(s.since))
 	if now.Sub(p.seen) < silence || !peer.Closed && now.Sub(s.since) < silence {
 		return nil

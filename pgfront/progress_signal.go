@@ -13,7 +13,7 @@ import (
 // leaves a node that is silent for some seconds, and on the next node the transfer would start from the beginning.
 // Any message ends the silence, and all of its releases ignore a parameter that they do not know.
 type progressSignal struct {
-	out *output // nil for other clients
+	notify func(messages []byte) // sends them at once; nil for other clients
 
 	mu   sync.Mutex // guards sent
 	sent time.Time
@@ -28,13 +28,13 @@ const (
 func (p *progressSignal) send() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.out == nil || time.Since(p.sent) < progressEvery {
+	if p.notify == nil || time.Since(p.sent) < progressEvery {
 		return
 	}
 	p.sent = time.Now()
 	var message wire.Buffer
 	message.Send(&pgproto3.ParameterStatus{Name: progressStatus})
-	p.out.box.Notify(message.Bytes())
+	p.notify(message.Bytes())
 }
 
 // recent reports whether a transfer seems to be under way.

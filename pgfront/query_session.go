@@ -25,7 +25,7 @@ type querySession struct {
 	path    string      // the setting search_path
 	roles   seenRoles
 
-	readClock bool // TransactionTime was called since makePlan has reset this
+	readClock bool // TransactionTime was called since resetClockUse
 
 }
 
@@ -47,7 +47,7 @@ func (q *querySession) SessionUser() string {
 func (q *querySession) Database() string       { return q.session.database }
 func (q *querySession) BackendPID() int32      { return q.session.pid }
 func (q *querySession) Style() query.Style     { return q.style }
-func (q *querySession) ServerStart() time.Time { return q.session.server.started }
+func (q *querySession) ServerStart() time.Time { return q.session.node.started }
 
 // TransactionTime is when the transaction began. A plan that reads 'now' may be the first to ask.
 func (q *querySession) TransactionTime() time.Time {
@@ -59,10 +59,25 @@ func (q *querySession) TransactionTime() time.Time {
 	return tx.began
 }
 
+// hasReadClock reports whether TransactionTime was called since resetClockUse. A plan that has called it cannot be made again.
+func (q *querySession) hasReadClock() bool { return q.readClock }
+
+func (q *querySession) resetClockUse() { q.readClock = false }
+
+// Path returns the setting search_path.
+func (q *querySession) Path() string { return q.path }
+
+// useStyle makes literals be read in a style other than that of the settings, until restore.
+func (q *querySession) useStyle(style query.Style) (restore func()) {
+	before := q.style
+	q.style = style
+	return func() { q.style = before }
+}
+
 func (q *querySession) StatementTime() time.Time { return q.session.tx.statementTime }
 
 func (q *querySession) ClockTime() time.Time {
-	return q.session.server.cfg.Engine.TimeOfDay(time.Now())
+	return q.session.node.cfg.Engine.TimeOfDay(time.Now())
 }
 
 // Unlock is pg_advisory_unlock_all, with which pools make a session free of locks.
@@ -79,14 +94,14 @@ func (q *querySession) ClientAddress() net.Addr { return q.session.conn.RemoteAd
 func (q *querySession) ServerAddress() net.Addr { return q.session.conn.LocalAddr() }
 
 // OwnDatabase is pgcatalog.SessionAlias's.
-func (q *querySession) OwnDatabase() string { return q.session.server.cfg.Database }
+func (q *querySession) OwnDatabase() string { return q.session.node.cfg.Database }
 
 // Cursors is for pg_cursors.
 func (q *querySession) Cursors() []pgcatalog.Cursor { return q.session.portals.cursors() }
 
 // PreparedStatements is for pg_prepared_statements.
 func (q *querySession) PreparedStatements() []pgcatalog.PreparedStatement {
-	return q.session.statements.list()
+	return q.session.protocol.preparedStatements()
 }
 
 // Channels lists what the session listens to.
@@ -96,7 +111,7 @@ func (q *querySession) Channels() []string { return q.session.channels.names() }
 func (q *querySession) ResetStatements(role, database query.OID, queryID int64) error {
 	err := q.MustBeSuperuser("pg_stat_statements_reset")
 	if err == nil && (database == 0 || database == pgcatalog.DatabaseOID) {
-		q.session.server.cluster.Usage.Local.Reset(rights.OID(role), uint64(queryID))
+		q.session.node.cluster.Usage.Local.Reset(rights.OID(role), uint64(queryID))
 	}
 	return err
 }
@@ -123,7 +138,7 @@ func (q *querySession) StreamOptions(stream query.OID) []string {
 func (q *querySession) TempTotals() (files, bytes int64) { return q.session.temp.Totals() }
 
 // ScanCounts is pgcatalog.SessionStreams'.
-func (q *querySession) ScanCounts() *pgcatalog.ScanCounts { return &q.session.server.scans }
+func (q *querySession) ScanCounts() *pgcatalog.ScanCounts { return &q.session.node.scans }
 
 // streamOfOID finds the stream that has an OID, or whose index has it.
 func streamOfOID(now *state.Snapshot, oid query.OID) (state.Desc, bool) {

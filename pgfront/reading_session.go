@@ -9,15 +9,15 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-func newReadingNode(s *Server) *reading.Node {
-	return &reading.Node{Catalog: s.cfg.Catalog, Engine: s.cfg.Engine, Keys: s.cfg.Keys, Readers: s.cfg.Sequencer.Readers}
+func newReadingNode(n *sharedNode) *reading.Node {
+	return &reading.Node{Catalog: n.cfg.Catalog, Engine: n.cfg.Engine, Keys: n.cfg.Keys, Readers: n.cfg.Sequencer.Readers}
 }
 
 // newReader needs the session's account.
 func newReader(s *session) reading.Reader {
 	return reading.Reader{
-		Node: s.server.reading, Client: readingSession{s}, Buffer: readingBuffer{s}, Access: &s.access, Transaction: &s.tx.reads,
-		Settings: &s.settings, Account: s.account, Memory: &s.pages, Turns: s.life.turns,
+		Node: s.node.reading, Client: readingSession{s}, Buffer: readingBuffer{s}, Access: &s.access, Transaction: &s.tx.reads,
+		Settings: &s.settings, Account: s.account, Memory: &s.pages, Turns: s.life.Turns(),
 	}
 }
 
@@ -50,7 +50,7 @@ type readingSession struct{ *session }
 func (s readingSession) Describe(desc state.Desc) *relation.Desc {
 	rel := s.describeStream(desc)
 	s.view.exportVersion(rel)
-	rel.Indexes = s.server.cluster.Indexes.Searched(&desc)
+	rel.Indexes = s.node.cluster.Indexes.Searched(&desc)
 	return rel
 }
 
@@ -66,4 +66,14 @@ func (s readingSession) AwaitEntries(ctx context.Context, at reading.Place, mayP
 		ctx = reading.WithFetchDeadline(ctx, time.Time{})
 	}
 	return s.awaitEntries(ctx, at, wait)
+}
+
+// Verified implements relation.Verifier.
+func (r *streamRelation) Verified(border int64) relation.Relation {
+	return verifyReplica(r.Stream, r.session.node.cfg.Engine, border)
+}
+
+// VerifiedArchive implements relation.Verifier.
+func (r *streamRelation) VerifiedArchive() relation.Relation {
+	return verifyArchive(r.Stream, r.session.node.cfg.Archive, r.session.out.seesStore)
 }

@@ -27,8 +27,8 @@ var (
 
 // planReceipts plans the statements with RECEIPTS.
 func planReceipts(s *session, stmt *sql.Receipts, types []query.OID, r *resolver) (statementPlan, error) {
-	clauses := []clause{{"RECEIPTS", datum.TextArrayOID, stmt.Receipts},
-		{"AFTER", datum.IntervalOID, stmt.After}, {"ERROR", datum.TextOID, stmt.Error}}
+	clauses := []clause{newClause("RECEIPTS", datum.TextArrayOID, stmt.Receipts),
+		newClause("AFTER", datum.IntervalOID, stmt.After), newClause("ERROR", datum.TextOID, stmt.Error)}
 	return planClauses(s.env(r, types), clauses, lateFields, func(ctx context.Context, v []query.Value) (*result, error) {
 		t, err := findTarget(ctx, s, stmt.Consumer)
 		if err != nil {
@@ -82,24 +82,24 @@ func parseReceipts(log state.Desc, array query.Value) ([]dispatch.Receipt, error
 
 func settleReceipts(ctx context.Context, s *session, t dispatch.Target, what dispatch.Settlement) ([]queue.Verdict, error) {
 	if t.Log.HasWorkers() {
-		return s.server.cluster.Dispatch.Settle(ctx, t, what)
+		return s.Cluster().Dispatch.Settle(ctx, t, what)
 	}
 	if what.Verb != dispatch.Ack && what.Verb != dispatch.Renew {
 		return nil, errOneReader(t.Log)
 	}
-	c, err := s.claims.Find(ctx, t.Log)
+	c, err := s.Claims().Find(ctx, t.Log)
 	if err != nil {
 		return nil, err
 	}
-	verdicts := dispatch.Judge(c.reader, what.Receipts)
+	verdicts := dispatch.Judge(c.Reader(), what.Receipts)
 	if what.Verb == dispatch.Renew || len(what.Receipts) == 0 {
-		return verdicts, renewClaim(ctx, s, c)
+		return verdicts, s.renewClaim(ctx, c)
 	}
-	position, err := dispatch.PositionAfter(c.reader, what.Receipts)
+	position, err := dispatch.PositionAfter(c.Reader(), what.Receipts)
 	if err != nil {
 		return nil, err
 	}
-	return verdicts, acknowledge(ctx, s, c, position)
+	return verdicts, s.acknowledge(ctx, c, position)
 }
 
 // lateReceipts lists the receipts that have not counted. It also warns, since many programs do not look at the rows.
@@ -116,7 +116,7 @@ func lateReceipts(s *session, log state.Desc, receipts []dispatch.Receipt, verdi
 		}
 	}
 	if unfinished > 0 {
-		s.out.notice("WARNING", pgerror.Newf(pgerrcode.Warning, "%d of %d receipts came too late for consumer \"%s\"",
+		s.Out().notice("WARNING", pgerror.Newf(pgerrcode.Warning, "%d of %d receipts came too late for consumer \"%s\"",
 			unfinished, len(receipts), log.Name).
 			WithHint("The result lists them. For more time, receive fewer entries, use RENEW, or raise the consumer's timeout."))
 	}
@@ -134,7 +134,7 @@ var controlVerbs = map[string]struct{ some, all dispatch.Verb }{
 
 // planControl plans RETRY and SKIP CONSUMER without receipts.
 func planControl(s *session, stmt *sql.Control, types []query.OID, r *resolver) (statementPlan, error) {
-	clauses := []clause{{stmt.Which, datum.ArrayType(datum.Int8OID), stmt.Entries}}
+	clauses := []clause{newClause(stmt.Which, datum.ArrayType(datum.Int8OID), stmt.Entries)}
 	fields := []query.Field{field("entry_id", datum.Int8OID)}
 	return planClauses(s.env(r, types), clauses, fields, func(ctx context.Context, v []query.Value) (*result, error) {
 		t, err := findTarget(ctx, s, stmt.Consumer)
@@ -144,21 +144,21 @@ func planControl(s *session, stmt *sql.Control, types []query.OID, r *resolver) 
 		if !t.Log.HasWorkers() {
 			return nil, errOneReader(t.Log)
 		}
-		if err := s.access.MustOwn(t.Log); err != nil {
+		if err := s.Access().MustOwn(t.Log); err != nil {
 			return nil, err
 		}
 		verb, ids, err := readControl(stmt, v[0])
 		if err != nil {
 			return nil, err
 		}
-		effect, err := s.server.cluster.Dispatch.Control(ctx, t, verb, ids)
+		effect, err := s.Cluster().Dispatch.Control(ctx, t, verb, ids)
 		if errors.Is(err, dispatch.ErrTooManyCancelled) {
 			return nil, pgerror.Newf(pgerrcode.ProgramLimitExceeded, "consumer \"%s\" has too many cancelled entries", t.Log.Name).
 				WithDetail("Each counts until it would have been delivered. This statement has cancelled none.").
 				WithHint("Let the workers acknowledge the entries that are no longer wanted.")
 		}
 		if warning := explainUnchanged(t.Log, verb, len(ids), effect); err == nil && warning != nil {
-			s.out.notice("WARNING", warning)
+			s.Out().notice("WARNING", warning)
 		}
 		rows := make([][]query.Value, len(effect.Changed))
 		for i, id := range effect.Changed {
@@ -200,14 +200,4 @@ func readControl(stmt *sql.Control, array query.Value) (_ dispatch.Verb, ids []r
 func errOneReader(log state.Desc) error {
 	return pgerror.Newf(pgerrcode.WrongObjectType, "consumer \"%s\" has one reader, and neither retries nor parks entries", log.Name).
 		WithHint("RECEIVE returns an entry until it is acknowledged. For retries, create a consumer with readers = 'any'.")
-}
-
-// refuseWorkers returns the error for a statement that needs the claim of a consumer, if that has workers.
-func refuseWorkers(log *state.Desc) error {
-	if !log.HasWorkers() {
-		return nil
-	}
-	return pgerror.Newf(pgerrcode.WrongObjectType, "consumer \"%s\" is shared by its readers, and has no claim", log.Name).
-		WithDetail("It was created with readers = 'any'.").
-		WithHint("Use RECEIVE, and ACK CONSUMER … RECEIPTS.")
 }

@@ -19,14 +19,15 @@ import (
 // command walle backup, and like walle.restore it is not listed among the relations of the schema.
 var backupCatalogDesc = &relation.Desc{
 	Schema: schemaWalle, Name: "backup_catalog", Kind: relation.KindView,
-	Columns: []relation.Column{text("dump"), text("removed_retentions")}, EntryID: -1, AppendedAt: -1,
+	Columns: []relation.Column{{Name: "dump", Type: datum.TextOID}, {Name: "removed_retentions", Type: datum.TextOID}},
+	EntryID: -1, AppendedAt: -1,
 }
 
 // dumpCatalog never settles for an old catalog, whatever read_consistency says: a backup would take the streams that it
 // lacks for dropped. The dump has the password verifiers, so it is for the roles that may read pg_authid.
 func (s *session) dumpCatalog(ctx context.Context) ([][]query.Value, error) {
-	began := s.server.cfg.Engine.TimeOfDay(time.Now())
-	snapshot, err := s.server.freshCatalog(ctx)
+	began := s.node.cfg.Engine.TimeOfDay(time.Now())
+	snapshot, err := s.node.freshCatalog(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -49,4 +50,13 @@ func (s *session) mustReadAll(snapshot *state.Snapshot, view *relation.Desc) err
 	return &pgerror.Error{Code: pgerrcode.InsufficientPrivilege,
 		Message: "permission denied for view " + view.Name,
 		Hint:    "Only superusers and members of pg_read_all_data may read it."}
+}
+
+// verifyNode lists walle.verify_node.
+func (s *session) verifyNode(ctx context.Context) ([][]query.Value, error) {
+	cfg := &s.node.cfg
+	if err := s.mustReadAll(cfg.Catalog.Snapshot(), verifyNodeDesc); err != nil {
+		return nil, err
+	}
+	return verifyFiles(ctx, cfg.Catalog, cfg.Engine)
 }

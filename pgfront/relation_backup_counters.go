@@ -16,12 +16,13 @@ import (
 // entries that the backup has read before it reads this view.
 var backupCountersDesc = &relation.Desc{
 	Schema: schemaWalle, Name: "backup_counters", Kind: relation.KindView,
-	Columns: []relation.Column{bigint("stream_id"), bigint("interrupted"), text("counter")}, EntryID: -1, AppendedAt: -1,
+	Columns: []relation.Column{{Name: "stream_id", Type: datum.Int8OID}, {Name: "interrupted", Type: datum.Int8OID}, {Name: "counter", Type: datum.TextOID}},
+	EntryID: -1, AppendedAt: -1,
 }
 
 // dump lists walle.backup_counters.
 func (c *counters) dump(ctx context.Context) (rows [][]query.Value, err error) {
-	snapshot, err := c.session.server.freshCatalog(ctx)
+	snapshot, err := c.session.node.freshCatalog(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -8,7 +8,9 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
+	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/scrub"
+	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/datum"
 	"github.com/walle-log/walle/query/pgerror"
@@ -19,26 +21,27 @@ import (
 // verifyRelation is what this node finds out about its own copy of a stream, run
 // by run: walle.verify('stream' [, border]).
 type verifyRelation struct {
-	stream *streamRelation
+	stream *reading.Stream
+	engine *engine.Engine
 	border int64
 }
 
 var verifyDesc = &relation.Desc{
-	Schema: schemaWalle, Name: "verify", Kind: relation.KindView,
+	Schema: "walle", Name: "verify", Kind: relation.KindView,
 	Columns: []relation.Column{bigint("first_entry_id"), bigint("entry_id"), text("status"), text("chain"), text("detail")},
 	EntryID: 1, AppendedAt: -1,
 }
 
-// Verified implements relation.Verifier.
-func (r *streamRelation) Verified(border int64) relation.Relation {
-	return &verifyRelation{r, border}
+// verifyReplica returns walle.verify() of a stream.
+func verifyReplica(stream *reading.Stream, e *engine.Engine, border int64) relation.Relation {
+	return &verifyRelation{stream, e, border}
 }
 
 func (r *verifyRelation) Desc() *relation.Desc { return verifyDesc }
 
 func (r *verifyRelation) Scan(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
 	if spec.Entries.Empty() || spec.Entries.To < 1 {
-		return &rowList{}, nil
+		return relation.RowsOf(), nil
 	}
 	if r.border < 1 {
 		return nil, &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: "runs have at least one entry"}
@@ -53,7 +56,7 @@ func (r *verifyRelation) Scan(ctx context.Context, spec relation.ScanSpec) (rela
 	if err := cmp.Or(r.stream.MayStill(), r.stream.MustHaveLog("verify")); err != nil {
 		return nil, err
 	}
-	verifier, id, border := r.stream.session.server.cfg.Engine.Verifier, r.stream.Planned().ID, replication.EntryID(r.border)
+	verifier, id, border := r.engine.Verifier, r.stream.Planned().ID, replication.EntryID(r.border)
 	check, err := verifier.Verify(id, from, to, border)
 	if err != nil {
 		return nil, err
@@ -116,7 +119,7 @@ func (v *verifyRows) Next(ctx context.Context) bool {
 	if run.State == scrub.RunWhole {
 		chain = datum.String(fmt.Sprintf("%016x", uint64(run.Chain)))
 	}
-	v.row = []query.Value{number(run.First), number(run.Last), datum.String(run.State.String()), chain, detailOf(run)}
+	v.row = []query.Value{datum.Int(int64(run.First)), datum.Int(int64(run.Last)), datum.String(run.State.String()), chain, detailOf(run)}
 	return true
 }
 

@@ -3,26 +3,29 @@ package pgfront
 import (
 	"context"
 
-	"github.com/jackc/pgerrcode"
-
 	"github.com/walle-log/walle/archive"
-	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/scrub"
-	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/query/relation"
 )
 
 // verifyArchiveRelation is what this node finds out about the archived entries of a stream, object by object:
 // walle.verify_archive('stream').
-type verifyArchiveRelation struct{ stream *streamRelation }
+type verifyArchiveRelation struct {
+	stream    *reading.Stream
+	archive   *archive.Service
+	seesStore func() bool
+}
 
 var verifyArchiveDesc = &relation.Desc{
-	Schema: schemaWalle, Name: "verify_archive", Kind: relation.KindView, Columns: verifyDesc.Columns,
+	Schema: "walle", Name: "verify_archive", Kind: relation.KindView, Columns: verifyDesc.Columns,
 	EntryID: -1, AppendedAt: -1,
 }
 
-// VerifiedArchive implements relation.Verifier.
-func (r *streamRelation) VerifiedArchive() relation.Relation { return &verifyArchiveRelation{r} }
+// verifyArchive returns walle.verify_archive() of a stream. seesStore reports whether the role may see the archive's address.
+func verifyArchive(stream *reading.Stream, a *archive.Service, seesStore func() bool) relation.Relation {
+	return &verifyArchiveRelation{stream, a, seesStore}
+}
 
 func (r *verifyArchiveRelation) Desc() *relation.Desc { return verifyArchiveDesc }
 
@@ -33,7 +36,7 @@ func (r *verifyArchiveRelation) Scan(ctx context.Context, _ relation.ScanSpec) (
 	failed := func(ctx context.Context, err error) error {
 		return ended(ctx, wholeStreamError(err, r.stream.Planned().Name))
 	}
-	audit, err := r.stream.session.server.cfg.Archive.Audit(ctx, r.stream.Planned().ID)
+	audit, err := r.archive.Audit(ctx, r.stream.Planned().ID)
 	if err != nil {
 		return nil, failed(ctx, err)
 	}
@@ -45,19 +48,10 @@ func (r *verifyArchiveRelation) Scan(ctx context.Context, _ relation.ScanSpec) (
 		run := scrub.Run{First: found.First, Last: found.Last, State: scrub.RunWhole, Chain: found.Chain}
 		if found.Damage != nil {
 			run.State, run.Err = scrub.RunDamaged, found.Damage
-			if !r.stream.session.out.seesStore() {
+			if !r.seesStore() {
 				run.Err = archive.PublicDamage(found.Damage)
 			}
 		}
 		return run, ok, nil
 	}}, nil
-}
-
-// wholeStreamError is engine.Named for work in which a failure of the archive concerns no entry in particular.
-func wholeStreamError(err error, stream string) error {
-	if failed := archive.Failure(err); failed != nil {
-		return pgerror.Newf(pgerrcode.IOError, "could not %s stream \"%s\"", failed.Op, stream).
-			WithDetail("%s", failed.Detail).WithHint("%s", failed.Hint)
-	}
-	return engine.Named(err, stream)
 }

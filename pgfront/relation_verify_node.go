@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 
+	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/scrub"
@@ -16,32 +17,28 @@ import (
 // verifyNodeDesc is walle.verify_node: what is wrong on this node that walle.verify() of its streams may not show. Like
 // walle.backup_catalog it serves a command, and is not listed.
 var verifyNodeDesc = &relation.Desc{
-	Schema: schemaWalle, Name: "verify_node", Kind: relation.KindView, EntryID: -1, AppendedAt: -1,
+	Schema: "walle", Name: "verify_node", Kind: relation.KindView, EntryID: -1, AppendedAt: -1,
 	Columns: []relation.Column{text("stream"), bigint("stream_id"), bigint("first_entry_id"), bigint("entry_id"),
 		text("status"), text("detail")},
 }
 
-// verifyNode checks the files that the next start needs, the states of all replicas, and the entries of the catalog and
+// verifyFiles checks the files that the next start needs, the states of all replicas, and the entries of the catalog and
 // of consumers.
-func (s *session) verifyNode(ctx context.Context) (rows [][]query.Value, err error) {
-	cfg := &s.server.cfg
-	if err := s.mustReadAll(cfg.Catalog.Snapshot(), verifyNodeDesc); err != nil {
+func verifyFiles(ctx context.Context, c *catalog.Catalog, e *engine.Engine) (rows [][]query.Value, err error) {
+	if err := e.Verifier.VerifyStart(0); err != nil {
 		return nil, err
 	}
-	if err := cfg.Engine.Verifier.VerifyStart(0); err != nil {
-		return nil, err
-	}
-	for d := range cfg.Catalog.Here() {
+	for d := range c.Here() {
 		name := d.Name
 		if d.Consumer != nil {
 			name = "consumer " + name
 		}
-		faults, err := faultsOf(ctx, cfg.Engine, d)
+		faults, err := faultsOf(ctx, e, d)
 		if err != nil && engine.KindOf(err) != engine.KindNoStream { // it is just being created, moved or dropped
 			return nil, ended(ctx, engine.Named(err, name))
 		}
 		for _, f := range faults {
-			rows = append(rows, []query.Value{datum.String(name), number(d.ID), number(f.First), number(f.Last),
+			rows = append(rows, []query.Value{datum.String(name), datum.Int(int64(d.ID)), datum.Int(int64(f.First)), datum.Int(int64(f.Last)),
 				datum.String(f.State.String()), detailOf(f)})
 		}
 	}

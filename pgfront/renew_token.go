@@ -10,7 +10,6 @@ import (
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/pgerror"
-	"github.com/walle-log/walle/replication"
 )
 
 // planRenew plans RENEW, whose options may be parameters.
@@ -24,53 +23,40 @@ func planRenew(s *session, stmt *sql.RenewStream, types []query.OID, r *resolver
 			return nil, sql.OptionError(stmt, opt, fmt.Sprintf("unrecognized option \"%s\" of %s", opt.Name, stmt.Tag()))
 		}
 	}
-	claim := &sql.ClaimStream{Source: stmt.Source, Stream: stmt.Stream, Options: stmt.Options}
+	asClaim := &sql.ClaimStream{Source: stmt.Source, Stream: stmt.Stream, Options: stmt.Options}
 	renew := func(ctx context.Context, s *session, bound *sql.ClaimStream) (*result, error) {
 		if len(bound.Options) == 0 { // they were null
 			return renewStream(ctx, s, stmt)
 		}
 		return renewByToken(ctx, s, bound)
 	}
-	return planClaimOptions(s, claim, types, r, renew)
+	return planClaimOptions(s, asClaim, types, r, renew)
 }
 
 // renewByToken renews the claim that a session of this node has made with the token and attempt of stmt. On a slow link,
 // a RENEW in that session would wait behind a large append or result for longer than the lease.
 func renewByToken(ctx context.Context, s *session, stmt *sql.ClaimStream) (*result, error) {
-	desc, err := s.claimed(ctx, stmt, stmt.Stream)
+	desc, err := claimed(ctx, s, stmt, stmt.Stream)
 	if err != nil {
 		return nil, err
 	}
-	o, err := readClaimOptions(stmt, desc, s.access.Role())
+	o, err := readClaimOptions(stmt, desc, s.Access().Role())
 	if err != nil {
 		return nil, err
 	}
-	c := s.server.watchers.find(desc.ID, o.Attempt)
+	c := s.Node().findClaim(desc.ID, o.Attempt)
 	if c == nil {
-		return nil, errNoAttempt(desc, s.server.cfg.Node)
+		return nil, errNoAttempt(desc, s.Config().Node)
 	}
 	if err := c.Capped(); err != nil {
 		return nil, err
 	}
-	ctx, cancel := s.server.bounded(ctx, s.settings.Timeouts.Append, "renew", desc)
+	ctx, cancel := s.Node().bounded(ctx, s.Settings().Timeouts.Append, "renew", desc)
 	defer cancel()
 	if err := c.Renew(ctx, nil); err != nil { // only their own session can check the permits of claims
 		return nil, ended(ctx, desc.Ref().Named(err))
 	}
-	return s.claimResult(ctx, stmt, c, desc), nil
-}
-
-// find returns the claim of an attempt, or nil. It leaves out a claim whose lease has expired, because only its own
-// session can check that the stream still has its name.
-func (ws *claimWatchers) find(stream replication.StreamID, attempt replication.Attempt) *claim {
-	ws.mu.Lock()
-	defer ws.mu.Unlock()
-	for w := range ws.all {
-		if c := w.claim; c.Stream() == stream && c.Attempt() == attempt && c.Err() == nil && c.Valid() > 0 {
-			return c
-		}
-	}
-	return nil
+	return claimResult(ctx, s, stmt, c, desc), nil
 }
 
 func errNoAttempt(desc state.Desc, node string) error {

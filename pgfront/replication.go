@@ -21,17 +21,17 @@ import (
 // alone in a Query. They have a grammar of their own, and no rows in the table of statements. While it streams, package
 // slots uses it as the connection.
 type subscriber struct {
-	session *session
-	broken  error // why the session cannot go on; only Receive sets it
+	conv   *conversation
+	broken error // why the session cannot go on; only Receive sets it
 }
 
 // admitSubscriber refuses a subscriber that this node cannot serve. On 57P03, libpq tries the next of its hosts. After
 // any later error it would come back to this one.
 func (s *Server) admitSubscriber() error {
-	if s.isDrained() {
+	if s.node.isDrained() {
 		return errDrained(s.cfg.Node)
 	}
-	if _, err := s.refreshWithin(context.Background(), lookupTimeout); err != nil {
+	if _, err := s.node.refreshWithin(context.Background(), lookupTimeout); err != nil {
 		return errNoOverview
 	}
 	return nil
@@ -39,45 +39,45 @@ func (s *Server) admitSubscriber() error {
 
 // run runs the text of a Query, if it is a replication command.
 func (c *subscriber) run(text string) (is bool, err error) {
-	s := c.session
+	s := c.conv
 	cmd, err := logical.Parse(text)
 	switch {
 	case cmd == nil:
 		return err != nil, err
-	case s.tx.failed:
+	case s.Tx().Failed():
 		return true, errInFailed
 	}
-	ctx := s.life.begin(text, 0, time.Now()) // statement_timeout does not apply
+	ctx := s.Life().begin(text, 0, time.Now()) // statement_timeout does not apply
 	defer s.end()
-	if err = s.out.box.AwaitAppends(ctx); err == nil {
+	if err = s.Out().Box().AwaitAppends(ctx); err == nil {
 		err = c.runCommand(ctx, cmd)
 	}
 	if err = ended(ctx, err); err == nil {
-		s.out.sendTag(cmd.Tag())
+		s.Out().sendTag(cmd.Tag())
 	}
 	return true, err
 }
 
 func (c *subscriber) runCommand(ctx context.Context, cmd logical.Command) error {
-	s := c.session
+	s := c.conv
 	if start, ok := cmd.(logical.Start); ok {
-		s.conn.CapUnsent(s.server.cfg.unsentCap())
-		return s.audit.slot(start.Tag(), start.Slot, c.startReplication(ctx, start))
+		s.Conn().CapUnsent(s.Config().unsentCap())
+		return s.Audit().slot(start.Tag(), start.Slot, c.startReplication(ctx, start))
 	}
 	s.watch.start()
 	defer s.watch.stop()
 	switch cmd := cmd.(type) {
 	case logical.CreateSlot:
-		return s.audit.slot(cmd.Tag(), cmd.Slot, c.createSlot(ctx, cmd))
+		return s.Audit().slot(cmd.Tag(), cmd.Slot, c.createSlot(ctx, cmd))
 	case logical.AlterSlot:
-		return s.slots.Check(ctx, cmd.Slot)
+		return s.Slots().Check(ctx, cmd.Slot)
 	case logical.DropSlot:
-		defer s.life.await()()
-		return s.audit.slot(cmd.Tag(), cmd.Slot, ended(ctx, s.slots.Drop(ctx, cmd)))
+		defer s.Life().await()()
+		return s.Audit().slot(cmd.Tag(), cmd.Slot, ended(ctx, s.Slots().Drop(ctx, cmd)))
 	}
 	// IDENTIFY_SYSTEM. Programs start at its position, and 0/0 leaves the choice to the slot.
-	return c.sendOneRow(ctx, identifyFields, datum.String(fmt.Sprint(s.server.cfg.Catalog.Number())), datum.Int(1),
-		datum.String(logical.LSN(0).String()), datum.String(s.database))
+	return c.sendOneRow(ctx, identifyFields, datum.String(fmt.Sprint(s.Config().Catalog.Number())), datum.Int(1),
+		datum.String(logical.LSN(0).String()), datum.String(s.Database()))
 }
 
 var (
@@ -88,7 +88,7 @@ var (
 )
 
 func (c *subscriber) sendOneRow(ctx context.Context, fields []query.Field, row ...query.Value) error {
-	out := &c.session.out
+	out := c.conv.Out()
 	if err := out.sendRowDescription(fields, nil); err != nil {
 		return err
 	}
@@ -98,15 +98,15 @@ func (c *subscriber) sendOneRow(ctx context.Context, fields []query.Field, row .
 // createSlot runs CREATE_REPLICATION_SLOT. A new slot is before all entries, so its snapshot is empty: a subscriber
 // copies no rows, and gets all of them from the stream.
 func (c *subscriber) createSlot(ctx context.Context, cmd logical.CreateSlot) error {
-	s := c.session
-	if cmd.UseSnapshot && !s.tx.block {
+	s := c.conv
+	if cmd.UseSnapshot && !s.Tx().Block() {
 		return pgerror.Newf(pgerrcode.NoActiveSQLTransaction,
 			"CREATE_REPLICATION_SLOT … (SNAPSHOT 'use') must be called inside a transaction")
 	}
-	if err := s.slots.Create(ctx, cmd); err != nil {
+	if err := s.Slots().Create(ctx, cmd); err != nil {
 		return ended(ctx, err)
 	}
-	s.tx.reads.SeesNothing = s.tx.reads.SeesNothing || cmd.UseSnapshot
+	s.Tx().Reads().SeesNothing = s.Tx().Reads().SeesNothing || cmd.UseSnapshot
 	at := logical.Origin
 	if logical.IsSyncSlot(cmd.Slot) {
 		at = logical.SyncOrigin
@@ -117,29 +117,29 @@ func (c *subscriber) createSlot(ctx context.Context, cmd logical.CreateSlot) err
 
 // startReplication runs START_REPLICATION.
 func (c *subscriber) startReplication(ctx context.Context, cmd logical.Start) error {
-	s := c.session
-	timeout, _ := settings.ParseDuration(s.settings.Get("wal_sender_timeout")) // it was checked when it was set
-	s.out.box.SetWriteTimeout(timeout)
-	defer s.out.box.SetWriteTimeout(0)
-	defer s.life.await()()
-	err := ended(ctx, s.slots.Stream(ctx, cmd, c, timeout))
-	s.broken = c.broken
+	s := c.conv
+	timeout, _ := settings.ParseDuration(s.Settings().Get("wal_sender_timeout")) // it was checked when it was set
+	s.Out().Box().SetWriteTimeout(timeout)
+	defer s.Out().Box().SetWriteTimeout(0)
+	defer s.Life().await()()
+	err := ended(ctx, s.Slots().Stream(ctx, cmd, c, timeout))
+	s.breakWith(c.broken)
 	if err == nil {
-		s.out.Send(&pgproto3.CopyDone{})
-		s.out.sendTag("COPY 0")
+		s.Out().Send(&pgproto3.CopyDone{})
+		s.Out().sendTag("COPY 0")
 	}
 	return err
 }
 
 func (c *subscriber) Begin() error {
-	s := c.session
-	buf, mark := s.out.Begin('W') // CopyBothResponse
-	s.out.End(append(buf, 0, 0, 0), mark)
-	s.out.flush()
-	return s.out.box.Err()
+	s := c.conv
+	buf, mark := s.Out().Begin('W') // CopyBothResponse
+	s.Out().End(append(buf, 0, 0, 0), mark)
+	s.Out().flush()
+	return s.Out().Box().Err()
 }
 
-func (c *subscriber) Send(messages []byte) error { return c.session.out.box.Send(messages) }
+func (c *subscriber) Send(messages []byte) error { return c.conv.Out().Box().Send(messages) }
 
 func (c *subscriber) Receive(ctx context.Context) ([]byte, error) {
 	kind, body, err := c.message(ctx)
@@ -147,9 +147,9 @@ func (c *subscriber) Receive(ctx context.Context) ([]byte, error) {
 	case err != nil && ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case err != nil:
-		c.broken = c.session.readError(err)
+		c.broken = c.conv.readError(err)
 	case kind == 'd':
-		c.session.out.conn.NoteAnswer()
+		c.conv.Conn().NoteAnswer()
 		return body, nil
 	case kind == 'c':
 		return nil, logical.ErrCopyDone
@@ -166,12 +166,12 @@ func (c *subscriber) Receive(ctx context.Context) ([]byte, error) {
 
 // message reads a message, until ctx ends.
 func (c *subscriber) message(ctx context.Context) (kind byte, body []byte, err error) {
-	life, woken := &c.session.life, make(chan struct{})
+	life, woken := c.conv.Life(), make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
 		defer close(woken)
 		_ = life.setReadDeadline(time.Unix(1, 0)) // a connection that refuses this refuses the read, too
 	})
-	kind, body, err = c.session.reader.Message()
+	kind, body, err = c.conv.Reader().Message()
 	if !stop() {
 		<-woken
 		_ = life.setReadDeadline(time.Time{})

@@ -30,16 +30,25 @@ import (
 //	output.discard   the append will not succeed
 type reply struct {
 	outbox.Ticket
-	out     *output
-	from    int      // an offset in the messages
-	results *results // nil unless a statement shows what the append assigns
-	reports []byte   // a copy of its ParameterStatus messages, which an error must not replace
+	// out is the session's output. After queue, the reply uses only those of its methods that any goroutine may call.
+	out *output
+	// from is where the reply begins in the messages. It is 0 after a flush, which has sent all that came before.
+	from int
+	// results is nil unless a statement shows what the append assigns. ROLLBACK resets it, and so does queue if the messages
+	// are final. So a queued reply has results exactly if it has gaps.
+	results *results
+	// reports is a copy of the reply's ParameterStatus messages, which an error must not replace. It only grows.
+	reports []byte
 
-	// These are set at the Sync.
-	stream   replication.StreamID
-	series   *sequencer.Session // nil unless the stream is shared
-	inserts  usage.Inserts
-	rows     int // of the group
+	// The session sets the following once, at the Sync and before the append starts. From then on the goroutine that resolves
+	// the append reads them, as does the outbox's.
+	stream  replication.StreamID // for the error of an abandoned wait
+	series  *sequencer.Session   // which that wait also abandons; nil unless the stream is shared
+	inserts usage.Inserts        // the statements that the outcome counts for
+	rows    int                  // of the group
+
+	// messages is the whole output at the Sync, so from and the spans are offsets in it. queue sets it, and hands it to the
+	// outbox's goroutine.
 	messages []byte
 	inline   [32]byte // for messages: enough for the answer to one INSERT
 }
@@ -130,12 +139,18 @@ func (o *output) openReply() *reply {
 	return o.reply
 }
 
+// beginReply makes the following messages wait for the append of the implicit transaction, which has got rows.
+func (o *output) beginReply() { o.openReply() }
+
+// hasGaps reports whether nothing can be sent before the transaction's append.
+func (o *output) hasGaps() bool { return o.reply.hasGaps() }
+
 // report tells the client the value of a parameter.
 func (o *output) report(name, value string) {
 	from := o.Len()
 	o.Send(&pgproto3.ParameterStatus{Name: name, Value: o.encoding.readable(value)})
 	if r := o.reply; r != nil {
-		r.reports = append(r.reports, o.Bytes()[from:]...)
+		r.reports = append(r.reports, o.buf.Bytes()[from:]...)
 	}
 }
 
@@ -145,9 +160,9 @@ func (o *output) queue() bool {
 	if !r.hasGaps() { // the messages are final
 		r.results = nil
 	}
-	r.messages = append(r.inline[:0], o.Bytes()...)
+	r.messages = append(r.inline[:0], o.buf.Bytes()...)
 	o.release()
-	o.Reset() // first, or a large buffer would be kept while Queue waits
+	o.buf.Reset() // first, or a large buffer would be kept while Queue waits
 	return o.box.Queue(r) == nil
 }
 
@@ -160,7 +175,7 @@ func (o *output) release() {
 // discard ends the reply, if there is one, and removes its messages.
 func (o *output) discard() {
 	if o.reply != nil {
-		o.Truncate(o.reply.from)
+		o.buf.Truncate(o.reply.from)
 		o.Raw(o.reply.reports)
 	}
 	o.release()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgproto3/v2"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/wire"
 	"github.com/walle-log/walle/query"
@@ -32,10 +33,24 @@ type results struct {
 	growth  int              // about how many bytes the gaps of a queued reply will have
 }
 
+// returningPlan is an INSERT as a reply needs it, to write its result once the append has assigned what that shows.
+type returningPlan interface {
+	// target is the stream, as the statement was planned for it.
+	target() *state.Desc
+	hasReturning() bool
+	// columns describe the rows of RETURNING.
+	columns() []query.Field
+	// onlyIDs returns the indices of these columns in idColumns if RETURNING lists no others, and otherwise nil.
+	// The outbox's goroutine writes only such results, and those without RETURNING.
+	onlyIDs() []int
+	// rowOf returns the row that RETURNING reads.
+	rowOf(e entryRow, data []byte) ([]query.Value, error)
+}
+
 // insertResult is the result of one INSERT among results.
 type insertResult struct {
 	all      *results
-	plan     *insertPlan
+	plan     returningPlan
 	from, to int // its rows in the group
 
 	deferred query.Deferred  // nil unless RETURNING has to be evaluated
@@ -67,24 +82,69 @@ const (
 // addResult adds the result of an INSERT to the reply.
 func (r *reply) addResult(result *insertResult) {
 	if r.results == nil {
-		r.results = &results{known: !result.plan.desc.Shared}
+		r.results = &results{known: !result.plan.target().Shared}
 	}
 	result.all = r.results
 	r.results.list = append(r.results.list, result)
 }
 
-// withdraw takes back the result that was added last, if the client is not going to get it.
-func (r *insertResult) withdraw() { r.all.list = r.all.list[:len(r.all.list)-1] }
+// predictedResult is the result of an INSERT that has added the rows from start on to the implicit transaction of a claimed
+// stream. rows are those of RETURNING with the predicted term, and revise computes one again if that rises. With fixesTerm,
+// it cannot.
+func (s *session) predictedResult(plan returningPlan, start int, rows [][]query.Value, revise query.Deferred, fixesTerm bool) *result {
+	out := rowResult(insertTag, rows...)
+	out.insert = &insertResult{plan: plan, from: start, to: len(s.tx.group.payloads), rows: rows,
+		deferred: revise, early: slices.Clone(rows)}
+	s.out.openReply().addResult(out.insert)
+	if fixesTerm {
+		s.out.reply.fixTerm()
+	}
+	return out
+}
+
+// deferredResult is the same for a shared stream, whose result has to wait for the append. early has what RETURNING has
+// evaluated at the INSERT, and rest evaluates the other targets. Both may be nil.
+func (s *session) deferredResult(plan returningPlan, start int, early [][]query.Value, rest query.Deferred) *result {
+	insert := &insertResult{plan: plan, from: start, to: len(s.tx.group.payloads), early: early, deferred: rest}
+	s.out.openReply().addResult(insert)
+	return &result{insert: insert}
+}
+
+// isDeferred reports whether the result has to be sent with sendOrLeaveGap.
+func (r *result) isDeferred() bool { return r.insert != nil && r.rows == nil }
+
+// withdraw takes back the latest result, if the client is not going to get it.
+func (r *result) withdraw() {
+	if r.insert != nil {
+		all := r.insert.all
+		all.list = all.list[:len(all.list)-1]
+	}
+}
+
+// expose notes that the rows of a result reach the client in messages that the reply cannot write again, as those of FETCH.
+func (r *result) expose() {
+	if r.insert != nil {
+		r.insert.all.exposed = true
+	}
+}
+
+// noteSent notes that the messages after the offset from answer an Execute of r, in case they have to be written again.
+func (o *output) noteSent(r *result, from int, most int64, formats []int16) {
+	if r.insert != nil {
+		r.insert.all.addSpan(span{result: r.insert, from: from, to: o.Len(), most: most, formats: formats, encoder: o.encoder})
+	}
+}
 
 // addSpan notes where the answer to an Execute is.
 func (all *results) addSpan(at span) { all.spans = append(all.spans, at) }
 
 // sendOrLeaveGap answers an Execute of an INSERT into a shared stream.
-func (o *output) sendOrLeaveGap(ctx context.Context, r *insertResult, most int64, formats []int16) error {
+func (o *output) sendOrLeaveGap(ctx context.Context, deferred *result, most int64, formats []int16) error {
+	r := deferred.insert
 	at := span{result: r, from: o.Len(), to: o.Len(), most: most, formats: formats, encoder: o.encoder}
 	switch {
 	case r.all.known: // a later statement has made the session append
-		return at.write(ctx, &o.Buffer)
+		return at.write(ctx, &o.buf)
 	case o.reply == nil || o.reply.results != r.all: // an error has dropped its rows
 		return errInFailed
 	}
@@ -115,12 +175,12 @@ func (o *output) mustHaveNoGaps() error {
 // returns false if only the session can fill them.
 func (o *output) prepareGaps(rows int) bool {
 	all := o.reply.results
-	evaluates := func(at span) bool { return !at.result.plan.returnsOnlyIDs() }
+	evaluates := func(at span) bool { return at.result.plan.hasReturning() && at.result.plan.onlyIDs() == nil }
 	if rows > maxQueuedRows || o.Len() > maxQueuedBytes || slices.ContainsFunc(all.spans, evaluates) {
 		return false
 	}
 	for i, at := range all.spans { // the session goes on using its own codec
-		all.spans[i].encoder.codec = datum.NewCodec(at.encoder.codec.Style(), nil)
+		all.spans[i].encoder = at.encoder.detached()
 	}
 	all.growth = idRowBytes * rows
 	return true
@@ -134,10 +194,10 @@ func (o *output) rewrite(ctx context.Context, outcome sequencer.Result, payloads
 		return err
 	}
 	var out wire.Buffer
-	if err := all.write(ctx, &out, o.Bytes()); err != nil {
+	if err := all.write(ctx, &out, o.buf.Bytes()); err != nil {
 		return err
 	}
-	o.Buffer = out
+	o.buf = out
 	return nil
 }
 
@@ -162,9 +222,9 @@ func (all *results) evaluate(ctx context.Context, payloads [][]byte) error {
 			}
 			r.appended++
 			switch p := r.plan; {
-			case p.ids != nil:
-				r.rows = append(r.rows, entry.only(p.ids, version))
-			case p.returning != nil:
+			case p.onlyIDs() != nil:
+				r.rows = append(r.rows, entry.only(p.onlyIDs(), version))
+			case p.hasReturning():
 				values, err := r.complete(ctx, payloads, row, entry, version)
 				if err != nil {
 					return err
@@ -183,7 +243,7 @@ func (r *insertResult) complete(ctx context.Context, payloads [][]byte, index in
 	if err != nil {
 		return nil, err
 	}
-	if column, ok := r.plan.desc.Schema.VersionIndex(); ok && version != 0 {
+	if column, ok := r.plan.target().Schema.VersionIndex(); ok && version != 0 {
 		row[reading.DataColumn+column] = number(version)
 	}
 	var early []query.Value
@@ -212,7 +272,7 @@ func (all *results) write(ctx context.Context, out *wire.Buffer, messages []byte
 // write adds the next rows of the result, and the message that ends an Execute.
 func (at span) write(ctx context.Context, out *wire.Buffer) error {
 	r := at.result
-	if r.plan.returning == nil {
+	if !r.plan.hasReturning() {
 		writeTag(out, countedTag(insertTag, r.appended))
 		return nil
 	}

@@ -17,9 +17,6 @@ type reservation struct {
 	message, row memory.Loan
 }
 
-// waitsForMemory is the state of a session that waits for a loan.
-const waitsForMemory = "waiting for memory"
-
 func newReservation(a *memory.Account, most int64) reservation {
 	return reservation{account: a, most: most,
 		message: memory.Loan{Account: a, Purpose: memory.Message}, row: memory.Loan{Account: a, Purpose: memory.Read, Cost: engine.EntryCost}}

@@ -3,6 +3,8 @@ package pgfront
 import (
 	"slices"
 
+	"github.com/jackc/pgerrcode"
+
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/rowrule"
@@ -42,6 +44,44 @@ type resolver struct {
 	lacking string
 }
 
+// newResolver returns the resolver of a plan that is made with a catalog. With nil, it always uses the current catalog.
+func (s *session) newResolver(known *state.Snapshot) *resolver {
+	return &resolver{session: s, snapshot: known}
+}
+
+// Used returns the streams that the plan has found so far.
+func (r *resolver) Used() []dependency { return r.used }
+
+// Follows reports whether the plan has a tail.
+func (r *resolver) Follows() bool { return r.follows }
+
+// HasRowType reports whether the plan uses a relation as a type.
+func (r *resolver) HasRowType() bool { return r.hasRowType }
+
+// asksOthers reports whether the plan has needed other nodes for its names or columns, or will for each run.
+func (r *resolver) asksOthers() bool {
+	return r.refreshed || r.listed || r.follows || r.needsFreshColumns()
+}
+
+// useConsumer notes that the plan has found a stream through a consumer.
+func (r *resolver) useConsumer(name string, stream state.Desc) {
+	r.used = append(r.used, dependency{name: stream.Name, id: stream.ID, schema: stream.Schema, consumer: name})
+}
+
+// explainLacking replaces the outcome of planning if the columns that walle.read() has not found may have caused it.
+func (r *resolver) explainLacking(err error) error {
+	if r.lacking != "" && (r.doubt != nil || pgerror.HasCode(err, pgerrcode.UndefinedColumn)) {
+		return reading.ErrNoPages(r.lacking)
+	}
+	return err
+}
+
+// endPlanning says that the plan is made, and returns the edition of the catalog that it was made with.
+func (r *resolver) endPlanning() state.Edition {
+	r.running = true
+	return r.snapshot.Edition()
+}
+
 // reset makes the resolver of a plan look names up again, in the catalog as it is now.
 func (r *resolver) reset(now *state.Snapshot) {
 	*r = resolver{session: r.session, snapshot: now, readsColumns: r.readsColumns, follows: r.follows, hasRowType: r.hasRowType, running: true}
@@ -56,7 +96,7 @@ func (r *resolver) now() *state.Snapshot {
 
 // streamFor finds the stream that a statement names.
 func (r *resolver) streamFor(stmt sql.Statement, n sql.Name) (state.Desc, error) {
-	name, err := r.session.streamName(stmt, n)
+	name, err := r.session.StreamName(stmt, n)
 	if err != nil {
 		return state.Desc{}, err
 	}
@@ -75,9 +115,9 @@ func (r *resolver) lookup(name string) (state.Desc, bool) {
 	if r.snapshot == nil {
 		return desc, ok
 	}
-	if !r.refreshed && !r.session.settings.ReadsLocal() && (!ok || !r.session.server.caughtUp()) {
+	if !r.refreshed && !r.session.settings.ReadsLocal() && (!ok || !r.session.node.caughtUp()) {
 		r.refreshed = true
-		if _, err := r.session.server.freshCatalog(r.session.life.running()); err != nil {
+		if _, err := r.session.node.freshCatalog(r.session.life.running()); err != nil {
 			r.doubt = errDoubt(name, err)
 			return state.Desc{}, false
 		}
@@ -93,7 +133,7 @@ func (r *resolver) lookup(name string) (state.Desc, bool) {
 		// The argument may be borrowed from a row, as in to_regclass(column).
 		r.used = append(r.used, dependency{name: desc.Name, id: desc.ID, schema: desc.Schema, indexes: desc.Indexes.Sum()})
 	} else if _, err := r.session.access.Actor(); err != nil {
-		r.doubt = r.session.server.explain(err)
+		r.doubt = r.session.node.explain(err)
 	}
 	return desc, ok
 }
@@ -111,7 +151,7 @@ func (r *resolver) findByOID(oid query.OID) (state.Desc, bool) {
 }
 
 func (r *resolver) systemRelations() []relation.Relation {
-	return hiddenStreams{r}.addTo(system.Relations(r.session.server.cluster, systemSession{r.session}))
+	return hiddenStreams{r}.addTo(system.Relations(r.session.node.cluster, systemSession{r.session}))
 }
 
 // Relation is relation.Resolver's.
@@ -209,9 +249,13 @@ func (r *resolver) RelationByOID(oid query.OID) (relation.Relation, bool) {
 // Databases is relation.Resolver's. A session in the alias postgres sees the real name too: migration tools connect there
 // to ask whether their database exists.
 func (r *resolver) Databases() []string {
-	own := slices.Compact([]string{r.session.database, r.session.server.cfg.Database})
-	others := slices.DeleteFunc(loginCatalog{r.session.server.cfg.Catalog}.ClusterNames(), func(name string) bool { return slices.Contains(own, name) })
-	return append(own, others...)
+	own := slices.Compact([]string{r.session.database, r.session.node.cfg.Database})
+	for _, c := range r.session.node.cfg.Catalog.Snapshot().Clusters() {
+		if !slices.Contains(own, c.Name) {
+			own = append(own, c.Name)
+		}
+	}
+	return own
 }
 
 func streamOID(id replication.StreamID) query.OID { return query.OID(state.OID(id)) }
@@ -245,4 +289,15 @@ func (r *resolver) Pages(name string) relation.Pages {
 		r.used[len(r.used)-1].mayLack = true
 	}
 	return r.session.reads.Pages(planned, r.session.describeStream(planned))
+}
+
+// dependency is a stream that a plan was made for. The plan is void once its
+// name means another stream, or its columns or indexes change.
+type dependency struct {
+	name     string
+	id       replication.StreamID
+	schema   *state.Schema
+	indexes  uint64 // their Sum; it does not count with a consumer
+	consumer string // through which the statement has found the stream; "" if by its name
+	mayLack  bool   // the plan stays valid if the session finds no stream, and says why when it runs
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/query/pgerror"
 )
@@ -26,8 +27,8 @@ func mayBeOfColumns(err error) bool {
 //
 // doubt takes the place of a failure that may be due to a change which this node cannot rule out. Programs take "column does
 // not exist" for a fault of their own, and would not try again.
-func (r *resolver) newerCatalog(failure error) (fresh *state.Snapshot, doubt error) {
-	suspect := mayBeOfColumns(failure) && !r.session.settings.ReadsLocal() && len(r.used) > 0
+func (r *resolver) newerCatalog(failed error) (fresh *state.Snapshot, doubt error) {
+	suspect := mayBeOfColumns(failed) && !r.session.settings.ReadsLocal() && len(r.used) > 0
 	timeout := listTimeout
 	switch {
 	case r.refreshed:
@@ -38,14 +39,14 @@ func (r *resolver) newerCatalog(failure error) (fresh *state.Snapshot, doubt err
 		return nil, nil
 	}
 	var unconfirmed error
-	if failure == nil {
+	if failed == nil {
 		_, _ = r.confirm(timeout, r.used) // the execution asks again
 	} else {
 		unconfirmed = r.confirmFailed(timeout)
 	}
 	now := r.session.knownCatalog()
 	if suspect && unconfirmed != nil {
-		return nil, errDoubtfulColumns(failure)
+		return nil, errDoubtfulColumns(failed)
 	}
 	if now.Edition() != r.snapshot.Edition() {
 		return now, nil
@@ -56,7 +57,7 @@ func (r *resolver) newerCatalog(failure error) (fresh *state.Snapshot, doubt err
 // confirmFailed is confirm for a statement that could not be planned. It asks the catalog first, because the statement may have
 // more names than the planner has come to.
 func (r *resolver) confirmFailed(timeout time.Duration) error {
-	_, err := r.session.server.refreshWithin(r.session.life.running(), timeout)
+	_, err := r.session.node.refreshWithin(r.session.life.running(), timeout)
 	if _, independent := r.snapshot.Witnesses(refsOf(r.used)...); err != nil && independent {
 		_, err = r.confirm(timeout, r.used)
 	}
@@ -77,9 +78,9 @@ func refsOf(deps []dependency) (names []state.Ref) {
 // confirm returns a catalog that is fresh for some streams. If it gets none in time, it returns what this node knows, and
 // an error.
 func (r *resolver) confirm(timeout time.Duration, deps []dependency) (*state.Snapshot, error) {
-	ctx, cancel := context.WithTimeout(r.session.life.running(), r.session.server.cfg.Engine.Patience.For(timeout))
+	ctx, cancel := context.WithTimeout(r.session.life.running(), r.session.node.cfg.Engine.Patience.For(timeout))
 	defer cancel()
-	_, err := r.session.server.cfg.Catalog.Names.Confirm(ctx, refsOf(deps)...)
+	_, err := r.session.node.cfg.Catalog.Names.Confirm(ctx, refsOf(deps)...)
 	return r.session.knownCatalog(), ended(ctx, err)
 }
 
@@ -122,9 +123,9 @@ func (r *resolver) Doubt() error {
 }
 
 // caughtUp reports whether this node knows what the names mean.
-func (s *Server) caughtUp() bool {
+func (n *sharedNode) caughtUp() bool {
 	select {
-	case <-s.cfg.Catalog.CaughtUp():
+	case <-n.cfg.Catalog.CaughtUp():
 		return true
 	default:
 		return false
@@ -135,8 +136,8 @@ func (s *Server) caughtUp() bool {
 const lookupTimeout = reading.LookupTimeout
 
 // freshCatalog is the catalog with all that happened before the call.
-func (s *Server) freshCatalog(ctx context.Context) (*state.Snapshot, error) {
-	fresh, err := s.refreshWithin(ctx, lookupTimeout)
+func (n *sharedNode) freshCatalog(ctx context.Context) (*state.Snapshot, error) {
+	fresh, err := n.refreshWithin(ctx, lookupTimeout)
 	return fresh, ended(ctx, err)
 }
 
@@ -154,9 +155,18 @@ func (r *resolver) refreshList() {
 	s := r.session
 	if !s.settings.ReadsLocal() {
 		ctx := s.life.running()
-		if _, err := s.server.refreshWithin(ctx, listTimeout); err != nil && ctx.Err() == nil {
+		if _, err := s.node.refreshWithin(ctx, listTimeout); err != nil && ctx.Err() == nil {
 			s.out.notice("WARNING", errOldList)
 		}
 	}
 	r.snapshot = s.knownCatalog()
+}
+
+func (s *session) targetsOf(deps []dependency) (targets []engine.Target) {
+	for _, d := range deps {
+		if stream, ok := s.node.cfg.Catalog.Snapshot().StreamByID(d.id); ok {
+			targets = append(targets, engine.Target{Stream: stream.ID, Config: stream.Config})
+		}
+	}
+	return targets
 }

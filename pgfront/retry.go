@@ -2,10 +2,11 @@ package pgfront
 
 import (
 	"context"
-	"errors"
+	"fmt"
+
+	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/engine"
-	rowformat "github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/replication"
 )
@@ -49,48 +50,15 @@ func (r *retries) read(ctx context.Context, e *engine.Engine, c *claim, id repli
 	return r.scan.Entry().Data, nil
 }
 
-// repeats checks that a row with the entry_id of an entry that exists has its
-// data too: then the client has sent it before, and it is passed over. Else the
-// entry is another writer's, and what the client sent before is lost.
-func (in *insertion) repeats(ctx context.Context, id replication.EntryID, data []byte, given rowformat.Set) error {
-	g, s := in.group, in.plan.session
-	var stored []byte
-	switch {
-	case id >= g.first:
-		stored = g.payloads[id-g.first]
-	case id < in.trimmedTo:
-		return nil
-	default:
-		err := s.waits.committed(ctx, g.claim, id)
-		if err == nil {
-			stored, err = s.retries.read(ctx, s.server.cfg.Engine, g.claim, id)
-		}
-		if first, ok := trimmedTo(err); ok {
-			in.trimmedTo = first
-			return nil
-		}
-		if err != nil {
-			return err
-		}
+// earlierRow returns the data of an entry before the next row of g: a row of g, or an entry once it is committed.
+func (s *session) earlierRow(ctx context.Context, g *group, id replication.EntryID) ([]byte, error) {
+	if id >= g.first {
+		return g.payloads[id-g.first], nil
 	}
-	if now, _ := s.server.cfg.Catalog.Snapshot().StreamByID(in.plan.desc.ID); now.Schema.Repeats(stored, data, given) {
-		return nil
+	if err := s.waits.committed(ctx, g.claim, id); err != nil {
+		return nil, err
 	}
-	desc := g.claim.Desc()
-	s.pipeline.noteDiverged(desc.ID)
-	return &engine.Error{Op: "append", Stream: desc.ID, Name: desc.Name, Kind: engine.KindEntryExists, Entry: id, Tail: g.last(),
-		Detail: "It has other data than the row.",
-		Hint:   "The row is not in the stream. Give it the next entry_id, or none, to append it."}
-}
-
-// trimmedTo returns the lowest entry that a stream keeps, if err says that a
-// lower one was asked for.
-func trimmedTo(err error) (first replication.EntryID, ok bool) {
-	failed, ok := errors.AsType[*engine.Error](err)
-	if !ok || failed.Kind != engine.KindTrimmed {
-		return 0, false
-	}
-	return failed.First, true
+	return s.retries.read(ctx, s.node.cfg.Engine, g.claim, id)
 }
 
 // hintNotCompared is for a row that ON CONFLICT cannot compare. Its code must not be 23505, which clients take for "not
@@ -98,9 +66,25 @@ func trimmedTo(err error) (first replication.EntryID, ok bool) {
 const hintNotCompared = "An earlier attempt may have stored the row: find that out elsewhere before you append it as a new one. " +
 	"Keep entries for longer than clients retry."
 
-// errNotCompared is the error for rows that may differ from the entries that were appended with their entry_id.
-func errNotCompared(stream string, first replication.EntryID) error {
-	return pgerror.Newf(pgerror.Unverifiable, "ON CONFLICT cannot compare a row with a trimmed entry of stream \"%s\"", stream).
-		WithDetail("The lowest entry kept is %d.", first).WithHint(hintNotCompared).
-		WithFact("compared", false).WithFact("first_entry_id", first)
+// wrongID says why the next row of g cannot be entry id. Nothing is in flight then.
+func (s *session) wrongID(ctx context.Context, g *group, id int64) error {
+	if id < 1 {
+		return &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: fmt.Sprintf("entry_id %d is not positive", id), Hint: "Entries are numbered from 1."}
+	}
+	desc := g.claim.Desc()
+	failed := &engine.Error{Op: "append", Stream: desc.ID, Name: desc.Name, Kind: engine.KindHole, Entry: replication.EntryID(id)}
+	if failed.Entry < g.next() {
+		failed.Kind = engine.KindEntryExists
+	}
+	if failed.Entry < g.first { // it exists once a majority has it
+		if err := s.waits.committed(ctx, g.claim, failed.Entry); err != nil {
+			return err
+		}
+	}
+	failed.Tail = g.last()
+	if !g.empty() { // its rows are not in the stream, and a client that went on behind them would skip them
+		failed.Tail = g.first - 1
+		failed.Detail = fmt.Sprintf("The previous row would be entry %d, but is not appended.", g.last())
+	}
+	return failed
 }

@@ -24,14 +24,14 @@ type roleShares struct {
 }
 
 // shareOf returns the share of a role.
-func (s *Server) shareOf(role rights.OID) *roleShare {
-	s.shares.mu.Lock()
-	defer s.shares.mu.Unlock()
-	share := s.shares.byRole[role]
+func (n *sharedNode) shareOf(role rights.OID) *roleShare {
+	n.shares.mu.Lock()
+	defer n.shares.mu.Unlock()
+	share := n.shares.byRole[role]
 	if share == nil {
-		counted := s.memory.NewRole(func() memory.Quota { return quotaOf(s.cfg.Catalog.Snapshot().Rights(), role) })
-		share = &roleShare{memory: counted, temp: s.cfg.Temp.ForRole()}
-		s.shares.byRole[role] = share
+		counted := n.memory.NewRole(func() memory.Quota { return quotaOf(n.cfg.Catalog.Snapshot().Rights(), role) })
+		share = &roleShare{memory: counted, temp: n.cfg.Temp.ForRole()}
+		n.shares.byRole[role] = share
 	}
 	return share
 }
@@ -67,16 +67,15 @@ func (rs *roleShares) forgetDropped(now *rights.State) {
 
 // openAccount makes the session count what it uses for the role that has logged in.
 func (s *session) openAccount() {
-	share := s.server.shareOf(s.access.SignedIn)
+	share := s.node.shareOf(s.access.SignedIn)
 	s.account, s.temp = share.memory.NewAccount(), share.temp
 	if quotaOf(s.access.Roles(), s.access.SignedIn).Superuser {
-		s.temp = s.server.cfg.Temp
+		s.temp = s.node.cfg.Temp
 	}
-	s.life.turns = s.server.turns.NewTaker(turn.Role(s.access.SignedIn))
+	s.life.openFor(s.conn, s.node.turns.NewTaker(turn.Role(s.access.SignedIn)), s.account)
 	s.conn.OnStall(func() {
-		s.life.turns.Pause()
+		s.life.Turns().Pause()
 		s.account.LeaveWorkspaces()
 	})
-	s.reserved, s.pages = newReservation(s.account, s.server.cfg.MessageMemory), pageLender{s.account, memory.Read}
-	s.life.account = s.account
+	s.reserved, s.pages = newReservation(s.account, s.node.cfg.MessageMemory), pageLender{s.account, memory.Read}
 }

@@ -16,6 +16,17 @@ type rowEncoder struct {
 	memory *memory.Limit // of the node
 }
 
+// Codec returns the codec of the values.
+func (e rowEncoder) Codec() *query.Codec { return e.codec }
+
+// detached returns an encoder for another goroutine, which must write only numbers and times.
+func (e rowEncoder) detached() rowEncoder {
+	return rowEncoder{datum.NewCodec(e.codec.Style(), nil), e.memory}
+}
+
+// newRowEncoder takes the node's memory, for large values.
+func newRowEncoder(codec *query.Codec, node *memory.Limit) rowEncoder { return rowEncoder{codec, node} }
+
 // writeRow adds a DataRow. One that cannot be encoded leaves no trace.
 func (e rowEncoder) writeRow(ctx context.Context, out *wire.Buffer, fields []query.Field, formats []int16, row []query.Value) error {
 	buf, mark := out.Begin('D')

@@ -15,7 +15,7 @@ import (
 // The timer is not stopped when a statement ends, and not started again when the
 // next one begins before it fires: both would cost more than a small statement.
 type watch struct {
-	session *session
+	conv *conversation
 
 	mu    sync.Mutex // guards what follows
 	timer *time.Timer
@@ -64,9 +64,9 @@ func (w *watch) look() {
 // readAhead reads messages until there is no room for more, the client is gone,
 // or the reading is made to stop.
 func (w *watch) readAhead() {
-	s := w.session
+	s := w.conv
 	for {
-		switch err := s.reader.Fill(); {
+		switch err := s.Reader().Fill(); {
 		case err == nil:
 		case errors.Is(err, wire.ErrFull), errors.Is(err, os.ErrDeadlineExceeded):
 			return
@@ -86,8 +86,8 @@ func (w *watch) stop() {
 	if done == nil {
 		return
 	}
-	s := w.session
-	_ = s.life.setReadDeadline(time.Unix(1, 0)) // a connection that refuses this refuses the next read, too
+	s := w.conv
+	_ = s.Life().setReadDeadline(time.Unix(1, 0)) // a connection that refuses this refuses the next read, too
 	<-done
-	_ = s.life.setReadDeadline(time.Time{})
+	_ = s.Life().setReadDeadline(time.Time{})
 }

@@ -19,28 +19,28 @@ import (
 type settingsOwner struct{ *session }
 
 func (s settingsOwner) Actor() (*rights.Actor, error) { return s.access.Actor() }
-func (s settingsOwner) IsCutOff() bool                { return s.server.cfg.IsCutOff() }
-func (s settingsOwner) IsDrained() bool               { return s.server.isDrained() }
+func (s settingsOwner) IsCutOff() bool                { return s.node.cfg.IsCutOff() }
+func (s settingsOwner) IsDrained() bool               { return s.node.isDrained() }
 func (s settingsOwner) HasAppended() bool             { return !s.tx.group.empty() }
 func (s settingsOwner) Keep(bytes int64) error        { return s.settingsKept.Keep(s.account, bytes) }
 
 func (s settingsOwner) MeasureStep() time.Duration {
-	return s.server.cfg.Engine.Steps.Here(s.life.running())
+	return s.node.cfg.Engine.Steps.Here(s.life.running())
 }
 
 func (s settingsOwner) ReportSetting(name, value string) { s.out.report(name, value) }
 
 // SettingsChanged makes the session go by the settings as they are now.
 func (s settingsOwner) SettingsChanged() {
-	s.plans.clear()
+	s.protocol.dropPlans()
 	s.access.Become(s.settings.Get("session_authorization"), s.settings.Get("role"))
 	s.settings.SetSuperuser(s.access.ProvedSuperuser())
 	s.out.role.Store(uint32(s.access.Role()))
 	s.view.style, s.view.path = pgcatalog.StyleOf(s.view), s.settings.Get("search_path")
 	s.codec = query.NewCodec(s.env(&resolver{session: s.session}, nil))
 	s.codec.Client = converting(s.settings.Get("client_encoding"))
-	s.out.encoder = rowEncoder{s.codec, s.server.memory}
-	s.encoding.client.Store(s.codec.Client)
+	s.out.encoder = newRowEncoder(s.codec, s.node.memory)
+	s.encoding.set(s.codec.Client)
 	s.shared.setWriter(s.settings.Get("shared_writer"))
 	s.conn.Tune(s.settings.Keepalive())
 	s.life.setApplication(s.settings.Get("application_name"))
@@ -96,7 +96,7 @@ func (s settingsOwner) checkBecomes(name string, from rights.OID, may func(*righ
 
 // RoleRequested gives the running statement a line in the audit trail, be it SET or a query that calls set_config.
 func (s settingsOwner) RoleRequested(name string) {
-	if a := &s.access; s.server.cfg.Audit && !slices.Contains(a.Requested, name) {
+	if a := &s.access; s.node.cfg.Audit && !slices.Contains(a.Requested, name) {
 		a.Requested = append(a.Requested, name)
 	}
 }
@@ -104,14 +104,14 @@ func (s settingsOwner) RoleRequested(name string) {
 // takeRoleDefaults makes the session begin with the settings that ALTER ROLE … SET gives its user. What the client asks
 // for comes after them.
 func (s *session) takeRoleDefaults() {
-	r, ok := s.server.cfg.Catalog.Snapshot().Rights().ByName(s.user)
+	r, ok := s.node.cfg.Catalog.Snapshot().Rights().ByName(s.user)
 	if !ok {
 		return
 	}
 	for _, given := range r.Settings {
 		name, value, _ := strings.Cut(given, "=")
 		if err := s.settings.SetInitial(strings.ToLower(name), value); err != nil {
-			s.server.cfg.Logger.Warn("a setting of a role is not valid any more", "role", r.Name, "setting", name, "reason", err)
+			s.node.cfg.Logger.Warn("a setting of a role is not valid any more", "role", r.Name, "setting", name, "reason", err)
 		}
 	}
 }

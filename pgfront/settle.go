@@ -8,7 +8,6 @@ import (
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/query"
@@ -43,14 +42,14 @@ func planSettle(s *session, stmt *SettleStreamStmt, types []query.OID, r *resolv
 	if err != nil {
 		return nil, err
 	}
-	plan := &funcPlan{do: func(ctx context.Context, args []query.Value) (*result, error) {
+	plan := &funcPlan{Do: func(ctx context.Context, args []query.Value) (*result, error) {
 		v, err := name.Eval(ctx, args, nil)
 		if err != nil {
 			return nil, err
 		}
 		return &result{tag: stmt.Tag()}, settleWriter(ctx, s, stmt, v[0].Str())
 	}}
-	plan.types, err = planner.Params()
+	plan.Types, err = planner.Params()
 	return plan, err
 }
 
@@ -65,40 +64,19 @@ func settleWriter(ctx context.Context, s *session, stmt *SettleStreamStmt, name 
 	if err != nil {
 		return err
 	}
-	if s.settings.ReadOnly() {
+	if s.Settings().ReadOnly() {
 		return pgerror.Newf(pgerrcode.ReadOnlySQLTransaction, "cannot settle a writer in a read-only transaction")
 	}
-	writer := s.shared.writer
-	if name != s.shared.writerName {
-		writer = s.server.cfg.Sequencer.NewWriter(name)
-	}
-	err = writer.Settle(ctx, sequencer.Request{Stream: desc.ID, Name: desc.Name, Timeout: s.settings.Timeouts.Append})
-	return s.server.explainShared(&desc, nil, err)
+	writer := s.Shared().writerNamed(name)
+	err = writer.Settle(ctx, sequencer.Request{Stream: desc.ID, Name: desc.Name, Timeout: s.Settings().Timeouts.Append})
+	return s.Node().explainSequencer(&desc, err)
 }
 
 func (stmt *SettleStreamStmt) find(ctx context.Context, s *session) (state.Desc, error) {
-	desc, err := adminSession{s}.FindStream(ctx, stmt, stmt.Stream, rights.Insert)
+	desc, err := s.Admin().FindStream(ctx, stmt, stmt.Stream, rights.Insert)
 	if err == nil && !desc.Shared {
 		err = pgerror.Newf(pgerrcode.WrongObjectType, "stream \"%s\" is not shared", desc.Name).
 			WithHint("CLAIM STREAM %s decides the outcome of all earlier appends.", quote.Name(desc.Name))
 	}
 	return desc, err
-}
-
-// setWriter follows the setting shared_writer.
-func (all *sharedStreams) setWriter(name string) {
-	if name == all.writerName {
-		return
-	}
-	all.writerName, all.writer = name, nil
-	if name != "" {
-		all.writer = all.session.server.cfg.Sequencer.NewWriter(name)
-	}
-}
-
-func errWriterFenced(stream string) error {
-	return pgerror.Newf(conditions[engine.KindFenced].code, "this writer of stream \"%s\" was fenced by SETTLE STREAM", stream).
-		WithDetail("Once a name is settled, only the session that has settled it last can append under that name.").
-		WithHint(nothingAppended+"To take the name over, run SETTLE STREAM %s WRITER current_setting('shared_writer').",
-			quote.Name(stream))
 }

@@ -18,7 +18,7 @@ func (m *blockMarks) forTrial(s *session, d *state.Desc) sequencer.Block {
 	if m.block != 0 && m.table.ID != d.ID { // ON CONFLICT skipped all rows for the marked table, so another may follow
 		m.end()
 	}
-	if service := s.server.cfg.Sequencer; m.block == 0 && d.Schema.IsTable() {
+	if service := s.node.cfg.Sequencer; m.block == 0 && d.Schema.IsTable() {
 		*m = blockMarks{service, d, service.NewBlock()}
 	}
 	return m.block

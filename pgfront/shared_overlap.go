@@ -25,7 +25,7 @@ import (
 
 // overlappedInserts are the INSERTs of a transaction block that have yet to get their results.
 type overlappedInserts struct {
-	session *session
+	conv    *conversation
 	offered *postponedInsert // the running statement, if it may be postponed
 
 	inserts []*postponedInsert
@@ -48,7 +48,7 @@ type postponedInsert struct {
 
 	// These describe the session when the INSERT had run.
 	statement *prepared
-	outputAt  int // the length of the output
+	outputAt  int // its place in the held output
 	passedAt  int // the length of passed
 	unnamed   *prepared
 	batch     batch
@@ -77,64 +77,60 @@ func (o *overlappedInserts) joinable(plan statementPlan) *insertPlan {
 	if executed, ok := plan.(*executePlan); ok && !executed.args.HasEffects() {
 		plan = executed.inner.plan
 	}
-	if !isPipelined(plan) {
+	next, ok := plan.(*insertPlan)
+	if !ok || !next.mayOverlap() || o.pending() && !next.isLike(o.inserts[0].plan) {
 		return nil
 	}
-	insert := plan.(*insertPlan)
-	if !insert.desc.Shared || insert.values.HasEffects() || (insert.returning != nil && insert.returning.HasEffects()) {
-		return nil
-	}
-	if o.pending() {
-		first := o.inserts[0].plan
-		if insert.desc.ID != first.desc.ID || insert.desc.Schema != first.desc.Schema || insert.onConflict != first.onConflict {
-			return nil
-		}
-	}
-	return insert
+	return next
 }
 
 // hasRoom reports whether the session has the memory to run further ahead.
 func (o *overlappedInserts) hasRoom() bool {
-	size := o.bytes + o.session.out.Len()
-	return size < maxOverlapBytes && o.kept.Keep(o.session.account, int64(size)) == nil
+	size := o.bytes + o.conv.Out().Len()
+	return size < maxOverlapBytes && o.kept.Keep(o.conv.Account(), int64(size)) == nil
 }
 
 // offer decides whether the portal that is about to run in a transaction block may be postponed. A statement that has
 // arrived alone gains nothing from that.
 func (o *overlappedInserts) offer(p *portal, most int64) {
-	s := o.session
+	s := o.conv
 	o.offered = nil
 	plan := o.joinable(p.prepared.plan)
-	if plan == nil || s.tx.draft != nil {
+	if plan == nil || s.Tx().hasDraft() {
 		return
 	}
 	// With TLS, the reader gets one record at a time, and libpq sends each statement in a record of its own.
-	if o.pending() || s.batch.several || s.reader.BufferedOtherThan("SH") || s.conn.HasInput() {
+	if o.pending() || s.Batch().Several() || s.Reader().BufferedOtherThan("SH") || s.Conn().HasInput() {
 		o.offered = &postponedInsert{plan: plan, statement: p.prepared, most: most}
-		if plan.returning != nil {
+		if plan.hasReturning() {
 			o.offered.portal = p
 		}
 	}
 }
 
-// await returns the result of the running INSERT, which finish makes once a trial has its answer. If the INSERT may be
-// postponed, it returns a stand-in at once.
+func (o *overlappedInserts) undecidedRows() *group {
+	if o.offered == nil {
+		return nil
+	}
+	return &o.undecided
+}
+
+// await is readAhead's. Its stand-in is postponed.
 func (o *overlappedInserts) await(ctx context.Context, trial *group, finish func(context.Context) (*result, error)) (*result, error) {
-	s, insert := o.session, o.offered
+	s, insert := o.conv, o.offered
 	if insert == nil {
 		return finish(ctx)
 	}
-	insert.finish, insert.outputAt, insert.passedAt = finish, s.out.Len(), len(o.passed)
-	insert.unnamed, insert.batch = s.statements[""].prepared, s.batch
+	insert.finish, insert.outputAt, insert.passedAt = finish, s.Out().hold(), len(o.passed)
+	insert.unnamed, insert.batch = s.statements[""].prepared, *s.Batch()
 	o.bytes += postponedBytes
 	if !o.pending() || o.inserts[len(o.inserts)-1].statement.stmt != insert.statement.stmt {
 		o.bytes += int(insert.statement.stmt.Footprint())
 	}
-	for _, row := range trial.payloads {
+	for _, row := range trial.rowsFrom(0) {
 		o.bytes += passedBytes + len(row)
 	}
 	o.inserts, o.offered = append(o.inserts, insert), nil
-	s.out.held = true
 	return postponed, nil
 }
 
@@ -147,13 +143,13 @@ func (o *overlappedInserts) countLastIn(outcomes *usage.Outcomes) {
 
 // beforeMessage lets the session run ahead with the next message, or catches up. An error ends the session.
 func (o *overlappedInserts) beforeMessage() error {
-	s := o.session
-	if next, ok := o.peek(); ok && o.mayPass(next) && o.hasRoom() && !s.life.ending.Load() {
+	s := o.conv
+	if next, ok := o.peek(); ok && o.mayPass(next) && o.hasRoom() && !s.Life().isEnding() {
 		o.passed = append(o.passed, passedMessage{next.kind, bytes.Clone(next.body)})
 		o.bytes += passedBytes + len(next.body)
 		return nil
 	}
-	defer s.out.flush() // a Flush may have been passed
+	defer s.Out().flush() // a Flush may have been passed
 	unanswered, err := o.catchUp()
 	if err != nil {
 		s.refuseMessage('E', err)
@@ -168,13 +164,13 @@ func (o *overlappedInserts) beforeMessage() error {
 
 // peek returns the next message, if it has arrived and is not a long one.
 func (o *overlappedInserts) peek() (next passedMessage, ok bool) {
-	s := o.session
-	for !s.reader.Ready() && s.conn.HasInput() { // a message may span several TLS records
-		if s.reader.Fill() != nil {
+	s := o.conv
+	for !s.Reader().Ready() && s.Conn().HasInput() { // a message may span several TLS records
+		if s.Reader().Fill() != nil {
 			break // the message is a long one, or the next read gets the connection's error again
 		}
 	}
-	next.kind, next.body, ok = s.reader.Peek()
+	next.kind, next.body, ok = s.Reader().Peek()
 	return next, ok
 }
 
@@ -187,7 +183,7 @@ func (o *overlappedInserts) mayPass(m passedMessage) bool {
 	case 'P', 'B':
 		return isUnnamed
 	case 'E':
-		p := o.session.portals[""]
+		p := o.conv.portals[""]
 		return isUnnamed && p != nil && p.result == nil && o.joinable(p.prepared.plan) != nil
 	}
 	return false
@@ -206,48 +202,42 @@ func (o *overlappedInserts) beforeStatement(plan statementPlan) error {
 // catchUp writes the results of the pending inserts. If one fails, it takes the session back to that INSERT, and returns
 // its error and the messages that have followed it.
 func (o *overlappedInserts) catchUp() (unanswered []passedMessage, err error) {
-	s, inserts, passed := o.session, o.inserts, o.passed
-	output, written := bytes.Clone(s.out.Bytes()), inserts[0].outputAt
+	s, inserts, passed := o.conv, o.inserts, o.passed
+	held, written := s.Out().copyHeld(), 0
 	o.drop()
 	for _, insert := range inserts {
-		s.out.Raw(output[written:insert.outputAt])
+		s.Out().Raw(held[written:insert.outputAt])
 		written = insert.outputAt
 		if err := insert.complete(s); err != nil {
 			insert.rewind(s)
 			return passed[insert.passedAt:], sql.Located(insert.statement.stmt, err)
 		}
 	}
-	s.out.Raw(output[written:])
+	s.Out().Raw(held[written:])
 	return nil, nil
 }
 
 // drop forgets the pending inserts, and the output from the place of the first one's result.
 func (o *overlappedInserts) drop() {
-	if o.pending() {
-		o.session.out.Truncate(o.inserts[0].outputAt)
-	}
-	o.session.out.held = false
+	o.conv.Out().dropHeld()
 	o.kept.Release()
-	*o = overlappedInserts{session: o.session}
+	*o = overlappedInserts{conv: o.conv}
 }
 
 // complete waits for the trial, and writes the result. The wait can be cancelled, and time out, like a statement.
-func (p *postponedInsert) complete(s *session) error {
-	ctx, end := s.begin(p.statement)
+func (p *postponedInsert) complete(s *conversation) error {
+	ctx, end := s.beginPrepared(p.statement)
 	defer end()
-	g := &s.tx.group
-	rows, bytes := len(g.payloads), g.bytes
+	g := s.Tx().Group()
+	rows, bytes := g.Len(), g.Bytes()
 	r, err := p.finish(ctx)
 	if err != nil {
 		p.outcomes.Failed()
 		return ended(ctx, err)
 	}
-	if len(g.payloads) > rows {
-		g.inserts.Add(rows, p.outcomes)
-		p.outcomes.Gave(len(g.payloads)-rows, g.bytes-bytes)
-	}
+	g.countSince(rows, bytes, p.outcomes)
 	if p.portal == nil {
-		s.out.sendTag(r.tag)
+		s.Out().sendTag(r.tag)
 		return nil
 	}
 	p.portal.result = r
@@ -255,8 +245,8 @@ func (p *postponedInsert) complete(s *session) error {
 }
 
 // rewind takes back what later messages have done to the session.
-func (p *postponedInsert) rewind(s *session) {
-	s.tx.latest, s.batch = p.statement.stmt, p.batch
+func (p *postponedInsert) rewind(s *conversation) {
+	s.rewind(p.statement.stmt, p.batch)
 	s.portals.close("")
 	s.statements.remove("")
 	if p.unnamed != nil {

@@ -170,3 +170,17 @@ func (p pendingRows) decoded(ctx context.Context, spec relation.ScanSpec, commit
 	}
 	return rows, nil
 }
+
+// bufferedRows counts the rows of the transaction from start on, without those that ON CONFLICT skips.
+func (s *session) bufferedRows(ctx context.Context, g *group, start int) (int64, error) {
+	if err := (pendingRows{session: s, group: g, count: len(g.payloads)}).decide(ctx); err != nil {
+		return 0, err
+	}
+	rows := len(g.payloads) - start
+	for _, rule := range g.rules[min(start, len(g.rules)):] {
+		if rule.skipped {
+			rows--
+		}
+	}
+	return int64(rows), nil
+}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	rowformat "github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/sequencer"
 )
@@ -119,7 +120,7 @@ func (all *sharedStreams) try(ctx context.Context, trial *group) runningTrial {
 	req := all.request(trial)
 	if desc := trial.desc(); isNew(desc) {
 		r, done := sequencer.TryOnEmpty(desc.Schema, req), make(chan sequencer.Result, 1)
-		r.Err = all.session.server.explainShared(desc, trial.rules, r.Err)
+		r.Err = all.session.node.explainShared(desc, trial.rules, r.Err)
 		done <- r
 		return runningTrial{submission{all: all, group: trial, err: trial.shared.mayAppend(), done: done}}
 	}
@@ -240,4 +241,10 @@ func addSkipped(premises reading.Premises, schema *state.Schema, data []byte, mo
 			premises.Add(key, 1)
 		}
 	}
+}
+
+// fieldOf returns a field of a row that the session has encoded.
+func fieldOf(data []byte, column int) []byte {
+	field, _ := rowformat.Field(data, column) // it is well-formed
+	return field
 }

@@ -1,6 +1,9 @@
 package pgfront
 
-import "github.com/walle-log/walle/pgfront/admin"
+import (
+	"github.com/walle-log/walle/pgfront/admin"
+	"github.com/walle-log/walle/pgfront/sql"
+)
 
 // newStatementTable has a row for each kind of statement: the function that handles it, the right that it needs,
 // and the rules that the session applies before and after that function. The first row that matches counts.
@@ -21,7 +24,7 @@ func newStatementTable() statementTable {
 		planned(planSelect, perObject, queries),
 		planned(planTail, perObject, queries),
 		planned(planCopy, perObject, queries),
-		planned(planExplain, perObject, queries),
+		protocolPlan(planExplain, perObject, queries),
 		planned(planLock, perObject, queries),
 		task(listen, perObject, none),
 		task(unlisten, anyRole, none),
@@ -90,7 +93,7 @@ func newStatementTable() statementTable {
 		task(set, perObject, none),
 		task(reset, perObject, none),
 		planned(planShow, perObject, none),
-		task(discardAll, anyRole, notInBlock).when(isDiscardAll),
+		protocolTask(discardAll, anyRole, notInBlock).when(isDiscardAll),
 		task(discardSequences, anyRole, none).when(isDiscardSequences),
 		task(discardNothing, anyRole, none),
 
@@ -100,15 +103,28 @@ func newStatementTable() statementTable {
 		planned(planAnalyze, perObject, none),
 
 		// Prepared statements and cursors. EXECUTE applies the row of the statement that it runs.
-		task(prepare, anyRole, none),
-		planned(planExecute, perObject, none),
-		task(deallocate, anyRole, none),
-		planned(planDeclare, perObject, none),
-		planned(planFetch, perObject, none),
-		task(closeCursor, anyRole, none),
+		protocolTask(prepare, anyRole, none),
+		protocolPlan(planExecute, perObject, none),
+		protocolTask(deallocate, anyRole, none),
+		protocolPlan(planDeclare, perObject, none),
+		protocolPlan(planFetch, perObject, none),
+		protocolTask(closeCursor, anyRole, none),
 
 		// No statement of WALLE
 		planned(planEmpty, anyRole, none),
 		planned(planUnsupported, anyRole, none),
 	)
+}
+
+func createsTable(stmt *sql.CreateStream) bool { return stmt.Table && !stmt.OrAlter }
+
+// altersTable leaves out the options, which say where and for how long a table is stored.
+func altersTable(stmt *sql.AlterStream) bool {
+	switch action := stmt.Action.(type) {
+	case sql.SetOptions:
+		return stmt.Table && len(action.Options) == 0 // it had only PostgreSQL's storage parameters
+	case sql.ResetOptions:
+		return stmt.Table && len(action.Options) == 0
+	}
+	return stmt.Table
 }

@@ -5,10 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/jackc/pgerrcode"
-
 	"github.com/walle-log/walle/query/memory"
-	"github.com/walle-log/walle/query/pgerror"
 )
 
 const (
@@ -21,11 +18,6 @@ const (
 	readerBytes = 128 << 10
 )
 
-var errStuck = &pgerror.Error{Code: pgerrcode.ConfigurationLimitExceeded,
-	Message: "terminating connection because the client does not read, and the node needs its memory",
-	Detail:  "A node that is short of memory does not wait for follower_timeout.",
-	Hint:    "Continue from the entry after the last one received."}
-
 // steward counts the memory that the kernel holds for clients. While the node is short of memory, it spills idle
 // statements, and then ends stuck readers.
 type steward struct {
@@ -35,7 +27,7 @@ type steward struct {
 
 // stuckReader is a session whose client does not read, with what it held at one moment.
 type stuckReader struct {
-	session          *session
+	conv             *conversation
 	stalled          time.Duration
 	bytes, roleBytes int64
 	claims           int
@@ -53,23 +45,20 @@ func (st *steward) run(stop <-chan struct{}) {
 		}
 		sessions := st.server.sessionsNow()
 		st.measureSockets(sessions)
-		st.server.memory.SpillIdle()
+		st.server.node.Memory().SpillIdle()
 		st.relieve(stuckReaders(sessions))
 	}
 }
 
-// unsentCap is how many bytes may wait in the socket of a reader: 32 KiB on the smallest node.
-func (c *Config) unsentCap() int { return int(min(max(c.QueryMemory>>13, 32<<10), 4<<20)) }
-
 // measureSockets also caps all sockets that hold bytes, if they hold many. Until then only those of long results have a
 // cap, because a client may send a whole pipeline of statements before it reads their results.
-func (st *steward) measureSockets(sessions []*session) {
-	cfg, total := &st.server.cfg, int64(0)
+func (st *steward) measureSockets(sessions []*conversation) {
+	cfg, total := st.server.cfg, int64(0)
 	for _, s := range sessions {
-		bytes := s.conn.KernelBytes(s.account.Waits())
-		s.account.SetSocket(bytes)
+		bytes := s.Conn().KernelBytes(s.Account().Waits())
+		s.Account().SetSocket(bytes)
 		if bytes > 0 && st.sockets > cfg.QueryMemory/16 {
-			s.conn.CapUnsent(cfg.unsentCap())
+			s.Conn().CapUnsent(cfg.unsentCap())
 		}
 		total += bytes
 	}
@@ -80,11 +69,11 @@ func (st *steward) measureSockets(sessions []*session) {
 	st.sockets = total
 }
 
-func stuckReaders(sessions []*session) (stuck []stuckReader) {
+func stuckReaders(sessions []*conversation) (stuck []stuckReader) {
 	for _, s := range sessions {
-		if stalled := s.conn.Stalled(); stalled > stuckAfterOverdrawn {
-			stuck = append(stuck, stuckReader{session: s, stalled: stalled,
-				bytes: readerBytes + s.account.Used(), roleBytes: s.account.Role().Used(), claims: s.claims.Len()})
+		if stalled := s.Conn().Stalled(); stalled > stuckAfterOverdrawn {
+			stuck = append(stuck, stuckReader{conv: s, stalled: stalled,
+				bytes: readerBytes + s.Account().Used(), roleBytes: s.Account().Role().Used(), claims: s.Claims().Len()})
 		}
 	}
 	return stuck
@@ -97,14 +86,14 @@ func endsBefore(a, b stuckReader) int {
 
 // relieve ends as many stuck readers as the node has to.
 func (st *steward) relieve(stuck []stuckReader) {
-	node, held := st.server.memory, int64(0)
+	node, held := st.server.node.Memory(), int64(0)
 	for _, r := range stuck {
 		held += r.bytes
 	}
 	excess, urgent := node.Excess(held)
 	if excess == 0 { // then only those with large entries can be in the way
 		excess = node.Awaited()
-		stuck = slices.DeleteFunc(stuck, func(r stuckReader) bool { return r.session.account.Borrowed(memory.Read) == 0 })
+		stuck = slices.DeleteFunc(stuck, func(r stuckReader) bool { return r.conv.Account().Borrowed(memory.Read) == 0 })
 	}
 	slices.SortFunc(stuck, endsBefore)
 	for _, r := range stuck {
@@ -113,7 +102,7 @@ func (st *steward) relieve(stuck []stuckReader) {
 		}
 		excess -= r.bytes // also if its time has not come, or a later one would go in its place
 		if urgent || r.stalled > stuckAfter {
-			r.session.conn.GiveUp(errStuck)
+			r.conv.Conn().GiveUp(errStuck)
 			node.NoteFreed()
 		}
 	}

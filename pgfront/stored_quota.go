@@ -13,13 +13,13 @@ import (
 // answer a retry of rows that are. Package control/quota knows which roles have reached it.
 
 // checkStored returns an error if the owner of a stream may store no more.
-func checkStored(s *Server, d *state.Desc) error {
-	return checkStoredIn(s, s.cfg.Catalog.Snapshot(), d)
+func checkStored(n *sharedNode, d *state.Desc) error {
+	return checkStoredIn(n, n.cfg.Catalog.Snapshot(), d)
 }
 
 // checkStoredIn takes the owner and its quota from known, which may be the view of a draft.
-func checkStoredIn(s *Server, known *state.Snapshot, d *state.Desc) error {
-	excess, reached := s.cfg.Quotas.BeforeAppend(known, d.ID)
+func checkStoredIn(n *sharedNode, known *state.Snapshot, d *state.Desc) error {
+	excess, reached := n.cfg.Quotas.BeforeAppend(known, d.ID)
 	if !reached {
 		return nil
 	}
@@ -28,7 +28,7 @@ func checkStoredIn(s *Server, known *state.Snapshot, d *state.Desc) error {
 
 // checkStored leaves a lost claim, and entries that exist already, to the engine's errors.
 func (c *claim) checkStored(req *engine.AppendRequest) error {
-	err := checkStored(c.server, c.Desc())
+	err := checkStored(c.node, c.Desc())
 	if err == nil || c.Err() != nil || (req.First != 0 && req.First < c.Next()) {
 		return nil
 	}
@@ -38,7 +38,7 @@ func (c *claim) checkStored(req *engine.AppendRequest) error {
 // appendWithinQuota is sequencer.Session.Append. Beyond the quota it makes a dry run, which fails if any row is new. It
 // waits for that outcome: if the quota were raised meanwhile, the next append of a pipeline would pass the failed one (S7).
 func (all *sharedStreams) appendWithinQuota(ctx context.Context, d *state.Desc, req sequencer.Request, done func(sequencer.Result)) error {
-	refusal := checkStored(all.session.server, d)
+	refusal := checkStored(all.session.node, d)
 	if refusal == nil || req.DryRun {
 		return all.sequencer.Append(ctx, req, done)
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/settings"
-	"github.com/walle-log/walle/query/memory"
 	"github.com/walle-log/walle/query/pgerror"
 )
 
@@ -30,7 +29,7 @@ const (
 
 // overview returns the catalog for a relation of schema walle. With names, it need be fresh only for those.
 func (s systemSession) overview(ctx context.Context, enough freshness, names ...state.Ref) (*state.Snapshot, error) {
-	known := s.server.cfg.Catalog.Snapshot()
+	known := s.node.cfg.Catalog.Snapshot()
 	usable := enough == anyRead && known.Version() > 0
 	if usable && s.settings.ReadsLocal() {
 		return known, nil
@@ -45,7 +44,7 @@ func (s systemSession) overview(ctx context.Context, enough freshness, names ...
 		return fresh, ended(ctx, err)
 	case usable:
 		s.out.notice("WARNING", errOldOverview)
-		return s.server.cfg.Catalog.Snapshot(), nil
+		return s.node.cfg.Catalog.Snapshot(), nil
 	}
 	return nil, errNoOverview
 }
@@ -53,21 +52,21 @@ func (s systemSession) overview(ctx context.Context, enough freshness, names ...
 // confirmWithin asks the catalog about a name that is hidden from the session, as it does about one that nothing has.
 func (s systemSession) confirmWithin(ctx context.Context, timeout time.Duration, names []state.Ref) (*state.Snapshot, error) {
 	hidden := func(name state.Ref) bool {
-		d, ok := s.server.cfg.Catalog.Snapshot().Find(name)
+		d, ok := s.node.cfg.Catalog.Snapshot().Find(name)
 		return ok && !s.Sees(&d)
 	}
 	if len(names) == 0 || slices.ContainsFunc(names, hidden) {
-		return s.server.refreshWithin(ctx, timeout)
+		return s.node.refreshWithin(ctx, timeout)
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	return s.server.cfg.Catalog.Names.Confirm(ctx, names...)
+	return s.node.cfg.Catalog.Names.Confirm(ctx, names...)
 }
 
-func (s *Server) refreshWithin(ctx context.Context, timeout time.Duration) (*state.Snapshot, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.cfg.Engine.Patience.For(timeout))
+func (n *sharedNode) refreshWithin(ctx context.Context, timeout time.Duration) (*state.Snapshot, error) {
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.Engine.Patience.For(timeout))
 	defer cancel()
-	return s.cfg.Catalog.Refresh(ctx)
+	return n.cfg.Catalog.Refresh(ctx)
 }
 
 var errOldOverview = &pgerror.Error{Code: pgerrcode.Warning, Message: "the list of streams and nodes may be out of date",
@@ -80,11 +79,10 @@ func (s systemSession) Actor() (*rights.Actor, error) { return s.access.Actor() 
 func (s systemSession) Sees(d *state.Desc) bool       { return s.access.Sees(d) }
 func (s systemSession) MaySelect(d *state.Desc) bool  { return s.access.MayUse(d, rights.Select) == nil }
 func (s systemSession) MayConsume(d *state.Desc) bool { return s.access.MayClaim(d) == nil }
-func (s systemSession) Account() *memory.Account      { return s.account }
 func (s systemSession) Settings() []settings.Shown    { return s.settings.All() }
-func (s systemSession) RelayedTo(cluster string) int  { return s.server.relays.Count(cluster) }
+func (s systemSession) RelayedTo(cluster string) int  { return s.node.relays.Count(cluster) }
 
-func (s systemSession) MemoryOf(role rights.OID) int64 { return s.server.shares.memoryOf(role) }
+func (s systemSession) MemoryOf(role rights.OID) int64 { return s.node.shares.memoryOf(role) }
 
 func (s systemSession) Warn(warning *pgerror.Error) { s.out.notice("WARNING", warning) }
 

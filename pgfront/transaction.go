@@ -4,14 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/reading"
-	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/memory"
@@ -44,16 +42,32 @@ type transaction struct {
 	notesKept memory.Charge // of savepoints and channels
 }
 
-// savepoint is a state of a transaction to go back to.
-type savepoint struct {
-	name     string
-	group    group
-	draft    draftSavepoint
-	settings settings.Savepoint
-	deferred bool
-	channels int   // so many changes of channels came before
-	size     int64 // what was counted for it
-}
+// Block reports whether BEGIN was said.
+func (t *transaction) Block() bool { return t.block }
+
+// Failed reports whether the block accepts only its end, or a ROLLBACK TO.
+func (t *transaction) Failed() bool { return t.failed }
+
+// StatementAt returns when the running statement began.
+func (t *transaction) StatementAt() time.Time { return t.statementAt }
+
+// StatementTime is StatementAt by the clock that dates entries.
+func (t *transaction) StatementTime() time.Time { return t.statementTime }
+
+// Latest returns the statement that was last parsed, bound or run.
+func (t *transaction) Latest() sql.Statement { return t.latest }
+
+// Group returns the rows for an existing stream. Those of a new table are in groupOf.
+func (t *transaction) Group() *group { return &t.group }
+
+// Reads returns what the transaction has pinned.
+func (t *transaction) Reads() *reading.Transaction { return &t.reads }
+
+// hasDraft reports whether the transaction may have changed a table or rights.
+func (t *transaction) hasDraft() bool { return t.draft != nil }
+
+// depth returns the number of savepoints.
+func (t *transaction) depth() int { return len(t.savepoints) }
 
 // addRow adds a row to a group. That of a transaction block stays in memory as long as the
 // client likes, so there has to be room on the heap.
@@ -246,44 +260,7 @@ func (s *session) noTransaction(what string, chain bool) error {
 	return nil
 }
 
-func setSavepoint(_ context.Context, s *session, stmt *sql.Savepoint) error {
-	if err := s.tx.inBlock("SAVEPOINT"); err != nil {
-		return err
-	}
-	g := s.tx.group
-	g.payloads = slices.Clip(g.payloads)
-	p := savepoint{name: stmt.Name, group: g, settings: s.settings.Savepoint(), channels: len(s.tx.channels)}
-	p.deferred = s.tx.deferred
-	p.draft, p.size = s.tx.draft.savepoint()
-	p.size += noteBytes + p.settings.Size() + s.tx.newRowList()
-	if err := s.tx.note(s.account, p.size); err != nil {
-		return err
-	}
-	s.tx.savepoints = append(s.tx.savepoints, p)
-	return nil
-}
-
-// newRowList returns the size of the group's list of rows, unless the last savepoint keeps the same list alive.
-func (t *transaction) newRowList() int64 {
-	const sliceBytes = 24
-	rows := t.group.payloads
-	if n := len(t.savepoints); n > 0 && len(rows) > 0 {
-		if last := t.savepoints[n-1].group.payloads; len(last) > 0 && &last[0] == &rows[0] {
-			return 0
-		}
-	}
-	return sliceBytes * int64(cap(rows))
-}
-
-// keepSavepoints forgets all savepoints but the first n.
-func (t *transaction) keepSavepoints(a *memory.Account, n int) {
-	for _, p := range t.savepoints[n:] {
-		_ = t.note(a, -p.size) // a smaller size is never refused
-	}
-	t.savepoints = slices.Delete(t.savepoints, n, len(t.savepoints))
-}
-
-func (t *transaction) inBlock(what string) error {
+func (t *transaction) mustBeBlock(what string) error {
 	if !t.block {
 		return errNoBlock(what)
 	}
@@ -292,56 +269,6 @@ func (t *transaction) inBlock(what string) error {
 
 func errNoBlock(what string) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.NoActiveSQLTransaction, "%s can only be used in transaction blocks", what)
-}
-
-// findSavepoint returns the index of the latest one with that name.
-func (t *transaction) findSavepoint(name string) (int, error) {
-	for i, p := range slices.Backward(t.savepoints) {
-		if p.name == name {
-			return i, nil
-		}
-	}
-	return 0, &pgerror.Error{Code: pgerrcode.InvalidSavepointSpecification, Message: fmt.Sprintf("savepoint \"%s\" does not exist", name)}
-}
-
-func releaseSavepoint(_ context.Context, s *session, stmt *sql.ReleaseSavepoint) error {
-	if err := s.tx.inBlock("RELEASE SAVEPOINT"); err != nil {
-		return err
-	}
-	i, err := s.tx.findSavepoint(stmt.Name)
-	if err != nil {
-		return err
-	}
-	s.tx.keepSavepoints(s.account, i)
-	s.portals.releaseSavepoint(i)
-	return nil
-}
-
-// rollbackTo drops the rows and the changes of tables that came after a savepoint. A failed transaction goes on.
-func rollbackTo(_ context.Context, s *session, stmt *sql.RollbackTo) error {
-	if err := s.tx.inBlock("ROLLBACK TO SAVEPOINT"); err != nil {
-		return err
-	}
-	i, err := s.tx.findSavepoint(stmt.Name)
-	if err != nil {
-		return err
-	}
-	p := s.tx.savepoints[i]
-	s.tx.keepSavepoints(s.account, i+1)
-	s.portals.rollbackTo(i)
-	if p.draft.view == nil {
-		s.tx.dropDraft()
-	} else {
-		s.tx.draft.rollbackTo(p.draft)
-	}
-	s.tx.group.rollbackTo(p.group)
-	if p.group.empty() {
-		s.shared.marks.end()
-	}
-	s.tx.failed, s.tx.channels = false, s.tx.channels[:p.channels]
-	s.tx.deferred = p.deferred
-	s.settings.RollbackTo(p.settings)
-	return nil
 }
 
 // setConstraints says when the keys and versions of a shared stream are checked. No other constraint can wait.
@@ -358,7 +285,12 @@ func setConstraints(ctx context.Context, s *session, stmt *sql.SetConstraints) e
 	return nil
 }
 
-// failedRefuses reports whether the transaction has failed, and does not accept a statement.
-func (s *session) failedRefuses(stmt sql.Statement) bool {
-	return s.tx.failed && !s.server.kinds.kindOf(stmt).has(afterFailure)
+// inAnyBlock reports whether the session is in a transaction block, or in what PostgreSQL calls an implicit one.
+func (s *session) inAnyBlock() bool { return s.tx.block || s.batch.several }
+
+// warnOutsideBlock warns of a statement whose effect ends with its transaction, which may be at once.
+func (s *session) warnOutsideBlock(what string) {
+	if !s.inAnyBlock() {
+		s.out.notice("WARNING", errNoBlock(what))
+	}
 }

@@ -38,15 +38,15 @@ func planTrim(s *session, stmt *sql.TrimStream, types []query.OID, r *resolver) 
 
 // planTrimTo plans a trim to a value that is compared with a column: entry_id or appended_at.
 func planTrimTo(s *session, stmt *sql.TrimStream, types []query.OID, r *resolver, column query.Target) (statementPlan, error) {
-	planner, known := query.NewPlanner(s.env(r, types)), len(r.used)
+	planner, known := query.NewPlanner(s.env(r, types)), len(r.Used())
 	to, err := planner.Exprs([]*pg_query.Node{stmt.To.Node}, []query.Target{column})
 	if err != nil {
 		return nil, err
 	}
-	read := slices.Clone(r.used[known:])
+	read := slices.Clone(r.Used()[known:])
 	c := &funcPlan{}
-	c.types, err = planner.Params()
-	c.do = func(ctx context.Context, args []query.Value) (*result, error) {
+	c.Types, err = planner.Params()
+	c.Do = func(ctx context.Context, args []query.Value) (*result, error) {
 		v, err := to.Eval(ctx, args, nil)
 		if err != nil {
 			return nil, err
@@ -60,9 +60,9 @@ func planTrimTo(s *session, stmt *sql.TrimStream, types []query.OID, r *resolver
 func trimStream(
 	ctx context.Context, s *session, stmt *sql.TrimStream, to query.Value, isTime bool, read []dependency,
 ) (*result, error) {
-	desc, err := adminSession{s}.FindStream(ctx, stmt, stmt.Stream, rights.Truncate) // fresh: it cannot be taken back
+	desc, err := s.Admin().FindStream(ctx, stmt, stmt.Stream, rights.Truncate) // fresh: it cannot be taken back
 	if err == nil {
-		desc, err = s.server.cfg.Catalog.AwaitRecovered(ctx, desc)
+		desc, err = s.Config().Catalog.AwaitRecovered(ctx, desc)
 	}
 	if err != nil {
 		return nil, err
@@ -74,7 +74,7 @@ func trimStream(
 			Hint:    "Repeat the statement to trim that stream."}
 	}
 	// Any bound may come from now(), in this statement or in the one before.
-	if ahead := s.server.cfg.Engine.Ahead(ctx, s.tx.statementTime); ahead > 0 {
+	if ahead := s.Config().Engine.Ahead(ctx, s.Tx().StatementTime()); ahead > 0 {
 		return nil, errClockInDoubt(ahead)
 	}
 	if to.IsNull() {
@@ -91,17 +91,17 @@ func trimStream(
 	if first < 1 {
 		return nil, &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: "a stream is trimmed to an entry_id of at least 1"}
 	}
-	if err := admin.CheckTrim(ctx, adminSession{s}, desc, replication.EntryID(first), stmt.Force); err != nil {
+	if err := admin.CheckTrim(ctx, s.Admin(), desc, replication.EntryID(first), stmt.Force); err != nil {
 		return nil, explainTrim(ended(ctx, err), desc.Name, first)
 	}
-	before, _ := s.server.cfg.Engine.Known(desc.ID)
+	before, _ := s.Config().Engine.Known(desc.ID)
 	req := engine.TrimRequest{Stream: desc.ID, Config: desc.Config, First: replication.EntryID(first)}
-	if _, err := s.server.cfg.Engine.Trim(ctx, req); err != nil {
+	if _, err := s.Config().Engine.Trim(ctx, req); err != nil {
 		return nil, explainTrim(ended(ctx, err), desc.Name, first)
 	}
-	admin.NoticeArchivedDeleted(adminSession{s}, desc, req.First)
-	admin.WarnLostConsumers(ctx, adminSession{s}, desc, before.First, req.First)
-	if first > 1 && !s.server.cfg.Engine.Ends.AwaitTrimmed(ctx, req) {
+	admin.NoticeArchivedDeleted(s.Admin(), desc, req.First)
+	admin.WarnLostConsumers(ctx, s.Admin(), desc, before.First, req.First)
+	if first > 1 && !s.Config().Engine.Ends.AwaitTrimmed(ctx, req) {
 		return nil, errTrimUnheard(desc.Name)
 	}
 	return &result{tag: stmt.Tag()}, nil
@@ -120,11 +120,11 @@ func explainTrim(err error, stream string, first int64) error {
 // firstSince returns the first entry that was appended at a time or later; the next entry of the stream
 // if there is none. It returns 1 unless it has seen an older entry: a trim must not rest on the bounds alone.
 func firstSince(ctx context.Context, s *session, desc state.Desc, at int64) (replication.EntryID, error) {
-	b, err := s.server.cfg.Engine.Latest(ctx, desc.ID, desc.Config)
+	b, err := s.Config().Engine.Latest(ctx, desc.ID, desc.Config)
 	if err != nil || b.First > b.Commit {
 		return 1, err
 	}
-	first, err := s.server.cfg.Engine.FirstSince(ctx, engine.ReadRequest{Stream: desc.ID, Config: desc.Config, From: b.First, To: b.Commit}, reading.Wall(at))
+	first, err := s.Config().Engine.FirstSince(ctx, engine.ReadRequest{Stream: desc.ID, Config: desc.Config, From: b.First, To: b.Commit}, reading.Wall(at))
 	if first == b.First {
 		return 1, err
 	}

@@ -21,6 +21,9 @@ type unlimitedWaits struct {
 	wasConnected, gone bool // checkClient owns them
 }
 
+// Over ends when the session no longer waits for the outcomes of its appends.
+func (u *unlimitedWaits) Over() context.Context { return u.over }
+
 // checkClient notices a closed connection from which the session does not read, because it waits.
 func (u *unlimitedWaits) checkClient() {
 	if !u.used.Load() || u.gone {

@@ -20,10 +20,10 @@ import (
 // vacuumFull runs VACUUM FULL, which purges all nodes.
 func vacuumFull(ctx context.Context, s *session, _ *sql.VacuumFull) error {
 	progress := purgeProgress{began: time.Now(), last: make(map[string]toldStep)}
-	held, err := s.server.cluster.Purger.PurgeAll(ctx, func(n purge.NodeStatus) {
+	held, err := s.Cluster().Purger.PurgeAll(ctx, func(n purge.NodeStatus) {
 		if news := progress.news(n); news != "" {
-			s.out.notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "node %s: %s", n.Node.Name, news))
-			s.out.flush()
+			s.Out().notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "node %s: %s", n.Node.Name, news))
+			s.Out().flush()
 		}
 	})
 	if err != nil {
@@ -72,7 +72,7 @@ func (p *purgeProgress) news(n purge.NodeStatus) string {
 func warnOfDroppedColumns(s *session) {
 	const mostNamed = 10
 	var names []string
-	for d := range s.server.cluster.Catalog.Snapshot().Streams() {
+	for d := range s.Cluster().Catalog.Snapshot().Streams() {
 		if d.Schema != nil && slices.ContainsFunc(d.Schema.Columns, func(c state.Column) bool { return c.Dropped }) {
 			names = append(names, quote.Name(d.Name))
 		}
@@ -81,7 +81,7 @@ func warnOfDroppedColumns(s *session) {
 		names = append(names[:mostNamed], fmt.Sprintf("and %d more", len(names)-mostNamed))
 	}
 	if len(names) > 0 {
-		s.out.notice("WARNING", pgerror.Newf(pgerrcode.Warning, "VACUUM FULL does not erase the dropped columns of %s", strings.Join(names, ", ")).
+		s.Out().notice("WARNING", pgerror.Newf(pgerrcode.Warning, "VACUUM FULL does not erase the dropped columns of %s", strings.Join(names, ", ")).
 			WithDetail("Entries from before DROP COLUMN keep their values until they are trimmed or erased.").
 			WithHint("Unless you have done so, use walle restore --erase COLUMN --erase-entry all: see docs/guide/erase.md."))
 	}

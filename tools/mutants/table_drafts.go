@@ -35,8 +35,8 @@ func draftMutants() []mutant {
 		{name: "a draft drops what it has read", dir: "pgfront", file: "draft_rows.go", rests: atomic, test: scripts,
 			old: "t.read[rel.Desc().OID] = true", new: "_ = rel"},
 		{name: "a draft with rows is repeated", dir: "pgfront", file: "draft.go", rests: atomic, test: scripts,
-			old: "d.statements = nil\n\treturn explainOvertaken", new: "return explainOvertaken"},
+			old: "t.draft.statements = nil\n\treturn explainOvertaken", new: "return explainOvertaken"},
 		{name: "a draft's drop is repeated", dir: "pgfront", file: "draft.go", rests: atomic, test: scripts,
-			old: " && d.Changes().MeansSame(d.session.server.cfg.Catalog.Snapshot())", new: ""},
+			old: " && d.Changes().MeansSame(d.session.node.cfg.Catalog.Snapshot())", new: ""},
 	}
 }

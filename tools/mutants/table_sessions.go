@@ -26,7 +26,7 @@ func sessionMutants() []mutant {
 			rests: ownAnswer, test: test{"pgfront", "TestWire"}, old: "_, is := stmt.(*sql.Execute)", new: "is := false"},
 
 		{name: "sessions: a dead standby keeps its claim", dir: "pgfront", file: "claim.go", rests: majority,
-			test: standby, old: "s.server.expectClaimReceipt(s.conn, o.Lease)", new: ""},
+			test: standby, old: "expectClaimReceipt(s, o.Lease)", new: ""},
 		{name: "sessions: the answer to a claim waits for later statements", dir: "pgfront", file: "claim.go", rests: majority,
 			test: standby, old: "answer.urgent = true", new: ""},
 		{name: "sessions: a relay keeps a dead standby", dir: "pgfront/relay", file: "claims.go", rests: majority,
@@ -42,14 +42,14 @@ func sessionMutants() []mutant {
 		{name: "sessions: each INSERT of a batch waits for its trial", dir: "pgfront", file: "extended.go", rests: "round trips",
 			test: test{"pgfront", "TestRoundTripsOfSharedStream"}, old: "s.overlapped.offer(p, most)", new: ""},
 		{name: "sessions: a batch ends with its TLS record", dir: "pgfront", file: "shared_overlap.go", rests: "round trips",
-			test: test{"pgfront", "TestRoundTripsWithTLS"}, old: " || s.conn.HasInput()", new: ""},
+			test: test{"pgfront", "TestRoundTripsWithTLS"}, old: " || s.Conn().HasInput()", new: ""},
 		{name: "sessions: any statement runs ahead of a trial", dir: "pgfront", file: "shared_overlap.go", rests: ownAnswer,
 			test: alike, old: " && o.joinable(p.prepared.plan) != nil", new: ""},
 		{name: "sessions: a statement is prepared behind a failed trial", dir: "pgfront", file: "shared_overlap.go",
 			rests: ownAnswer, test: alike, old: "return isUnnamed\n", new: "return true\n"},
 		{name: "sessions: a failed trial leaves a later unnamed statement", dir: "pgfront", file: "shared_overlap.go",
 			rests: ownAnswer, test: alike, old: "insert.rewind(s)", new: ""},
-		{name: "sessions: a trial ignores the undecided rows", dir: "pgfront", file: "insert_shared.go", rests: ownAnswer,
-			test: alike, old: "p.addWithRules(undecided, rows)", new: ""},
+		{name: "sessions: a trial ignores the undecided rows", dir: "pgfront", file: "shared_insert.go", rests: ownAnswer,
+			test: alike, old: "undecided.addWithRules(p, rows)", new: ""},
 	}
 }

@@ -38,13 +38,13 @@ func loanMutants() []mutant {
 			rests: "a wait names what ends it", test: loans, old: "a.Borrowed(Work)+a.Borrowed(Read)", new: "a.Borrowed(Work)"},
 		{name: "loans: a queue fails behind queries that compute", dir: dir, file: "lender.go",
 			rests: "slow is not dead", test: loans, old: "Purpose(i) != Work && ", new: ""},
-		{name: "loans: an idle cursor keeps its workspace", dir: "pgfront", file: "session.go",
+		{name: "loans: an idle cursor keeps its workspace", dir: "pgfront", file: "session_steps.go",
 			rests: "a wait names what ends it", test: workspaces, old: "s.account.LeaveWorkspaces()", new: ""},
 		{name: "loans: idle cursors have no limit", dir: dir, file: "workspace.go",
 			rests: bounded, test: loans, old: "return r.checkOverdraft()", new: "return nil"},
 		{name: "loans: a slow export keeps its workspace", dir: "pgfront", file: "role_share.go",
 			rests: "a wait names what ends it", test: workspaces, old: "s.account.LeaveWorkspaces()", new: ""},
-		{name: "idle: a cursor never spills", dir: "pgfront", file: "session.go",
+		{name: "idle: a cursor never spills", dir: "pgfront", file: "session_steps.go",
 			rests: harmless, test: idle, old: "s.account.Park()", new: ""},
 		{name: "idle: a slow export never spills", dir: "pgfront", file: "output.go",
 			rests: harmless, test: idle, old: "o.account.Park()", new: ""},
@@ -65,6 +65,6 @@ func loanMutants() []mutant {
 		{name: "loans: sockets are free", dir: dir, file: "reserve.go",
 			rests: bounded, test: loans, old: " + l.sockets.Load()", new: ""},
 		{name: "loans: a dropped plan reads its literals in another zone", dir: "pgfront", file: "kept_statement.go",
-			rests: unseen, test: plans, old: "s.view.style = k.spare.style", new: ""},
+			rests: unseen, test: plans, old: "defer s.View().useStyle(k.spare.style)()", new: ""},
 	}
 }

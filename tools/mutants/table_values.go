@@ -24,7 +24,7 @@ func valueMutants() []mutant {
 			rests: rests, test: slots, old: "if n.gate != noGate {", new: "if false {"},
 		{name: "a statement starts again after it has consumed entries", dir: "pgfront", file: "overtaken.go",
 			rests: rests, test: test{"pgfront", "^TestOvertakenSlotCall$"},
-			old: " || s.slotChanges > changed", new: " || changed < 0"},
+			old: " || s.SlotChanges() > changed", new: " || changed < 0"},
 		{name: "a slot consumes entries for each outer row", dir: "query", file: "plan_function.go",
 			rests: rests, test: slots, old: "if !n.shared {", new: "if true {"},
 		{name: "CASE draws its operand for each branch", dir: "query", file: "expr_once.go",

@@ -1,0 +1,87 @@
+package pgfront
+
+import (
+	"cmp"
+	"context"
+	"math"
+
+	"github.com/walle-log/walle/internal/turn"
+	"github.com/walle-log/walle/monitor/metrics"
+	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/relation"
+)
+
+// sendRows sends up to most rows of a portal, all if most is 0; it returns how many, and
+// whether that was the end.
+func (s *conversation) sendRows(ctx context.Context, p *portal, most int64) (n int64, ended bool, err error) {
+	fields := p.prepared.plan.columns()
+	ids := s.Claims().returnedIDs(fields)
+	most = cmp.Or(most, math.MaxInt64)
+	var steps turn.Counter
+	for n < most {
+		rows := relation.BatchOf(ctx, p.result.rows, int(min(most-n, math.MaxInt)))
+		if len(rows) == 0 {
+			if !p.result.rows.Next(ctx) {
+				return n, true, p.result.rows.Err()
+			}
+			rows = [][]query.Value{p.result.rows.Row()}
+		}
+		for i, row := range rows {
+			steps.Tick(ctx)
+			if err := s.Reserved().holdRow(ctx, row); err != nil {
+				return n, false, err
+			}
+			if err := s.Out().sendRow(ctx, fields, p.formats, row); err != nil {
+				return n, false, err
+			}
+			for _, id := range ids {
+				id.sent(row)
+			}
+			n++
+			if i+1 < len(rows) && s.Out().Len() < s.Out().gathers() {
+				continue
+			}
+			if err := s.spillRows(); err != nil {
+				return n, false, err
+			}
+			s.Reserved().release()
+		}
+	}
+	return n, false, nil
+}
+
+// executeFirst is executeIn for a query that has not started.
+func (s *conversation) executeFirst(ctx context.Context, p *portal, q *query.Prepared, most int64) error {
+	_, err := repeatOvertaken(s.session, q, func() (int64, error) {
+		if p.result != nil {
+			_ = p.result.rows.Close() // they have failed
+			p.result = nil
+		}
+		before := s.Meter().rows()
+		err := s.executeIn(ctx, p, most)
+		return s.Meter().rows() - before, err
+	})
+	return err
+}
+
+func kindForMetrics(p *prepared) metrics.StatementKind {
+	switch p.plan.(type) {
+	case *selectPlan, *fetchPlan:
+		return metrics.StatementSelect
+	case *copyPlan:
+		return metrics.StatementCopy
+	}
+	switch p.stmt.(type) {
+	case *sql.Insert:
+		return metrics.StatementInsert
+	case *sql.Commit:
+		return metrics.StatementCommit
+	case *sql.ClaimStream:
+		return metrics.StatementClaim
+	}
+	if p.kind.has(writes) && p.kind.has(audited) {
+		return metrics.StatementDDL
+	}
+	return metrics.StatementOther
+}

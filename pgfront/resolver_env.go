@@ -1,0 +1,25 @@
+package pgfront
+
+import (
+	"context"
+
+	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/relation"
+)
+
+// env is what query plans and runs in.
+func (s *session) env(r *resolver, types []query.OID) query.Env {
+	return query.Env{Resolver: r, Session: s.view, ParamTypes: types,
+		Memory: s.node.memory, Account: s.account, Temp: s.temp, MayRead: s.mayRead,
+		Snapshot: s.snapshot, Running: func() context.Context { return s.current },
+		NoteTail: func() { r.follows = true }, NoteRowType: func() { r.hasRowType = true }}
+}
+
+// snapshot is query.Env's.
+func (s *session) snapshot(ctx context.Context, tables []relation.Relation, growing bool) (relation.Snapshot, error) {
+	if _, inserts := s.tx.latest.(*sql.Insert); inserts || s.inAnyBlock() {
+		s.tx.noteRead(tables)
+	}
+	return s.protocol.pin(ctx, tables, growing)
+}

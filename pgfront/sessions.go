@@ -1,0 +1,68 @@
+package pgfront
+
+import (
+	"time"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/pgfront/access"
+	"github.com/walle-log/walle/pgfront/activity"
+)
+
+// This file is what other nodes, the catalog and the metrics do with the list of sessions.
+
+// localSessions is the server as the node and package activity see it.
+type localSessions struct{ server *Server }
+
+func (l localSessions) List() (list []activity.Session) {
+	for _, s := range l.server.sessionsNow() {
+		list = append(list, s.describe())
+	}
+	return list
+}
+
+func (l localSessions) Find(pid int32) (activity.Session, bool) {
+	if s := l.server.sessionWith(pid); s != nil {
+		return s.describe(), true
+	}
+	return activity.Session{}, false
+}
+
+func (l localSessions) Signal(pid int32, signal activity.Signal) bool {
+	switch s := l.server.sessionWith(pid); {
+	case s != nil && signal == activity.Cancel:
+		s.interrupt(errCancelled)
+	case s != nil && signal == activity.Terminate:
+		s.Life().expel(errShutdown)
+	default:
+		return false
+	}
+	return true
+}
+
+func (l localSessions) isStopping() bool { return l.server.isStopping() }
+
+func (l localSessions) runningTimes() map[rights.OID]time.Duration {
+	times := make(map[rights.OID]time.Duration)
+	for _, conv := range l.server.sessionsNow() {
+		times[conv.Access().SignedIn] += conv.Life().runningFor()
+	}
+	return times
+}
+
+// SessionStates counts the sessions of this node by their state in walle.sessions.
+func (s *Server) SessionStates() map[string]int {
+	states := map[string]int{"active": 0, "idle": 0, "idle in transaction": 0, "idle in transaction (aborted)": 0}
+	for _, conv := range s.sessionsNow() {
+		states[conv.Life().seen().state]++
+	}
+	return states
+}
+
+// expelDropped ends the sessions whose roles do not exist any more.
+func (s *Server) expelDropped(now *rights.State) {
+	for _, conv := range s.sessionsNow() {
+		if _, exists := now.ByOID(conv.Access().SignedIn); !exists {
+			conv.Life().expel(access.ErrRoleGone)
+		}
+	}
+}

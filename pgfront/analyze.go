@@ -6,7 +6,9 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
+	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/pgfront/statement"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/pgcatalog"
 	"github.com/walle-log/walle/query/pgerror"
@@ -14,9 +16,9 @@ import (
 )
 
 // planAnalyze plans ANALYZE, which only checks its names: the planner takes its estimates from the log and its indexes.
-func planAnalyze(s *session, stmt *sql.Analyze, _ []query.OID, r *resolver) (statementPlan, error) {
+func planAnalyze(s *session.Session, stmt *sql.Analyze, _ []query.OID, r *session.Resolver) (statement.Plan, error) {
 	for _, target := range stmt.Targets {
-		rel := pgcatalog.Catalog{Resolver: r, Session: s.env(r, nil).Session}.Relation(target.Stream.Schema, target.Stream.Name)
+		rel := pgcatalog.Catalog{Resolver: r, Session: s.Env(r, nil).Session}.Relation(target.Stream.Schema, target.Stream.Name)
 		if rel == nil {
 			return nil, pgerror.Newf(pgerrcode.UndefinedTable, "relation \"%s\" does not exist", target.Stream.Name)
 		}
@@ -26,5 +28,5 @@ func planAnalyze(s *session, stmt *sql.Analyze, _ []query.OID, r *resolver) (sta
 			}
 		}
 	}
-	return newFuncPlan(nil, func(context.Context) (*result, error) { return &result{tag: stmt.Tag()}, nil }), nil
+	return statement.NewFunc(nil, func(context.Context) (*session.Result, error) { return &session.Result{Tag: stmt.Tag()}, nil }), nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/monitor/metrics"
+	"github.com/walle-log/walle/pgfront/failure"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/socket"
 	"github.com/walle-log/walle/query/pgerror"
@@ -29,12 +30,12 @@ func (s *Server) serveConn(conn *socket.Conn, pending *login.Pending) {
 	conv, err := s.newConversation(client)
 	if err != nil {
 		s.countRefusal(err)
-		client.Refuse(s.node.explain(err))
+		client.Refuse(s.node.Explain(err))
 		return
 	}
 	defer s.unregister(conv)
-	client.OnDistrust(conv.Life().expel)
-	conv.Audit().write("login", "database", client.Database, "proof", string(client.Proof))
+	client.OnDistrust(conv.Life().Expel)
+	conv.Audit().Write("login", "database", client.Database, "proof", string(client.Proof))
 	conv.serve()
 	client.Close() // once walle.sessions no longer shows the session, its slot is free
 }
@@ -60,11 +61,11 @@ func (s *Server) serveRequest(r login.Request) {
 	case conv == nil || conv.secret != r.Key.Secret:
 		s.node.Relays().Forward(r)
 	case r.Kind == login.Cancel:
-		conv.interrupt(errCancelled)
+		conv.Interrupt(failure.ErrCancelled)
 	case r.Kind == login.Leave:
-		conv.Life().leave()
+		conv.Life().Leave()
 	case r.Kind == login.Stop:
-		conv.Life().stop()
+		conv.Life().Stop()
 	}
 }
 

@@ -11,7 +11,9 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
+	"github.com/walle-log/walle/pgfront/failure"
 	"github.com/walle-log/walle/pgfront/login"
+	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/pgfront/wire"
 	"github.com/walle-log/walle/query/pgcatalog"
@@ -21,7 +23,7 @@ import (
 // conversation is the protocol's side of a conv: the messages of one client, and the statements and portals that they
 // name. Its goroutine is the session's, and owns all fields unless they say otherwise.
 type conversation struct {
-	*session
+	*session.Session
 	kinds  statementTable // the server's
 	secret int32          // of requests to cancel; it never changes once the server has registered the conversation
 
@@ -48,49 +50,49 @@ func (s *Server) newConversation(client *login.Client) (_ *conversation, err err
 		}
 		c.subscriber = &subscriber{conv: c}
 	}
-	if c.session, err = s.node.newSession(client, c, c.portals, &c.overlapped); err != nil {
+	if c.Session, err = s.node.NewSession(client, c, c.portals, &c.overlapped); err != nil {
 		return nil, err
 	}
 	if err := s.register(c); err != nil { // from here on other sessions find it
-		c.abort(err)
+		c.Abort(err)
 		return nil, err
 	}
-	if err := c.Life().setReadDeadline(time.Time{}); err != nil {
+	if err := c.Life().SetReadDeadline(time.Time{}); err != nil {
 		s.unregister(c)
-		c.abort(err)
+		c.Abort(err)
 		return nil, err
 	}
-	c.welcome(client, c.secret)
+	c.Welcome(client, c.secret)
 	return c, nil
 }
 
 // serve runs the session until the client goes, or the server stops.
 func (s *conversation) serve() {
 	err := s.loop()
-	s.Unlimited().sessionEnded()
+	s.Unlimited().SessionEnded()
 	s.overlapped.drop()
 	s.portals.closeAll()
 	s.plans.clear()
-	s.close(err)
+	s.Close(err)
 }
 
-// These make a conversation the session's protocol, together with pin, checkUnpinned and mayReplan.
+// These make a conversation a session.Conversation, together with Pin, CheckUnpinned and MayReplan.
 
-func (s *conversation) preparedStatements() []pgcatalog.PreparedStatement { return s.statements.list() }
-func (s *conversation) statementNamed(name string) sql.Statement {
+func (s *conversation) PreparedStatements() []pgcatalog.PreparedStatement { return s.statements.list() }
+func (s *conversation) StatementNamed(name string) sql.Statement {
 	if kept, ok := s.statements[name]; ok {
 		return kept.stmt
 	}
 	return nil
 }
-func (s *conversation) dropPlans() { s.plans.clear() }
-func (s *conversation) isIrrevocable(stmt sql.Statement) bool {
+func (s *conversation) DropPlans() { s.plans.clear() }
+func (s *conversation) IsIrrevocable(stmt sql.Statement) bool {
 	return s.kinds.kindOf(stmt).has(irrevocable)
 }
 
 // beginPrepared starts a statement: until end, it can be cancelled. The context is for what may take long.
 func (s *conversation) beginPrepared(p *prepared) (ctx context.Context, end func()) {
-	return s.begin(p.activityText(), p.audited().stmt.Fingerprint())
+	return s.Begin(p.activityText(), p.audited().stmt.Fingerprint())
 }
 
 // loop answers messages. It returns nil after a Terminate, a *pgerror.Error that
@@ -105,23 +107,23 @@ func (s *conversation) loop() error {
 				return err
 			}
 		}
-		waits := !s.Reader().Ready() || s.Life().isEnding()
+		waits := !s.Reader().Ready() || s.Life().IsEnding()
 		if waits {
-			if err := s.rest(); err != nil {
+			if err := s.Rest(); err != nil {
 				return err
 			}
 		}
 		kind, body, err := s.awaitMessage()
-		s.noteMessage(kind)
+		s.NoteMessage(kind)
 		switch {
 		case err != nil:
 			if err := s.unread(kind, err); err != nil {
-				return s.readError(err)
+				return s.ReadError(err)
 			}
 		case kind == 'X':
 			return nil
-		case waits && s.Life().wake(): // it was stopped meanwhile
-			return errShutdown
+		case waits && s.Life().Wake(): // it was stopped meanwhile
+			return failure.ErrShutdown
 		default:
 			if err := s.message(kind, body); err != nil {
 				return err
@@ -132,7 +134,7 @@ func (s *conversation) loop() error {
 
 // unread goes on after an error of reading a message, if that can be.
 func (s *conversation) unread(kind byte, err error) error {
-	var refused *refusal
+	var refused *session.Refusal
 	if errors.As(err, &refused) && handlers[kind] != nil {
 		s.refuseMessage(kind, refused.Reason)
 		return nil
@@ -146,24 +148,24 @@ func (s *conversation) awaitMessage() (kind byte, body []byte, err error) {
 	if err := s.Reader().Skip(); err != nil { // what was refused
 		return 0, nil, err
 	}
-	limit, reason := s.Settings().Timeouts.Idle, errIdle
+	limit, reason := s.Settings().Timeouts.Idle, failure.ErrIdle
 	if s.Tx().Block() {
-		limit, reason = s.Settings().Timeouts.IdleInBlock, errIdleInBlock
+		limit, reason = s.Settings().Timeouts.IdleInBlock, failure.ErrIdleInBlock
 	}
 	if limit == 0 || s.Reader().Buffered() || s.Out().Box().InFlight() > 0 {
 		return s.receive()
 	}
-	if err := s.Life().setReadDeadline(time.Now().Add(limit)); err != nil {
+	if err := s.Life().SetReadDeadline(time.Now().Add(limit)); err != nil {
 		return 0, nil, err
 	}
 	err = s.Reader().Fill()
 	switch {
-	case errors.Is(err, os.ErrDeadlineExceeded) && !s.Life().isStopped():
+	case errors.Is(err, os.ErrDeadlineExceeded) && !s.Life().IsStopped():
 		return 0, nil, reason
 	case err != nil:
 		return 0, nil, err
 	}
-	if err := s.Life().setReadDeadline(time.Time{}); err != nil {
+	if err := s.Life().SetReadDeadline(time.Time{}); err != nil {
 		return 0, nil, err
 	}
 	return s.receive()
@@ -174,7 +176,7 @@ func (s *conversation) refuseMessage(kind byte, err error) {
 	if kind == 'P' { // see parseMessage
 		s.statements.remove("")
 	}
-	s.fail(err)
+	s.Fail(err)
 	if kind == 'Q' {
 		s.endQuery()
 	} else {
@@ -191,7 +193,7 @@ func (s *conversation) message(kind byte, body []byte) (err error) {
 			err = &pgerror.Error{Code: pgerrcode.InternalError, Message: fmt.Sprintf("internal error: %v", bug), Hint: "This is a bug in WALLE; see the node's log."}
 		}
 	}()
-	defer s.Life().endMessage()
+	defer s.Life().EndMessage()
 	return s.answer(kind, body)
 }
 
@@ -221,13 +223,13 @@ func (s *conversation) answer(kind byte, body []byte) error {
 	if s.skipping && kind != 'S' {
 		return nil
 	}
-	body, err := s.Encoding().decode(kind, body)
+	body, err := s.Encoding().Decode(kind, body)
 	if err != nil {
 		s.refuseMessage(kind, err)
 		return nil
 	}
 	if err := handler(s, body); err != nil {
-		s.fail(err)
+		s.Fail(err)
 		s.skipping = true
 	}
 	return nil
@@ -235,8 +237,8 @@ func (s *conversation) answer(kind byte, body []byte) error {
 
 // functionCall refuses the fast path, which is not followed by a Sync.
 func (s *conversation) functionCall([]byte) error {
-	s.fail(&pgerror.Error{Code: pgerrcode.FeatureNotSupported, Message: "fastpath function calls are not supported"})
-	s.sendReady()
+	s.Fail(&pgerror.Error{Code: pgerrcode.FeatureNotSupported, Message: "fastpath function calls are not supported"})
+	s.SendReady()
 	return nil
 }
 
@@ -254,7 +256,7 @@ func (s *conversation) receive() (kind byte, body []byte, err error) {
 	if s.skipping || kind == 'd' || handlers[kind] == nil {
 		return kind, nil, nil
 	}
-	body, err = s.receiveBetween(kind, long.Length)
+	body, err = s.ReceiveBetween(kind, long.Length)
 	return kind, body, err
 }
 

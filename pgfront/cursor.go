@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/reading"
+	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/pgerror"
@@ -101,7 +102,7 @@ func (c *cursor) Err() error         { return c.err }
 // that no account counts.
 func (c *cursor) Close() error {
 	err := cmp.Or(c.rows.Close(), c.kept.Close())
-	c.rows, c.keeps, c.pos, c.first = &rowList{}, keepsNone, 0, 0
+	c.rows, c.keeps, c.pos, c.first = &session.RowList{}, keepsNone, 0, 0
 	return err
 }
 
@@ -119,7 +120,7 @@ func (c *cursor) hold(ctx context.Context) error {
 		}
 	}
 	err := cmp.Or(c.rows.Err(), c.rows.Close())
-	c.rows = &rowList{}
+	c.rows = &session.RowList{}
 	return err
 }
 

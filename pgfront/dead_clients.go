@@ -26,7 +26,7 @@ func (s *Server) watchClients(stop <-chan struct{}) {
 			}
 		}
 		for _, conv := range s.sessionsNow() {
-			conv.checkWaits()
+			conv.CheckWaits()
 		}
 	}
 }

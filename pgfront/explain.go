@@ -8,8 +8,11 @@ import (
 
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/internal/plural"
+	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/pgfront/statement"
+	"github.com/walle-log/walle/pgfront/statement/insert"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/datum"
 	"github.com/walle-log/walle/query/pgerror"
@@ -20,8 +23,8 @@ type explainPlan struct {
 	conv    *conversation
 	stmt    *sql.Explain
 	options explainOptions
-	inner   statementPlan // *selectPlan or *insertPlan
-	execute *executePlan  // for the arguments of EXECUTE, else nil
+	inner   statement.Plan // *statement.Select or *insert.Plan
+	execute *executePlan   // for the arguments of EXECUTE, else nil
 }
 
 // explainOptions are those of EXPLAIN (…) that change its answer.
@@ -29,7 +32,7 @@ type explainOptions struct {
 	analyze, costs, timing, summary, json bool
 }
 
-func planExplain(s *conversation, stmt *sql.Explain, types []query.OID, r *resolver) (statementPlan, error) {
+func planExplain(s *conversation, stmt *sql.Explain, types []query.OID, r *session.Resolver) (statement.Plan, error) {
 	options, err := readExplainOptions(stmt)
 	if err != nil {
 		return nil, err
@@ -37,11 +40,11 @@ func planExplain(s *conversation, stmt *sql.Explain, types []query.OID, r *resol
 	e := &explainPlan{conv: s, stmt: stmt, options: options}
 	switch inner := stmt.Statement.(type) {
 	case *sql.Insert:
-		e.inner, err = planInsert(s.session, inner, types, r)
+		e.inner, err = insert.NewPlan(s.Session, inner, types, r)
 	case *sql.Select:
-		e.inner, err = planSelect(s.session, inner, types, r)
+		e.inner, err = statement.PlanSelect(s.Session, inner, types, r)
 	case *sql.TailStream:
-		e.inner, err = planTail(s.session, inner, types, r)
+		e.inner, err = statement.PlanTail(s.Session, inner, types, r)
 	case *sql.DeclareCursor:
 		return planExplain(s, &sql.Explain{Source: stmt.Source, Options: stmt.Options, Analyze: stmt.Analyze, Format: stmt.Format, Statement: inner.Query}, types, r)
 	case *sql.Execute:
@@ -59,7 +62,7 @@ func planExplain(s *conversation, stmt *sql.Explain, types []query.OID, r *resol
 }
 
 // planExplainCommand plans EXPLAIN of a statement whose row says how. The statement itself is never executed.
-func planExplainCommand(s *conversation, stmt *sql.Explain, options explainOptions) (statementPlan, error) {
+func planExplainCommand(s *conversation, stmt *sql.Explain, options explainOptions) (statement.Plan, error) {
 	inner := stmt.Statement
 	k := s.kinds.kindOf(inner)
 	switch {
@@ -69,7 +72,7 @@ func planExplainCommand(s *conversation, stmt *sql.Explain, options explainOptio
 		return nil, pgerror.Unsupported("EXPLAIN ANALYZE of %s", inner.Tag())
 	}
 	options.costs = false
-	return newFuncPlan((&explainPlan{options: options}).columns(), func(ctx context.Context) (*result, error) {
+	return statement.NewFunc((&explainPlan{options: options}).Columns(), func(ctx context.Context) (*session.Result, error) {
 		if k.needs == superuser {
 			if err := s.Access().MustBeSuper(inner); err != nil {
 				return nil, err
@@ -99,7 +102,7 @@ func explainExecute(s *conversation, e *explainPlan, stmt *sql.Execute) error {
 		return err
 	}
 	switch fresh.plan.(type) {
-	case *selectPlan, *insertPlan:
+	case *statement.Select, *insert.Plan:
 		e.inner, e.execute = fresh.plan, made.(*executePlan)
 		return nil
 	}
@@ -127,21 +130,21 @@ func readExplainOptions(stmt *sql.Explain) (explainOptions, error) {
 	return o, nil
 }
 
-func (e *explainPlan) params() []query.OID {
+func (e *explainPlan) Params() []query.OID {
 	if e.execute != nil {
 		return nil
 	}
-	return e.inner.params()
+	return e.inner.Params()
 }
 
-func (e *explainPlan) columns() []query.Field {
+func (e *explainPlan) Columns() []query.Field {
 	if e.options.json {
-		return []query.Field{field("QUERY PLAN", datum.JSONOID)}
+		return []query.Field{statement.Field("QUERY PLAN", datum.JSONOID)}
 	}
-	return []query.Field{field("QUERY PLAN", datum.TextOID)}
+	return []query.Field{statement.Field("QUERY PLAN", datum.TextOID)}
 }
 
-func (e *explainPlan) run(ctx context.Context, args []query.Value) (*result, error) {
+func (e *explainPlan) Run(ctx context.Context, args []query.Value) (*session.Result, error) {
 	if e.execute != nil {
 		var err error
 		if args, err = e.execute.args.Eval(ctx, nil, nil); err != nil {
@@ -153,9 +156,9 @@ func (e *explainPlan) run(ctx context.Context, args []query.Value) (*result, err
 	out := explanation{options: e.options}
 	var err error
 	switch inner := e.inner.(type) {
-	case *selectPlan:
-		out.tree, err = e.query(ctx, inner.prepared, args)
-	case *insertPlan:
+	case *statement.Select:
+		out.tree, err = e.query(ctx, inner.Prepared, args)
+	case *insert.Plan:
 		out.tree, out.append, err = e.insert(ctx, inner, args)
 	}
 	if err != nil {
@@ -178,11 +181,11 @@ func (e *explainPlan) query(ctx context.Context, p *query.Prepared, args []query
 }
 
 // insert explains an INSERT. With ANALYZE it also runs it.
-func (e *explainPlan) insert(ctx context.Context, p *insertPlan, args []query.Value) (*query.ExplainNode, *appendTimes, error) {
-	if err := p.mayRun(); err != nil {
+func (e *explainPlan) insert(ctx context.Context, p *insert.Plan, args []query.Value) (*query.ExplainNode, *appendTimes, error) {
+	if err := p.MayRun(); err != nil {
 		return nil, nil, err
 	}
-	top := &query.ExplainNode{Type: "Insert", Relation: p.target().Name}
+	top := &query.ExplainNode{Type: "Insert", Relation: p.Target().Name}
 	source := &query.ExplainNode{Type: "Values Scan", Estimate: query.EstimateValues(len(p.Stmt().Rows))}
 	if p.Query() != nil {
 		var err error
@@ -203,32 +206,32 @@ func (e *explainPlan) insert(ctx context.Context, p *insertPlan, args []query.Va
 // going to append, it appends them at once, to see what that takes. Otherwise they wait for the commit, and it returns
 // no times.
 func (e *explainPlan) analyzeInsert(
-	ctx context.Context, p *insertPlan, args []query.Value, top *query.ExplainNode,
+	ctx context.Context, p *insert.Plan, args []query.Value, top *query.ExplainNode,
 ) (times *appendTimes, err error) {
-	s, g := e.conv, e.conv.Tx().groupOf(p.target().ID)
-	if err := s.kinds.kindOf(p.Stmt()).admit(ctx, s.session, p.Stmt()); err != nil {
+	s, g := e.conv, e.conv.Tx().GroupOf(p.Target().ID)
+	if err := s.kinds.kindOf(p.Stmt()).admit(ctx, s.Session, p.Stmt()); err != nil {
 		return nil, err
 	}
-	s.Batch().noteExplained()
+	s.Batch().NoteExplained()
 	began, before := time.Now(), 0
-	if g.hasRowsOf(p.target().Name) {
+	if g.HasRowsOf(p.Target().Name) {
 		before = g.Len()
 	}
-	r, err := p.run(ctx, args)
+	r, err := p.Run(ctx, args)
 	if err != nil {
 		return nil, err
 	}
-	r.withdraw()
+	r.Withdraw()
 	var rows int64
 	switch {
-	case s.Tx().Block() || s.Tx().hasDraft() || before > 0 || s.Batch().continues(s.Reader().Rest()):
+	case s.Tx().Block() || s.Tx().HasDraft() || before > 0 || s.Batch().Continues(s.Reader().Rest()):
 		text := "at COMMIT, " + plural.Count(g.Len(), "row is", "rows are") + " buffered"
 		top.Details = append(top.Details, query.ExplainDetail{Name: "Append", Text: text})
-		if rows, err = s.bufferedRows(ctx, g, before); err != nil {
+		if rows, err = s.BufferedRows(ctx, g, before); err != nil {
 			return nil, err
 		}
-	case !g.empty():
-		times, err = appendTimed(ctx, s.session)
+	case !g.Empty():
+		times, err = appendTimed(ctx, s.Session)
 		if err != nil {
 			return nil, err
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/cluster"
+	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -39,10 +40,10 @@ func (r *replicaTimes) disk() time.Duration { return max(r.total-r.network, 0) }
 const traceTimeout = 250 * time.Millisecond
 
 // appendTimed appends the transaction's group, and measures what that takes.
-func appendTimed(ctx context.Context, s *session) (*appendTimes, error) {
+func appendTimed(ctx context.Context, s *session.Session) (*appendTimes, error) {
 	if s.Tx().Group().Claim() == nil { // only the sequencer's node sees the replicas answer
 		began := time.Now()
-		r, err := s.appendEarly(ctx, nil)
+		r, err := s.AppendEarly(ctx, nil)
 		return &appendTimes{result: r, quorum: time.Since(began)}, err
 	}
 	c := s.Tx().Group().Claim()
@@ -52,7 +53,7 @@ func appendTimed(ctx context.Context, s *session) (*appendTimes, error) {
 	measured := time.Since(asked)
 	began := time.Now()
 	trace := c.NewTrace(len(config.Members))
-	r, err := s.appendEarly(ctx, trace)
+	r, err := s.AppendEarly(ctx, trace)
 	if err != nil {
 		return nil, err
 	}

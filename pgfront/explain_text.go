@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/datum"
@@ -22,12 +23,12 @@ type explanation struct {
 }
 
 // result returns the answer to stmt.
-func (e *explanation) result(stmt *sql.Explain) *result {
+func (e *explanation) result(stmt *sql.Explain) *session.Result {
 	var rows [][]query.Value
 	for _, line := range e.lines() {
 		rows = append(rows, []query.Value{datum.String(line)})
 	}
-	return &result{rows: &rowList{rows: rows}, tag: stmt.Tag()}
+	return &session.Result{Rows: &session.RowList{Rows: rows}, Tag: stmt.Tag()}
 }
 
 // lines are the rows of the answer: one of JSON, or one a line.

@@ -9,7 +9,12 @@ import (
 	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgproto3/v2"
 
+	"github.com/walle-log/walle/pgfront/encode"
+	"github.com/walle-log/walle/pgfront/failure"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/pgfront/statement"
+	"github.com/walle-log/walle/pgfront/statement/copying"
+	"github.com/walle-log/walle/pgfront/statement/insert"
 	"github.com/walle-log/walle/pgfront/wire"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/datum"
@@ -39,9 +44,9 @@ func (s *conversation) parseMessage(body []byte) error {
 	if err != nil {
 		return err
 	}
-	s.noteStatement(stmt)
+	s.NoteStatement(stmt)
 	if s.failedRefuses(stmt) {
-		return errInFailed
+		return failure.ErrInFailed
 	}
 	if name != "" {
 		if err := s.statements.checkNew(name); err != nil {
@@ -80,9 +85,9 @@ func (s *conversation) bindMessage(body []byte) error {
 	if err != nil {
 		return err
 	}
-	s.noteStatement(p.stmt)
+	s.NoteStatement(p.stmt)
 	if s.failedRefuses(p.stmt) {
-		return errInFailed
+		return failure.ErrInFailed
 	}
 	checkAtStart := s.learnsColumns(p)
 	if p.plan != nil {
@@ -145,9 +150,9 @@ func (s *conversation) bindArgs(p *prepared, formats []int16, m *wire.Body) ([]q
 		if data == nil {
 			continue // null
 		}
-		v, err := s.Codec().Parse(types[i], formatOf(formats, i), data)
-		if err == nil && formatOf(formats, i) == datum.TextFormat {
-			err = checkJSONArgument(p.plan, s.Codec(), types[i], data)
+		v, err := s.Codec().Parse(types[i], encode.FormatOf(formats, i), data)
+		if err == nil && encode.FormatOf(formats, i) == datum.TextFormat {
+			err = statement.CheckJSONArgument(p.plan, s.Codec(), types[i], data)
 		}
 		if err == nil {
 			err = tally.Add(v)
@@ -185,7 +190,7 @@ func (s *conversation) describeMessage(body []byte) error {
 			return err
 		}
 		if s.failedRefuses(p.stmt) {
-			return errInFailed
+			return failure.ErrInFailed
 		}
 		buf, mark := s.Out().Begin('t')
 		buf = binary.BigEndian.AppendUint16(buf, uint16(len(p.params())))
@@ -193,13 +198,13 @@ func (s *conversation) describeMessage(body []byte) error {
 			buf = binary.BigEndian.AppendUint32(buf, uint32(t))
 		}
 		s.Out().End(buf, mark)
-		return s.Out().sendColumns(p.columns(), nil)
+		return s.Out().SendColumns(p.columns(), nil)
 	case 'P':
 		p, err := s.portals.find(name)
 		if err != nil {
 			return err
 		}
-		return s.Out().sendColumns(p.prepared.columns(), p.formats)
+		return s.Out().SendColumns(p.prepared.columns(), p.formats)
 	}
 	return pgerror.Protocol("invalid DESCRIBE message subtype %d", what)
 }
@@ -219,7 +224,7 @@ func (s *conversation) executeMessage(body []byte) error {
 		return nil
 	}
 	next := s.Reader().Rest()
-	s.Batch().noteSync(len(next) > 0 && next[0] == 'S')
+	s.Batch().NoteSync(len(next) > 0 && next[0] == 'S')
 	return s.execute(p, int64(max(most, 0)))
 }
 
@@ -250,8 +255,8 @@ func (s *conversation) syncMessage([]byte) error {
 // endQuery ends the implicit transaction, if it is one, and says that the session
 // is ready for the next.
 func (s *conversation) endQuery() {
-	defer s.Reserved().release()
-	s.endBatch()
+	defer s.Reserved().Release()
+	s.EndBatch()
 	if len(s.portals) == 0 {
 		s.Account().RepayAll()
 	}
@@ -259,20 +264,20 @@ func (s *conversation) endQuery() {
 
 // flushMessage sends what there is.
 func (s *conversation) flushMessage([]byte) error {
-	if next := s.Reader().Rest(); s.Out().hasGaps() && len(next) > 0 && next[0] == 'S' {
+	if next := s.Reader().Rest(); s.Out().HasGaps() && len(next) > 0 && next[0] == 'S' {
 		return nil // the client has not waited for the results: its Sync is here
 	}
-	s.Out().flush()
-	return s.Out().mustHaveNoGaps()
+	s.Out().Flush()
+	return s.Out().MustHaveNoGaps()
 }
 
 // execute runs a portal, or goes on with it. Rows beyond most are left for the
 // next time.
 func (s *conversation) execute(p *portal, most int64) error {
 	stmt := p.prepared.stmt
-	s.noteStatement(stmt)
+	s.NoteStatement(stmt)
 	if s.failedRefuses(stmt) {
-		return errInFailed
+		return failure.ErrInFailed
 	}
 	ctx, end := s.beginPrepared(p.prepared)
 	defer end()
@@ -284,7 +289,7 @@ func (s *conversation) execute(p *portal, most int64) error {
 		s.overlapped.offer(p, most)
 	}
 	if !isPipelined(p.prepared.plan) {
-		if err := s.Reserved().keep(); err != nil {
+		if err := s.Reserved().Keep(); err != nil {
 			return err
 		}
 		if !readsInput(p.prepared.plan) {
@@ -293,31 +298,31 @@ func (s *conversation) execute(p *portal, most int64) error {
 		}
 		// What the session has appended comes before all that it asks for now.
 		if err := s.Out().Box().AwaitAppends(ctx); err != nil {
-			return ended(ctx, err)
+			return failure.Ended(ctx, err)
 		}
 	}
-	s.Meter().begin()
+	s.Meter().Begin()
 	var err error
-	if selected, isQuery := p.prepared.audited().plan.(*selectPlan); isQuery && p.result == nil {
-		err = s.executeFirst(ctx, p, selected.prepared, most)
+	if selected, isQuery := p.prepared.audited().plan.(*statement.Select); isQuery && p.result == nil {
+		err = s.executeFirst(ctx, p, selected.Prepared, most)
 	} else {
 		err = s.executeIn(ctx, p, most)
 	}
 	if err != nil {
-		err = ended(ctx, err)
+		err = failure.Ended(ctx, err)
 	}
 	if !s.Tx().Block() && p.prepared.kind.has(irrevocable) {
 		s.Tx().Reads().Unpin() // it has ended the transaction, and later reads must see its effect
 	}
 	p.prepared.audited().audit(s, err)
 	took := time.Since(began)
-	hasMore := err == nil && !p.ended && p.result != nil && p.result.rows != nil
-	outcomes, suspended := s.Meter().end(p.prepared.audited(), p.suspended, hasMore, took, err)
+	hasMore := err == nil && !p.ended && p.result != nil && p.result.Rows != nil
+	outcomes, suspended := s.Meter().End(p.prepared.audited(), p.suspended, hasMore, took, err)
 	p.suspended = suspended
 	if p.result == postponed {
 		s.overlapped.countLastIn(outcomes)
 	}
-	s.timeStatement(kindForMetrics(p.prepared), took)
+	s.TimeStatement(kindForMetrics(p.prepared), took)
 	return err
 }
 
@@ -331,15 +336,15 @@ func usesLog(stmt sql.Statement) bool {
 }
 
 // isPipelined tells what does not wait for the appends before it.
-func isPipelined(p statementPlan) bool {
-	plan, ok := p.(*insertPlan)
-	return ok && plan.isPipelined()
+func isPipelined(p statement.Plan) bool {
+	plan, ok := p.(*insert.Plan)
+	return ok && plan.IsPipelined()
 }
 
 // readsInput tells what reads messages while it runs.
-func readsInput(p statementPlan) bool {
-	c, ok := p.(*copyPlan)
-	return ok && c.readsInput()
+func readsInput(p statement.Plan) bool {
+	c, ok := p.(*copying.Plan)
+	return ok && c.ReadsInput()
 }
 
 func (s *conversation) executeIn(ctx context.Context, p *portal, most int64) error {
@@ -353,51 +358,51 @@ func (s *conversation) executeIn(ctx context.Context, p *portal, most int64) err
 		return nil
 	case r == postponed:
 		return nil
-	case r.isDeferred():
-		return s.Out().sendOrLeaveGap(ctx, r, most, p.formats)
+	case r.IsDeferred():
+		return s.Out().SendOrLeaveGap(ctx, r, most, p.formats)
 	case p.ended:
-		s.Out().sendTag(r.endTag(0))
+		s.Out().SendTag(r.EndTag(0))
 		return nil
-	case r.rows == nil:
-		s.Out().sendTag(r.tag)
+	case r.Rows == nil:
+		s.Out().SendTag(r.Tag)
 		return nil
 	}
 	from := s.Out().Len()
 	n, last, err := s.sendRows(ctx, p, most)
-	s.Meter().addRows(n)
+	s.Meter().AddRows(n)
 	if err != nil {
 		return sql.Located(stmt, err)
 	}
 	if last {
 		p.ended = true
-		s.Out().sendTag(r.endTag(n))
+		s.Out().SendTag(r.EndTag(n))
 	} else {
 		s.Out().Send(&pgproto3.PortalSuspended{})
 	}
-	s.Out().noteSent(r, from, most, p.formats)
-	if r.urgent {
-		s.Out().flush()
+	s.Out().NoteSent(r, from, most, p.formats)
+	if r.Urgent {
+		s.Out().Flush()
 	}
 	if !last || p.cursor != nil { // a cursor may go back
 		return nil
 	}
-	return r.rows.Close()
+	return r.Rows.Close()
 }
 
 // run starts a portal, if it does not run yet.
 func (s *conversation) run(ctx context.Context, p *portal) error {
-	_, isCopy := p.prepared.plan.(*copyPlan)
+	_, isCopy := p.prepared.plan.(*copying.Plan)
 	switch {
-	case p.entered, isCopy && p.ended, p.result != nil && !p.result.hasRows():
+	case p.entered, isCopy && p.ended, p.result != nil && !p.result.HasRows():
 		return &pgerror.Error{Code: pgerrcode.ObjectNotInPrerequisiteState, Message: fmt.Sprintf("portal \"%s\" cannot be run", p.name)}
 	case p.result != nil:
 		return s.mayGoOn(p)
 	}
-	hadDraft := s.Tx().hasDraft()
-	if err := p.prepared.kind.admit(ctx, s.session, p.prepared.stmt); err != nil {
+	hadDraft := s.Tx().HasDraft()
+	if err := p.prepared.kind.admit(ctx, s.Session, p.prepared.stmt); err != nil {
 		return err
 	}
-	if hadDraft && !s.Tx().hasDraft() { // admit has committed it, so its tables have other ids than in the plan
+	if hadDraft && !s.Tx().HasDraft() { // admit has committed it, so its tables have other ids than in the plan
 		if err := s.refresh(p.prepared, false); err != nil {
 			return err
 		}

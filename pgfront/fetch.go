@@ -4,7 +4,9 @@ import (
 	"context"
 	"time"
 
+	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/pgfront/statement"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/datum"
 	"github.com/walle-log/walle/query/pgerror"
@@ -17,7 +19,7 @@ type declarePlan struct {
 	query *prepared
 }
 
-func planDeclare(s *conversation, stmt *sql.DeclareCursor, types []query.OID, r *resolver) (statementPlan, error) {
+func planDeclare(s *conversation, stmt *sql.DeclareCursor, types []query.OID, r *session.Resolver) (statement.Plan, error) {
 	inner := &prepared{stmt: stmt.Query, kind: s.kinds.kindOf(stmt.Query)}
 	var err error
 	if inner.plan, err = inner.kind.plan(s, stmt.Query, types, r); err != nil {
@@ -26,21 +28,21 @@ func planDeclare(s *conversation, stmt *sql.DeclareCursor, types []query.OID, r 
 	return &declarePlan{s, stmt, inner}, nil
 }
 
-func (d *declarePlan) params() []query.OID    { return d.query.params() }
-func (d *declarePlan) columns() []query.Field { return nil }
+func (d *declarePlan) Params() []query.OID    { return d.query.params() }
+func (d *declarePlan) Columns() []query.Field { return nil }
 
-// run lets the query run, and wait for FETCH.
-func (d *declarePlan) run(ctx context.Context, args []query.Value) (*result, error) {
+// Run lets the query run, and wait for FETCH.
+func (d *declarePlan) Run(ctx context.Context, args []query.Value) (*session.Result, error) {
 	s, stmt := d.conv, d.stmt
 	if !stmt.Hold {
-		if err := s.Tx().mustBeBlock("DECLARE CURSOR"); err != nil {
+		if err := s.Tx().MustBeBlock("DECLARE CURSOR"); err != nil {
 			return nil, err
 		}
 	}
 	if s.portals[stmt.Name] != nil {
 		return nil, errPortalExists(stmt.Name)
 	}
-	p := &portal{prepared: d.query, args: args, depth: s.Tx().depth(), hold: stmt.Hold,
+	p := &portal{prepared: d.query, args: args, depth: s.Tx().Depth(), hold: stmt.Hold,
 		made: s.Tx().StatementAt(), declared: stmt}
 	if stmt.Hold && p.follows() {
 		return nil, pgerror.Unsupported("DECLARE CURSOR … WITH HOLD of a tail, which has no end,")
@@ -53,7 +55,7 @@ func (d *declarePlan) run(ctx context.Context, args []query.Value) (*result, err
 		return nil, sql.Located(stmt.Query, err)
 	}
 	s.portals[stmt.Name] = p
-	return &result{tag: stmt.Tag()}, nil
+	return &session.Result{Tag: stmt.Tag()}, nil
 }
 
 func openCursor(ctx context.Context, s *conversation, p *portal, stmt *sql.DeclareCursor) error {
@@ -84,16 +86,16 @@ type fetchPlan struct {
 	stmt *sql.Fetch
 }
 
-func planFetch(s *conversation, stmt *sql.Fetch, _ []query.OID, _ *resolver) (statementPlan, error) {
+func planFetch(s *conversation, stmt *sql.Fetch, _ []query.OID, _ *session.Resolver) (statement.Plan, error) {
 	if _, err := s.portals.cursor(stmt.Cursor); err != nil {
 		return nil, err
 	}
 	return &fetchPlan{conv: s, stmt: stmt}, nil
 }
 
-func (f *fetchPlan) params() []query.OID { return nil }
+func (f *fetchPlan) Params() []query.OID { return nil }
 
-func (f *fetchPlan) columns() []query.Field {
+func (f *fetchPlan) Columns() []query.Field {
 	p, err := f.conv.portals.cursor(f.stmt.Cursor)
 	if err != nil || f.stmt.Move || p.entered {
 		return nil
@@ -111,7 +113,7 @@ func (f *fetchPlan) formats() []int16 {
 	return nil
 }
 
-func (f *fetchPlan) run(ctx context.Context, _ []query.Value) (*result, error) {
+func (f *fetchPlan) Run(ctx context.Context, _ []query.Value) (*session.Result, error) {
 	s := f.conv
 	p, err := s.portals.cursor(f.stmt.Cursor)
 	if err != nil {
@@ -121,20 +123,20 @@ func (f *fetchPlan) run(ctx context.Context, _ []query.Value) (*result, error) {
 		if err := s.run(ctx, p); err != nil {
 			return nil, err
 		}
-		if p.result == nil || p.result.rows == nil {
+		if p.result == nil || p.result.Rows == nil {
 			return nil, errNoCursor(f.stmt.Cursor)
 		}
 		s.makeCursor(p, keepsNone)
 	} else if err := s.mayGoOn(p); err != nil {
 		return nil, err
 	}
-	p.result.expose()
+	p.result.Expose()
 	if f.stmt.Move && f.stmt.Count == 0 && f.stmt.Direction != sql.FetchAbsolute {
 		n := int64(0)
 		if p.cursor.onRow() {
 			n = 1
 		}
-		return &result{tag: countedTag(f.stmt.Tag(), n)}, nil
+		return &session.Result{Tag: session.CountedTag(f.stmt.Tag(), n)}, nil
 	}
 	rows, err := p.cursor.seek(ctx, f.stmt.Direction, f.stmt.Count)
 	if err != nil {
@@ -144,9 +146,9 @@ func (f *fetchPlan) run(ctx context.Context, _ []query.Value) (*result, error) {
 		rows.until = time.Now().Add(timeout)
 	}
 	if !f.stmt.Move {
-		return &result{rows: rows, tag: f.stmt.Tag(), counted: true}, nil
+		return &session.Result{Rows: rows, Tag: f.stmt.Tag(), Counted: true}, nil
 	}
 	for rows.Next(ctx) {
 	}
-	return &result{tag: countedTag(f.stmt.Tag(), rows.count)}, rows.Err()
+	return &session.Result{Tag: session.CountedTag(f.stmt.Tag(), rows.count)}, rows.Err()
 }

@@ -6,7 +6,10 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/walle-log/walle/pgfront/failure"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/pgfront/statement"
+	"github.com/walle-log/walle/pgfront/statement/insert"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/memory"
 )
@@ -42,7 +45,7 @@ func (s *conversation) keepStatement(p *prepared) error {
 	s.statements.remove(p.name)
 	k := keptStatement{prepared: p, conv: s}
 	if named || size > fewBytes {
-		s.Reserved().release()
+		s.Reserved().Release()
 		if err := k.kept.Keep(s.Account(), size); err != nil {
 			return err
 		}
@@ -50,7 +53,7 @@ func (s *conversation) keepStatement(p *prepared) error {
 	if executes {
 		k.prepared = p.unplanned()
 	} else {
-		p.names.reset(nil) // each run takes the catalog anew, and an old snapshot would stay in memory until then
+		p.names.Reset(nil) // each run takes the catalog anew, and an old snapshot would stay in memory until then
 	}
 	if named && p.isRepeatable() {
 		k.prepared = p.unplanned()
@@ -78,7 +81,7 @@ func isExecute(stmt sql.Statement) bool {
 // isRepeatable reports whether planning the statement again, with the same catalog and settings, gives the same plan.
 func (p *prepared) isRepeatable() bool {
 	switch p.plan.(type) {
-	case *selectPlan, *insertPlan:
+	case *statement.Select, *insert.Plan:
 		return !p.readClock
 	}
 	return false
@@ -95,12 +98,12 @@ func (k keptStatement) planned() (*prepared, error) {
 	}
 	s, p := k.conv, k.unplanned()
 	if s.failedRefuses(p.stmt) {
-		return nil, errInFailed
+		return nil, failure.ErrInFailed
 	}
 	if k.spare == nil {
 		return p, s.makePlan(p)
 	}
-	defer s.View().useStyle(k.spare.style)()
+	defer s.View().UseStyle(k.spare.style)()
 	if err := s.replan(p, k.spare.params, k.spare.result); err != nil {
 		return nil, err
 	}

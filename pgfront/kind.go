@@ -8,7 +8,9 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/admin"
+	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/pgfront/statement"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/pgerror"
 )
@@ -17,7 +19,7 @@ import (
 type kind struct {
 	needs right
 	rules rules
-	plan  func(*conversation, sql.Statement, []query.OID, *resolver) (statementPlan, error)
+	plan  func(*conversation, sql.Statement, []query.OID, *session.Resolver) (statement.Plan, error)
 	// explainer says what the statement would do, without doing it. It is nil unless the row has explain.
 	explainer func(context.Context, admin.Session, sql.Statement) (*query.ExplainNode, error)
 
@@ -44,21 +46,21 @@ const (
 	writes       rules = 1 << iota // a read-only transaction refuses it
 	audited                        // it has a line in the audit trail, whatever its outcome
 	notInBlock                     // no ROLLBACK would undo it, so a transaction block refuses it
-	drafts                         // its change belongs to the transaction: see draft.go
+	drafts                         // its change belongs to the transaction: see session/draft.go
 	closesGroup                    // outside a block, its function first commits the rows and the draft. notInBlock does that too
 	afterFailure                   // a failed transaction accepts it
 	queries                        // after it, the transaction cannot change its level or become writable
 )
 
-// irrevocable has the rules of statements that cannot be rolled back: see close_group.go.
+// irrevocable has the rules of statements that cannot be rolled back: see session/close_group.go.
 const irrevocable = notInBlock | closesGroup
 
 func (k *kind) has(r rules) bool { return k.rules&r != 0 }
 
 // admit returns an error if the row of a statement does not let it run now. All ways to run a statement pass here.
-func (k *kind) admit(ctx context.Context, s *session, stmt sql.Statement) error {
+func (k *kind) admit(ctx context.Context, s *session.Session, stmt sql.Statement) error {
 	if k.has(irrevocable) && !s.Tx().Block() {
-		s.keepSessionChanges()
+		s.KeepSessionChanges()
 	}
 	if k.has(queries) {
 		s.Settings().BeginQuery()
@@ -71,8 +73,8 @@ func (k *kind) admit(ctx context.Context, s *session, stmt sql.Statement) error 
 			return err
 		}
 	}
-	if s.Tx().hasDraft() && k.seesDraft(s, stmt) {
-		if err := s.Tx().exposeDraft(); err != nil {
+	if s.Tx().HasDraft() && k.seesDraft(s, stmt) {
+		if err := s.Tx().ExposeDraft(); err != nil {
 			return err
 		}
 	}
@@ -86,14 +88,14 @@ func (k *kind) admit(ctx context.Context, s *session, stmt sql.Statement) error 
 		}
 		return err
 	}
-	if err := s.admitToBatch(stmt); err != nil || !k.has(notInBlock) {
+	if err := s.AdmitToBatch(stmt); err != nil || !k.has(notInBlock) {
 		return err
 	}
-	return s.closeGroup(ctx, stmt)
+	return s.CloseGroup(ctx, stmt)
 }
 
 // seesDraft is false for a statement that adds to the transaction's draft, ends it, or only begins a block.
-func (k *kind) seesDraft(s *session, stmt sql.Statement) bool {
+func (k *kind) seesDraft(s *session.Session, stmt sql.Statement) bool {
 	_, begins := stmt.(*sql.Begin)
 	commits := k.has(irrevocable) && !s.Tx().Block()
 	return !k.has(drafts|afterFailure) && !begins && !commits
@@ -112,50 +114,52 @@ type row[S sql.Statement] struct{ *kind }
 
 // planned is for a statement that has parameters, or whose columns depend on its text.
 func planned[S sql.Statement](
-	plan func(*session, S, []query.OID, *resolver) (statementPlan, error), needs right, rules rules,
+	plan func(*session.Session, S, []query.OID, *session.Resolver) (statement.Plan, error), needs right, rules rules,
 ) row[S] {
 	return row[S]{&kind{of: reflect.TypeFor[S](), needs: needs, rules: rules,
-		plan: func(c *conversation, stmt sql.Statement, types []query.OID, r *resolver) (statementPlan, error) {
-			return plan(c.session, stmt.(S), types, r)
+		plan: func(c *conversation, stmt sql.Statement, types []query.OID, r *session.Resolver) (statement.Plan, error) {
+			return plan(c.Session, stmt.(S), types, r)
 		}}}
 }
 
 // protocolPlan is planned for a statement about other statements or cursors, which the session does not know.
 func protocolPlan[S sql.Statement](
-	plan func(*conversation, S, []query.OID, *resolver) (statementPlan, error), needs right, rules rules,
+	plan func(*conversation, S, []query.OID, *session.Resolver) (statement.Plan, error), needs right, rules rules,
 ) row[S] {
 	return row[S]{&kind{of: reflect.TypeFor[S](), needs: needs, rules: rules,
-		plan: func(c *conversation, stmt sql.Statement, types []query.OID, r *resolver) (statementPlan, error) {
+		plan: func(c *conversation, stmt sql.Statement, types []query.OID, r *session.Resolver) (statement.Plan, error) {
 			return plan(c, stmt.(S), types, r)
 		}}}
 }
 
 // protocolTask is the same for a task.
 func protocolTask[S sql.Statement](run func(context.Context, *conversation, S) error, needs right, rules rules) row[S] {
-	return protocolPlan(func(c *conversation, stmt S, _ []query.OID, _ *resolver) (statementPlan, error) {
-		return newFuncPlan(nil, func(ctx context.Context) (*result, error) { return &result{tag: stmt.Tag()}, run(ctx, c, stmt) }), nil
+	return protocolPlan(func(c *conversation, stmt S, _ []query.OID, _ *session.Resolver) (statement.Plan, error) {
+		return statement.NewFunc(nil, func(ctx context.Context) (*session.Result, error) {
+			return &session.Result{Tag: stmt.Tag()}, run(ctx, c, stmt)
+		}), nil
 	}, needs, rules)
 }
 
 // returning is for a statement that makes its own result: rows with these fields, or only a tag.
 func returning[S sql.Statement](
-	fields []query.Field, run func(context.Context, *session, S) (*result, error), needs right, rules rules,
+	fields []query.Field, run func(context.Context, *session.Session, S) (*session.Result, error), needs right, rules rules,
 ) row[S] {
-	return planned(func(s *session, stmt S, _ []query.OID, _ *resolver) (statementPlan, error) {
-		return newFuncPlan(fields, func(ctx context.Context) (*result, error) { return run(ctx, s, stmt) }), nil
+	return planned(func(s *session.Session, stmt S, _ []query.OID, _ *session.Resolver) (statement.Plan, error) {
+		return statement.NewFunc(fields, func(ctx context.Context) (*session.Result, error) { return run(ctx, s, stmt) }), nil
 	}, needs, rules)
 }
 
 // task is for a statement that returns only its tag.
-func task[S sql.Statement](run func(context.Context, *session, S) error, needs right, rules rules) row[S] {
-	return returning(nil, func(ctx context.Context, s *session, stmt S) (*result, error) {
-		return &result{tag: stmt.Tag()}, run(ctx, s, stmt)
+func task[S sql.Statement](run func(context.Context, *session.Session, S) error, needs right, rules rules) row[S] {
+	return returning(nil, func(ctx context.Context, s *session.Session, stmt S) (*session.Result, error) {
+		return &session.Result{Tag: stmt.Tag()}, run(ctx, s, stmt)
 	}, needs, rules)
 }
 
 // command is a task of package admin.
 func command[S sql.Statement](run func(context.Context, admin.Session, S) error, needs right, rules rules) row[S] {
-	return task(func(ctx context.Context, s *session, stmt S) error {
+	return task(func(ctx context.Context, s *session.Session, stmt S) error {
 		return run(ctx, s.Admin(), stmt)
 	}, needs, rules)
 }
@@ -224,7 +228,7 @@ func (t statementTable) kindOf(stmt sql.Statement) *kind {
 
 // drafted is the row of a command that a transaction can roll back.
 func drafted[S sql.Statement](run func(context.Context, admin.Session, S) error) row[S] {
-	return task(func(ctx context.Context, s *session, stmt S) error {
-		return s.runDrafted(ctx, stmt, func(ctx context.Context, s admin.Session) error { return run(ctx, s, stmt) })
+	return task(func(ctx context.Context, s *session.Session, stmt S) error {
+		return s.RunDrafted(ctx, stmt, func(ctx context.Context, s admin.Session) error { return run(ctx, s, stmt) })
 	}, perObject, writes|audited|drafts)
 }

@@ -4,7 +4,9 @@ import (
 	"context"
 
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/pgfront/statement"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/relation"
 )
@@ -14,14 +16,14 @@ import (
 //
 // Pinning at the first COPY would be too late. pg_dump reads all counters before any rows, so the dump would have rows
 // with numbers that its counters hand out again.
-func planLock(s *session, stmt *sql.Lock, _ []query.OID, r *resolver) (statementPlan, error) {
-	return newFuncPlan(nil, func(ctx context.Context) (*result, error) {
+func planLock(s *session.Session, stmt *sql.Lock, _ []query.OID, r *session.Resolver) (statement.Plan, error) {
+	return statement.NewFunc(nil, func(ctx context.Context) (*session.Result, error) {
 		var streams []relation.Relation
 		for _, name := range stmt.Streams {
-			if err := r.checkDumpLock(name.Name); err != nil {
+			if err := r.CheckDumpLock(name.Name); err != nil {
 				return nil, err
 			}
-			d, err := r.streamFor(stmt, name)
+			d, err := r.StreamFor(stmt, name)
 			if doubt := r.Doubt(); doubt != nil {
 				return nil, doubt
 			}
@@ -31,10 +33,10 @@ func planLock(s *session, stmt *sql.Lock, _ []query.OID, r *resolver) (statement
 			if err := s.Access().MayUse(&d, rights.Select); err != nil {
 				return nil, err
 			}
-			streams = append(streams, newStreamRelation(s, d))
+			streams = append(streams, session.NewStreamRelation(s, d))
 		}
-		s.warnOutsideBlock(stmt.Tag())
-		_, err := s.env(r, nil).Snapshot(ctx, streams, false)
-		return &result{tag: stmt.Tag()}, err
+		s.WarnOutsideBlock(stmt.Tag())
+		_, err := s.Env(r, nil).Snapshot(ctx, streams, false)
+		return &session.Result{Tag: stmt.Tag()}, err
 	}), nil
 }

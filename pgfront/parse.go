@@ -23,9 +23,9 @@ func (s *conversation) parse(text string) ([]sql.Statement, error) {
 	if len(text) <= shortQuery {
 		return s.Node().Cache().Parse(text)
 	}
-	defer s.beginStep(s.Life().resume())()
-	if !s.Reserved().held() { // a statement may run for ever, and its tree is counted on its own
-		defer s.Reserved().release()
+	defer s.BeginStep(s.Life().Resume())()
+	if !s.Reserved().Held() { // a statement may run for ever, and its tree is counted on its own
+		defer s.Reserved().Release()
 	}
 	p := longParse{conv: s, ctx: s.Current()}
 	defer p.release()
@@ -62,7 +62,7 @@ func (p *longParse) admit(bytes int64) error {
 	if err := p.ctx.Err(); err != nil || p.total <= freeParse {
 		return err
 	}
-	if err := s.Reserved().borrow(p.ctx, p.total); err != nil || p.total <= datum.MaxText {
+	if err := s.Reserved().Borrow(p.ctx, p.total); err != nil || p.total <= datum.MaxText {
 		return err
 	}
 	err := s.Node().Memory().Reserve(bytes)

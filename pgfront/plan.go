@@ -6,7 +6,10 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
+	"github.com/walle-log/walle/pgfront/failure"
+	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/pgfront/statement"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/pgerror"
 )
@@ -17,20 +20,20 @@ func (s *conversation) makePlan(p *prepared) error {
 		defer s.beginPlanning(p.stmt)()
 	}
 	ctx := s.Current()
-	r := s.newResolver(s.knownCatalog())
+	r := s.NewResolver(s.Catalog())
 	p.kind = s.kinds.kindOf(p.stmt)
-	s.View().resetClockUse()
+	s.View().ResetClockUse()
 	made, err := p.kind.plan(s, p.stmt, p.types, r)
-	if fresh, doubt := r.newerCatalog(err); doubt != nil {
+	if fresh, doubt := r.NewerCatalog(err); doubt != nil {
 		err = doubt
 	} else if fresh != nil {
-		r = s.newResolver(fresh)
+		r = s.NewResolver(fresh)
 		made, err = p.kind.plan(s, p.stmt, p.types, r)
 	}
-	if cause, ok := context.Cause(ctx).(*pgerror.Error); ok && (err != nil || cause != errStatementTimeout) {
+	if cause, ok := context.Cause(ctx).(*pgerror.Error); ok && (err != nil || cause != failure.ErrStatementTimeout) {
 		return cause // the statement's own context would know nothing of this cancel request
 	}
-	err = r.explainLacking(err)
+	err = r.ExplainLacking(err)
 	if told, ok := err.(*pgerror.Error); ok && told.Code == pgerrcode.UndefinedTable && r.Doubt() != nil {
 		return r.Doubt()
 	}
@@ -38,8 +41,8 @@ func (s *conversation) makePlan(p *prepared) error {
 		p.audit(s, err)
 		return sql.Located(p.stmt, err)
 	}
-	p.readClock = s.View().hasReadClock()
-	p.plan, p.names, p.deps, p.from, p.path = made, r, r.Used(), r.endPlanning(), s.View().Path()
+	p.readClock = s.View().HasReadClock()
+	p.plan, p.names, p.deps, p.from, p.path = made, r, r.Used(), r.EndPlanning(), s.View().Path()
 	return nil
 }
 
@@ -49,26 +52,26 @@ func (s *conversation) beginPlanning(stmt sql.Statement) (end func()) {
 	if _, ok := stmt.(*sql.Execute); ok { // see activityText
 		text = stmt.Tag()
 	}
-	return s.beginStep(s.Life().begin(text, stmt.Fingerprint(), time.Now()))
+	return s.BeginStep(s.Life().Begin(text, stmt.Fingerprint(), time.Now()))
 }
 
 // refresh makes p ready to run once more. It plans p again if its streams or search_path have changed. With
 // checkAtStart, the caller finds out whether the streams have changed on another node.
 func (s *conversation) refresh(p *prepared, checkAtStart bool) error {
-	if p.names.needsFreshColumns() && !checkAtStart {
+	if p.names.NeedsFreshColumns() && !checkAtStart {
 		if err := s.confirmColumns(p, p.deps); err != nil {
 			return err
 		}
-	} else if p.names.wantsFreshNames() {
-		_, _ = p.names.confirm(listTimeout, p.deps) // a tail goes on with the names that this node knows
+	} else if p.names.WantsFreshNames() {
+		_, _ = p.names.Confirm(session.ListTimeout, p.deps) // a tail goes on with the names that this node knows
 	} else if !checkAtStart {
 		if err := s.catchUp(p); err != nil {
 			return err
 		}
 	}
-	snapshot := s.knownCatalog()
-	p.names.reset(snapshot)
-	if p.path != s.View().Path() || snapshot.Edition() != p.from && p.names.outdates(p.deps) {
+	snapshot := s.Catalog()
+	p.names.Reset(snapshot)
+	if p.path != s.View().Path() || snapshot.Edition() != p.from && p.names.Outdates(p.deps) {
 		return s.replan(p, p.params(), hashFields(p.columns()))
 	}
 	p.from = snapshot.Edition()
@@ -82,15 +85,17 @@ func (s *conversation) replan(p *prepared, params []query.OID, result uint64) er
 		return err
 	}
 	if hashFields(next.columns()) != result {
-		return errResultChanged
+		return session.ErrResultChanged
 	}
 	p.kind, p.plan, p.names, p.deps, p.from, p.path = next.kind, next.plan, next.names, next.deps, next.from, next.path
 	return nil
 }
 
 // planEmpty makes no plan: the client is told that its query is empty.
-func planEmpty(*session, *sql.Empty, []query.OID, *resolver) (statementPlan, error) { return nil, nil }
+func planEmpty(*session.Session, *sql.Empty, []query.OID, *session.Resolver) (statement.Plan, error) {
+	return nil, nil
+}
 
-func planUnsupported(_ *session, stmt *sql.Unsupported, _ []query.OID, _ *resolver) (statementPlan, error) {
+func planUnsupported(_ *session.Session, stmt *sql.Unsupported, _ []query.OID, _ *session.Resolver) (statement.Plan, error) {
 	return nil, stmt.Err()
 }

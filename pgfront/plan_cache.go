@@ -61,12 +61,12 @@ func (c *planCache) plan(p *prepared) (reusable bool, err error) {
 		return false, err
 	}
 	small := p.stmt.Footprint() <= min(fewBytes, int64(c.conv.Config().CacheBytes))
-	return p.isRepeatable() && !p.names.asksOthers() && p.from == c.catalog && small, nil
+	return p.isRepeatable() && !p.names.AsksOthers() && p.from == c.catalog && small, nil
 }
 
 // find returns a kept plan in the state of a new one, or nil. The caller must use a copy of the result.
 func (c *planCache) find(key planKey) *prepared {
-	snapshot := c.conv.knownCatalog()
+	snapshot := c.conv.Catalog()
 	if snapshot.Edition() != c.catalog {
 		c.clear()
 		c.catalog = snapshot.Edition()
@@ -75,7 +75,7 @@ func (c *planCache) find(key planKey) *prepared {
 	if p == nil || p.plan == nil {
 		return nil
 	}
-	p.names.reset(snapshot)
+	p.names.Reset(snapshot)
 	return p
 }
 

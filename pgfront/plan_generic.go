@@ -8,6 +8,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/pgfront/statement"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/datum"
 	"github.com/walle-log/walle/query/memory"
@@ -65,7 +66,7 @@ func (c *planCache) bind(g *genericQuery) *portal {
 	tally := memory.Tally{Room: memory.Room{Node: s.Node().Memory(), Account: s.Account()}}
 	for i, t := range kept.params() {
 		text := g.Literals[i].Text
-		if (t == datum.ByteaOID || datum.ElemType(t) == datum.ByteaOID) && strings.LastIndexByte(text, '\\') > 0 { // the planner may refuse it: see checkJSONText
+		if (t == datum.ByteaOID || datum.ElemType(t) == datum.ByteaOID) && strings.LastIndexByte(text, '\\') > 0 { // the planner may refuse it: see statement.CheckJSONText
 			return nil
 		}
 		v, err := s.Codec().ParseArgument(t, text)
@@ -107,7 +108,7 @@ func (c *planCache) learn(g *genericQuery, written sql.Statement) {
 
 // standsForLiterals reports whether a plan does with its parameters what it would do with literals, and as fast.
 func standsForLiterals(p *prepared) bool {
-	if selected, ok := p.plan.(*selectPlan); ok && selected.prepared.CastsParams() {
+	if selected, ok := p.plan.(*statement.Select); ok && selected.Prepared.CastsParams() {
 		return false
 	}
 	return !slices.ContainsFunc(p.params(), func(t query.OID) bool { return !slices.Contains(literalTypes, t) })

@@ -8,6 +8,10 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/session"
+	"github.com/walle-log/walle/pgfront/statement"
+	"github.com/walle-log/walle/pgfront/statement/copying"
+	"github.com/walle-log/walle/pgfront/statement/insert"
 	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/query/relation"
 )
@@ -24,19 +28,19 @@ import (
 // asked at once.
 
 // pinningPlan returns the part of a plan that takes step 2, or nil.
-func pinningPlan(plan statementPlan) statementPlan {
+func pinningPlan(plan statement.Plan) statement.Plan {
 	switch p := plan.(type) {
-	case *selectPlan:
+	case *statement.Select:
 		return p
-	case *insertPlan:
-		if p.pinsStreams() {
+	case *insert.Plan:
+		if p.PinsStreams() {
 			return p
 		}
 	case *declarePlan:
 		return pinningPlan(p.query.plan)
 	case *executePlan:
 		return pinningPlan(p.inner.plan)
-	case *copyPlan:
+	case *copying.Plan:
 		if p.Source() != nil {
 			return p.Source()
 		}
@@ -50,24 +54,24 @@ func (s *conversation) learnsColumns(p *prepared) bool {
 	if pinningPlan(p.plan) == nil || !s.Reader().ExecuteFollows() {
 		return false
 	}
-	if !p.names.needsFreshColumns() {
+	if !p.names.NeedsFreshColumns() {
 		return true
 	}
-	q, isQuery := p.plan.(*selectPlan)
+	q, isQuery := p.plan.(*statement.Select)
 	if !isQuery || p.names.Follows() || s.Settings().Isolation() != "read committed" {
 		return false
 	}
-	return !slices.ContainsFunc(p.deps, func(d dependency) bool { return !q.prepared.HasTable(streamOID(d.id)) })
+	return !slices.ContainsFunc(p.deps, func(d session.Dependency) bool { return !q.Prepared.HasTable(session.StreamOID(d.ID)) })
 }
 
 // askMembers gives this node the changes of a statement's streams that a default read has to know. It returns the streams
 // unless their members have confirmed that.
-func (s *conversation) askMembers(p *prepared) (unconfirmed []dependency) {
+func (s *conversation) askMembers(p *prepared) (unconfirmed []session.Dependency) {
 	if pinningPlan(p.plan) == nil || p.names.Follows() || s.Reads().Consistency() != engine.Fresh {
 		return nil
 	}
 	deps := p.audited().deps
-	if s.Config().Engine.Ends.ConfirmDefinitions(s.Life().running(), s.targetsOf(deps)...) {
+	if s.Config().Engine.Ends.ConfirmDefinitions(s.Life().Running(), s.TargetsOf(deps)...) {
 		return nil
 	}
 	return deps
@@ -77,8 +81,8 @@ func (s *conversation) askMembers(p *prepared) (unconfirmed []dependency) {
 // mentions, as in 't'::regclass: pg_catalog answers without a majority.
 func (s *conversation) catchUp(p *prepared) error {
 	unconfirmed := s.askMembers(p)
-	if q, isQuery := pinningPlan(p.plan).(*selectPlan); isQuery && !p.audited().names.HasRowType() {
-		isMention := func(d dependency) bool { return !q.prepared.NamesTable(streamOID(d.id)) }
+	if q, isQuery := pinningPlan(p.plan).(*statement.Select); isQuery && !p.audited().names.HasRowType() {
+		isMention := func(d session.Dependency) bool { return !q.Prepared.NamesTable(session.StreamOID(d.ID)) }
 		unconfirmed = slices.DeleteFunc(slices.Clone(unconfirmed), isMention)
 	}
 	if len(unconfirmed) == 0 {
@@ -88,13 +92,13 @@ func (s *conversation) catchUp(p *prepared) error {
 }
 
 // confirmColumns returns an error unless this node knows all changes of some of a statement's streams.
-func (s *conversation) confirmColumns(p *prepared, deps []dependency) error {
+func (s *conversation) confirmColumns(p *prepared, deps []session.Dependency) error {
 	confirm := func() error {
-		_, err := p.names.confirm(lookupTimeout, deps)
+		_, err := p.names.Confirm(session.LookupTimeout, deps)
 		return err
 	}
-	if plan, ok := p.audited().plan.(*insertPlan); ok {
-		return s.Pipeline().confirmFor(plan.target(), confirm)
+	if plan, ok := p.audited().plan.(*insert.Plan); ok {
+		return s.Pipeline().ConfirmFor(plan.Target(), confirm)
 	}
 	return confirm()
 }
@@ -112,31 +116,31 @@ func (s *conversation) confirmResult(p *prepared) error {
 }
 
 func (s *conversation) isOutdated(p *prepared) bool {
-	now, p := s.newResolver(nil), p.audited()
-	return now.now().Edition() != p.from && now.outdates(p.deps)
+	now, p := s.NewResolver(nil), p.audited()
+	return now.Now().Edition() != p.from && now.Outdates(p.deps)
 }
 
-// pin is step 2, which errOutdated ends.
-func (s *conversation) pin(ctx context.Context, tables []relation.Relation, growing bool) (relation.Snapshot, error) {
+// Pin is step 2, which session.ErrOutdated ends.
+func (s *conversation) Pin(ctx context.Context, tables []relation.Relation, growing bool) (relation.Snapshot, error) {
 	p := s.unchecked
 	s.unchecked = nil
 	sn, err := s.Reads().Snapshot(ctx, tables, growing)
 	if p == nil || (err != nil && !pgerror.HasCode(err, pgerrcode.SerializationFailure)) {
 		return sn, err
 	}
-	if q, isQuery := pinningPlan(p.plan).(*selectPlan); isQuery && q.prepared.ReadsNothing() && len(tables) == 0 {
+	if q, isQuery := pinningPlan(p.plan).(*statement.Select); isQuery && q.Prepared.ReadsNothing() && len(tables) == 0 {
 		if err := s.catchUp(p); err != nil {
 			return nil, err
 		}
 	}
 	if s.isOutdated(p) {
-		return nil, errOutdated
+		return nil, session.ErrOutdated
 	}
 	return sn, err
 }
 
-// checkUnpinned is step 2 for a statement that shows the columns of a stream which it does not read.
-func (s *conversation) checkUnpinned() error {
+// CheckUnpinned is step 2 for a statement that shows the columns of a stream which it does not read.
+func (s *conversation) CheckUnpinned() error {
 	if s.unchecked == nil {
 		return nil
 	}
@@ -144,26 +148,26 @@ func (s *conversation) checkUnpinned() error {
 		return err
 	}
 	if s.isOutdated(s.unchecked) {
-		return errOutdated
+		return session.ErrOutdated
 	}
 	return nil
 }
 
-func (s *conversation) mayReplan() bool { return s.unchecked != nil }
+func (s *conversation) MayReplan() bool { return s.unchecked != nil }
 
 // start runs the plan of a portal. A second plan needs no check: it has all changes from before the statement began.
-func (s *conversation) start(ctx context.Context, p *portal) (*result, error) {
+func (s *conversation) start(ctx context.Context, p *portal) (*session.Result, error) {
 	if !p.checkAtStart || pinningPlan(p.prepared.plan) == nil {
 		return p.runPlan(ctx)
 	}
 	s.unchecked = p.prepared
-	var r *result
+	var r *session.Result
 	err := checkRowTypes(s)
 	if err == nil {
 		r, err = p.runPlan(ctx)
 	}
 	s.unchecked = nil
-	if !errors.Is(err, errOutdated) {
+	if !errors.Is(err, session.ErrOutdated) {
 		return r, err
 	}
 	if err := s.replanPortal(p); err != nil {
@@ -173,17 +177,17 @@ func (s *conversation) start(ctx context.Context, p *portal) (*result, error) {
 }
 
 // runPlan returns no result for COPY, which sends its own messages.
-func (p *portal) runPlan(ctx context.Context) (*result, error) {
-	if plan, ok := p.prepared.plan.(*copyPlan); ok {
-		return nil, plan.transfer(ctx)
+func (p *portal) runPlan(ctx context.Context) (*session.Result, error) {
+	if plan, ok := p.prepared.plan.(*copying.Plan); ok {
+		return nil, plan.Transfer(ctx)
 	}
-	return p.prepared.plan.run(ctx, p.args)
+	return p.prepared.plan.Run(ctx, p.args)
 }
 
 // replanPortal is step 3. The result may change only if the client has not seen it, nor chosen formats for its columns.
 func (s *conversation) replanPortal(portal *portal) error {
 	p := portal.prepared
-	if p.name != "" || len(portal.formats) > 1 || !s.Out().retractColumns(p.columns(), portal.formats) {
+	if p.name != "" || len(portal.formats) > 1 || !s.Out().RetractColumns(p.columns(), portal.formats) {
 		return s.replan(p, p.params(), hashFields(p.columns()))
 	}
 	portal.prepared = &prepared{stmt: p.stmt, types: p.params()} // other portals may share p
@@ -191,14 +195,14 @@ func (s *conversation) replanPortal(portal *portal) error {
 		portal.prepared = p
 		return err
 	}
-	return s.Out().sendColumns(portal.prepared.columns(), portal.formats)
+	return s.Out().SendColumns(portal.prepared.columns(), portal.formats)
 }
 
 // checkRowTypes is step 2 for a query that names a row type, as in NULL::logs, and pins nothing for it.
 func checkRowTypes(s *conversation) error {
 	p := s.unchecked.audited()
-	if _, inserts := p.plan.(*insertPlan); inserts || !p.names.HasRowType() {
+	if _, inserts := p.plan.(*insert.Plan); inserts || !p.names.HasRowType() {
 		return nil
 	}
-	return s.checkUnpinned()
+	return s.CheckUnpinned()
 }

@@ -7,6 +7,10 @@ import (
 
 	"github.com/walle-log/walle/internal/deepsize"
 	"github.com/walle-log/walle/pgfront/reading"
+	"github.com/walle-log/walle/pgfront/session"
+	"github.com/walle-log/walle/pgfront/statement"
+	"github.com/walle-log/walle/pgfront/statement/copying"
+	"github.com/walle-log/walle/pgfront/statement/insert"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/builtins"
 	"github.com/walle-log/walle/query/datum"
@@ -24,9 +28,9 @@ var planPackages = []string{
 
 // planTypes are the parts of plans in packages that also have shared state.
 var planTypes = []reflect.Type{
-	reflect.TypeFor[prepared](), reflect.TypeFor[resolver](), reflect.TypeFor[selectPlan](), reflect.TypeFor[insertPlan](),
-	reflect.TypeFor[givenColumns](), reflect.TypeFor[streamRelation](), reflect.TypeFor[executePlan](),
-	reflect.TypeFor[explainPlan](), reflect.TypeFor[copyPlan](), reflect.TypeFor[builtins.Call](), reflect.TypeFor[reading.Stream](),
+	reflect.TypeFor[prepared](), reflect.TypeFor[session.Resolver](), reflect.TypeFor[statement.Select](), reflect.TypeFor[insert.Plan](),
+	reflect.TypeFor[insert.Columns](), reflect.TypeFor[session.StreamRelation](), reflect.TypeFor[executePlan](),
+	reflect.TypeFor[explainPlan](), reflect.TypeFor[copying.Plan](), reflect.TypeFor[builtins.Call](), reflect.TypeFor[reading.Stream](),
 }
 
 var planParts = deepsize.Rules{

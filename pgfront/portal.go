@@ -11,7 +11,10 @@ import (
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/pgfront/reading"
+	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/pgfront/statement"
+	"github.com/walle-log/walle/pgfront/statement/insert"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/memory"
 	"github.com/walle-log/walle/query/pgcatalog"
@@ -24,14 +27,14 @@ type portal struct {
 	prepared *prepared
 	args     []query.Value
 	formats  []int16
-	result   *result // nil: not run yet
-	ended    bool    // all rows have been sent
-	entered  bool    // it is being started or described. A FETCH may name the portal that it runs in
-	cursor   *cursor // of DECLARE, or once it was named by FETCH
-	hold     bool    // WITH HOLD …
-	held     bool    // … and it has outlived its transaction
-	reused   bool    // it is conversation.insertPortal
-	depth    int     // of savepoints when it was declared
+	result   *session.Result // nil: not run yet
+	ended    bool            // all rows have been sent
+	entered  bool            // it is being started or described. A FETCH may name the portal that it runs in
+	cursor   *cursor         // of DECLARE, or once it was named by FETCH
+	hold     bool            // WITH HOLD …
+	held     bool            // … and it has outlived its transaction
+	reused   bool            // it is conversation.insertPortal
+	depth    int             // of savepoints when it was declared
 	made     time.Time
 	declared sql.Statement // the DECLARE, if it was one
 	role     rights.OID    // that runs it
@@ -39,12 +42,12 @@ type portal struct {
 
 	checkAtStart bool // its plan is checked when it pins its streams: see plan_outdated.go
 
-	suspended *call // nil unless Execute has left rows for later
+	suspended *session.Call // nil unless Execute has left rows for later
 }
 
 // newPortal returns a portal for Bind, which has closed the unnamed one.
 func (s *conversation) newPortal(name string, p *prepared) *portal {
-	if plan, ok := p.plan.(*insertPlan); !ok || name != "" || !plan.isPlain() {
+	if plan, ok := p.plan.(*insert.Plan); !ok || name != "" || !plan.IsPlain() {
 		return &portal{name: name, prepared: p}
 	}
 	s.insertPortal = portal{prepared: p, reused: true}
@@ -63,11 +66,11 @@ func (p *portal) count(s *conversation, message int) error {
 func (p *portal) close() {
 	p.kept.Release()
 	if p.suspended != nil {
-		p.suspended.record()
+		p.suspended.Record()
 		p.suspended = nil
 	}
-	if p.result != nil && p.result.rows != nil {
-		_ = p.result.rows.Close() // an error of the rows was returned by Err before
+	if p.result != nil && p.result.Rows != nil {
+		_ = p.result.Rows.Close() // an error of the rows was returned by Err before
 	}
 	if p.reused {
 		*p = portal{}
@@ -77,25 +80,25 @@ func (p *portal) close() {
 // mayGoOn returns an error if the role that has started a portal must not read its relations any more. Its rows may be in
 // memory already, where a scan would not notice.
 func (s *conversation) mayGoOn(p *portal) error {
-	selected, ok := p.prepared.plan.(*selectPlan)
+	selected, ok := p.prepared.plan.(*statement.Select)
 	if !ok {
 		return nil
 	}
 	now := s.Access().Current
 	defer func() { s.Access().Current = now }()
 	s.Access().Current = p.role
-	return selected.prepared.MayRun()
+	return selected.Prepared.MayRun()
 }
 
 // follows tells of the rows of a tail.
 func (p *portal) follows() bool {
-	selected, ok := p.prepared.plan.(*selectPlan)
-	return ok && selected.prepared.Follows()
+	selected, ok := p.prepared.plan.(*statement.Select)
+	return ok && selected.Prepared.Follows()
 }
 
 // canPause tells of rows that can be waited for in vain, and then again.
 func (p *portal) canPause() bool {
-	return p.follows() && p.prepared.plan.(*selectPlan).prepared.Resumable()
+	return p.follows() && p.prepared.plan.(*statement.Select).Prepared.Resumable()
 }
 
 func errPortalExists(name string) error {
@@ -104,8 +107,8 @@ func errPortalExists(name string) error {
 
 // makeCursor lets a portal that runs be walked over.
 func (s *conversation) makeCursor(p *portal, k keeping) {
-	p.cursor = &cursor{rows: p.result.rows, keeps: k, kept: query.KeepRows(s.env(s.newResolver(nil), nil))}
-	p.result.rows = p.cursor
+	p.cursor = &cursor{rows: p.result.Rows, keeps: k, kept: query.KeepRows(s.Env(s.NewResolver(nil), nil))}
+	p.result.Rows = p.cursor
 }
 
 // portals are those of one session by name. The unnamed one lasts until the next Bind or Query. The
@@ -122,7 +125,7 @@ func (ps portals) find(name string) (*portal, error) {
 // cursor finds the portal that FETCH names: one of DECLARE, or one that was bound and returns rows.
 func (ps portals) cursor(name string) (*portal, error) {
 	p := ps[name]
-	if p == nil || name == "" || p.result != nil && p.result.rows == nil {
+	if p == nil || name == "" || p.result != nil && p.result.Rows == nil {
 		return nil, errNoCursor(name)
 	}
 	return p, nil
@@ -163,9 +166,9 @@ func closeCursor(_ context.Context, s *conversation, stmt *sql.CloseCursor) erro
 	return nil
 }
 
-// readHeld reads the rows that cursors WITH HOLD need after their transaction, which is about to
-// commit. Once it has, keepHeld keeps these cursors.
-func (ps portals) readHeld(ctx context.Context) error {
+// ReadHeld reads the rows that cursors WITH HOLD need after their transaction, which is about to
+// commit. Once it has, KeepHeld keeps these cursors.
+func (ps portals) ReadHeld(ctx context.Context) error {
 	for _, p := range ps {
 		if !p.hold || p.held {
 			continue
@@ -177,34 +180,34 @@ func (ps portals) readHeld(ctx context.Context) error {
 	return nil
 }
 
-func (ps portals) keepHeld() {
+func (ps portals) KeepHeld() {
 	for _, p := range ps {
 		p.held = p.hold
 	}
 }
 
-// endTransaction closes the portals that do not outlive their transaction.
-func (ps portals) endTransaction() {
+// EndTransaction closes the portals that do not outlive their transaction.
+func (ps portals) EndTransaction() {
 	ps.close("") // mostly the only one
 	if len(ps) > 0 {
 		ps.closeIf(func(p *portal) bool { return !p.held })
 	}
 }
 
-// releaseSavepoint gives the cursors of savepoint n, and of later ones, to the one before.
-func (ps portals) releaseSavepoint(n int) {
+// ReleaseSavepoint gives the cursors of savepoint n, and of later ones, to the one before.
+func (ps portals) ReleaseSavepoint(n int) {
 	for _, p := range ps {
 		p.depth = min(p.depth, n)
 	}
 }
 
-// rollbackTo closes the cursors that were declared after savepoint n.
-func (ps portals) rollbackTo(n int) {
+// RollbackTo closes the cursors that were declared after savepoint n.
+func (ps portals) RollbackTo(n int) {
 	ps.closeIf(func(p *portal) bool { return p.cursor != nil && p.depth > n })
 }
 
-// cursors lists the portals that have a name.
-func (ps portals) cursors() []pgcatalog.Cursor {
+// Cursors lists the portals that have a name.
+func (ps portals) Cursors() []pgcatalog.Cursor {
 	var list []pgcatalog.Cursor
 	for name, p := range ps {
 		if name == "" {

@@ -8,6 +8,8 @@ import (
 	"github.com/walle-log/walle/internal/turn"
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/pgfront/statement"
+	"github.com/walle-log/walle/pgfront/statement/copying"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/relation"
 )
@@ -15,37 +17,37 @@ import (
 // sendRows sends up to most rows of a portal, all if most is 0; it returns how many, and
 // whether that was the end.
 func (s *conversation) sendRows(ctx context.Context, p *portal, most int64) (n int64, ended bool, err error) {
-	fields := p.prepared.plan.columns()
-	ids := s.Claims().returnedIDs(fields)
+	fields := p.prepared.plan.Columns()
+	ids := s.Claims().ReturnedIDs(fields)
 	most = cmp.Or(most, math.MaxInt64)
 	var steps turn.Counter
 	for n < most {
-		rows := relation.BatchOf(ctx, p.result.rows, int(min(most-n, math.MaxInt)))
+		rows := relation.BatchOf(ctx, p.result.Rows, int(min(most-n, math.MaxInt)))
 		if len(rows) == 0 {
-			if !p.result.rows.Next(ctx) {
-				return n, true, p.result.rows.Err()
+			if !p.result.Rows.Next(ctx) {
+				return n, true, p.result.Rows.Err()
 			}
-			rows = [][]query.Value{p.result.rows.Row()}
+			rows = [][]query.Value{p.result.Rows.Row()}
 		}
 		for i, row := range rows {
 			steps.Tick(ctx)
-			if err := s.Reserved().holdRow(ctx, row); err != nil {
+			if err := s.Reserved().HoldRow(ctx, row); err != nil {
 				return n, false, err
 			}
-			if err := s.Out().sendRow(ctx, fields, p.formats, row); err != nil {
+			if err := s.Out().SendRow(ctx, fields, p.formats, row); err != nil {
 				return n, false, err
 			}
 			for _, id := range ids {
-				id.sent(row)
+				id.Sent(row)
 			}
 			n++
-			if i+1 < len(rows) && s.Out().Len() < s.Out().gathers() {
+			if i+1 < len(rows) && s.Out().Len() < s.Out().Gathers() {
 				continue
 			}
-			if err := s.spillRows(); err != nil {
+			if err := s.SpillRows(); err != nil {
 				return n, false, err
 			}
-			s.Reserved().release()
+			s.Reserved().Release()
 		}
 	}
 	return n, false, nil
@@ -53,23 +55,23 @@ func (s *conversation) sendRows(ctx context.Context, p *portal, most int64) (n i
 
 // executeFirst is executeIn for a query that has not started.
 func (s *conversation) executeFirst(ctx context.Context, p *portal, q *query.Prepared, most int64) error {
-	_, err := repeatOvertaken(s.session, q, func() (int64, error) {
+	_, err := statement.RepeatOvertaken(s.Session, q, func() (int64, error) {
 		if p.result != nil {
-			_ = p.result.rows.Close() // they have failed
+			_ = p.result.Rows.Close() // they have failed
 			p.result = nil
 		}
-		before := s.Meter().rows()
+		before := s.Meter().Rows()
 		err := s.executeIn(ctx, p, most)
-		return s.Meter().rows() - before, err
+		return s.Meter().Rows() - before, err
 	})
 	return err
 }
 
 func kindForMetrics(p *prepared) metrics.StatementKind {
 	switch p.plan.(type) {
-	case *selectPlan, *fetchPlan:
+	case *statement.Select, *fetchPlan:
 		return metrics.StatementSelect
-	case *copyPlan:
+	case *copying.Plan:
 		return metrics.StatementCopy
 	}
 	switch p.stmt.(type) {

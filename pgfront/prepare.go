@@ -8,7 +8,10 @@ import (
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 
 	"github.com/walle-log/walle/internal/turn"
+	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/pgfront/statement"
+	"github.com/walle-log/walle/pgfront/statement/copying"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/pgerror"
 )
@@ -38,7 +41,7 @@ func prepare(ctx context.Context, s *conversation, stmt *sql.Prepare) error {
 
 // typeOf resolves the name of a type, by way of a cast.
 func typeOf(t *pg_query.TypeName) (query.OID, error) {
-	cast := &pg_query.Node{Node: &pg_query.Node_TypeCast{TypeCast: &pg_query.TypeCast{Arg: nullNode, TypeName: t, Location: t.GetLocation()}}}
+	cast := &pg_query.Node{Node: &pg_query.Node_TypeCast{TypeCast: &pg_query.TypeCast{Arg: statement.NullNode, TypeName: t, Location: t.GetLocation()}}}
 	tree := &pg_query.SelectStmt{TargetList: []*pg_query.Node{pg_query.MakeResTargetNodeWithVal(cast, -1)},
 		LimitOption: pg_query.LimitOption_LIMIT_OPTION_DEFAULT, Op: pg_query.SetOperation_SETOP_NONE}
 	made, err := query.Plan(tree, query.Env{})
@@ -49,7 +52,7 @@ func typeOf(t *pg_query.TypeName) (query.OID, error) {
 }
 
 // planExecute plans EXECUTE, whose arguments are expressions.
-func planExecute(s *conversation, stmt *sql.Execute, _ []query.OID, _ *resolver) (statementPlan, error) {
+func planExecute(s *conversation, stmt *sql.Execute, _ []query.OID, _ *session.Resolver) (statement.Plan, error) {
 	p, err := s.statements.find(stmt.Name)
 	if err != nil {
 		return nil, err
@@ -57,14 +60,14 @@ func planExecute(s *conversation, stmt *sql.Execute, _ []query.OID, _ *resolver)
 	if p.plan == nil {
 		return nil, pgerror.Unsupported("EXECUTE of an empty statement")
 	}
-	if err := s.refresh(p, !p.names.needsFreshColumns()); err != nil {
+	if err := s.refresh(p, !p.names.NeedsFreshColumns()); err != nil {
 		return nil, err
 	}
 	if want := len(p.params()); want != len(stmt.Args) {
 		return nil, &pgerror.Error{Code: pgerrcode.SyntaxError, Message: fmt.Sprintf("wrong number of parameters for prepared statement \"%s\"", stmt.Name),
 			Detail: fmt.Sprintf("Expected %d parameters but got %d.", want, len(stmt.Args))}
 	}
-	if _, ok := p.plan.(*copyPlan); ok {
+	if _, ok := p.plan.(*copying.Plan); ok {
 		return nil, pgerror.Unsupported("EXECUTE of COPY")
 	}
 	args, err := planArgs(s, stmt, p)
@@ -81,8 +84,8 @@ func planArgs(s *conversation, stmt *sql.Execute, p *prepared) (*query.Exprs, er
 		nodes = append(nodes, a.Node)
 		targets = append(targets, query.Target{Name: fmt.Sprintf("$%d", i+1), Type: p.params()[i], Typmod: -1})
 	}
-	env := s.env(s.newResolver(nil), nil)
-	env.CheckBytea = byteaCheck(p.plan)
+	env := s.Env(s.NewResolver(nil), nil)
+	env.CheckBytea = statement.ByteaCheck(p.plan)
 	planner := query.NewPlanner(env)
 	args, err := planner.Exprs(nodes, targets)
 	if err != nil {
@@ -100,16 +103,16 @@ type executePlan struct {
 	args  *query.Exprs
 }
 
-func (p *executePlan) params() []query.OID    { return nil }
-func (p *executePlan) columns() []query.Field { return p.inner.columns() }
+func (p *executePlan) Params() []query.OID    { return nil }
+func (p *executePlan) Columns() []query.Field { return p.inner.columns() }
 
-func (p *executePlan) run(ctx context.Context, _ []query.Value) (*result, error) {
-	if err := p.inner.kind.admit(ctx, p.conv.session, p.inner.stmt); err != nil {
+func (p *executePlan) Run(ctx context.Context, _ []query.Value) (*session.Result, error) {
+	if err := p.inner.kind.admit(ctx, p.conv.Session, p.inner.stmt); err != nil {
 		return nil, err
 	}
 	args, err := p.args.Eval(ctx, nil, nil)
 	if err != nil {
 		return nil, err
 	}
-	return p.inner.plan.run(ctx, args)
+	return p.inner.plan.Run(ctx, args)
 }

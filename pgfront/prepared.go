@@ -10,7 +10,9 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/pgfront/statement"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/pgcatalog"
 	"github.com/walle-log/walle/query/pgerror"
@@ -22,9 +24,9 @@ type prepared struct {
 	stmt  sql.Statement
 	types []query.OID // as the client gave them
 	kind  *kind       // set with plan
-	plan  statementPlan
-	names *resolver // that plan uses
-	deps  []dependency
+	plan  statement.Plan
+	names *session.Resolver // that plan uses
+	deps  []session.Dependency
 	from  state.Edition // of the catalog that deps were checked with
 	path  string        // the search_path that plan was made with
 
@@ -53,14 +55,14 @@ func (p *prepared) params() []query.OID {
 	if p.plan == nil {
 		return nil
 	}
-	return p.plan.params()
+	return p.plan.Params()
 }
 
 func (p *prepared) columns() []query.Field {
 	if p.plan == nil {
 		return nil
 	}
-	return p.plan.columns()
+	return p.plan.Columns()
 }
 
 // audited is the statement that EXECUTE runs, or the own one.
@@ -73,7 +75,7 @@ func (p *prepared) audited() *prepared {
 
 // audit notes the outcome of the statement in the audit trail, if it belongs there.
 func (p *prepared) audit(s *conversation, err error) {
-	s.Audit().statement(p.stmt, p.kind.has(audited), p.kind.has(drafts), err)
+	s.Audit().Statement(p.stmt, p.kind.has(audited), p.kind.has(drafts), err)
 }
 
 // activityText is what other sessions see of a statement that runs. The arguments of EXECUTE may be a claim's token.

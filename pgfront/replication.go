@@ -10,8 +10,11 @@ import (
 	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgproto3/v2"
 
+	"github.com/walle-log/walle/pgfront/failure"
 	"github.com/walle-log/walle/pgfront/logical"
+	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/pgfront/settings"
+	"github.com/walle-log/walle/pgfront/statement"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/datum"
 	"github.com/walle-log/walle/query/pgerror"
@@ -28,11 +31,11 @@ type subscriber struct {
 // admitSubscriber refuses a subscriber that this node cannot serve. On 57P03, libpq tries the next of its hosts. After
 // any later error it would come back to this one.
 func (s *Server) admitSubscriber() error {
-	if s.node.isDrained() {
-		return errDrained(s.cfg.Node)
+	if s.node.IsDrained() {
+		return failure.ErrDrained(s.cfg.Node)
 	}
-	if _, err := s.node.refreshWithin(context.Background(), lookupTimeout); err != nil {
-		return errNoOverview
+	if _, err := s.node.RefreshWithin(context.Background(), session.LookupTimeout); err != nil {
+		return failure.ErrNoOverview
 	}
 	return nil
 }
@@ -45,15 +48,15 @@ func (c *subscriber) run(text string) (is bool, err error) {
 	case cmd == nil:
 		return err != nil, err
 	case s.Tx().Failed():
-		return true, errInFailed
+		return true, failure.ErrInFailed
 	}
-	ctx := s.Life().begin(text, 0, time.Now()) // statement_timeout does not apply
-	defer s.end()
+	ctx := s.Life().Begin(text, 0, time.Now()) // statement_timeout does not apply
+	defer s.End()
 	if err = s.Out().Box().AwaitAppends(ctx); err == nil {
 		err = c.runCommand(ctx, cmd)
 	}
-	if err = ended(ctx, err); err == nil {
-		s.Out().sendTag(cmd.Tag())
+	if err = failure.Ended(ctx, err); err == nil {
+		s.Out().SendTag(cmd.Tag())
 	}
 	return true, err
 }
@@ -61,19 +64,19 @@ func (c *subscriber) run(text string) (is bool, err error) {
 func (c *subscriber) runCommand(ctx context.Context, cmd logical.Command) error {
 	s := c.conv
 	if start, ok := cmd.(logical.Start); ok {
-		s.Conn().CapUnsent(s.Config().unsentCap())
-		return s.Audit().slot(start.Tag(), start.Slot, c.startReplication(ctx, start))
+		s.Conn().CapUnsent(s.Config().UnsentCap())
+		return s.Audit().Slot(start.Tag(), start.Slot, c.startReplication(ctx, start))
 	}
 	s.watch.start()
 	defer s.watch.stop()
 	switch cmd := cmd.(type) {
 	case logical.CreateSlot:
-		return s.Audit().slot(cmd.Tag(), cmd.Slot, c.createSlot(ctx, cmd))
+		return s.Audit().Slot(cmd.Tag(), cmd.Slot, c.createSlot(ctx, cmd))
 	case logical.AlterSlot:
 		return s.Slots().Check(ctx, cmd.Slot)
 	case logical.DropSlot:
-		defer s.Life().await()()
-		return s.Audit().slot(cmd.Tag(), cmd.Slot, ended(ctx, s.Slots().Drop(ctx, cmd)))
+		defer s.Life().Await()()
+		return s.Audit().Slot(cmd.Tag(), cmd.Slot, failure.Ended(ctx, s.Slots().Drop(ctx, cmd)))
 	}
 	// IDENTIFY_SYSTEM. Programs start at its position, and 0/0 leaves the choice to the slot.
 	return c.sendOneRow(ctx, identifyFields, datum.String(fmt.Sprint(s.Config().Catalog.Number())), datum.Int(1),
@@ -81,18 +84,18 @@ func (c *subscriber) runCommand(ctx context.Context, cmd logical.Command) error 
 }
 
 var (
-	identifyFields = []query.Field{field("systemid", datum.TextOID), field("timeline", datum.Int4OID),
-		field("xlogpos", datum.TextOID), field("dbname", datum.TextOID)}
-	createSlotFields = []query.Field{field("slot_name", datum.TextOID), field("consistent_point", datum.TextOID),
-		field("snapshot_name", datum.TextOID), field("output_plugin", datum.TextOID)}
+	identifyFields = []query.Field{statement.Field("systemid", datum.TextOID), statement.Field("timeline", datum.Int4OID),
+		statement.Field("xlogpos", datum.TextOID), statement.Field("dbname", datum.TextOID)}
+	createSlotFields = []query.Field{statement.Field("slot_name", datum.TextOID), statement.Field("consistent_point", datum.TextOID),
+		statement.Field("snapshot_name", datum.TextOID), statement.Field("output_plugin", datum.TextOID)}
 )
 
 func (c *subscriber) sendOneRow(ctx context.Context, fields []query.Field, row ...query.Value) error {
 	out := c.conv.Out()
-	if err := out.sendRowDescription(fields, nil); err != nil {
+	if err := out.SendRowDescription(fields, nil); err != nil {
 		return err
 	}
-	return out.sendRow(ctx, fields, nil, row)
+	return out.SendRow(ctx, fields, nil, row)
 }
 
 // createSlot runs CREATE_REPLICATION_SLOT. A new slot is before all entries, so its snapshot is empty: a subscriber
@@ -104,7 +107,7 @@ func (c *subscriber) createSlot(ctx context.Context, cmd logical.CreateSlot) err
 			"CREATE_REPLICATION_SLOT … (SNAPSHOT 'use') must be called inside a transaction")
 	}
 	if err := s.Slots().Create(ctx, cmd); err != nil {
-		return ended(ctx, err)
+		return failure.Ended(ctx, err)
 	}
 	s.Tx().Reads().SeesNothing = s.Tx().Reads().SeesNothing || cmd.UseSnapshot
 	at := logical.Origin
@@ -121,12 +124,12 @@ func (c *subscriber) startReplication(ctx context.Context, cmd logical.Start) er
 	timeout, _ := settings.ParseDuration(s.Settings().Get("wal_sender_timeout")) // it was checked when it was set
 	s.Out().Box().SetWriteTimeout(timeout)
 	defer s.Out().Box().SetWriteTimeout(0)
-	defer s.Life().await()()
-	err := ended(ctx, s.Slots().Stream(ctx, cmd, c, timeout))
-	s.breakWith(c.broken)
+	defer s.Life().Await()()
+	err := failure.Ended(ctx, s.Slots().Stream(ctx, cmd, c, timeout))
+	s.BreakWith(c.broken)
 	if err == nil {
 		s.Out().Send(&pgproto3.CopyDone{})
-		s.Out().sendTag("COPY 0")
+		s.Out().SendTag("COPY 0")
 	}
 	return err
 }
@@ -135,7 +138,7 @@ func (c *subscriber) Begin() error {
 	s := c.conv
 	buf, mark := s.Out().Begin('W') // CopyBothResponse
 	s.Out().End(append(buf, 0, 0, 0), mark)
-	s.Out().flush()
+	s.Out().Flush()
 	return s.Out().Box().Err()
 }
 
@@ -147,7 +150,7 @@ func (c *subscriber) Receive(ctx context.Context) ([]byte, error) {
 	case err != nil && ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case err != nil:
-		c.broken = c.conv.readError(err)
+		c.broken = c.conv.ReadError(err)
 	case kind == 'd':
 		c.conv.Conn().NoteAnswer()
 		return body, nil
@@ -161,7 +164,7 @@ func (c *subscriber) Receive(ctx context.Context) ([]byte, error) {
 	if told, ok := errors.AsType[*pgerror.Error](c.broken); ok {
 		return nil, told
 	}
-	return nil, errClientGone
+	return nil, failure.ErrClientGone
 }
 
 // message reads a message, until ctx ends.
@@ -169,12 +172,12 @@ func (c *subscriber) message(ctx context.Context) (kind byte, body []byte, err e
 	life, woken := c.conv.Life(), make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
 		defer close(woken)
-		_ = life.setReadDeadline(time.Unix(1, 0)) // a connection that refuses this refuses the read, too
+		_ = life.SetReadDeadline(time.Unix(1, 0)) // a connection that refuses this refuses the read, too
 	})
 	kind, body, err = c.conv.Reader().Message()
 	if !stop() {
 		<-woken
-		_ = life.setReadDeadline(time.Time{})
+		_ = life.SetReadDeadline(time.Time{})
 	}
 	return kind, body, err
 }

@@ -12,19 +12,21 @@ import (
 
 	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/pgfront/cluster"
+	"github.com/walle-log/walle/pgfront/lifecycle"
 	"github.com/walle-log/walle/pgfront/login"
+	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/pgfront/socket"
 )
 
 // Config is what a server is made of.
-type Config = nodeConfig
+type Config = session.Config
 
 // LevelAudit is the level of the lines of the audit trail. No --log-level hides it.
-const LevelAudit = levelAudit
+const LevelAudit = session.LevelAudit
 
 // Server answers clients. Serve may be called for several listeners.
 type Server struct {
-	node   *sharedNode
+	node   *session.Node
 	cfg    *Config // the node's
 	kinds  statementTable
 	logins *login.Authenticator
@@ -47,7 +49,7 @@ func New(c Config) (_ *Server, err error) {
 		kinds: newStatementTable(), lastPID: activity.AnyPID(c.Node), drained: make(chan struct{}),
 		listeners: make(map[net.Listener]struct{}), sessions: make(map[int32]*conversation), conns: make(map[net.Conn]struct{}),
 	}
-	if s.node, err = newNode(c, localSessions{s}, s.kinds.grammar()); err != nil {
+	if s.node, err = session.NewNode(c, localSessions{s}, s.kinds.grammar()); err != nil {
 		return nil, err
 	}
 	s.cfg = s.node.Config()
@@ -55,7 +57,7 @@ func New(c Config) (_ *Server, err error) {
 		Catalog: loginCatalog{c.Catalog}, Database: s.cfg.Database,
 		Certificates: c.Certificates, AcceptInsecure: c.AcceptInsecure,
 		MaxConnections: s.cfg.MaxConnections, Reserved: c.Reserved, Timeout: s.cfg.StartupTimeout, Turns: s.node.Turns(),
-		OnRequest: s.serveRequest, Audit: s.node.audit, Logger: s.cfg.Logger,
+		OnRequest: s.serveRequest, Audit: s.node.Audit, Logger: s.cfg.Logger,
 	})
 	return s, nil
 }
@@ -84,8 +86,8 @@ func (s *Server) Serve(l net.Listener) error {
 	defer close(stop)
 	s.running.Go(func() { s.watchClients(stop) })
 	s.running.Go(func() { (&steward{server: s}).run(stop) })
-	s.running.Go(func() { s.node.watchPauses(stop) })
-	s.running.Go(func() { s.node.watchCatalog(stop, s.expelDropped) })
+	s.running.Go(func() { s.node.WatchPauses(stop) })
+	s.running.Go(func() { s.node.WatchCatalog(stop, s.expelDropped) })
 	s.mu.Unlock()
 	for {
 		tcp, err := l.Accept()
@@ -145,7 +147,7 @@ func (s *Server) register(conv *conversation) error {
 			break
 		}
 	}
-	conv.setPID(s.lastPID)
+	conv.SetPID(s.lastPID)
 	conv.secret = int32(binary.BigEndian.Uint32(secret[:]))
 	s.sessions[conv.PID()] = conv
 	s.cfg.Metrics.Sessions.Store(int64(len(s.sessions)))
@@ -183,7 +185,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	s.mu.Unlock()
 	s.logins.Stop()
 	for _, conv := range s.sessionsNow() {
-		conv.Life().leave()
+		conv.Life().Leave()
 	}
 	s.running.Go(func() { s.node.Relays().End(login.Leave) })
 	select {
@@ -196,18 +198,18 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	return err
 }
 
-// stopSessions cancels what still runs. Appends in flight get half of endTimeout more, whatever append_timeout says,
+// stopSessions cancels what still runs. Appends in flight get half of lifecycle.EndTimeout more, whatever append_timeout says,
 // and clients get the other half to read their errors.
 func (s *Server) stopSessions() {
 	for _, conv := range s.sessionsNow() {
-		conv.Life().stop()
+		conv.Life().Stop()
 	}
 	s.running.Go(func() { s.node.Relays().End(login.Stop) })
-	s.awaitDrained(endTimeout / 2)
+	s.awaitDrained(lifecycle.EndTimeout / 2)
 	for _, conv := range s.sessionsNow() {
-		conv.Unlimited().end()
+		conv.Unlimited().End()
 	}
-	s.awaitDrained(endTimeout / 2)
+	s.awaitDrained(lifecycle.EndTimeout / 2)
 }
 
 func (s *Server) awaitDrained(timeout time.Duration) {

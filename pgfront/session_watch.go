@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/walle-log/walle/pgfront/failure"
 	"github.com/walle-log/walle/pgfront/wire"
 )
 
@@ -71,7 +72,7 @@ func (w *watch) readAhead() {
 		case errors.Is(err, wire.ErrFull), errors.Is(err, os.ErrDeadlineExceeded):
 			return
 		default:
-			s.interrupt(errClientGone)
+			s.Interrupt(failure.ErrClientGone)
 			return
 		}
 	}
@@ -87,7 +88,7 @@ func (w *watch) stop() {
 		return
 	}
 	s := w.conv
-	_ = s.Life().setReadDeadline(time.Unix(1, 0)) // a connection that refuses this refuses the next read, too
+	_ = s.Life().SetReadDeadline(time.Unix(1, 0)) // a connection that refuses this refuses the next read, too
 	<-done
-	_ = s.Life().setReadDeadline(time.Time{})
+	_ = s.Life().SetReadDeadline(time.Time{})
 }

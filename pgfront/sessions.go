@@ -6,6 +6,7 @@ import (
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/pgfront/access"
 	"github.com/walle-log/walle/pgfront/activity"
+	"github.com/walle-log/walle/pgfront/failure"
 )
 
 // This file is what other nodes, the catalog and the metrics do with the list of sessions.
@@ -15,14 +16,14 @@ type localSessions struct{ server *Server }
 
 func (l localSessions) List() (list []activity.Session) {
 	for _, s := range l.server.sessionsNow() {
-		list = append(list, s.describe())
+		list = append(list, s.Activity())
 	}
 	return list
 }
 
 func (l localSessions) Find(pid int32) (activity.Session, bool) {
 	if s := l.server.sessionWith(pid); s != nil {
-		return s.describe(), true
+		return s.Activity(), true
 	}
 	return activity.Session{}, false
 }
@@ -30,21 +31,21 @@ func (l localSessions) Find(pid int32) (activity.Session, bool) {
 func (l localSessions) Signal(pid int32, signal activity.Signal) bool {
 	switch s := l.server.sessionWith(pid); {
 	case s != nil && signal == activity.Cancel:
-		s.interrupt(errCancelled)
+		s.Interrupt(failure.ErrCancelled)
 	case s != nil && signal == activity.Terminate:
-		s.Life().expel(errShutdown)
+		s.Life().Expel(failure.ErrShutdown)
 	default:
 		return false
 	}
 	return true
 }
 
-func (l localSessions) isStopping() bool { return l.server.isStopping() }
+func (l localSessions) IsStopping() bool { return l.server.isStopping() }
 
-func (l localSessions) runningTimes() map[rights.OID]time.Duration {
+func (l localSessions) RunningTimes() map[rights.OID]time.Duration {
 	times := make(map[rights.OID]time.Duration)
 	for _, conv := range l.server.sessionsNow() {
-		times[conv.Access().SignedIn] += conv.Life().runningFor()
+		times[conv.Access().SignedIn] += conv.Life().RunningFor()
 	}
 	return times
 }
@@ -53,7 +54,7 @@ func (l localSessions) runningTimes() map[rights.OID]time.Duration {
 func (s *Server) SessionStates() map[string]int {
 	states := map[string]int{"active": 0, "idle": 0, "idle in transaction": 0, "idle in transaction (aborted)": 0}
 	for _, conv := range s.sessionsNow() {
-		states[conv.Life().seen().state]++
+		states[conv.Life().Seen().State]++
 	}
 	return states
 }
@@ -62,7 +63,7 @@ func (s *Server) SessionStates() map[string]int {
 func (s *Server) expelDropped(now *rights.State) {
 	for _, conv := range s.sessionsNow() {
 		if _, exists := now.ByOID(conv.Access().SignedIn); !exists {
-			conv.Life().expel(access.ErrRoleGone)
+			conv.Life().Expel(access.ErrRoleGone)
 		}
 	}
 }

@@ -5,7 +5,11 @@ import (
 	"context"
 
 	"github.com/walle-log/walle/monitor/usage"
+	"github.com/walle-log/walle/pgfront/failure"
+	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/pgfront/statement"
+	"github.com/walle-log/walle/pgfront/statement/insert"
 	"github.com/walle-log/walle/pgfront/wire"
 	"github.com/walle-log/walle/query/memory"
 )
@@ -32,17 +36,17 @@ type overlappedInserts struct {
 	passed  []passedMessage // all messages since the first of the inserts
 	// undecided has the rows of the inserts with ON CONFLICT. They enter the transaction's group when their trials have
 	// accepted them.
-	undecided group
+	undecided session.Group
 	bytes     int // about the size of inserts, passed and undecided
 	kept      memory.Charge
 }
 
 // postponedInsert is an INSERT whose trial is under way.
 type postponedInsert struct {
-	plan   *insertPlan
+	plan   *insert.Plan
 	portal *portal // nil without RETURNING, because the session may then reuse the portal
 	most   int64   // the row limit of the Execute message
-	finish func(context.Context) (*result, error)
+	finish func(context.Context) (*session.Result, error)
 
 	outcomes *usage.Outcomes
 
@@ -51,7 +55,7 @@ type postponedInsert struct {
 	outputAt  int // its place in the held output
 	passedAt  int // the length of passed
 	unnamed   *prepared
-	batch     batch
+	batch     session.Batch
 }
 
 type passedMessage struct {
@@ -67,18 +71,18 @@ const (
 )
 
 // postponed stands for the result of a postponedInsert.
-var postponed = new(result)
+var postponed = new(session.Result)
 
 func (o *overlappedInserts) pending() bool { return len(o.inserts) > 0 }
 
 // joinable returns the plan of a statement that may run ahead of the pending inserts, or nil. It must be an INSERT
 // into the same stream with the same ON CONFLICT, and have no effect other than adding rows to the transaction.
-func (o *overlappedInserts) joinable(plan statementPlan) *insertPlan {
+func (o *overlappedInserts) joinable(plan statement.Plan) *insert.Plan {
 	if executed, ok := plan.(*executePlan); ok && !executed.args.HasEffects() {
 		plan = executed.inner.plan
 	}
-	next, ok := plan.(*insertPlan)
-	if !ok || !next.mayOverlap() || o.pending() && !next.isLike(o.inserts[0].plan) {
+	next, ok := plan.(*insert.Plan)
+	if !ok || !next.MayOverlap() || o.pending() && !next.IsLike(o.inserts[0].plan) {
 		return nil
 	}
 	return next
@@ -96,38 +100,38 @@ func (o *overlappedInserts) offer(p *portal, most int64) {
 	s := o.conv
 	o.offered = nil
 	plan := o.joinable(p.prepared.plan)
-	if plan == nil || s.Tx().hasDraft() {
+	if plan == nil || s.Tx().HasDraft() {
 		return
 	}
 	// With TLS, the reader gets one record at a time, and libpq sends each statement in a record of its own.
 	if o.pending() || s.Batch().Several() || s.Reader().BufferedOtherThan("SH") || s.Conn().HasInput() {
 		o.offered = &postponedInsert{plan: plan, statement: p.prepared, most: most}
-		if plan.hasReturning() {
+		if plan.HasReturning() {
 			o.offered.portal = p
 		}
 	}
 }
 
-func (o *overlappedInserts) undecidedRows() *group {
+func (o *overlappedInserts) UndecidedRows() *session.Group {
 	if o.offered == nil {
 		return nil
 	}
 	return &o.undecided
 }
 
-// await is readAhead's. Its stand-in is postponed.
-func (o *overlappedInserts) await(ctx context.Context, trial *group, finish func(context.Context) (*result, error)) (*result, error) {
+// Await is readAhead's. Its stand-in is postponed.
+func (o *overlappedInserts) Await(ctx context.Context, trial *session.Group, finish func(context.Context) (*session.Result, error)) (*session.Result, error) {
 	s, insert := o.conv, o.offered
 	if insert == nil {
 		return finish(ctx)
 	}
-	insert.finish, insert.outputAt, insert.passedAt = finish, s.Out().hold(), len(o.passed)
+	insert.finish, insert.outputAt, insert.passedAt = finish, s.Out().Hold(), len(o.passed)
 	insert.unnamed, insert.batch = s.statements[""].prepared, *s.Batch()
 	o.bytes += postponedBytes
 	if !o.pending() || o.inserts[len(o.inserts)-1].statement.stmt != insert.statement.stmt {
 		o.bytes += int(insert.statement.stmt.Footprint())
 	}
-	for _, row := range trial.rowsFrom(0) {
+	for _, row := range trial.RowsFrom(0) {
 		o.bytes += passedBytes + len(row)
 	}
 	o.inserts, o.offered = append(o.inserts, insert), nil
@@ -144,12 +148,12 @@ func (o *overlappedInserts) countLastIn(outcomes *usage.Outcomes) {
 // beforeMessage lets the session run ahead with the next message, or catches up. An error ends the session.
 func (o *overlappedInserts) beforeMessage() error {
 	s := o.conv
-	if next, ok := o.peek(); ok && o.mayPass(next) && o.hasRoom() && !s.Life().isEnding() {
+	if next, ok := o.peek(); ok && o.mayPass(next) && o.hasRoom() && !s.Life().IsEnding() {
 		o.passed = append(o.passed, passedMessage{next.kind, bytes.Clone(next.body)})
 		o.bytes += passedBytes + len(next.body)
 		return nil
 	}
-	defer s.Out().flush() // a Flush may have been passed
+	defer s.Out().Flush() // a Flush may have been passed
 	unanswered, err := o.catchUp()
 	if err != nil {
 		s.refuseMessage('E', err)
@@ -191,7 +195,7 @@ func (o *overlappedInserts) mayPass(m passedMessage) bool {
 
 // beforeStatement is beforeMessage for the next statement of a Query; plan is nil at its end. An error is that of an
 // earlier statement, and ends the Query.
-func (o *overlappedInserts) beforeStatement(plan statementPlan) error {
+func (o *overlappedInserts) beforeStatement(plan statement.Plan) error {
 	if !o.pending() || (o.joinable(plan) != nil && o.hasRoom()) {
 		return nil
 	}
@@ -203,7 +207,7 @@ func (o *overlappedInserts) beforeStatement(plan statementPlan) error {
 // its error and the messages that have followed it.
 func (o *overlappedInserts) catchUp() (unanswered []passedMessage, err error) {
 	s, inserts, passed := o.conv, o.inserts, o.passed
-	held, written := s.Out().copyHeld(), 0
+	held, written := s.Out().CopyHeld(), 0
 	o.drop()
 	for _, insert := range inserts {
 		s.Out().Raw(held[written:insert.outputAt])
@@ -219,7 +223,7 @@ func (o *overlappedInserts) catchUp() (unanswered []passedMessage, err error) {
 
 // drop forgets the pending inserts, and the output from the place of the first one's result.
 func (o *overlappedInserts) drop() {
-	o.conv.Out().dropHeld()
+	o.conv.Out().DropHeld()
 	o.kept.Release()
 	*o = overlappedInserts{conv: o.conv}
 }
@@ -233,20 +237,20 @@ func (p *postponedInsert) complete(s *conversation) error {
 	r, err := p.finish(ctx)
 	if err != nil {
 		p.outcomes.Failed()
-		return ended(ctx, err)
+		return failure.Ended(ctx, err)
 	}
-	g.countSince(rows, bytes, p.outcomes)
+	g.CountSince(rows, bytes, p.outcomes)
 	if p.portal == nil {
-		s.Out().sendTag(r.tag)
+		s.Out().SendTag(r.Tag)
 		return nil
 	}
 	p.portal.result = r
-	return ended(ctx, s.executeIn(ctx, p.portal, p.most))
+	return failure.Ended(ctx, s.executeIn(ctx, p.portal, p.most))
 }
 
 // rewind takes back what later messages have done to the session.
 func (p *postponedInsert) rewind(s *conversation) {
-	s.rewind(p.statement.stmt, p.batch)
+	s.Rewind(p.statement.stmt, p.batch)
 	s.portals.close("")
 	s.statements.remove("")
 	if p.unnamed != nil {

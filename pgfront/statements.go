@@ -2,7 +2,13 @@ package pgfront
 
 import (
 	"github.com/walle-log/walle/pgfront/admin"
+	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/pgfront/statement"
+	"github.com/walle-log/walle/pgfront/statement/claim"
+	"github.com/walle-log/walle/pgfront/statement/consume"
+	"github.com/walle-log/walle/pgfront/statement/copying"
+	"github.com/walle-log/walle/pgfront/statement/insert"
 )
 
 // newStatementTable has a row for each kind of statement: the function that handles it, the right that it needs,
@@ -12,22 +18,22 @@ func newStatementTable() statementTable {
 	const ddl = writes | audited | notInBlock
 	return tableOf(
 		// Appending
-		planned(planInsert, perObject, writes|queries),
-		planned(planRestore, perObject, ddl).when(isRestore),
-		planned(planCopy, perObject, writes|queries).when(isCopyFrom),
-		planned(planClaim, perObject, audited|closesGroup),
-		planned(planRenew, perObject, none),
-		task(releaseStream, perObject, audited|closesGroup),
-		own("SETTLE STREAM", planned(planSettle, perObject, notInBlock)),
+		planned(insert.NewPlan, perObject, writes|queries),
+		planned(copying.PlanRestore, perObject, ddl).when(copying.IsRestore),
+		planned(copying.NewPlan, perObject, writes|queries).when(copying.IsFrom),
+		planned(claim.Plan, perObject, audited|closesGroup),
+		planned(claim.PlanRenew, perObject, none),
+		task(claim.Release, perObject, audited|closesGroup),
+		own("SETTLE STREAM", planned(claim.PlanSettle, perObject, notInBlock)),
 
 		// Reading
-		planned(planSelect, perObject, queries),
-		planned(planTail, perObject, queries),
-		planned(planCopy, perObject, queries),
+		planned(statement.PlanSelect, perObject, queries),
+		planned(statement.PlanTail, perObject, queries),
+		planned(copying.NewPlan, perObject, queries),
 		protocolPlan(planExplain, perObject, queries),
 		planned(planLock, perObject, queries),
-		task(listen, perObject, none),
-		task(unlisten, anyRole, none),
+		task(session.Listen, perObject, none),
+		task(session.Unlisten, anyRole, none),
 
 		// Tables
 		drafted(admin.CreateStream).when(createsTable).explain(admin.ExplainCreateStream),
@@ -45,12 +51,12 @@ func newStatementTable() statementTable {
 		planned(planTrim, perObject, ddl),
 
 		// Consumers. CLAIM, RENEW and RELEASE have the rows of a stream's.
-		planned(planAck, perObject, writes|notInBlock),
-		planned(planReceive, perObject, writes|notInBlock),
-		planned(planReceipts, perObject, writes|notInBlock),
-		planned(planControl, perObject, ddl),
-		planned(planCreateConsumer, perObject, ddl).explain(admin.ExplainCreateConsumer),
-		planned(planRestart, perObject, ddl).when(isRestart),
+		planned(consume.PlanAck, perObject, writes|notInBlock),
+		planned(consume.PlanReceive, perObject, writes|notInBlock),
+		planned(consume.PlanReceipts, perObject, writes|notInBlock),
+		planned(consume.PlanControl, perObject, ddl),
+		planned(consume.PlanCreateConsumer, perObject, ddl).explain(admin.ExplainCreateConsumer),
+		planned(consume.PlanRestart, perObject, ddl).when(consume.IsRestart),
 		command(admin.AlterConsumer, superuser, ddl).when(admin.IsConsumerRecovery),
 		command(admin.AlterConsumer, perObject, ddl),
 		command(admin.GrantConsumer, perObject, ddl),
@@ -80,21 +86,21 @@ func newStatementTable() statementTable {
 		command(admin.DropOwned, perObject, ddl),
 
 		// Transactions
-		task(beginBlock, anyRole, none),
-		returning(nil, commit, anyRole, afterFailure),
-		task(rollback, anyRole, afterFailure),
-		task(setSavepoint, anyRole, none),
-		task(releaseSavepoint, anyRole, none),
-		task(rollbackTo, anyRole, afterFailure),
+		task(session.Begin, anyRole, none),
+		returning(nil, session.Commit, anyRole, afterFailure),
+		task(session.Rollback, anyRole, afterFailure),
+		task(session.SetSavepoint, anyRole, none),
+		task(session.ReleaseSavepoint, anyRole, none),
+		task(session.RollbackTo, anyRole, afterFailure),
 		task(setTransaction, anyRole, none),
-		task(setConstraints, anyRole, none),
+		task(session.SetConstraints, anyRole, none),
 
-		// Settings. Any statement that sets the role is audited: see settingsOwner.RoleRequested.
+		// Settings. Any statement that sets the role is audited: see RoleRequested in package session.
 		task(set, perObject, none),
 		task(reset, perObject, none),
 		planned(planShow, perObject, none),
 		protocolTask(discardAll, anyRole, notInBlock).when(isDiscardAll),
-		task(discardSequences, anyRole, none).when(isDiscardSequences),
+		task(session.DiscardSequences, anyRole, none).when(isDiscardSequences),
 		task(discardNothing, anyRole, none),
 
 		// Statements that have nothing to do here

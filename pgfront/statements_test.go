@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/tools/fuzztest"
 )
@@ -21,7 +22,7 @@ func TestEveryStatementHasRow(t *testing.T) {
 	for typ, kinds := range newStatementTable() {
 		rows[typ.Elem().Name()] = kinds
 	}
-	for _, name := range StatementTypes(t, "sql", "admin", ".") {
+	for _, name := range StatementTypes(t, "sql", "admin", ".", "statement/claim", "statement/consume", "statement/copying", "statement/insert") {
 		last := slices.IndexFunc(rows[name], func(k *kind) bool { return k.matches == nil })
 		switch {
 		case last < 0:
@@ -69,7 +70,7 @@ func FuzzStatements(tf *testing.F) {
 			if stmt.Tag() == "" {
 				t.Errorf("%T has no tag", stmt)
 			}
-			objectOf(stmt, nil)
+			session.ObjectOf(stmt, nil)
 		}
 	})
 }

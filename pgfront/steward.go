@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/query/memory"
 )
 
@@ -58,7 +59,7 @@ func (st *steward) measureSockets(sessions []*conversation) {
 		bytes := s.Conn().KernelBytes(s.Account().Waits())
 		s.Account().SetSocket(bytes)
 		if bytes > 0 && st.sockets > cfg.QueryMemory/16 {
-			s.Conn().CapUnsent(cfg.unsentCap())
+			s.Conn().CapUnsent(cfg.UnsentCap())
 		}
 		total += bytes
 	}
@@ -102,7 +103,7 @@ func (st *steward) relieve(stuck []stuckReader) {
 		}
 		excess -= r.bytes // also if its time has not come, or a later one would go in its place
 		if urgent || r.stalled > stuckAfter {
-			r.conv.Conn().GiveUp(errStuck)
+			r.conv.Conn().GiveUp(session.ErrStuck)
 			node.NoteFreed()
 		}
 	}

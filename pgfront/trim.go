@@ -14,8 +14,11 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/admin"
+	"github.com/walle-log/walle/pgfront/failure"
 	"github.com/walle-log/walle/pgfront/reading"
+	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/pgfront/statement"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/datum"
 	"github.com/walle-log/walle/query/pgerror"
@@ -23,8 +26,8 @@ import (
 )
 
 // planTrim plans TRIM STREAM s TO n and TRIM STREAM s BEFORE x, whose n and x are expressions.
-func planTrim(s *session, stmt *sql.TrimStream, types []query.OID, r *resolver) (statementPlan, error) {
-	if _, err := r.streamFor(stmt, stmt.Stream); err != nil {
+func planTrim(s *session.Session, stmt *sql.TrimStream, types []query.OID, r *session.Resolver) (statement.Plan, error) {
+	if _, err := r.StreamFor(stmt, stmt.Stream); err != nil {
 		return nil, err
 	}
 	if stmt.Before {
@@ -37,16 +40,16 @@ func planTrim(s *session, stmt *sql.TrimStream, types []query.OID, r *resolver) 
 }
 
 // planTrimTo plans a trim to a value that is compared with a column: entry_id or appended_at.
-func planTrimTo(s *session, stmt *sql.TrimStream, types []query.OID, r *resolver, column query.Target) (statementPlan, error) {
-	planner, known := query.NewPlanner(s.env(r, types)), len(r.Used())
+func planTrimTo(s *session.Session, stmt *sql.TrimStream, types []query.OID, r *session.Resolver, column query.Target) (statement.Plan, error) {
+	planner, known := query.NewPlanner(s.Env(r, types)), len(r.Used())
 	to, err := planner.Exprs([]*pg_query.Node{stmt.To.Node}, []query.Target{column})
 	if err != nil {
 		return nil, err
 	}
 	read := slices.Clone(r.Used()[known:])
-	c := &funcPlan{}
+	c := &statement.Func{}
 	c.Types, err = planner.Params()
-	c.Do = func(ctx context.Context, args []query.Value) (*result, error) {
+	c.Do = func(ctx context.Context, args []query.Value) (*session.Result, error) {
 		v, err := to.Eval(ctx, args, nil)
 		if err != nil {
 			return nil, err
@@ -58,8 +61,8 @@ func planTrimTo(s *session, stmt *sql.TrimStream, types []query.OID, r *resolver
 
 // trimStream trims to an entry, or to the first entry since a time. That value was computed from the streams in read.
 func trimStream(
-	ctx context.Context, s *session, stmt *sql.TrimStream, to query.Value, isTime bool, read []dependency,
-) (*result, error) {
+	ctx context.Context, s *session.Session, stmt *sql.TrimStream, to query.Value, isTime bool, read []session.Dependency,
+) (*session.Result, error) {
 	desc, err := s.Admin().FindStream(ctx, stmt, stmt.Stream, rights.Truncate) // fresh: it cannot be taken back
 	if err == nil {
 		desc, err = s.Config().Catalog.AwaitRecovered(ctx, desc)
@@ -67,7 +70,7 @@ func trimStream(
 	if err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(read, func(d dependency) bool { return d.name == desc.Name && d.id != desc.ID }) {
+	if slices.ContainsFunc(read, func(d session.Dependency) bool { return d.Name == desc.Name && d.ID != desc.ID }) {
 		return nil, &pgerror.Error{Code: pgerrcode.SerializationFailure,
 			Message: fmt.Sprintf("stream \"%s\" was replaced while the statement was reading it", desc.Name),
 			Detail:  "Another stream has its name now. Nothing was trimmed.",
@@ -75,7 +78,7 @@ func trimStream(
 	}
 	// Any bound may come from now(), in this statement or in the one before.
 	if ahead := s.Config().Engine.Ahead(ctx, s.Tx().StatementTime()); ahead > 0 {
-		return nil, errClockInDoubt(ahead)
+		return nil, failure.ErrClockInDoubt(ahead)
 	}
 	if to.IsNull() {
 		return nil, &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: "cannot trim a stream to null"}
@@ -84,7 +87,7 @@ func trimStream(
 	if isTime {
 		id, err := firstSince(ctx, s, desc, first)
 		if err != nil {
-			return nil, ended(ctx, err)
+			return nil, failure.Ended(ctx, err)
 		}
 		first = int64(id)
 	}
@@ -92,19 +95,19 @@ func trimStream(
 		return nil, &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: "a stream is trimmed to an entry_id of at least 1"}
 	}
 	if err := admin.CheckTrim(ctx, s.Admin(), desc, replication.EntryID(first), stmt.Force); err != nil {
-		return nil, explainTrim(ended(ctx, err), desc.Name, first)
+		return nil, explainTrim(failure.Ended(ctx, err), desc.Name, first)
 	}
 	before, _ := s.Config().Engine.Known(desc.ID)
 	req := engine.TrimRequest{Stream: desc.ID, Config: desc.Config, First: replication.EntryID(first)}
 	if _, err := s.Config().Engine.Trim(ctx, req); err != nil {
-		return nil, explainTrim(ended(ctx, err), desc.Name, first)
+		return nil, explainTrim(failure.Ended(ctx, err), desc.Name, first)
 	}
 	admin.NoticeArchivedDeleted(s.Admin(), desc, req.First)
 	admin.WarnLostConsumers(ctx, s.Admin(), desc, before.First, req.First)
 	if first > 1 && !s.Config().Engine.Ends.AwaitTrimmed(ctx, req) {
-		return nil, errTrimUnheard(desc.Name)
+		return nil, failure.ErrTrimUnheard(desc.Name)
 	}
-	return &result{tag: stmt.Tag()}, nil
+	return &session.Result{Tag: stmt.Tag()}, nil
 }
 
 // explainTrim words the error for a bound that is out of range, and returns any other error as it is.
@@ -119,7 +122,7 @@ func explainTrim(err error, stream string, first int64) error {
 
 // firstSince returns the first entry that was appended at a time or later; the next entry of the stream
 // if there is none. It returns 1 unless it has seen an older entry: a trim must not rest on the bounds alone.
-func firstSince(ctx context.Context, s *session, desc state.Desc, at int64) (replication.EntryID, error) {
+func firstSince(ctx context.Context, s *session.Session, desc state.Desc, at int64) (replication.EntryID, error) {
 	b, err := s.Config().Engine.Latest(ctx, desc.ID, desc.Config)
 	if err != nil || b.First > b.Commit {
 		return 1, err

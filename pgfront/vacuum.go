@@ -13,17 +13,18 @@ import (
 	"github.com/walle-log/walle/control/purge"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/internal/size"
+	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/query/pgerror"
 )
 
 // vacuumFull runs VACUUM FULL, which purges all nodes.
-func vacuumFull(ctx context.Context, s *session, _ *sql.VacuumFull) error {
+func vacuumFull(ctx context.Context, s *session.Session, _ *sql.VacuumFull) error {
 	progress := purgeProgress{began: time.Now(), last: make(map[string]toldStep)}
 	held, err := s.Cluster().Purger.PurgeAll(ctx, func(n purge.NodeStatus) {
 		if news := progress.news(n); news != "" {
-			s.Out().notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "node %s: %s", n.Node.Name, news))
-			s.Out().flush()
+			s.Out().Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "node %s: %s", n.Node.Name, news))
+			s.Out().Flush()
 		}
 	})
 	if err != nil {
@@ -69,7 +70,7 @@ func (p *purgeProgress) news(n purge.NodeStatus) string {
 }
 
 // warnOfDroppedColumns is for users of PostgreSQL, whose VACUUM FULL erases those.
-func warnOfDroppedColumns(s *session) {
+func warnOfDroppedColumns(s *session.Session) {
 	const mostNamed = 10
 	var names []string
 	for d := range s.Cluster().Catalog.Snapshot().Streams() {
@@ -81,7 +82,7 @@ func warnOfDroppedColumns(s *session) {
 		names = append(names[:mostNamed], fmt.Sprintf("and %d more", len(names)-mostNamed))
 	}
 	if len(names) > 0 {
-		s.Out().notice("WARNING", pgerror.Newf(pgerrcode.Warning, "VACUUM FULL does not erase the dropped columns of %s", strings.Join(names, ", ")).
+		s.Out().Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "VACUUM FULL does not erase the dropped columns of %s", strings.Join(names, ", ")).
 			WithDetail("Entries from before DROP COLUMN keep their values until they are trimmed or erased.").
 			WithHint("Unless you have done so, use walle restore --erase COLUMN --erase-entry all: see docs/guide/erase.md."))
 	}

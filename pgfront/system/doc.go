@@ -7,5 +7,5 @@
 // place, and a new one goes at the end.
 //
 // Start at Relations, which lists them all. The functions walle.verify() and walle.backup() read entries as a
-// SELECT does, and are in package pgfront.
+// SELECT does, and are in packages verify and reading.
 package system

@@ -103,11 +103,12 @@ func TestSQLStatesNamed(t *testing.T) {
 }
 
 // parts are the packages below pgfront that make errors of WALLE's own, as opposed to those of SQL.
-var parts = []string{"outbox", "settings", "system", "admin"}
+var parts = []string{"outbox", "settings", "system", "admin", "failure", "lifecycle", "encode", "verify", "session"}
 
 // inPgfront are the files of the packages that talk to clients. One of them has the one table.
 func inPgfront(f goFile) bool {
-	return f.dir() == "pgfront" || slices.Contains(parts, strings.TrimPrefix(f.dir(), "pgfront/"))
+	return f.dir() == "pgfront" || under(f.dir(), "pgfront/statement") ||
+		slices.Contains(parts, strings.TrimPrefix(f.dir(), "pgfront/"))
 }
 
 // outcomes are the codes by which clients tell what became of an append. Only the table of kinds may

@@ -21,8 +21,8 @@ func boundMutants() []mutant {
 			test: test{"pgfront/sql", "^TestCopiesOfTheParser$"}, old: "dots == maxNameParts", new: "false"},
 		{name: "the printer gets an expression of any depth", dir: "pgfront/sql", file: "print.go", rests: rests,
 			test: test{"pgfront/sql", "^TestPrintedDepth$"}, old: "deeperThan(e.ProtoReflect(), maxPrintedDepth)", new: "false"},
-		{name: "a descending walle.verify() holds all its rows", dir: "pgfront", file: "relation_verify.go", rests: rests,
-			test: test{"pgfront", "^TestRunsBackwards$"}, old: "max(first, last-(last-1)%border)", new: "first"},
+		{name: "a descending walle.verify() holds all its rows", dir: "pgfront/verify", file: "replica.go", rests: rests,
+			test: test{"pgfront/verify", "^TestRunsBackwards$"}, old: "max(first, last-(last-1)%border)", new: "first"},
 		{name: "a panic ends the builder of an index", dir: "pgfront/index", file: "registry.go", rests: rests,
 			test: test{"pgfront/index", "^TestEvaluatorSurvivesPanic$"}, old: "defer pgerror.Recover(&err)", new: "_ = pgerror.Recover"},
 	}

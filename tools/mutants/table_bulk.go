@@ -5,16 +5,16 @@ func bulkMutants() []mutant {
 	const atomic = "only a fault leaves a part of a COPY"
 	failed, begun := test{"pgfront", "^TestFailedCopyLeavesNothing$"}, test{"pgfront", "^TestCopyThatHasBegun$"}
 	return []mutant{
-		{name: "bulk: COPY does not compare its groups with each other", dir: "pgfront", file: "copy_keys.go", rests: atomic, test: failed,
+		{name: "bulk: COPY does not compare its groups with each other", dir: "pgfront/statement/copying", file: "keys.go", rests: atomic, test: failed,
 			old: "if conflict == nil {", new: "if conflict == nil || err == nil {"},
-		{name: "bulk: COPY does not compare its keys with the stream", dir: "pgfront", file: "copy_keys.go", rests: atomic, test: failed,
+		{name: "bulk: COPY does not compare its keys with the stream", dir: "pgfront/statement/copying", file: "keys.go", rests: atomic, test: failed,
 			old: "if last != 0 {", new: "if last != 0 && false {"},
-		{name: "bulk: a cancellation stops a COPY that has begun to append", dir: "pgfront", file: "copy_groups.go", rests: atomic, test: begun,
-			old: "s.Unlimited().uninterrupted(ctx)", new: "context.WithCancel(ctx)"},
-		{name: "bulk: a COPY begins beyond its quota", dir: "pgfront", file: "copy_room.go", rests: atomic, test: test{"pgfront", "^TestCopyBeyondQuota$"},
+		{name: "bulk: a cancellation stops a COPY that has begun to append", dir: "pgfront/statement/copying", file: "groups.go", rests: atomic, test: begun,
+			old: "s.Unlimited().Uninterrupted(ctx)", new: "context.WithCancel(ctx)"},
+		{name: "bulk: a COPY begins beyond its quota", dir: "pgfront/statement/copying", file: "room.go", rests: atomic, test: test{"pgfront", "^TestCopyBeyondQuota$"},
 			old: "d.ID, need)", new: "d.ID, 0)"},
-		{name: "bulk: a long COPY lets its lease expire", dir: "pgfront", file: "copy_in.go", rests: "a COPY keeps its claim",
-			test: test{"pgfront", "^TestLongCopyKeepsClaim$"}, old: "return in.session.renewClaim(ctx, in.group.Claim())", new: "return nil"},
+		{name: "bulk: a long COPY lets its lease expire", dir: "pgfront/statement/copying", file: "in.go", rests: "a COPY keeps its claim",
+			test: test{"pgfront", "^TestLongCopyKeepsClaim$"}, old: "return in.session.RenewClaim(ctx, in.group.Claim())", new: "return nil"},
 		{name: "bulk: a row with an unknown key is loaded as a document", dir: "cmd/walle/load/table", file: "fields.go",
 			rests: "fields go to their columns", test: test{"cmd/walle/load", "^TestRowsOrDocuments$"},
 			old: " || known > 1", new: ""},

@@ -11,7 +11,7 @@ func claimingMutants() []mutant {
 		{name: "claiming: a writer without a lease trusts its stream's name", dir: dir, file: "set.go",
 			rests: "a name means one stream", test: inSim("TestExpiredWriterChecksName"),
 			old: "return held, s.stillNamed(ctx, c)", new: "return held, nil"},
-		{name: "claiming: the claims of dropped streams stay", dir: "pgfront", file: "session_steps.go", rests: "bounded memory",
+		{name: "claiming: the claims of dropped streams stay", dir: "pgfront/session", file: "steps.go", rests: "bounded memory",
 			test: test{"pgfront", "^TestDroppedClaimsAreForgotten$"}, old: "s.claims.Prune()", new: ""},
 	}
 }

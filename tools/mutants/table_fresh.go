@@ -28,7 +28,7 @@ func freshMutants() []mutant {
 			hunter: nodes, old: "if q.wanted == Fresh {", new: "if false {"},
 		{name: "a default read goes on with a definition that it knows to be old", dir: "engine", file: "ends.go", rests: fresh,
 			test: inSim("TestFreshWithUnreachableChange"), old: "!known && q.wanted == Fresh", new: "!known && false"},
-		{name: "a node that is cut off denies a new column", dir: "pgfront", file: "resolver_refresh.go", rests: fresh,
+		{name: "a node that is cut off denies a new column", dir: "pgfront/session", file: "resolver_refresh.go", rests: fresh,
 			test: test{"pgfront", "^TestCutOffNodeDeniesNothing$"}, old: "suspect && unconfirmed != nil", new: "false && unconfirmed != nil"},
 		{name: "a default read waits for a delayed notice", dir: "replication", file: "notice.go", rests: fresh,
 			test: inSim("TestFreshOnEveryNode"), old: "case p.commit < p.awaited:", new: "case false:"},

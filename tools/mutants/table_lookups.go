@@ -25,8 +25,8 @@ func lookUpMutants() []mutant {
 			rests: sameEntries, test: test{"engine", "^TestPickAfterRepair$"}, old: "Edition{p, p.gaps.Load()}", new: "Edition{p, nil}"},
 		{name: "shortcut: an early answer rests on an entry in flight", dir: "sequencer", file: "early.go",
 			rests: "S13", test: test{"server/sim", "^TestEarlyAnswers$"}, old: "p.latest.entry > commit", new: "false"},
-		{name: "shortcut: a plan outlives its settings", dir: "pgfront", file: "settings_owner.go",
-			rests: sameAnswers, test: plans, old: "s.protocol.dropPlans()", new: ""},
+		{name: "shortcut: a plan outlives its settings", dir: "pgfront/session", file: "settings_owner.go",
+			rests: sameAnswers, test: plans, old: "s.protocol.DropPlans()", new: ""},
 		{name: "shortcut: a plan keeps the time of day", dir: "pgfront", file: "kept_statement.go",
 			rests: sameAnswers, test: plans, old: "!p.readClock", new: "true"},
 	}

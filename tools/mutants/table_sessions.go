@@ -25,16 +25,16 @@ func sessionMutants() []mutant {
 		{name: "sessions: a prepared EXECUTE repeats a deallocated statement", dir: "pgfront", file: "kept_statement.go",
 			rests: ownAnswer, test: test{"pgfront", "TestWire"}, old: "_, is := stmt.(*sql.Execute)", new: "is := false"},
 
-		{name: "sessions: a dead standby keeps its claim", dir: "pgfront", file: "claim.go", rests: majority,
+		{name: "sessions: a dead standby keeps its claim", dir: "pgfront/statement/claim", file: "claim.go", rests: majority,
 			test: standby, old: "expectClaimReceipt(s, o.Lease)", new: ""},
-		{name: "sessions: the answer to a claim waits for later statements", dir: "pgfront", file: "claim.go", rests: majority,
-			test: standby, old: "answer.urgent = true", new: ""},
+		{name: "sessions: the answer to a claim waits for later statements", dir: "pgfront/statement/claim", file: "claim.go", rests: majority,
+			test: standby, old: "answer.Urgent = true", new: ""},
 		{name: "sessions: a relay keeps a dead standby", dir: "pgfront/relay", file: "claims.go", rests: majority,
 			test: test{"pgfront/relay", "TestDeadStandby_Slow"}, old: "s.spotted()", new: ""},
 
-		{name: "sessions: a node that is cut off sends heartbeats", dir: "pgfront", file: "follow.go", rests: notIdle,
+		{name: "sessions: a node that is cut off sends heartbeats", dir: "pgfront/session", file: "follow.go", rests: notIdle,
 			test: cutOff, old: "case !s.tailed.checkReach():", new: "case false:"},
-		{name: "sessions: a follower is warned again and again", dir: "pgfront", file: "follow_reach.go", rests: notIdle,
+		{name: "sessions: a follower is warned again and again", dir: "pgfront/session", file: "follow_reach.go", rests: notIdle,
 			test: cutOff, old: " && !stream.cutOff", new: ""},
 		{name: "sessions: a follower with heartbeats never asks the members", dir: "engine", file: "read.go", rests: majority,
 			test: test{"pgfront", "TestFollowerOutOfWritersReach"}, old: "s.askInBackground()", new: ""},
@@ -49,7 +49,7 @@ func sessionMutants() []mutant {
 			rests: ownAnswer, test: alike, old: "return isUnnamed\n", new: "return true\n"},
 		{name: "sessions: a failed trial leaves a later unnamed statement", dir: "pgfront", file: "shared_overlap.go",
 			rests: ownAnswer, test: alike, old: "insert.rewind(s)", new: ""},
-		{name: "sessions: a trial ignores the undecided rows", dir: "pgfront", file: "shared_insert.go", rests: ownAnswer,
+		{name: "sessions: a trial ignores the undecided rows", dir: "pgfront/session", file: "shared_insert.go", rests: ownAnswer,
 			test: alike, old: "undecided.addWithRules(p, rows)", new: ""},
 	}
 }

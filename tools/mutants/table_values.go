@@ -22,7 +22,7 @@ func valueMutants() []mutant {
 			rests: rests, test: slots, old: "return checkedFirst(filter, conjuncts(n.cond))", new: "return filter"},
 		{name: "a slot consumes entries for an empty join", dir: "query", file: "join.go",
 			rests: rests, test: slots, old: "if n.gate != noGate {", new: "if false {"},
-		{name: "a statement starts again after it has consumed entries", dir: "pgfront", file: "overtaken.go",
+		{name: "a statement starts again after it has consumed entries", dir: "pgfront/statement", file: "overtaken.go",
 			rests: rests, test: test{"pgfront", "^TestOvertakenSlotCall$"},
 			old: " || s.SlotChanges() > changed", new: " || changed < 0"},
 		{name: "a slot consumes entries for each outer row", dir: "query", file: "plan_function.go",

@@ -54,7 +54,7 @@ func TestFormsAreListed(t *testing.T) {
 			}
 		}
 	}
-	inspect(t, "pgfront/copy_options.go", func(clause *ast.CaseClause) {
+	inspect(t, "pgfront/statement/copying/options.go", func(clause *ast.CaseClause) {
 		for _, e := range clause.List {
 			if word, err := strconv.Unquote(types.ExprString(e)); err == nil && !used[word] {
 				t.Errorf("no way uses %q in the options of COPY: add one to copyWays", word)

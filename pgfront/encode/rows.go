@@ -1,0 +1,88 @@
+package encode
+
+import (
+	"context"
+	"encoding/binary"
+
+	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/memory"
+)
+
+// Rows encodes rows for a client. One goroutine at a time uses it.
+type Rows struct {
+	codec  *query.Codec
+	memory *memory.Limit // of the node
+}
+
+// Codec returns the codec of the values.
+func (e Rows) Codec() *query.Codec { return e.codec }
+
+// Detached returns an encoder for another goroutine, which must write only numbers and times.
+func (e Rows) Detached() Rows {
+	return Rows{datum.NewCodec(e.codec.Style(), nil), e.memory}
+}
+
+// NewRows takes the node's memory, for large values.
+func NewRows(codec *query.Codec, node *memory.Limit) Rows { return Rows{codec, node} }
+
+// WriteRow adds a DataRow. One that cannot be encoded leaves no trace.
+func (e Rows) WriteRow(ctx context.Context, out *wire.Buffer, fields []query.Field, formats []int16, row []query.Value) error {
+	buf, mark := out.Begin('D')
+	buf, err := e.AppendRow(ctx, buf, fields, formats, row)
+	if err == nil {
+		out.End(buf, mark)
+	}
+	return err
+}
+
+// AppendRow appends a row as a DataRow and COPY's binary format have it: the number of values, and then each value
+// after its length. The binary forms of an entry's id and data are made here, since scans consist of them.
+func (e Rows) AppendRow(ctx context.Context, buf []byte, fields []query.Field, formats []int16, row []query.Value) ([]byte, error) {
+	be := binary.BigEndian
+	buf = be.AppendUint16(buf, uint16(len(fields)))
+	for i := range fields {
+		switch v, typ, format := row[i], fields[i].Type, FormatOf(formats, i); {
+		case v.IsNull():
+			buf = be.AppendUint32(buf, ^uint32(0))
+		case format == datum.BinaryFormat && typ == datum.Int8OID:
+			buf = be.AppendUint64(be.AppendUint32(buf, 8), uint64(v.Int()))
+		case format == datum.BinaryFormat && typ == datum.ByteaOID:
+			buf = append(be.AppendUint32(buf, uint32(len(v.Str()))), v.Str()...)
+		default:
+			at := len(buf)
+			var err error
+			if buf, err = e.AppendValue(ctx, append(buf, 0, 0, 0, 0), typ, format, v); err != nil {
+				return nil, err
+			}
+			be.PutUint32(buf[at:], uint32(len(buf)-at-4))
+		}
+	}
+	return buf, nil
+}
+
+// AppendValue appends a value in a format. A large document takes its time, and may be cancelled.
+func (e Rows) AppendValue(ctx context.Context, buf []byte, typ query.OID, format int16, v query.Value) ([]byte, error) {
+	if !query.SlowToEncode(typ, v) {
+		return e.codec.Append(buf, typ, format, v)
+	}
+	own := *e.codec // the session goes on with the other
+	out, err := e.memory.RunDetached(ctx, func() (query.Value, error) {
+		b, err := own.Append(nil, typ, format, v)
+		return datum.Bytes(b), err
+	})
+	return append(buf, out.Bytes()...), err
+}
+
+// FormatOf is the format of column i: one format stands for all columns, none
+// for text.
+func FormatOf(formats []int16, i int) int16 {
+	switch len(formats) {
+	case 0:
+		return datum.TextFormat
+	case 1:
+		return formats[0]
+	}
+	return formats[i]
+}

@@ -1,0 +1,86 @@
+package encode
+
+import (
+	"bytes"
+	"slices"
+	"sync/atomic"
+
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
+)
+
+// Within the server all text is UTF-8. What a client of another encoding sends and is sent is
+// converted here, but for values, which the session's codec converts.
+
+// Text converts texts from and to the client's encoding.
+type Text struct {
+	client atomic.Pointer[datum.Encoding] // nil while texts need no conversion
+}
+
+// Converting returns the encoding of that name if its texts have to be converted, or nil.
+func Converting(name string) *datum.Encoding {
+	if e := datum.FindEncoding(name); e != nil && e.Converts() {
+		return e
+	}
+	return nil
+}
+
+// Set takes nil if texts need no conversion.
+func (e *Text) Set(client *datum.Encoding) { e.client.Store(client) }
+
+// clientStrings says where the strings of a message are: so many of them, after so many bytes.
+var clientStrings = [256]struct{ skip, count int }{
+	'Q': {0, 1}, 'P': {0, 2}, 'B': {0, 2}, 'E': {0, 1}, 'D': {1, 1}, 'C': {1, 1}, 'f': {0, 1},
+}
+
+// Decode converts the strings of a message to UTF-8.
+func (e *Text) Decode(kind byte, body []byte) ([]byte, error) {
+	client := e.client.Load()
+	if client == nil {
+		return body, nil
+	}
+	start := min(clientStrings[kind].skip, len(body))
+	end := start
+	for range clientStrings[kind].count {
+		n := bytes.IndexByte(body[end:], 0)
+		if n < 0 {
+			return body, nil // the handler complains
+		}
+		end += n + 1
+	}
+	if datum.IsASCII(body[start:end]) {
+		return body, nil
+	}
+	texts, err := decodeStrings(client, body[start:end])
+	return slices.Concat(body[:start], texts, body[end:]), err
+}
+
+// decodeStrings converts strings that end with a zero byte each.
+func decodeStrings(client *datum.Encoding, strings []byte) ([]byte, error) {
+	var out []byte
+	for text := range bytes.SplitSeq(strings, []byte{0}) {
+		decoded, err := client.Decode(text)
+		if err != nil {
+			return nil, err
+		}
+		out = append(append(out, decoded...), 0)
+	}
+	return out[:len(out)-1], nil // nothing follows the last one
+}
+
+// Readable converts a message for the client. Any goroutine may call it. What the client's
+// encoding has not becomes a question mark: an error has to keep its SQLSTATE.
+func (e *Text) Readable(text string) string {
+	if client := e.client.Load(); client != nil {
+		return client.Readable(text)
+	}
+	return text
+}
+
+// ReadableError is readable for all texts of an error or notice, which it also makes printable.
+func (e *Text) ReadableError(told *pgerror.Error) *pgerror.Error {
+	out := told.Printable()
+	out.Message, out.Detail = e.Readable(out.Message), e.Readable(out.Detail)
+	out.Hint, out.Context = e.Readable(out.Hint), e.Readable(out.Context)
+	return out
+}

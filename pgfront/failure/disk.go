@@ -1,0 +1,40 @@
+package failure
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/walle-log/walle/pgfront/cluster"
+	"github.com/walle-log/walle/replication"
+)
+
+// fullDisks says which members of a stream have too little room, in sentences. If none is full, a group
+// was too large for what is left, and it describes all.
+func (x *Explainer) fullDisks(stream replication.StreamID) string {
+	snapshot := x.catalog.Snapshot()
+	var members []replication.NodeID
+	if desc, ok := snapshot.StreamByID(stream); ok {
+		members = desc.Config.Members
+	} else { // the catalog's own
+		for _, n := range snapshot.Nodes() {
+			members = append(members, n.ID)
+		}
+	}
+	var full, all []string
+	for _, n := range x.engine.Status.Spaces(context.Background(), members) {
+		text := fmt.Sprintf("Node %s has %s of disk space free, and keeps %s in reserve.",
+			cluster.NodeName(snapshot, n.Node), mebibytes(n.Free), mebibytes(n.Reserve))
+		if n.Full() {
+			full = append(full, text)
+		} else if n.Total > 0 {
+			all = append(all, text)
+		}
+	}
+	if len(full) == 0 {
+		full = append(all, "An append needs room for twice its size.")
+	}
+	return strings.Join(full, " ")
+}
+
+func mebibytes(n uint64) string { return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20)) }

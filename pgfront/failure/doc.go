@@ -1,0 +1,5 @@
+// Package failure words errors for clients. It owns the table that gives each kind of the engine's errors its SQLSTATE, message,
+// detail and hint, and the errors that say what has become of an append or why a session ends. It knows no session.
+//
+// Start at Explainer.Explain. An error that concerns only one statement is made where that statement is.
+package failure

@@ -1,0 +1,50 @@
+package failure
+
+import (
+	"context"
+	"errors"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/query/pgerror"
+)
+
+// Ended replaces err by the reason for which ctx has ended, if that is behind it.
+func Ended(ctx context.Context, err error) error {
+	if err == nil || ctx.Err() == nil || engine.KindOf(err) == engine.KindUnknown {
+		return err // what is not known is not known, whatever ended the waiting
+	}
+	kind := engine.KindOf(err)
+	var failed *engine.Error
+	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) ||
+		errors.As(err, &failed) && kind == engine.KindCancelled || isCancelled(err) {
+		var told *pgerror.Error
+		if errors.As(context.Cause(ctx), &told) {
+			return told
+		}
+	}
+	return err
+}
+
+// isCancelled tells of 57014 as query says it, which does not know why.
+func isCancelled(err error) bool {
+	var told *pgerror.Error
+	return errors.As(err, &told) && told.Code == ErrCancelled.Code && told.Detail == ""
+}
+
+// ByRequest reports whether the client or an operator has cancelled a statement. A timeout has the same SQLSTATE.
+func ByRequest(err error) bool {
+	told, ok := errors.AsType[*pgerror.Error](err)
+	return ok && told.Code == ErrCancelled.Code && told.Message == ErrCancelled.Message
+}
+
+// WholeStreamError is engine.Named for work in which a failure of the archive concerns no entry in particular.
+func WholeStreamError(err error, stream string) error {
+	if failed := archive.Failure(err); failed != nil {
+		return pgerror.Newf(pgerrcode.IOError, "could not %s stream \"%s\"", failed.Op, stream).
+			WithDetail("%s", failed.Detail).WithHint("%s", failed.Hint)
+	}
+	return engine.Named(err, stream)
+}

@@ -1,0 +1,45 @@
+package lifecycle
+
+import (
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/walle-log/walle/pgfront/wire"
+)
+
+// ProgressSignal tells package client that its statement waits for bulk data that is moving between nodes. That client
+// leaves a node that is silent for some seconds, and on the next node the transfer would start from the beginning.
+// Any message ends the silence, and all of its releases ignore a parameter that they do not know.
+type ProgressSignal struct {
+	notify func(messages []byte) // sends them at once; nil for other clients
+
+	mu   sync.Mutex // guards sent
+	sent time.Time
+}
+
+const (
+	progressStatus = "walle.progress"
+	progressEvery  = 50 * time.Millisecond
+)
+
+// Send sends the signal, unless it has just been sent. Any goroutine may call it.
+func (p *ProgressSignal) Send() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.notify == nil || time.Since(p.sent) < progressEvery {
+		return
+	}
+	p.sent = time.Now()
+	var message wire.Buffer
+	message.Send(&pgproto3.ParameterStatus{Name: progressStatus})
+	p.notify(message.Bytes())
+}
+
+// Recent reports whether a transfer seems to be under way.
+func (p *ProgressSignal) Recent() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return time.Since(p.sent) < time.Second
+}

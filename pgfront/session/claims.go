@@ -1,0 +1,103 @@
+package session
+
+import (
+	"context"
+	"maps"
+	"math/bits"
+	"sync/atomic"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/claiming"
+	"github.com/walle-log/walle/pgfront/failure"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/replication"
+)
+
+// Claims are the streams that a session has claimed. It is the claiming.Session of its own set. claim_end.go has what
+// the client is told when they end.
+type Claims struct {
+	*claiming.Set[*Claim]
+	meter    *Meter
+	waits    *quorumWaits
+	notice   func(severity string, e *pgerror.Error) // the session's
+	last     atomic.Pointer[Claim]                   // of the last entry that was appended
+	consumes bool                                    // the session has claimed or read a consumer at some time
+
+	// lastIDs has the session's last entry in each stream that it has claimed at some time; 0 if there is none.
+	lastIDs map[replication.StreamID]*atomic.Int64
+}
+
+// NoteConsumer notes that the session reads a consumer, so an ACK may follow a failure: see pipeline.go.
+func (cs *Claims) NoteConsumer() { cs.consumes = true }
+
+// AwaitAppends is claiming.Session's.
+func (cs *Claims) AwaitAppends(ctx context.Context) error { return cs.waits.box.AwaitAppends(ctx) }
+
+// AwaitMajority is claiming.Session's.
+func (cs *Claims) AwaitMajority(ctx context.Context, c *claiming.Claim, ask func(context.Context) error) error {
+	ctx, cancel := cs.waits.bound(ctx)
+	defer cancel()
+	switch err := ask(ctx); {
+	case err == nil:
+		cs.waits.until = time.Time{}
+		return nil
+	case c.Desc().Consumer != nil:
+		return failure.ErrUnsure(c.Desc().Name, failure.Ended(ctx, err))
+	default:
+		return failure.ErrDoubt(c.Desc().Name, failure.Ended(ctx, err))
+	}
+}
+
+// ForAppend returns the claim for an append. With ids it may repeat what
+// the claim has in doubt. Then an error must not say that nothing is in the stream,
+// as those about a lost lease or a lost claim do.
+func (cs *Claims) ForAppend(ctx context.Context, desc state.Desc, ids bool) (_ *Claim, err error) {
+	defer func() { countFailedAppend(cs.meter.node, err) }()
+	if c := cs.Get(desc.ID); ids && c != nil && c.Valid() == 0 && engine.KindOf(c.Err()) != engine.KindNoStream {
+		if err := cs.waits.decided(ctx, c); err != nil {
+			return nil, err
+		}
+	}
+	return cs.Find(ctx, desc)
+}
+
+// answered notes the outcome of an append, for lastval() and currval(), and returns its error. Any
+// goroutine may call it.
+func (cs *Claims) answered(c *Claim, r engine.AppendResult) error {
+	if r.Err == nil {
+		c.last.Store(int64(r.Last))
+		cs.last.Store(c)
+		c.NoteSuccess()
+	}
+	countAppend(cs.meter, c.Desc().Name, r)
+	return c.Note(r.Err)
+}
+
+// lastIDOf returns the element of lastIDs for a stream that is being claimed.
+func (cs *Claims) lastIDOf(stream replication.StreamID, known *state.Snapshot) *atomic.Int64 {
+	if last := cs.lastIDs[stream]; last != nil {
+		return last
+	}
+	if cs.lastIDs == nil {
+		cs.lastIDs = make(map[replication.StreamID]*atomic.Int64)
+	}
+	if bits.OnesCount(uint(len(cs.lastIDs))) == 1 { // dropped streams are forgotten whenever the map has doubled
+		maps.DeleteFunc(cs.lastIDs, func(id replication.StreamID, _ *atomic.Int64) bool { return !known.Has(id) })
+	}
+	cs.lastIDs[stream] = new(atomic.Int64)
+	return cs.lastIDs[stream]
+}
+
+// lastEntry is the last entry_id that was appended to a stream, or to any if it is 0.
+func (cs *Claims) lastEntry(stream replication.StreamID) (id int64, ok bool) {
+	last := cs.lastIDs[stream]
+	if c := cs.last.Load(); stream == 0 && c != nil {
+		last = c.last
+	}
+	if last != nil {
+		id = last.Load()
+	}
+	return id, id != 0
+}

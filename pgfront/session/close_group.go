@@ -1,0 +1,103 @@
+package session
+
+import (
+	"context"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/pgerror"
+)
+
+// A statement that cannot be undone, such as ACK, first appends what its implicit transaction has buffered. So unlike
+// in PostgreSQL, its error does not tell that the INSERT before it was rolled back, and the answer has to:
+//
+//	INSERT 0 1  ACK CONSUMER    both have succeeded
+//	INSERT 0 1  ERROR           the rows are durable, and the error says so
+//	ERROR                       they are not, or their outcome is unknown
+//
+// The tag alone would not do: a Flush sends it early, and many drivers return only the error.
+
+// One of these ends the CONTEXT of such an error, and the fact batch_appended says the same. After the first, programs
+// repeat only their ACK. So it is given only once the batch has come to an ACK: before that, further rows may follow.
+const (
+	contextAppended     = "the rows of the earlier statements were appended"
+	contextSomeAppended = "an earlier statement has appended rows"
+)
+
+// contextChanged is there if the batch has committed a draft, and so is the fact ddl_committed.
+const contextChanged = "the earlier changes of tables and rights were committed"
+
+// CloseGroup commits the rows and the draft that an implicit transaction has so far.
+func (s *Session) CloseGroup(ctx context.Context, stmt sql.Statement) error {
+	if !s.tx.HasWork() || (s.tx.block && s.tx.group.Empty()) {
+		return nil
+	}
+	if s.tx.block {
+		return pgerror.Newf(pgerrcode.ActiveSQLTransaction,
+			"%s cannot run inside a transaction block that has appended", stmt.Tag()).
+			WithHint("COMMIT the transaction first.")
+	}
+	if _, err := s.commitWork(ctx); err != nil {
+		s.out.discard()
+		return err
+	}
+	s.out.release()
+	return nil
+}
+
+// CloseExplained precedes an INSERT into a stream. It commits the rows that EXPLAIN ANALYZE has left for another one: see
+// Batch.explained.
+func (s *Session) CloseExplained(ctx context.Context, stmt sql.Statement, stream string) error {
+	if s.batch.explained && !s.tx.block && s.tx.draft == nil && !s.tx.group.HasRowsOf(stream) {
+		return s.CloseGroup(ctx, stmt)
+	}
+	return nil
+}
+
+// noteClosed adds a context to an error, if a statement of the batch has appended rows or committed a draft.
+func (s *Session) noteClosed(err error) error {
+	if s.batch.changed {
+		err = withContext(s.node.Explain(err), contextChanged).WithFact("ddl_committed", true)
+	}
+	if s.batch.appends == 0 {
+		return err
+	}
+	note, appended := contextSomeAppended, "some"
+	if s.batch.complete && (sql.Acknowledges(s.tx.latest) || s.batch.acked) {
+		note, appended = contextAppended, "all"
+	}
+	return withContext(s.node.Explain(err), note).WithFact("batch_appended", appended)
+}
+
+func withContext(e *pgerror.Error, note string) *pgerror.Error {
+	told := *e
+	if told.Context != "" {
+		told.Context += "\n"
+	}
+	told.Context += note
+	return &told
+}
+
+// failsBeforeClosing reports whether an error now is one of a statement that has yet to close the group.
+func (s *Session) failsBeforeClosing() bool { return s.out.reply != nil && latestIsIrrevocable(s) }
+
+func latestIsIrrevocable(s *Session) bool {
+	return s.tx.latest != nil && s.protocol.IsIrrevocable(s.tx.latest)
+}
+
+// KeepSessionChanges commits the SET and LISTEN before a statement that cannot be undone, whatever its outcome.
+// Programs send "SET lock_timeout = …; CLAIM …", and after an error they repeat only the CLAIM.
+func (s *Session) KeepSessionChanges() {
+	s.settings.KeepChanges()
+	s.channels.settle(false)
+}
+
+// undoSessionChanges takes back the SET and LISTEN of an implicit transaction that has failed.
+func undoSessionChanges(s *Session) {
+	if latestIsIrrevocable(s) { // it may have failed while it was planned, before admit
+		s.KeepSessionChanges()
+	}
+	s.settings.EndTransaction(true)
+	s.channels.settle(true)
+}

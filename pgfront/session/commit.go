@@ -1,0 +1,276 @@
+package session
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/failure"
+	"github.com/walle-log/walle/sequencer"
+)
+
+// This file appends the group of a transaction. At a Sync the session usually only starts the append, and leaves the
+// reply to the outbox. Everywhere else it waits for the outcome.
+
+// commitImplicit starts to append what was buffered without BEGIN, and queues
+// ReadyForQuery behind the outcome.
+func (s *Session) commitImplicit() {
+	if s.tx.draft != nil {
+		s.commitNow()
+		return
+	}
+	g := &s.tx.group
+	if err := s.checkReads(); err != nil {
+		g.inserts.Failed()
+		s.out.discard()
+		s.Fail(err)
+	}
+	if g.Empty() {
+		s.finish(false)
+		s.SendReady()
+		s.out.release()
+		return
+	}
+	// The outbox can neither tell of earlier appends in an error, nor undo SET and LISTEN before the next batch begins.
+	if s.batch.appends > 0 || s.settings.HasChanged() || s.channels.unsettled {
+		s.commitNow()
+		return
+	}
+	if g.shared != nil {
+		s.commitShared()
+		return
+	}
+	c, r := g.claim, s.out.openReply()
+	r.stream, r.inserts, r.rows = c.Stream(), g.inserts, len(g.payloads)
+	done := func(outcome engine.AppendResult) { r.resolve(nil, s.claims.answered(c, outcome)) }
+	start := func(call func(context.Context) error) {
+		ctx := s.life.Resume() // an append that waits for capacity can be cancelled
+		defer s.End()
+		if err := call(ctx); err != nil {
+			r.resolve(nil, failure.Ended(ctx, c.Note(err)))
+		}
+	}
+	// In a session that many writers share, waiting for each append's writer would keep the appends from travelling
+	// together. There a term that has just risen is error 40001.
+	if r.isRevisable() && !c.SharesSession() { // the messages are not final before the writer has accepted the group
+		start(func(ctx context.Context) error { return s.startGroup(ctx, nil, done) })
+		s.queueReply()
+		return
+	}
+	req := s.appendRequest()
+	if s.queueReply() {
+		start(func(ctx context.Context) error { return c.Append(ctx, req, done) })
+	}
+}
+
+// appendRequest takes the transaction's group, which is for a claimed stream.
+func (s *Session) appendRequest() engine.AppendRequest {
+	stream := s.tx.group.claim.Stream()
+	req := s.tx.group.request(s.settings.AppendTimeout())
+	req.Steady = s.cadence.steady(stream, s.tx.statementAt, s.cadence.moreInput || s.out.box.InFlight() > 0)
+	req.UseReserve = s.settings.FreesSpace()
+	return req
+}
+
+// commitNow is commitImplicit for a reply that only the session can write. It waits for the outcome.
+func (s *Session) commitNow() {
+	ctx := s.life.Resume()
+	defer s.End()
+	inserts := s.tx.group.inserts
+	if _, err := s.commitWork(ctx); err != nil {
+		s.out.discard()
+		inserts.Failed()
+		s.Fail(err)
+	}
+	s.finish(false)
+	s.out.release()
+	s.SendReady()
+}
+
+// queueReply ends the implicit transaction, and hands its reply to the outbox. It returns false if the client has gone.
+func (s *Session) queueReply() bool {
+	s.finish(false)
+	s.SendReady()
+	return s.out.queue()
+}
+
+// commitShared is commitImplicit for a shared stream.
+func (s *Session) commitShared() {
+	g, r := s.tx.group, s.out.openReply()
+	var gaps *results
+	if r.hasGaps() {
+		if !s.out.prepareGaps(len(g.payloads)) {
+			s.commitNow()
+			return
+		}
+		gaps = r.results
+	}
+	r.stream, r.series, r.inserts, r.rows = g.shared.desc.ID, s.shared.sequencer, g.inserts, len(g.payloads)
+	ctx := s.life.Resume() // an append that waits for capacity can be cancelled
+	req := s.shared.request(&g)
+	s.shared.marks.endWith(&req)
+	err := s.shared.start(ctx, &g, req, func(outcome sequencer.Result) {
+		if gaps != nil {
+			gaps.outcome = outcome
+		}
+		r.resolve(outcome.Versions, outcome.Err)
+	})
+	if err != nil {
+		r.resolve(nil, err)
+	}
+	s.End()
+	s.queueReply() // only now, so that noteReady finds what has arrived during that wait
+}
+
+// commitWork commits the transaction's draft and its rows, and waits for the outcome. It must have one of the two.
+func (s *Session) commitWork(ctx context.Context) (r engine.AppendResult, err error) {
+	appends, changes := !s.tx.group.Empty(), !s.tx.draft.changes().IsEmpty()
+	if changes {
+		r, err = s.tx.draft.commit(ctx)
+	} else {
+		s.tx.dropDraft()
+		if appends {
+			r, err = s.appendNow(ctx)
+		}
+	}
+	if err == nil && appends {
+		s.batch.noteAppend()
+	}
+	s.batch.changed = s.batch.changed || (err == nil && changes)
+	return r, err
+}
+
+// appendNow appends the transaction's group and waits for the outcome.
+func (s *Session) appendNow(ctx context.Context) (engine.AppendResult, error) {
+	if s.tx.group.shared == nil {
+		return s.appendTraced(ctx, nil)
+	}
+	if err := s.checkReads(); err != nil {
+		return engine.AppendResult{}, err
+	}
+	return s.appendSharedNow(ctx)
+}
+
+// AppendEarly appends the rows of an implicit transaction whose statements have written no messages, as EXPLAIN ANALYZE
+// does, and waits for the outcome. Only a claimed stream fills in the trace.
+func (s *Session) AppendEarly(ctx context.Context, trace *engine.Trace) (r engine.AppendResult, err error) {
+	if s.tx.group.shared != nil {
+		r, err = s.appendNow(ctx)
+	} else {
+		r, err = s.appendTraced(ctx, trace)
+	}
+	s.out.release() // whatever the outcome
+	if err == nil {
+		s.batch.noteAppend()
+	}
+	return r, err
+}
+
+// appendTraced is appendNow with measurements.
+func (s *Session) appendTraced(ctx context.Context, trace *engine.Trace) (engine.AppendResult, error) {
+	if err := s.checkReads(); err != nil {
+		return engine.AppendResult{}, err
+	}
+	c, inserts, rows := s.tx.group.claim, s.tx.group.inserts, len(s.tx.group.payloads)
+	done := make(chan engine.AppendResult, 1)
+	err := s.startGroup(ctx, trace, func(r engine.AppendResult) {
+		r.Err = s.claims.answered(c, r)
+		if r.Err == nil {
+			inserts.Appended(rows, nil)
+		}
+		done <- r
+	})
+	if err != nil {
+		return engine.AppendResult{}, failure.Ended(ctx, c.Note(err))
+	}
+	r, ok := awaitOutcome(ctx, done, s.unlimited.over.Done())
+	if !ok {
+		return r, ErrAbandoned(c.Desc().ID)
+	}
+	return r, r.Err
+}
+
+// appendSharedNow is appendNow for a shared stream. It also fills the gaps of the reply.
+func (s *Session) appendSharedNow(ctx context.Context) (engine.AppendResult, error) {
+	g := s.tx.group
+	s.tx.group = Group{}
+	req := s.shared.request(&g)
+	s.shared.marks.endWith(&req)
+	r, err := s.shared.submit(ctx, &g, req).await(ctx)
+	if err == nil {
+		g.inserts.Appended(len(g.payloads), r.Versions)
+	}
+	if err != nil || !s.out.reply.hasGaps() {
+		return r.AppendResult, err
+	}
+	if err := s.out.rewrite(context.WithoutCancel(ctx), r, g.payloads); err != nil {
+		// Any other code would promise that nothing was appended.
+		told := s.node.Describe(&engine.Error{Op: "append", Stream: g.shared.desc.ID, Kind: engine.KindUnknown,
+			Detail: fmt.Sprintf("The rows are in the stream, but RETURNING has failed: %s.", s.node.Explain(err).Message),
+			Hint:   "Do not append them again."})
+		return r.AppendResult, told.WithFact("rows_appended", uint64(r.Last-r.First)+1)
+	}
+	return r.AppendResult, nil
+}
+
+// startGroup starts to append the transaction's group, as Claim.Append does. If the term in the reply may have to be
+// revised, it returns only when the writer has accepted the group or refused it. It does not wait for the commit, so the
+// appends of a pipeline still share their syncs.
+func (s *Session) startGroup(ctx context.Context, trace *engine.Trace, done func(engine.AppendResult)) error {
+	c := s.tx.group.claim
+	req := s.appendRequest()
+	req.Trace = trace
+	if !s.out.reply.isRevisable() {
+		return c.Append(ctx, req, done)
+	}
+	for {
+		risen, err := c.offer(ctx, req, done)
+		if !risen {
+			return err
+		}
+		req.Stamp.Term = c.Stamp().Term
+		predicted := engine.AppendResult{First: req.First, Term: req.Stamp.Term, AppendedAt: req.Stamp.At}
+		if err := s.out.rewrite(ctx, sequencer.Result{AppendResult: predicted}, req.Payloads); err != nil {
+			return err
+		}
+	}
+}
+
+// offer starts an append and waits until the writer has accepted or refused it. If the writer refuses it because the
+// term has risen, done is not called.
+func (c *Claim) offer(ctx context.Context, req engine.AppendRequest, done func(engine.AppendResult)) (risen bool, err error) {
+	verdict := make(chan bool, 2) // of Taken and of the result
+	req.Taken = func() { verdict <- false }
+	err = c.Append(ctx, req, func(r engine.AppendResult) {
+		risen := engine.KindOf(r.Err) == engine.KindRisen
+		if !risen {
+			done(r)
+		}
+		verdict <- risen
+	})
+	if err != nil {
+		return false, err
+	}
+	risen, ok := awaitOutcome(ctx, verdict, nil) // the verdict needs no majority
+	if !ok {
+		return false, ErrAbandoned(c.Desc().ID)
+	}
+	return risen, nil
+}
+
+// awaitOutcome waits for the outcome of an append; ok is false if the statement was cancelled first. A shutdown ends the
+// wait only by closing over, once the drain time has passed.
+func awaitOutcome[R any](ctx context.Context, done <-chan R, over <-chan struct{}) (r R, ok bool) {
+	for stop := ctx.Done(); ; stop = nil {
+		select {
+		case r = <-done:
+			return r, true
+		case <-over:
+			return r, false
+		case <-stop:
+			if context.Cause(ctx) != failure.ErrShutdown {
+				return r, false
+			}
+		}
+	}
+}

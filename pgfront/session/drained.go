@@ -1,0 +1,31 @@
+package session
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/walle-log/walle/query/pgerror"
+)
+
+// A drained node is about to be stopped, so it has no writers. Sessions with a claim end as they do at a shutdown:
+// their appends are answered first, and their leases run out, since a client may go by valid_ms until it has read the
+// error. Other sessions go on, so that an operator can watch the drain or take it back.
+
+// drainTimeout is how long the statement or the transaction of a writer may go on once its node is drained.
+const drainTimeout = 10 * time.Second
+
+// IsDrained reports whether this node is drained.
+func (n *Node) IsDrained() bool {
+	snapshot := n.cfg.Catalog.Snapshot()
+	self, ok := snapshot.Node(n.cfg.Node)
+	return ok && snapshot.Drained(self.ID)
+}
+
+// shutdownError is what the client is told when its session ends because the node stops or is drained.
+func (s *Session) shutdownError() *pgerror.Error {
+	told := *s.claims.shutdownError()
+	if s.node.IsDrained() {
+		told.Message = fmt.Sprintf("terminating connection because node \"%s\" is drained", s.node.cfg.Node)
+	}
+	return &told
+}

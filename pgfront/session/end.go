@@ -1,0 +1,88 @@
+package session
+
+import (
+	"errors"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/pgfront/failure"
+	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/query/memory"
+	"github.com/walle-log/walle/query/pgerror"
+)
+
+var ErrStuck = &pgerror.Error{Code: pgerrcode.ConfigurationLimitExceeded,
+	Message: "terminating connection because the client does not read, and the node needs its memory",
+	Detail:  "A node that is short of memory does not wait for follower_timeout.",
+	Hint:    "Continue from the entry after the last one received."}
+
+// Abort ends a new session in place of Welcome.
+func (s *Session) Abort(err error) {
+	s.out.box.Close(err)
+	s.account.Close()
+}
+
+// BreakWith notes an error of the connection, or of the protocol, after which the session cannot go on.
+func (s *Session) BreakWith(err error) { s.broken = err }
+
+// CheckWaits notices a client that has gone while the session waits, and warns a follower whose node is cut off. One
+// goroutine of the server calls it for all sessions.
+func (s *Session) CheckWaits() {
+	s.unlimited.checkClient()
+	s.tailed.checkReach()
+	s.listened.checkReach()
+}
+
+// Close ends a session whose portals are closed. err is nil after a Terminate, a *pgerror.Error that the client is to be
+// told, or the connection's error.
+func (s *Session) Close(err error) {
+	s.drop()
+	s.reserved.Release()
+	s.account.RepayAll()
+	defer s.account.Close()
+	told := (*pgerror.Error)(nil)
+	broken := err
+	var farewell wire.Buffer
+	if errors.As(err, &told) {
+		if told == failure.ErrShutdown {
+			if told = s.life.Farewell(); told == failure.ErrShutdown {
+				told = s.shutdownError()
+			}
+		}
+		farewell.SendError("FATAL", s.out.reported(told))
+		broken = nil
+	}
+	if broken == nil {
+		s.out.Raw(farewell.Bytes())
+		s.out.Flush()
+	}
+	s.channels.CloseAll()
+	if err == failure.ErrShutdown { // the end of a claim would leave its appends in doubt
+		_ = s.claims.AwaitAppends(s.life.Patience())
+	}
+	s.claims.close(err == nil, s.node.cfg.ReleaseTimeout)
+	s.out.box.Close(broken)
+	if told != nil && told == s.out.box.Err() {
+		s.node.cfg.Logger.Warn("disconnected a client that follows a stream and does not read",
+			"pid", s.pid, "client", s.conn.RemoteAddr(), "role", s.user, "short_of_memory", told == ErrStuck)
+		var unsent memory.Charge
+		_ = unsent.Count(s.account, s.out.box.Unsent()) // only for the steward, which may cut the farewell short
+		if !s.out.box.SendFarewell(farewell.Bytes()) && told == ErrStuck {
+			s.conn.Reset()
+		}
+	}
+	if told != nil {
+		s.conn.Linger()
+	}
+	s.watchers.Wait()
+	s.life.Close()
+}
+
+// drop forgets the rows that were buffered and not committed, and the answers to them.
+func (s *Session) drop() {
+	s.retries.close()
+	s.shared.marks.end()
+	s.tx.group = Group{}
+	s.tx.dropDraft()
+	s.out.discard()
+}

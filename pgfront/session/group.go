@@ -1,0 +1,260 @@
+package session
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/monitor/usage"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/sequencer"
+)
+
+// Group is what a transaction is going to append, atomically: rows of one stream. The zero group is empty. The session's
+// goroutine owns it.
+//
+// The first statement that appends opens the group, which resets all fields but repeats. The group is reset again when its
+// append starts, its implicit transaction fails, or its transaction ends. A savepoint is a copy of it. A trial is a group of
+// its own, which is never appended.
+type Group struct {
+	// claim or shared is the stream, as Open or openShared has set it. A group with rows has exactly one of the two.
+	claim  *Claim
+	shared *SharedStream
+
+	// payloads are the rows, in the order of their entries. Their bytes never change, since savepoints, trials and the
+	// append share them. There are at most MaxGroupRows.
+	payloads [][]byte
+	// bytes is the size of payloads, at most MaxGroupBytes. A trial does not keep it.
+	bytes int
+	// spooled counts the rows before payloads that a running COPY has in its spool. It is 0 between statements.
+	spooled int
+	// inserts are the statements that the rows count for in the statistics, once the outcome is known.
+	inserts usage.Inserts
+
+	// The following are for a claimed stream.
+
+	// first is the id of the first row, as the claim expects it. It changes only while the group is empty.
+	first replication.EntryID
+	// promised says that the client was told of ids, or has asked for them. The group must then get them, or fail. A
+	// rollback to a savepoint with rows does not reset it.
+	promised bool
+	// stamp is the term and the time that the client was told, which the group must get too. Each is zero until told has
+	// returned it, and lasts as long as promised.
+	stamp engine.Stamp
+
+	// The following are for a shared stream.
+
+	// rules are those of the first rows, and the others have the zero rule. So there are never more rules than rows.
+	rules []rowRule
+	// repeats is what a transaction block has skipped as retries, also in other streams. It lasts until the transaction ends.
+	repeats repeatedRows
+	// unchanged is set by checkReads just before the append: see sequencer.Request.
+	unchanged *replication.EntryID
+	// planned says which columns the statements have made their rows for. Each openShared advances it.
+	planned sequencer.Planned
+	// witness is the first row with a generated value that identifies it. Cut resets it together with that row.
+	witness sequencer.Witness
+	// keyed finds rows by their keys. It is nil until a statement of a block needs it, and again when the table gets a key.
+	// Savepoints share it, so a rollback truncates it.
+	keyed *keyedRows
+	// vetted is an entry up to which no row has a conflict with the stream: see pendingRows.vet.
+	vetted replication.EntryID
+}
+
+// Len returns the number of rows, without those in a spool.
+func (g *Group) Len() int { return len(g.payloads) }
+
+// Bytes returns the size of these rows.
+func (g *Group) Bytes() int { return g.bytes }
+
+// RowsFrom returns the rows behind the first n. The caller must not change them, nor keep the list beyond a Cut.
+func (g *Group) RowsFrom(n int) [][]byte { return g.payloads[n:] }
+
+// Claim returns nil for a shared stream.
+func (g *Group) Claim() *Claim { return g.claim }
+
+// First returns the id that the first row of a claimed stream is going to get.
+func (g *Group) First() replication.EntryID { return g.first }
+
+// Renumber makes an empty group follow what its claim has appended by now.
+func (g *Group) Renumber() { g.first = g.claim.Next() }
+
+// Promise notes that the client has given a row its id.
+func (g *Group) Promise() { g.promised = true }
+
+// PromiseRow returns the id of row n for RETURNING. With stamped, it also has what told returns.
+func (g *Group) PromiseRow(n int, stamped, dated bool) EntryRow {
+	g.promised = true
+	row := EntryRow{id: g.first}
+	if stamped {
+		row = g.told(dated)
+	}
+	row.id += replication.EntryID(n)
+	return row
+}
+
+// CountSince counts the rows that a postponed INSERT has added to a group of so many rows and bytes.
+func (g *Group) CountSince(rows, bytes int, outcomes *usage.Outcomes) {
+	if len(g.payloads) > rows {
+		g.inserts.Add(rows, outcomes)
+		outcomes.Gave(len(g.payloads)-rows, g.bytes-bytes)
+	}
+}
+
+// desc is the stream of a group that was opened.
+func (g *Group) desc() *state.Desc {
+	if g.shared != nil {
+		return &g.shared.desc
+	}
+	return g.claim.Desc()
+}
+
+// told is a row with the id and the term of the first entry. It has a time if dated is true, or was so in an earlier call.
+// From then on the group must get these values, or fail. See group_date.go.
+func (g *Group) told(dated bool) EntryRow {
+	g.promised = true
+	now := g.claim.Stamp()
+	if g.stamp.Term == 0 {
+		g.stamp.Term = now.Term
+	}
+	if dated && !g.isDated() {
+		g.stamp.At = now.At
+	}
+	row := EntryRow{id: g.first, term: g.stamp.Term}
+	if g.isDated() {
+		row.at = datum.Time(g.stamp.At)
+	}
+	return row
+}
+
+func (g *Group) isDated() bool { return !g.stamp.At.IsZero() }
+
+func (g *Group) Empty() bool { return len(g.payloads) == 0 }
+
+func (g *Group) HasRowsOf(stream string) bool { return !g.Empty() && g.desc().Name == stream }
+
+// Next is the id that the next row will get.
+func (g *Group) Next() replication.EntryID {
+	return g.first + replication.EntryID(g.spooled+len(g.payloads))
+}
+
+// Limits of a group.
+const (
+	MaxGroupBytes = 16 << 20
+	MaxGroupRows  = 65536
+)
+
+// Open makes the group one of rows for c's stream.
+func (g *Group) Open(c *Claim) error {
+	switch {
+	case g.Empty():
+		*g = Group{claim: c, first: c.Next(), repeats: g.repeats, payloads: g.payloads[:0]}
+	case g.claim != c:
+		return g.errOtherStream(c.Desc())
+	}
+	return nil
+}
+
+// openShared is open for a shared stream, and a statement that has begun at a time of day.
+func (g *Group) openShared(to *SharedStream, began time.Time) error {
+	switch {
+	case g.Empty():
+		*g = Group{shared: to, repeats: g.repeats, payloads: g.payloads[:0]}
+	case g.desc().ID != to.desc.ID:
+		return g.errOtherStream(&to.desc)
+	case g.planned.Misses(to.desc.Schema):
+		return errRowsOutdated(to.desc.Name)
+	}
+	g.planned = g.planned.Then(began, to.desc.Schema)
+	g.learnKeys(to.desc.Schema)
+	return nil
+}
+
+// learnKeys gives the group of a shared stream the keys that have been added since its first row.
+func (g *Group) learnKeys(now *state.Schema) {
+	if known := g.desc().Schema; known.IsTable() && len(now.Keys) > len(known.Keys) {
+		g.shared, g.keyed = new(*g.shared), nil
+		g.shared.desc.Schema = now
+	}
+}
+
+func (g *Group) errOtherStream(other *state.Desc) error {
+	return pgerror.Newf(pgerrcode.FeatureNotSupported, "appends to two streams in one transaction are not supported").
+		WithDetail("The transaction has appended to \"%s\", and this statement appends to \"%s\".", g.desc().Name, other.Name).
+		WithHint("Commit before you append to the second one, or use autocommit.")
+}
+
+// setRule gives a rule to the rows after the first n, which have none yet.
+func (g *Group) setRule(n int, rule rowRule) {
+	g.rules = append(g.rules, make([]rowRule, n-len(g.rules))...)
+	for range g.payloads[n:] {
+		g.rules = append(g.rules, rule)
+	}
+}
+
+// add buffers one row. The caller must not change the payload afterwards.
+func (g *Group) add(payload []byte) error {
+	switch {
+	case len(payload) > MaxGroupBytes:
+		return &pgerror.Error{Code: pgerrcode.ProgramLimitExceeded, Message: "an entry cannot have more than 16 MiB", Detail: fmt.Sprintf("It has %d bytes.", len(payload))}
+	case g.bytes+len(payload) > MaxGroupBytes, len(g.payloads) == MaxGroupRows:
+		return &pgerror.Error{Code: pgerrcode.ProgramLimitExceeded, Message: "a transaction cannot append more than 16 MiB or 65536 entries",
+			Hint: "To append more, send a COPY by itself, outside of a transaction block."}
+	}
+	g.payloads = append(g.payloads, payload)
+	g.bytes += len(payload)
+	return nil
+}
+
+// NoteGenerated says what identifies the row that was added last; 0 is nothing.
+func (g *Group) NoteGenerated(value sequencer.Generated) {
+	if g.witness.Value == 0 {
+		g.witness = sequencer.Witness{Row: len(g.payloads) - 1, Value: value}
+	}
+}
+
+// Cut drops the rows behind the first n.
+func (g *Group) Cut(n int) {
+	for _, p := range g.payloads[n:] {
+		g.bytes -= len(p)
+	}
+	g.payloads, g.rules = g.payloads[:n], g.rules[:min(n, len(g.rules))]
+	if g.witness.Row >= n {
+		g.witness = sequencer.Witness{}
+	}
+}
+
+// rollbackTo returns to the rows of a savepoint. What the client has been told of those rows since then stays true.
+func (g *Group) rollbackTo(saved Group) {
+	if !saved.Empty() && saved.claim == g.claim {
+		saved.promised, saved.stamp = g.promised, g.stamp
+	}
+	*g = saved
+	g.keyed.truncate(len(g.payloads))
+}
+
+// request is what engine is asked for. The group is empty afterwards.
+func (g *Group) request(timeout time.Duration) engine.AppendRequest {
+	req := engine.AppendRequest{Payloads: g.payloads, Stamp: g.stamp, Timeout: timeout}
+	if g.promised {
+		req.First = g.first
+	}
+	*g = Group{}
+	return req
+}
+
+// Last is the last entry before the next row of g. An entry in doubt does not count.
+func (g *Group) Last() replication.EntryID {
+	if g.Empty() {
+		return g.claim.Commit()
+	}
+	return g.Next() - 1
+}
+
+// RowOverhead is the memory for a row in the list of a group.
+const RowOverhead = 32

@@ -1,0 +1,50 @@
+package session
+
+import (
+	"slices"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/pgfront/failure"
+	"github.com/walle-log/walle/pgfront/reading"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/relation"
+)
+
+// Snapshots cut streams by appended_at, so an entry must not be dated before anything that it depends on. A group has one
+// date, and keeps it once a client has been told:
+//
+//  1. Ben's block inserts a payment, and RETURNING shows the time 10:00.
+//  2. Anna takes a snapshot at 10:01. Then Cleo commits an order.
+//  3. Ben sees that order, adds its payment to his block, and commits. That entry is dated 10:00 too.
+//  4. Anna's snapshot has the payment without its order.
+//
+// So a transaction block learns the date of its rows only if it asks for their stamp, and then takes no more rows.
+// Statements that are sent together may learn it, unless further rows could depend on something newer.
+
+// showsDate reports whether a scan of the transaction's own rows fixes their date. In a block, that is a query which lists
+// term and appended_at and no declared column, as walle outbox does to record what it is about to commit. Other queries
+// rarely care for the date that they list, and their transactions go on inserting.
+func (s *Session) showsDate(spec *relation.ScanSpec) bool {
+	if !s.tx.block || !spec.Uses(reading.AppendedColumn) {
+		return spec.Uses(reading.AppendedColumn)
+	}
+	onlyStamp := spec.Columns != nil && spec.Columns[reading.TermColumn] && !slices.Contains(spec.Columns[reading.DataColumn:], true)
+	return onlyStamp && !spec.Needs(reading.AppendedColumn)
+}
+
+// CheckUndated returns an error if the transaction's group has a date, and the next rows may depend on what has happened
+// since. late says that they come from a query or from COPY.
+func (s *Session) CheckUndated(late bool) error {
+	g, r := &s.tx.group, s.out.reply
+	if g.Empty() || !g.isDated() {
+		return nil
+	}
+	if flushed := r != nil && r.results != nil && r.results.flushed; !late && !flushed && !s.tx.block {
+		return nil
+	}
+	return pgerror.Newf(pgerrcode.FeatureNotSupported,
+		"cannot add rows to a transaction that has shown their appended_at in stream \"%s\"", g.desc().Name).
+		WithDetail("All rows of a transaction have one time, which would precede what these rows may depend on.").
+		WithHint(failure.NothingAppended + "Leave appended_at out of RETURNING and of queries, or commit before the next rows.")
+}

@@ -1,0 +1,73 @@
+package session
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/pgerror"
+)
+
+// longestMessage has room for a group whose entries are written in hexadecimal digits.
+const longestMessage = 64 << 20
+
+// besideQuery is what Parse may have beside the query.
+const besideQuery = 1 << 20
+
+// checkLength refuses a message by its length.
+func checkLength(kind byte, size int) error {
+	switch {
+	case kind == 'Q' && size > sql.MaxQuery+1, kind == 'P' && size > sql.MaxQuery+besideQuery:
+		return sql.ErrTooLong(size)
+	case size > longestMessage:
+		return &pgerror.Error{Code: pgerrcode.ProgramLimitExceeded, Message: "a message cannot have more than 64 MiB", Detail: fmt.Sprintf("It has %d bytes.", size),
+			Hint: "Use COPY to append more: it can be split into any number of messages."}
+	}
+	return nil
+}
+
+// costOf is how much memory a message takes for each byte, with all that is made of it.
+func costOf(kind byte) int64 {
+	switch kind {
+	case 'Q', 'P':
+		return 8
+	case 'd':
+		return copyCost
+	}
+	return 4
+}
+
+// copyCost is the same for a row of COPY … FROM.
+const copyCost = 5
+
+// Refusal is why a message was not read. What is left of it has to be skipped.
+type Refusal struct{ Reason error }
+
+func (r *Refusal) Error() string { return r.Reason.Error() }
+
+// ReceiveLong reads a long message.
+func (s *Session) ReceiveLong(ctx context.Context, kind byte, size int) ([]byte, error) {
+	err := checkLength(kind, size)
+	if err == nil {
+		err = s.reserved.hold(ctx, &s.reserved.message, costOf(kind)*int64(size))
+	}
+	if err != nil {
+		return nil, &Refusal{err}
+	}
+	return s.reader.Long(func(bytes int) error {
+		if err := s.reserved.confirm(ctx, int64(bytes)); err != nil {
+			return &Refusal{err}
+		}
+		return nil
+	})
+}
+
+// ReceiveBetween is ReceiveLong between two statements. The client can cancel the wait for memory.
+func (s *Session) ReceiveBetween(kind byte, size int) ([]byte, error) {
+	s.readLong = true
+	ctx := s.life.Resume()
+	defer s.End()
+	return s.ReceiveLong(ctx, kind, size)
+}

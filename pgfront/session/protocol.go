@@ -1,0 +1,59 @@
+package session
+
+import (
+	"context"
+	"errors"
+
+	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query/pgcatalog"
+	"github.com/walle-log/walle/query/relation"
+)
+
+// A session calls upwards only through the three interfaces of this file. The protocol implements them with pointers, so a
+// call allocates nothing. Only the session's goroutine calls them.
+
+// Conversation is what a session needs of the prepared statements, their plans and the table of statements.
+type Conversation interface {
+	// PreparedStatements is for pg_prepared_statements.
+	PreparedStatements() []pgcatalog.PreparedStatement
+	// StatementNamed returns the prepared statement with a name, or nil.
+	StatementNamed(name string) sql.Statement
+	// DropPlans forgets the cached plans, which were made with other settings.
+	DropPlans()
+	// IsIrrevocable reports whether no rollback can undo a statement: see close_group.go.
+	IsIrrevocable(sql.Statement) bool
+
+	// Pin pins the streams of the running statement. That brings the catalog up to date, so it returns ErrOutdated if the
+	// statement has yet to be checked, and its plan no longer fits.
+	Pin(ctx context.Context, tables []relation.Relation, growing bool) (relation.Snapshot, error)
+	// CheckUnpinned makes that check for a statement that shows the columns of a stream which it does not read.
+	CheckUnpinned() error
+	// MayReplan reports whether ErrOutdated would make the running statement start again with a new plan.
+	MayReplan() bool
+}
+
+// Portals has the portals and cursors of a session. They follow its transaction and its savepoints, which count from 0.
+type Portals interface {
+	// ReadHeld reads the rows that cursors WITH HOLD need after a commit. Once that has succeeded, KeepHeld keeps them.
+	ReadHeld(context.Context) error
+	KeepHeld()
+	// EndTransaction closes all others.
+	EndTransaction()
+	ReleaseSavepoint(n int)
+	RollbackTo(n int)
+	// Cursors is for pg_cursors.
+	Cursors() []pgcatalog.Cursor
+}
+
+// ReadAhead lets the INSERTs of a transaction block that arrive together share one round trip to the sequencer.
+type ReadAhead interface {
+	// UndecidedRows returns the rows with ON CONFLICT whose trials are under way, or nil unless the running INSERT may be
+	// postponed. They enter the transaction's group when their trials have accepted them.
+	UndecidedRows() *Group
+	// Await returns the result of the running INSERT, which finish makes once the trial has its answer. If the INSERT may be
+	// postponed, it returns a stand-in at once.
+	Await(ctx context.Context, trial *Group, finish func(context.Context) (*Result, error)) (*Result, error)
+}
+
+// ErrOutdated ends a statement that has had no effect yet, so that the protocol can plan it again.
+var ErrOutdated = errors.New("the plan is outdated")

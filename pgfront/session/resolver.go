@@ -1,0 +1,305 @@
+package session
+
+import (
+	"slices"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/pgfront/failure"
+	"github.com/walle-log/walle/pgfront/reading"
+	"github.com/walle-log/walle/pgfront/rowrule"
+	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/pgfront/system"
+	"github.com/walle-log/walle/pgfront/verify"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/pgcatalog"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/relation"
+	"github.com/walle-log/walle/replication"
+)
+
+// Resolver finds relations for one session. The one of a plan notes which
+// streams it has found, and looks them up again each time the plan runs.
+type Resolver struct {
+	session  *Session
+	snapshot *state.Snapshot // nil: whatever is current
+	used     []Dependency
+	// refreshed: the snapshot is as fresh as can be.
+	refreshed bool
+	// listed: it is for a list, as fresh as this node could get it.
+	listed bool
+	// running: the plan is made, so a name that is looked up now is a value, such as a parameter of tail().
+	running bool
+	// askedCatalog: the catalog has been asked about such a name, which serves for all others.
+	askedCatalog bool
+	// readsColumns: the plan reads a stream that has declared columns.
+	readsColumns bool
+	// follows: the plan has a tail.
+	follows bool
+	// hasRowType: the plan uses a relation as a type.
+	hasRowType bool
+	// doubt is what to say in place of "does not exist" about a stream that this
+	// node does not know, if it could not ask.
+	doubt *pgerror.Error
+	// lacking is a name for which walle.read() has found no stream, and so does not know the columns.
+	lacking string
+}
+
+// NewResolver returns the resolver of a plan that is made with a catalog. With nil, it always uses the current catalog.
+func (s *Session) NewResolver(known *state.Snapshot) *Resolver {
+	return &Resolver{session: s, snapshot: known}
+}
+
+// Used returns the streams that the plan has found so far.
+func (r *Resolver) Used() []Dependency { return r.used }
+
+// Follows reports whether the plan has a tail.
+func (r *Resolver) Follows() bool { return r.follows }
+
+// HasRowType reports whether the plan uses a relation as a type.
+func (r *Resolver) HasRowType() bool { return r.hasRowType }
+
+// AsksOthers reports whether the plan has needed other nodes for its names or columns, or will for each run.
+func (r *Resolver) AsksOthers() bool {
+	return r.refreshed || r.listed || r.follows || r.NeedsFreshColumns()
+}
+
+// UseConsumer notes that the plan has found a stream through a consumer.
+func (r *Resolver) UseConsumer(name string, stream state.Desc) {
+	r.used = append(r.used, Dependency{Name: stream.Name, ID: stream.ID, schema: stream.Schema, consumer: name})
+}
+
+// ExplainLacking replaces the outcome of planning if the columns that walle.read() has not found may have caused it.
+func (r *Resolver) ExplainLacking(err error) error {
+	if r.lacking != "" && (r.doubt != nil || pgerror.HasCode(err, pgerrcode.UndefinedColumn)) {
+		return reading.ErrNoPages(r.lacking)
+	}
+	return err
+}
+
+// EndPlanning says that the plan is made, and returns the edition of the catalog that it was made with.
+func (r *Resolver) EndPlanning() state.Edition {
+	r.running = true
+	return r.snapshot.Edition()
+}
+
+// Reset makes the resolver of a plan look names up again, in the catalog as it is now.
+func (r *Resolver) Reset(now *state.Snapshot) {
+	*r = Resolver{session: r.session, snapshot: now, readsColumns: r.readsColumns, follows: r.follows, hasRowType: r.hasRowType, running: true}
+}
+
+func (r *Resolver) Now() *state.Snapshot {
+	if r.snapshot != nil {
+		return r.snapshot
+	}
+	return r.session.Catalog()
+}
+
+// StreamFor finds the stream that a statement names.
+func (r *Resolver) StreamFor(stmt sql.Statement, n sql.Name) (state.Desc, error) {
+	name, err := r.session.StreamName(stmt, n)
+	if err != nil {
+		return state.Desc{}, err
+	}
+	desc, ok := r.lookup(name)
+	if !ok {
+		return state.Desc{}, ErrNoRelation(stmt, n)
+	}
+	return desc, nil
+}
+
+// lookup finds a stream by its name. For a plan, one that this node has not heard
+// of is asked for, once: it may have been made on another a moment ago. So is
+// every name until the node has caught up since its start.
+func (r *Resolver) lookup(name string) (state.Desc, bool) {
+	desc, ok := r.find(name)
+	if r.snapshot == nil {
+		return desc, ok
+	}
+	if !r.refreshed && !r.session.settings.ReadsLocal() && (!ok || !r.session.node.caughtUp()) {
+		r.refreshed = true
+		if _, err := r.session.node.freshCatalog(r.session.life.Running()); err != nil {
+			r.doubt = failure.ErrDoubt(name, err)
+			return state.Desc{}, false
+		}
+		r.snapshot = r.session.Catalog()
+		desc, ok = r.find(name)
+	}
+	if ok && r.running && !r.refreshed && !r.askedCatalog && (r.WantsFreshNames() || r.NeedsFreshColumns()) {
+		r.askedCatalog = desc.Independent != state.On
+		r.snapshot, _ = r.Confirm(ListTimeout, []Dependency{{Name: name}})
+		desc, ok = r.find(name)
+	}
+	if ok {
+		// The argument may be borrowed from a row, as in to_regclass(column).
+		r.used = append(r.used, Dependency{Name: desc.Name, ID: desc.ID, schema: desc.Schema, indexes: desc.Indexes.Sum()})
+	} else if _, err := r.session.access.Actor(); err != nil {
+		r.doubt = r.session.node.Explain(err)
+	}
+	return desc, ok
+}
+
+// find finds a stream of which the session may know. To all others the answer is the same, and takes as
+// long, as to names that no stream has.
+func (r *Resolver) find(name string) (state.Desc, bool) {
+	desc, ok := r.Now().Stream(name)
+	return desc, r.session.access.MayFind(&desc, ok)
+}
+
+func (r *Resolver) findByOID(oid query.OID) (state.Desc, bool) {
+	desc, ok := r.Now().StreamByOID(uint32(oid))
+	return desc, r.session.access.MayFind(&desc, ok && desc.Consumer == nil)
+}
+
+func (r *Resolver) systemRelations() []relation.Relation {
+	return hiddenStreams{r}.addTo(system.Relations(r.session.node.cluster, systemSession{r.session}))
+}
+
+// Relation is relation.Resolver's.
+func (r *Resolver) Relation(schema, name string) (relation.Relation, bool) {
+	if schema == SchemaPublic && (system.IsAlsoPublic(name) || name == hiddenTable && hiddenStreams{r}.exist()) {
+		if _, isStream := r.find(name); !isStream {
+			schema = SchemaWalle
+		}
+	}
+	switch schema {
+	case SchemaPublic:
+		if desc, ok := r.lookup(name); ok {
+			r.readsColumns = r.readsColumns || desc.Schema != nil
+			return NewStreamRelation(r.session, desc), true
+		}
+	case SchemaWalle:
+		switch name {
+		case backupCatalogDesc.Name:
+			return relation.TableFunc(backupCatalogDesc, r.session.dumpCatalog), true
+		case backupCountersDesc.Name:
+			return relation.TableFunc(backupCountersDesc, r.session.view.Counters.dump), true
+		case verify.NodeDesc.Name:
+			return relation.TableFunc(verify.NodeDesc, r.session.verifyNode), true
+		}
+		for _, rel := range r.systemRelations() {
+			if rel.Desc().Name == name {
+				return rel, true
+			}
+		}
+	}
+	return nil, false
+}
+
+// Relations is relation.Resolver's.
+func (r *Resolver) Relations() []relation.Relation {
+	r.refreshList()
+	list := r.systemRelations()
+	for desc := range r.Now().Streams() {
+		if r.session.access.Sees(&desc) {
+			list = append(list, NewStreamRelation(r.session, desc))
+		}
+	}
+	return list
+}
+
+// Find is relation.Resolver's.
+func (r *Resolver) Find(oids []query.OID, names []string) []relation.Relation {
+	r.refreshList()
+	var list []relation.Relation
+	for _, rel := range r.systemRelations() {
+		if d := rel.Desc(); slices.Contains(oids, d.OID) || slices.Contains(names, d.Name) {
+			list = append(list, rel)
+		}
+	}
+	listed := make(map[replication.StreamID]bool)
+	add := func(desc state.Desc, ok bool) {
+		if ok && !listed[desc.ID] && r.session.access.MayFind(&desc, ok) {
+			list, listed[desc.ID] = append(list, NewStreamRelation(r.session, desc)), true
+		}
+	}
+	for _, oid := range oids {
+		if id, ok := pgcatalog.CreatedIndexID(oid); ok {
+			add(r.Now().StreamOfIndexID(state.IndexID(id)))
+		} else if oid >= state.FirstOID {
+			add(r.findByOID(oid))
+		}
+	}
+	for _, name := range names {
+		add(r.find(name))
+		add(r.Now().StreamOfIndex(name))
+		for desc := range r.Now().WithConstraint(name) {
+			add(desc, true)
+		}
+	}
+	return list
+}
+
+// RelationByOID is relation.Resolver's.
+func (r *Resolver) RelationByOID(oid query.OID) (relation.Relation, bool) {
+	if oid < state.FirstOID {
+		for _, rel := range r.systemRelations() {
+			if rel.Desc().OID == oid {
+				return rel, true
+			}
+		}
+		return nil, false
+	}
+	desc, ok := r.findByOID(oid)
+	if !ok {
+		return nil, false
+	}
+	return NewStreamRelation(r.session, desc), true
+}
+
+// Databases is relation.Resolver's. A session in the alias postgres sees the real name too: migration tools connect there
+// to ask whether their database exists.
+func (r *Resolver) Databases() []string {
+	own := slices.Compact([]string{r.session.database, r.session.node.cfg.Database})
+	for _, c := range r.session.node.cfg.Catalog.Snapshot().Clusters() {
+		if !slices.Contains(own, c.Name) {
+			own = append(own, c.Name)
+		}
+	}
+	return own
+}
+
+func StreamOID(id replication.StreamID) query.OID { return query.OID(state.OID(id)) }
+
+func StreamDesc(desc state.Desc) *relation.Desc {
+	d := rowrule.Describe(desc.Name, StreamOID(desc.ID), desc.ListedSchema())
+	d.Access, d.Shared = desc.Access, desc.Shared
+	for i := 0; desc.Schema != nil && i < len(desc.Schema.Columns); i++ {
+		if desc.Schema.Columns[i].Dropped {
+			d.Dropped = append(d.Dropped, reading.DataColumn+i+1)
+		}
+	}
+	key, keyed := desc.Schema.KeyIndex()
+	if keyed {
+		d.Key = &relation.Key{Column: reading.DataColumn + desc.Schema.Visible(key), Unique: desc.Schema.IsUnique(),
+			Primary: desc.Schema.Unique == state.PrimaryKey, Name: desc.Schema.KeyName}
+	}
+	if version, ok := desc.Schema.VersionIndex(); ok && keyed {
+		d.Key.Version = reading.DataColumn + version
+	}
+	return d
+}
+
+// Pages is relation.PageResolver's.
+func (r *Resolver) Pages(name string) relation.Pages {
+	planned, found := r.lookup(name)
+	if !found {
+		planned, r.lacking = state.Desc{Name: name}, name
+		r.used = append(r.used, Dependency{Name: name, mayLack: true})
+	} else if r.snapshot != nil { // otherwise lookup notes nothing
+		r.used[len(r.used)-1].mayLack = true
+	}
+	return r.session.reads.Pages(planned, r.session.DescribeStream(planned))
+}
+
+// Dependency is a stream that a plan was made for. The plan is void once its
+// name means another stream, or its columns or indexes change.
+type Dependency struct {
+	Name     string
+	ID       replication.StreamID
+	schema   *state.Schema
+	indexes  uint64 // their Sum; it does not count with a consumer
+	consumer string // through which the statement has found the stream; "" if by its name
+	mayLack  bool   // the plan stays valid if the session finds no stream, and says why when it runs
+}

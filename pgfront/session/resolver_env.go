@@ -1,0 +1,25 @@
+package session
+
+import (
+	"context"
+
+	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/relation"
+)
+
+// Env is what query plans and runs in.
+func (s *Session) Env(r *Resolver, types []query.OID) query.Env {
+	return query.Env{Resolver: r, Session: s.view, ParamTypes: types,
+		Memory: s.node.memory, Account: s.account, Temp: s.temp, MayRead: s.mayRead,
+		Snapshot: s.PinStreams, Running: func() context.Context { return s.current },
+		NoteTail: func() { r.follows = true }, NoteRowType: func() { r.hasRowType = true }}
+}
+
+// PinStreams is query.Env's.
+func (s *Session) PinStreams(ctx context.Context, tables []relation.Relation, growing bool) (relation.Snapshot, error) {
+	if _, inserts := s.tx.latest.(*sql.Insert); inserts || s.InAnyBlock() {
+		s.tx.noteRead(tables)
+	}
+	return s.protocol.Pin(ctx, tables, growing)
+}

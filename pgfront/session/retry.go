@@ -1,0 +1,90 @@
+package session
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/replication"
+)
+
+// retries is what a session keeps while its client sends appends again: INSERTs
+// whose entry_id the stream has already. It is kept between statements, since a
+// client may send thousands of them without waiting, and closed when the client
+// waits.
+type retries struct {
+	scan   engine.Scanner       // reads the stream that rows are compared with; nil: none
+	stream replication.StreamID // of scan
+	next   replication.EntryID  // what scan yields next
+}
+
+// close gives back what only statements that follow each other closely need.
+func (r *retries) close() {
+	if r.scan != nil {
+		_ = r.scan.Close() // it was only read from
+		r.scan = nil
+	}
+}
+
+// read returns the data of entry id, which is committed. Entries that
+// are asked for in their order are read in pages, wherever the replicas are.
+func (r *retries) read(ctx context.Context, e *engine.Engine, c *Claim, id replication.EntryID) ([]byte, error) {
+	if r.scan == nil || r.stream != c.Desc().ID || r.next != id {
+		r.close()
+		// A scan that follows has small pages, and no end to run into.
+		scan, err := e.Read(ctx, engine.ReadRequest{Stream: c.Desc().ID, Config: c.Desc().Config, From: id, Follow: true, Few: 1})
+		if err != nil {
+			return nil, err
+		}
+		r.scan, r.stream, r.next = scan, c.Desc().ID, id
+	}
+	if !r.scan.Next(ctx) {
+		err := r.scan.Err()
+		r.close()
+		return nil, err
+	}
+	r.next++
+	return r.scan.Entry().Data, nil
+}
+
+// EarlierRow returns the data of an entry before the next row of g: a row of g, or an entry once it is committed.
+func (s *Session) EarlierRow(ctx context.Context, g *Group, id replication.EntryID) ([]byte, error) {
+	if id >= g.first {
+		return g.payloads[id-g.first], nil
+	}
+	if err := s.waits.committed(ctx, g.claim, id); err != nil {
+		return nil, err
+	}
+	return s.retries.read(ctx, s.node.cfg.Engine, g.claim, id)
+}
+
+// HintNotCompared is for a row that ON CONFLICT cannot compare. Its code must not be 23505, which clients take for "not
+// stored".
+const HintNotCompared = "An earlier attempt may have stored the row: find that out elsewhere before you append it as a new one. " +
+	"Keep entries for longer than clients retry."
+
+// WrongID says why the next row of g cannot be entry id. Nothing is in flight then.
+func (s *Session) WrongID(ctx context.Context, g *Group, id int64) error {
+	if id < 1 {
+		return &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: fmt.Sprintf("entry_id %d is not positive", id), Hint: "Entries are numbered from 1."}
+	}
+	desc := g.claim.Desc()
+	failed := &engine.Error{Op: "append", Stream: desc.ID, Name: desc.Name, Kind: engine.KindHole, Entry: replication.EntryID(id)}
+	if failed.Entry < g.Next() {
+		failed.Kind = engine.KindEntryExists
+	}
+	if failed.Entry < g.first { // it exists once a majority has it
+		if err := s.waits.committed(ctx, g.claim, failed.Entry); err != nil {
+			return err
+		}
+	}
+	failed.Tail = g.Last()
+	if !g.Empty() { // its rows are not in the stream, and a client that went on behind them would skip them
+		failed.Tail = g.first - 1
+		failed.Detail = fmt.Sprintf("The previous row would be entry %d, but is not appended.", g.Last())
+	}
+	return failed
+}

@@ -1,0 +1,40 @@
+package session
+
+import (
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/sequencer"
+)
+
+// blockMarks stands for the keys that the trials of a transaction have marked in a table's sequencer. Without BEGIN,
+// there is a trial only if the batch reads its own rows. The zero value has no marks.
+type blockMarks struct {
+	service *sequencer.Service
+	table   *state.Desc
+	block   sequencer.Block
+}
+
+// forTrial returns Request.Block for a trial.
+func (m *blockMarks) forTrial(s *Session, d *state.Desc) sequencer.Block {
+	if m.block != 0 && m.table.ID != d.ID { // ON CONFLICT skipped all rows for the marked table, so another may follow
+		m.end()
+	}
+	if service := s.node.cfg.Sequencer; m.block == 0 && d.Schema.IsTable() {
+		*m = blockMarks{service, d, service.NewBlock()}
+	}
+	return m.block
+}
+
+// endWith lets the request of the commit remove the marks.
+func (m *blockMarks) endWith(req *sequencer.Request) {
+	if m.block != 0 && m.table.ID == req.Stream {
+		req.Block, req.EndsBlock, *m = m.block, true, blockMarks{}
+	}
+}
+
+// end removes the marks, unless the request of a commit has taken them over.
+func (m *blockMarks) end() {
+	if m.block != 0 {
+		m.service.EndBlock(m.table, m.block)
+		*m = blockMarks{}
+	}
+}

@@ -1,0 +1,61 @@
+package session
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/sequencer"
+)
+
+// repeatedRow is a row of a transaction block that was skipped because its version exists with the same values. A group
+// is a retry as a whole or new as a whole. The sequencer checks that within a request, but a block drops the rows that
+// it skips, so the request of its COMMIT lacks them.
+type repeatedRow struct {
+	stream  replication.StreamID
+	key     string // as it is stored
+	version int64
+}
+
+// repeatedRows has the first such row of each stream. A block that has only skipped rows may go on with another stream.
+type repeatedRows []repeatedRow
+
+func (rows repeatedRows) index(stream replication.StreamID) int {
+	return slices.IndexFunc(rows, func(r repeatedRow) bool { return r.stream == stream })
+}
+
+// withFirst adds the first row of a request that was skipped as the retry of an entry, if there is one. versions are
+// those of the result.
+func (rows repeatedRows) withFirst(desc *state.Desc, req sequencer.Request, versions []int64) repeatedRows {
+	own := make(map[repeatedRow]bool) // a row may also repeat an earlier one of the request
+	for i, data := range req.Rows {
+		row := repeatedRow{desc.ID, string(FieldOf(data, desc.Schema.Key-1)), versions[i]}
+		if row.version != 0 {
+			own[row] = true
+			continue
+		}
+		row.version = int64(binary.BigEndian.Uint64(FieldOf(data, desc.Schema.Version-1)))
+		if req.OnConflict[i] == sequencer.SkipSame && row.version != 0 && !own[row] {
+			return append(rows, row)
+		}
+	}
+	return rows
+}
+
+// refuseNew returns an error if a transaction must not append new rows to a stream, because it has skipped a row of
+// that stream. The caller still asks the sequencer, which alone can tell whether the rows are still new:
+//
+//  1. A retry inserts its first row, which does not exist yet.
+//  2. The original group is appended.
+//  3. The retry's second row is skipped. Its first one now exists too, so it gets 40001, and may be repeated.
+func (rows repeatedRows) refuseNew(desc *state.Desc, now *catalog.Catalog) error {
+	i := rows.index(desc.ID)
+	if i < 0 || now.Snapshot().RetriesByRow(desc.ID) {
+		return nil
+	}
+	r := rows[i]
+	return errDuplicate(desc).WithDetail("%s %s.", describeKey(desc, []byte(r.key), r.version), problemPartial).
+		WithHint("%s", hintPartial(desc.Name))
+}

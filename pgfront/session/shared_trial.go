@@ -1,0 +1,250 @@
+package session
+
+import (
+	"context"
+	"encoding/binary"
+	"maps"
+	"slices"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	rowformat "github.com/walle-log/walle/internal/row"
+	"github.com/walle-log/walle/pgfront/reading"
+	"github.com/walle-log/walle/sequencer"
+)
+
+// The sequencer decides about a group at its commit. But the client of an open transaction acts on what each statement
+// tells it, so the session asks earlier, in a trial: a request that is decided and not appended. In a table, the trial
+// also marks its keys, so that another transaction with the same keys waits for a while (shared_marks.go). Without
+// such a wait, the second of the two transactions fails at its commit.
+
+// keyedRows finds the rows of a group by their keys.
+type keyedRows struct {
+	keys  [][]state.KeyValue       // of the group's first rows
+	byKey map[state.KeyValue][]int // the indexes of those rows, ascending
+}
+
+// truncate forgets all rows but the first n. A rollback to a savepoint calls it, before other rows get the same indexes.
+func (k *keyedRows) truncate(n int) {
+	for k != nil && len(k.keys) > n {
+		for _, key := range k.keys[len(k.keys)-1] {
+			k.byKey[key] = k.byKey[key][:len(k.byKey[key])-1]
+			if len(k.byKey[key]) == 0 {
+				delete(k.byKey, key)
+			}
+		}
+		k.keys = k.keys[:len(k.keys)-1]
+	}
+}
+
+// cover makes k describe exactly these rows, which are the first of the group.
+func (k *keyedRows) cover(schema *state.Schema, rows [][]byte) {
+	k.truncate(len(rows))
+	for i := len(k.keys); i < len(rows); i++ {
+		k.keys = append(k.keys, schema.KeyValues(rows[i]))
+		for _, key := range k.keys[i] {
+			k.byKey[key] = append(k.byKey[key], i)
+		}
+	}
+}
+
+func keyOf(schema *state.Schema, data []byte) []byte { return FieldOf(data, schema.Key-1) }
+
+// VersionOf returns the version that a row must get, or 0 if it takes the next one or the stream has no key.
+func VersionOf(schema *state.Schema, data []byte) int64 {
+	column, versioned := schema.VersionIndex()
+	switch {
+	case !versioned:
+		return 0
+	case schema.IsUnique():
+		return 1
+	}
+	return int64(binary.BigEndian.Uint64(FieldOf(data, column)))
+}
+
+// rowsByKey returns the indexes of the first n rows by their keys.
+func (g *Group) rowsByKey(n int) map[state.KeyValue][]int {
+	if g.keyed == nil {
+		g.keyed = &keyedRows{byKey: make(map[state.KeyValue][]int)}
+	}
+	g.keyed.cover(g.desc().Schema, g.payloads[:n])
+	return g.keyed.byKey
+}
+
+// trialFrom returns a group for a trial of the rows from start on. It begins with the earlier rows that share their
+// keys.
+func (g *Group) trialFrom(start int) *Group {
+	trial := &Group{shared: g.shared, planned: g.planned}
+	g.copyRelated(trial, start, g.payloads[start:])
+	trial.payloads = append(trial.payloads, g.payloads[start:]...)
+	return trial
+}
+
+// copyRelated adds those of the first n rows of g to trial that share a key with one of rows, or with a row that it has
+// added. A row that is related only by a further key may give version 2 of its own key, which is a hole without version 1.
+func (g *Group) copyRelated(trial *Group, n int, rows [][]byte) {
+	byKey, related := g.rowsByKey(n), make(map[state.KeyValue][]int)
+	var keys []state.KeyValue // yet to be followed
+	for _, data := range rows {
+		keys = append(keys, g.desc().Schema.KeyValues(data)...)
+	}
+	for ; len(keys) > 0; keys = keys[1:] {
+		if key := keys[0]; byKey[key] != nil && related[key] == nil {
+			related[key] = byKey[key]
+			for _, i := range byKey[key] {
+				keys = append(keys, g.keyed.keys[i]...)
+			}
+		}
+	}
+	earlier := slices.Concat(slices.Collect(maps.Values(related))...)
+	slices.Sort(earlier)
+	for _, i := range slices.Compact(earlier) {
+		trial.payloads = append(trial.payloads, g.payloads[i])
+		if i < len(g.rules) {
+			trial.setRule(len(trial.payloads)-1, g.rules[i])
+		}
+	}
+}
+
+// trialUpTo returns a copy of the first n rows.
+func (g *Group) trialUpTo(n int) *Group {
+	return &Group{shared: g.shared, planned: g.planned,
+		payloads: slices.Clone(g.payloads[:n]), rules: slices.Clone(g.rules[:min(n, len(g.rules))])}
+}
+
+// runningTrial is a trial that has been sent to the sequencer.
+type runningTrial struct{ submission }
+
+// try asks what the sequencer would answer now if trial were committed.
+func (all *SharedStreams) try(ctx context.Context, trial *Group) runningTrial {
+	req := all.request(trial)
+	if desc := trial.desc(); IsNew(desc) {
+		r, done := sequencer.TryOnEmpty(desc.Schema, req), make(chan sequencer.Result, 1)
+		r.Err = all.session.node.explainShared(desc, trial.rules, r.Err)
+		done <- r
+		return runningTrial{submission{all: all, group: trial, err: trial.shared.mayAppend(), done: done}}
+	}
+	req.DryRun, req.Early = true, all.session.tx.block // BEGIN has waited for the session's own appends
+	req.Block = all.marks.forTrial(all.session, trial.desc())
+	return runningTrial{all.submit(ctx, trial, req)}
+}
+
+// verdict waits for the answer.
+func (t runningTrial) verdict(ctx context.Context) (sequencer.Result, error) {
+	r, err := t.await(ctx)
+	switch {
+	case err == nil && r.Versions == nil: // the table has lost its last key
+		r.Versions = slices.Repeat([]int64{1}, len(t.group.payloads))
+		return r, nil
+	case err == nil:
+		return r, t.all.checkPremises(ctx, t.group, r.Versions)
+	case engine.KindOf(err) != engine.KindUnknown:
+		return r, err
+	case ctx.Err() != nil: // the outcome is known, since a trial appends nothing
+		return r, context.Cause(ctx)
+	}
+	return r, errUndecided(t.group.desc())
+}
+
+// checkDuplicates is verdict for a caller that only looks for keys and versions that exist. Another session may still
+// fill a hole before the commit.
+func (t runningTrial) checkDuplicates(ctx context.Context) error {
+	if _, err := t.verdict(ctx); !isHole(err) {
+		return err
+	}
+	return nil
+}
+
+// CheckInserted returns an error if a row that a statement of a transaction block has added to g, from start on, has a
+// unique key or a version that exists.
+func (all *SharedStreams) CheckInserted(ctx context.Context, g *Group, start int) error {
+	if !all.needsCheck(g, start) {
+		return nil
+	}
+	return all.try(ctx, g.trialFrom(start)).checkDuplicates(ctx)
+}
+
+// needsCheck reports whether CheckInserted has to ask the sequencer.
+func (all *SharedStreams) needsCheck(g *Group, start int) bool {
+	if g.shared == nil {
+		return false
+	}
+	_, keyed := g.desc().Schema.KeyIndex()
+	return !all.session.tx.deferred && (g.desc().Schema.HasFurtherKeys() || (keyed && g.mayConflict(start)))
+}
+
+// mayBeRefused reports whether a row has a unique key, or gives a version.
+func (g *Group) mayBeRefused() bool {
+	schema := g.desc().Schema
+	return schema.HasFurtherKeys() || slices.ContainsFunc(g.payloads, func(data []byte) bool { return VersionOf(schema, data) != 0 })
+}
+
+// mayConflict reports whether a row from start on needs a trial. A version that follows one of an earlier row does not,
+// or else a transaction would send the whole history of a key with each new row.
+func (g *Group) mayConflict(start int) bool {
+	schema, byKey, latest := g.desc().Schema, g.rowsByKey(start), make(map[string]int64)
+	for _, data := range g.payloads[start:] {
+		key, version := string(keyOf(schema, data)), VersionOf(schema, data)
+		previous, seen := latest[key]
+		if earlier := byKey[state.KeyValue{Value: key}]; !seen && earlier != nil {
+			previous = VersionOf(schema, g.payloads[earlier[len(earlier)-1]])
+		}
+		if version != 0 && (previous == 0 || version != previous+1) {
+			return true
+		}
+		latest[key] = version
+	}
+	return false
+}
+
+// counted returns a row that ON CONFLICT has not skipped in a trial, in a form that fails if it has a conflict later.
+func counted(schema *state.Schema, data []byte, onConflict sequencer.OnConflict) []byte {
+	if onConflict == sequencer.SkipKnown || schema.IsUnique() { // version 1 demands that the key is still new
+		data = slices.Clone(data)
+		binary.BigEndian.PutUint64(FieldOf(data, schema.Version-1), 1)
+	}
+	return data
+}
+
+// checkPremises returns an error if a trial has skipped a row because of an entry that the transaction's snapshot
+// lacks. The transaction would see the key as taken in its INSERT, and as absent in its queries. If the transaction
+// has not pinned the stream yet, the first read makes that check. It then also checks that the snapshot has the
+// version before each one that a row has given. versions are those of the trial's result.
+func (all *SharedStreams) checkPremises(ctx context.Context, trial *Group, versions []int64) error {
+	desc, pins := trial.desc(), all.session.tx.reads.Pins()
+	if pins == nil { // a snapshot that begins later includes every entry that the trial has seen
+		return nil
+	}
+	p, premises := pins.Of(desc.ID), make(reading.Premises)
+	for i, got := range versions {
+		data := trial.payloads[i]
+		if given := VersionOf(desc.Schema, data); got == 0 {
+			addSkipped(premises, desc.Schema, data, trial.rules[i].onConflict)
+		} else if given > 1 && p == nil {
+			premises.Add(state.KeyValue{Value: string(keyOf(desc.Schema, data))}, given-1)
+		}
+	}
+	if p == nil {
+		pins.RestOn(desc.ID, premises)
+		return nil
+	}
+	return all.session.reads.CheckPremises(ctx, desc, p.Commit, premises)
+}
+
+// addSkipped adds the entries for which a row may have been skipped. Without a target, any of its keys may be the reason.
+func addSkipped(premises reading.Premises, schema *state.Schema, data []byte, mode sequencer.OnConflict) {
+	for _, key := range schema.KeyValues(data) {
+		switch {
+		case mode == sequencer.SkipSame && key.Further == 0:
+			premises.Add(key, VersionOf(schema, data))
+		case mode == sequencer.SkipSame, mode.Further() == key.Further:
+			premises.Add(key, 1)
+		}
+	}
+}
+
+// FieldOf returns a field of a row that the session has encoded.
+func FieldOf(data []byte, column int) []byte {
+	field, _ := rowformat.Field(data, column) // it is well-formed
+	return field
+}

@@ -1,0 +1,161 @@
+package session
+
+import (
+	"context"
+	"errors"
+	"os"
+	"time"
+
+	"github.com/walle-log/walle/pgfront/failure"
+	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/query/pgerror"
+)
+
+// The protocol moves a session through these steps:
+//
+//	Rest → NoteMessage → BeginStep … → Begin … End → Fail, after an error → EndBatch, at a Sync or the end of a Query
+
+// NoteMessage is called when a message has been read.
+func (s *Session) NoteMessage(kind byte) {
+	s.pipeline.noteMessage(kind)
+	s.cadence.moreInput = s.reader.Buffered()
+}
+
+// NoteStatement is called when a statement is parsed, bound or about to run. An error from then on is that statement's.
+func (s *Session) NoteStatement(stmt sql.Statement) { s.tx.latest = stmt }
+
+// Rest prepares for a wait for the next message. It returns an error if the session has to end instead.
+func (s *Session) Rest() error {
+	if s.readLong {
+		s.readLong = false
+		s.life.Shorten()
+	}
+	if !s.reader.Buffered() && s.out.reply == nil {
+		s.out.Flush()
+		s.retries.close()
+		s.waits.rest()
+	}
+	s.claims.Prune()
+	if err := s.out.box.Err(); err != nil {
+		return err
+	}
+	if s.life.Rest(s.tx.isOpen()) {
+		return failure.ErrShutdown
+	}
+	return nil
+}
+
+// ReadError says what to tell the client, if anything, when no message can be
+// read.
+func (s *Session) ReadError(err error) error {
+	switch {
+	case errors.Is(err, wire.ErrLength), errors.As(err, new(*Refusal)):
+		return pgerror.Protocol("%v", err)
+	case errors.Is(err, os.ErrDeadlineExceeded) && s.life.IsStopped():
+		return failure.ErrShutdown
+	}
+	return err
+}
+
+// BeginStep makes ctx, which the lifecycle has just returned, the current context of work that precedes a statement.
+func (s *Session) BeginStep(ctx context.Context) (end func()) {
+	cancel := s.bound(ctx)
+	return func() {
+		cancel()
+		s.current = nil
+		s.life.Turns().Pause()
+		s.life.EndStep(s.tx.state())
+	}
+}
+
+// Begin starts a statement: until end is called, it can be cancelled. The context is for what may take long.
+func (s *Session) Begin(text string, queryID uint64) (ctx context.Context, end func()) {
+	now := time.Now()
+	ctx = s.life.Begin(text, queryID, now)
+	s.tx.statementAt, s.tx.statementTime = now, s.node.cfg.Engine.TimeOfDay(now)
+	if s.tx.began.IsZero() {
+		s.tx.began = s.tx.statementTime
+	}
+	cancel := s.bound(ctx)
+	if s.current == ctx {
+		return ctx, s.ending
+	}
+	return s.current, func() { cancel(); s.End() }
+}
+
+// bound makes ctx, with statement_timeout, the current context.
+func (s *Session) bound(ctx context.Context) (cancel func()) {
+	s.current, cancel = ctx, func() {}
+	if timeout := s.settings.Timeouts.Statement; timeout > 0 {
+		s.current, cancel = context.WithTimeoutCause(ctx, timeout, failure.ErrStatementTimeout)
+	}
+	return cancel
+}
+
+// End ends a statement, or other work that the lifecycle has resumed.
+func (s *Session) End() {
+	s.current = nil
+	s.account.LeaveWorkspaces()
+	s.account.Park()
+	s.out.endRows()
+	if s.followers == 0 { // the client may next send a whole pipeline before it reads
+		s.conn.Uncap()
+	}
+	if s.batch.several { // the statements of one Query share their grace
+		s.life.Turns().Pause()
+	} else {
+		s.life.Turns().Rest()
+	}
+	if len(s.batch.following) > 0 { // a cancellation that this statement has not noticed is for the rest of the Query
+		s.life.EndStep(s.tx.state())
+	} else {
+		s.life.End(s.tx.state())
+	}
+}
+
+// Interrupt cancels what the session is doing. Any goroutine may call it.
+func (s *Session) Interrupt(cause *pgerror.Error) {
+	if !s.life.Interrupt(cause) && cause == failure.ErrCancelled {
+		// What the client waits for can only be appends.
+		s.out.box.Abandon()
+	}
+}
+
+// Fail tells the client of a statement's error, and dooms the transaction.
+func (s *Session) Fail(err error) {
+	s.tx.fail()
+	if n := len(s.tx.savepoints); n == 0 || s.tx.savepoints[n-1].group.Empty() { // none of its rows can be committed
+		s.shared.marks.end()
+	}
+	s.out.box.SetFailed(true)
+	if s.out.reply.hasGaps() || s.failsBeforeClosing() { // otherwise earlier results stay, as in PostgreSQL
+		s.out.discard()
+	}
+	s.out.release() // no append follows, and the client may wait for the error before it sends Sync
+	s.out.buf.SendError("ERROR", s.out.reported(s.noteClosed(err)))
+	if !s.tx.block {
+		undoSessionChanges(s)
+	}
+}
+
+// SendReady says that the session waits for the next statement.
+func (s *Session) SendReady() {
+	s.pipeline.noteReady()
+	buf, mark := s.out.Begin('Z')
+	s.out.End(append(buf, s.tx.status()), mark)
+}
+
+// EndBatch ends the implicit transaction, if it is one, and says that the session is ready for the next.
+func (s *Session) EndBatch() {
+	if s.tx.block {
+		s.SendReady()
+	} else {
+		s.commitImplicit()
+	}
+	s.batch = Batch{}
+	s.life.Turns().Rest()
+}
+
+// Rewind goes back to an earlier statement of a transaction block, which is about to fail. then is the batch at that time.
+func (s *Session) Rewind(stmt sql.Statement, then Batch) { s.tx.latest, s.batch = stmt, then }

@@ -1,0 +1,64 @@
+package session
+
+import (
+	"context"
+	"slices"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/failure"
+	"github.com/walle-log/walle/sequencer"
+)
+
+// To a program, max_stored_bytes is a full disk. So its error promises that the rows are not in the stream, and must not
+// answer a retry of rows that are. Package control/quota knows which roles have reached it.
+
+// checkStored returns an error if the owner of a stream may store no more.
+func checkStored(n *Node, d *state.Desc) error {
+	return checkStoredIn(n, n.cfg.Catalog.Snapshot(), d)
+}
+
+// checkStoredIn takes the owner and its quota from known, which may be the view of a draft.
+func checkStoredIn(n *Node, known *state.Snapshot, d *state.Desc) error {
+	excess, reached := n.cfg.Quotas.BeforeAppend(known, d.ID)
+	if !reached {
+		return nil
+	}
+	return failure.ErrStoredQuota(d.Name, excess)
+}
+
+// checkStored leaves a lost claim, and entries that exist already, to the engine's errors.
+func (c *Claim) checkStored(req *engine.AppendRequest) error {
+	err := checkStored(c.node, c.Desc())
+	if err == nil || c.Err() != nil || (req.First != 0 && req.First < c.Next()) {
+		return nil
+	}
+	return err
+}
+
+// appendWithinQuota is sequencer.Session.Append. Beyond the quota it makes a dry run, which fails if any row is new. It
+// waits for that outcome: if the quota were raised meanwhile, the next append of a pipeline would pass the failed one (S7).
+func (all *SharedStreams) appendWithinQuota(ctx context.Context, d *state.Desc, req sequencer.Request, done func(sequencer.Result)) error {
+	refusal := checkStored(all.session.node, d)
+	if refusal == nil || req.DryRun {
+		return all.sequencer.Append(ctx, req, done)
+	}
+	req.DryRun = true
+	outcome := make(chan sequencer.Result, 1)
+	if err := all.sequencer.Append(ctx, req, func(r sequencer.Result) { outcome <- r }); err != nil {
+		return err
+	}
+	r, ok := awaitOutcome(ctx, outcome, all.session.unlimited.over.Done())
+	switch {
+	case !ok:
+		refusal = ctx.Err()
+	case r.Err != nil || skipsAll(r):
+		done(r)
+		return nil
+	}
+	all.sequencer.Abandon()
+	return refusal
+}
+
+// skipsAll reports whether ON CONFLICT has skipped every row of a dry run.
+func skipsAll(r sequencer.Result) bool { return len(r.Versions) > 0 && slices.Max(r.Versions) == 0 }

@@ -1,0 +1,296 @@
+package session
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/reading"
+	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/memory"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/replication"
+)
+
+// Transaction is what a session has begun and not ended. There always is one:
+// without BEGIN it lasts up to a Sync, or to the end of a simple Query.
+//
+// What it appends is its group, and what it changes in the catalog is its draft. Both are kept here until the end.
+type Transaction struct {
+	block       bool      // BEGIN was said
+	failed      bool      // only its end, or a ROLLBACK TO, is accepted
+	deferred    bool      // SET CONSTRAINTS has left duplicates in a shared stream to COMMIT
+	began       time.Time // of its first statement: now()
+	statementAt time.Time
+	// statementTime is statementAt by the clock that dates entries, like began: TRIM … BEFORE now() must not follow a wrong one.
+	statementTime time.Time
+	group         Group
+	reads         reading.Transaction
+	savepoints    []savepoint
+	channels      []channelChange
+	draft         *draft                 // nil until it changes a table or rights
+	read          map[query.OID]bool     // the relations whose rows it may append elsewhere: see checkLoss
+	rowTypes      []replication.StreamID // see ConfirmRowTypes
+	latest        sql.Statement          // that was last parsed, bound or run
+
+	rowsKept  memory.Charge // of group
+	notesKept memory.Charge // of savepoints and channels
+}
+
+// Block reports whether BEGIN was said.
+func (t *Transaction) Block() bool { return t.block }
+
+// Failed reports whether the block accepts only its end, or a ROLLBACK TO.
+func (t *Transaction) Failed() bool { return t.failed }
+
+// StatementAt returns when the running statement began.
+func (t *Transaction) StatementAt() time.Time { return t.statementAt }
+
+// StatementTime is StatementAt by the clock that dates entries.
+func (t *Transaction) StatementTime() time.Time { return t.statementTime }
+
+// Latest returns the statement that was last parsed, bound or run.
+func (t *Transaction) Latest() sql.Statement { return t.latest }
+
+// Group returns the rows for an existing stream. Those of a new table are in GroupOf.
+func (t *Transaction) Group() *Group { return &t.group }
+
+// Reads returns what the transaction has pinned.
+func (t *Transaction) Reads() *reading.Transaction { return &t.reads }
+
+// HasDraft reports whether the transaction may have changed a table or rights.
+func (t *Transaction) HasDraft() bool { return t.draft != nil }
+
+// Depth returns the number of savepoints.
+func (t *Transaction) Depth() int { return len(t.savepoints) }
+
+// AddRow adds a row to a group. That of a transaction block stays in memory as long as the
+// client likes, so there has to be room on the heap.
+func (s *Session) AddRow(g *Group, payload []byte) error {
+	step := 1 << 20
+	if s.tx.block {
+		step = 32 << 10
+	}
+	if size := g.bytes + len(payload); g == &s.tx.group && g.bytes/step != size/step {
+		count := s.tx.rowsKept.Count
+		if s.tx.block {
+			count = s.tx.rowsKept.Keep
+		}
+		if err := count(s.account, int64(size)); err != nil {
+			return err
+		}
+	}
+	if g == &s.tx.group {
+		s.batch.complete = false
+	} else if d := s.tx.draft; d != nil {
+		if err := d.tables.count(s.account, payload); err != nil {
+			return err
+		}
+	}
+	return g.add(payload)
+}
+
+// noteBytes is about the size of a savepoint or a channelChange.
+const noteBytes = 512
+
+// note counts so many bytes more for the transaction.
+func (t *Transaction) note(a *memory.Account, bytes int64) error {
+	return t.notesKept.Keep(a, t.notesKept.Bytes()+bytes)
+}
+
+// release ends the count of the transaction's memory.
+func (t *Transaction) release() {
+	t.rowsKept.Release()
+	t.notesKept.Release()
+	t.reads.Unpin()
+	t.dropDraft()
+}
+
+func (t *Transaction) dropDraft() {
+	if t.draft != nil {
+		t.draft.release()
+		t.draft = nil
+	}
+}
+
+// HasWork reports whether a commit has anything to append or to change.
+func (t *Transaction) HasWork() bool { return t.draft != nil || !t.group.Empty() }
+
+func (t *Transaction) status() byte {
+	switch {
+	case t.block && t.failed:
+		return 'E'
+	case t.block:
+		return 'T'
+	}
+	return 'I'
+}
+
+// isOpen tells whether there is something to commit, or may be.
+func (t *Transaction) isOpen() bool { return !t.failed && (t.block || !t.began.IsZero()) }
+
+// state is the same in the words of walle.sessions.
+func (t *Transaction) state() string {
+	switch {
+	case t.block && t.failed:
+		return "idle in transaction (aborted)"
+	case t.block:
+		return "idle in transaction"
+	}
+	return "idle"
+}
+
+// fail makes the transaction one that can only be rolled back. Without BEGIN there are only a group and a draft to drop.
+func (t *Transaction) fail() {
+	if !t.block {
+		t.group = Group{}
+		t.dropDraft()
+		return
+	}
+	t.failed = true
+}
+
+// finish ends the transaction, with its settings, channels and portals.
+func (s *Session) finish(rollback bool) {
+	s.settings.EndTransaction(rollback)
+	s.channels.settle(rollback)
+	s.shared.marks.end()
+	s.tx.release()
+	s.tx = Transaction{}
+	s.out.box.HoldLatest(false)
+	s.portals.EndTransaction()
+}
+
+func Begin(_ context.Context, s *Session, stmt *sql.Begin) error {
+	if s.tx.block {
+		s.out.Notice("WARNING", &pgerror.Error{Code: pgerrcode.ActiveSQLTransaction, Message: "there is already a transaction in progress"})
+		return s.settings.SetModes(stmt.Modes) // a driver may have sent the first BEGIN
+	}
+	if err := s.out.MustHaveNoGaps(); err != nil {
+		return err
+	}
+	if err := s.settings.SetModes(stmt.Modes); err != nil {
+		return err
+	}
+	s.out.release() // earlier appends of the same Query belong to the block, and COMMIT answers for them
+	s.tx.block = true
+	s.out.box.HoldLatest(true) // PostgreSQL delivers notifications between transactions
+	return nil
+}
+
+// Commit ends a transaction block. Its tag is the tag of what has happened.
+func Commit(ctx context.Context, s *Session, stmt *sql.Commit) (*Result, error) {
+	if !s.tx.block {
+		return &Result{Tag: stmt.Tag()}, commitUnbegun(ctx, s, stmt.Chain)
+	}
+	if s.tx.failed {
+		s.endBlock(true, stmt.Chain)
+		return &Result{Tag: "ROLLBACK"}, nil
+	}
+	var appended engine.AppendResult
+	shared, err := s.tx.group.shared != nil, s.portals.ReadHeld(ctx)
+	if err == nil {
+		err = s.channels.applyBlock(ctx)
+	}
+	if err == nil && s.tx.HasWork() {
+		appended, err = s.commitWork(ctx)
+	}
+	if err != nil {
+		s.endBlock(true, false)
+		return nil, err
+	}
+	if shared {
+		reportLastEntry(s, appended.Last)
+	}
+	s.portals.KeepHeld()
+	s.endBlock(false, stmt.Chain)
+	return &Result{Tag: stmt.Tag()}, nil
+}
+
+func Rollback(_ context.Context, s *Session, stmt *sql.Rollback) error {
+	if !s.tx.block {
+		if err := cmp.Or(s.out.MustHaveNoGaps(), s.noTransaction("ROLLBACK", stmt.Chain)); err != nil {
+			return err
+		}
+		if r := s.out.reply; r != nil {
+			r.results = nil // their rows are dropped, so no later append may rewrite them
+		}
+	}
+	s.endBlock(true, stmt.Chain)
+	return nil
+}
+
+// commitUnbegun ends what several statements of one Query, or of one pipeline, are
+// without a BEGIN: a transaction up to here.
+func commitUnbegun(ctx context.Context, s *Session, chain bool) error {
+	if err := s.noTransaction("COMMIT", chain); err != nil {
+		return err
+	}
+	if err := s.CloseGroup(ctx, nil); err != nil {
+		return err
+	}
+	s.endBlock(false, false)
+	return nil
+}
+
+func (s *Session) endBlock(rollback, chain bool) {
+	if !chain {
+		s.finish(rollback)
+		return
+	}
+	s.settings.Chain(rollback)
+	s.channels.settle(rollback)
+	s.shared.marks.end()
+	s.tx.release()
+	s.tx = Transaction{block: true}
+	s.portals.EndTransaction()
+}
+
+// noTransaction answers the end of a transaction that no BEGIN began.
+func (s *Session) noTransaction(what string, chain bool) error {
+	if chain {
+		return &pgerror.Error{Code: pgerrcode.NoActiveSQLTransaction, Message: what + " AND CHAIN can only be used in transaction blocks"}
+	}
+	s.out.Notice("WARNING", &pgerror.Error{Code: pgerrcode.NoActiveSQLTransaction, Message: "there is no transaction in progress"})
+	return nil
+}
+
+func (t *Transaction) MustBeBlock(what string) error {
+	if !t.block {
+		return ErrNoBlock(what)
+	}
+	return nil
+}
+
+func ErrNoBlock(what string) *pgerror.Error {
+	return pgerror.Newf(pgerrcode.NoActiveSQLTransaction, "%s can only be used in transaction blocks", what)
+}
+
+// SetConstraints says when the keys and versions of a shared stream are checked. No other constraint can wait.
+func SetConstraints(ctx context.Context, s *Session, stmt *sql.SetConstraints) error {
+	s.WarnOutsideBlock("SET CONSTRAINTS")
+	if stmt.First != "" {
+		return &pgerror.Error{Code: pgerrcode.UndefinedObject, Message: fmt.Sprintf("constraint \"%s\" does not exist", stmt.First)}
+	}
+	unchecked := s.tx.deferred
+	s.tx.deferred = stmt.Deferred && s.tx.block
+	if g := &s.tx.group; unchecked && !stmt.Deferred && g.shared != nil {
+		return s.shared.try(ctx, g.trialUpTo(len(g.payloads))).checkDuplicates(ctx)
+	}
+	return nil
+}
+
+// InAnyBlock reports whether the session is in a transaction block, or in what PostgreSQL calls an implicit one.
+func (s *Session) InAnyBlock() bool { return s.tx.block || s.batch.several }
+
+// WarnOutsideBlock warns of a statement whose effect ends with its transaction, which may be at once.
+func (s *Session) WarnOutsideBlock(what string) {
+	if !s.InAnyBlock() {
+		s.out.Notice("WARNING", ErrNoBlock(what))
+	}
+}

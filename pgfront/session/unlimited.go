@@ -1,0 +1,71 @@
+package session
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/walle-log/walle/pgfront/settings"
+)
+
+// UnlimitedWaits ends the waits of a session with append_timeout = 0, which last only while its client is connected. A
+// client need not wait for its answers, so its appends still get the default timeout after it has gone.
+//
+// A shutdown ends the waits of all sessions in the same way, because any append_timeout may exceed the drain time.
+type UnlimitedWaits struct {
+	session *Session
+	used    atomic.Bool     // the session has had that setting, and such an append may still be in flight
+	over    context.Context // ends when the session no longer waits for the outcomes of its appends
+	giveUp  context.CancelFunc
+
+	wasConnected, gone bool // checkClient owns them
+}
+
+// Over ends when the session no longer waits for the outcomes of its appends.
+func (u *UnlimitedWaits) Over() context.Context { return u.over }
+
+// checkClient notices a closed connection from which the session does not read, because it waits.
+func (u *UnlimitedWaits) checkClient() {
+	if !u.used.Load() || u.gone {
+		return
+	}
+	peer, known := u.session.conn.Peer()
+	u.gone = peer.Closed || (u.wasConnected && !known)
+	if u.gone {
+		time.AfterFunc(settings.DefaultAppendTimeout, u.End)
+	}
+	u.wasConnected = known
+}
+
+// SessionEnded is called by the session's goroutine after its last statement.
+func (u *UnlimitedWaits) SessionEnded() {
+	box, series, left := u.session.out.box, u.session.shared.sequencer, settings.DefaultAppendTimeout
+	if u.over.Err() != nil {
+		left = 0
+	} else if !u.used.Load() {
+		return
+	}
+	time.AfterFunc(left, func() {
+		box.Abandon()
+		if series != nil { // the outbox of a broken connection has forgotten its replies
+			series.Abandon()
+		}
+	})
+}
+
+// Uninterrupted returns a context that outlasts a cancel, statement_timeout and a lost client, but not these waits.
+func (u *UnlimitedWaits) Uninterrupted(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	disarm := context.AfterFunc(u.over, cancel)
+	return ctx, func() {
+		disarm()
+		cancel()
+	}
+}
+
+// End stops the session, and leaves the outcomes of its appends unknown. Any goroutine may call it.
+func (u *UnlimitedWaits) End() {
+	u.session.life.Stop()
+	u.giveUp()
+	u.session.out.box.Abandon()
+}

@@ -1,0 +1,42 @@
+package claim
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/progress"
+	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/pgfront/cluster"
+	"github.com/walle-log/walle/pgfront/failure"
+	"github.com/walle-log/walle/pgfront/session"
+	"github.com/walle-log/walle/query/pgerror"
+)
+
+// slowClaim corrects the error of a CLAIM that slow nodes have delayed.
+type slowClaim struct {
+	session *session.Session
+	desc    state.Desc
+	worked  atomic.Bool // a majority has been storing its term
+}
+
+func (c *slowClaim) observe(ctx context.Context) context.Context {
+	return progress.WithObserver(ctx, func() { c.worked.Store(true) })
+}
+
+func (c *slowClaim) correct(err error) error {
+	server := c.session.Node()
+	if err == nil || !c.worked.Load() && server.Config().Engine.Patience.Pace() == 0 {
+		return err
+	}
+	switch told := server.Explain(err); {
+	case told.Message == failure.ErrStatementTimeout.Message && session.LocksFirst(c.session.Settings().Timeouts):
+		return withDetail(failure.ErrLockTimeout, told.Detail) // it was due first, and programs repeat the CLAIM after it
+	case c.worked.Load() && server.Config().Engine.Patience.Slowness() == "" &&
+		c.desc.Config.Majority(server.Config().Alive) && strings.HasPrefix(told.Message, "no majority of the replicas"):
+		return pgerror.Newf(told.Code, "the replicas of %s \"%s\" are slow", cluster.Noun(c.desc), quote.Line(c.desc.Name)).
+			WithDetail("A majority has answered, but has not stored the claim in time.").WithHint(failure.HintSlow)
+	}
+	return err
+}

@@ -1,0 +1,122 @@
+package copying
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/failure"
+	"github.com/walle-log/walle/pgfront/keycheck"
+	"github.com/walle-log/walle/pgfront/session"
+	"github.com/walle-log/walle/query/memory"
+)
+
+// A COPY appends nothing until all its input has arrived and passed its checks. Rows that fit the transaction's group
+// join it, like those of an INSERT. If the COPY is the first to add rows to an implicit transaction, it may have more:
+//
+//	spool.go   keeps them in a temporary file
+//	keys.go    looks for conflicts among them, and with the stream
+//	groups.go  appends them, group after group. Only a fault now can leave a part
+
+// copyAppendCost is the memory for a byte of a group, with the copies that the sequencer, the journal and the links make.
+const copyAppendCost = 3
+
+// finish ends a COPY whose input has ended, with an error or without.
+func (in *copyIn) finish(ctx context.Context, err error) error {
+	s, g := in.session, in.group
+	loan := &memory.Loan{Account: s.Account(), Purpose: memory.Copy, Cost: copyAppendCost}
+	defer loan.Repay()
+	if err == nil && g.Spooled() > 0 {
+		err = in.unspool(ctx, loan)
+	}
+	rows, outcome := g.Spooled()+g.Len()-in.start, copyOutcome{failed: cmp.Or(err, in.plan.given.StillMeant(s))}
+	switch {
+	case outcome.failed != nil:
+	case g.Spooled() > 0:
+		outcome = in.appendSpooled(ctx, loan)
+	case s.Tx().Block(), session.IsNew(&in.plan.desc):
+		outcome.failed = s.Shared().CheckInserted(ctx, g, in.start)
+	case s.Batch().IsAtLastOfQuery() && !s.Tx().HasDraft(): // the commit would follow at once, and its error would not know of the COPY
+		s.Meter().CountGroup(g)
+		if outcome.failed = s.CloseGroup(ctx, in.plan.stmt); engine.KindOf(outcome.failed) == engine.KindUnknown {
+			outcome.unknown = rows
+		}
+	case rows > 0:
+		s.Out().BeginReply()
+	}
+	if outcome.failed != nil {
+		g.ForgetSpooled()
+		g.Cut(min(in.start, g.Len()))
+		s.Meter().AddRows(int64(outcome.durable))
+		return in.explain(outcome, failure.Ended(ctx, outcome.failed))
+	}
+	s.Meter().AddRows(int64(rows))
+	s.Out().SendTag(session.CountedTag("COPY", int64(rows)))
+	return nil
+}
+
+// unspool brings all rows into the group if they fit, and otherwise all into the spool.
+func (in *copyIn) unspool(ctx context.Context, loan *memory.Loan) error {
+	s, g := in.session, in.group
+	if err := in.spoolGroup(); err != nil || !in.spool.fitsGroup() {
+		return err
+	}
+	s.Reserved().Release() // the statements that have such loans may need this one for their own long messages
+	if err := loan.Await(ctx, copyAppendCost*int64(in.spool.bytes+session.RowOverhead*in.spool.rows)); err != nil {
+		return err
+	}
+	g.ForgetSpooled()
+	for _, chunk := range in.spool.chunks {
+		payloads, err := in.spool.read(chunk)
+		for i := 0; i < len(payloads) && err == nil; i++ {
+			err = s.AddRow(g, payloads[i])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// appendSpooled checks and appends rows that are all in the spool. It leaves the transaction's group empty.
+func (in *copyIn) appendSpooled(ctx context.Context, loan *memory.Loan) copyOutcome {
+	s, bulk := in.session, in.session.BeginBulk(in.group, in.plan.desc.ID)
+	hasKeys, need := in.plan.mayConflict(bulk.Desc()), copyAppendCost*int64(in.spool.largestChunk)
+	if hasKeys {
+		need += keycheck.Bytes
+	}
+	s.Reserved().Release()
+	err := loan.Await(ctx, need)
+	if err == nil && hasKeys {
+		err = copyKeys{s, bulk, in.spool}.check(ctx)
+	}
+	if err = cmp.Or(err, ctx.Err()); err != nil {
+		return copyOutcome{failed: err}
+	}
+	outcome := (&copyGroups{plan: in.plan, bulk: bulk}).appendAll(ctx, in.spool)
+	if outcome.failed == nil {
+		bulk.NoteDone()
+	}
+	return outcome
+}
+
+// explain returns the error of a COPY.
+func (in *copyIn) explain(o copyOutcome, err error) error {
+	s := in.session
+	if s.Tx().Block() {
+		return err
+	}
+	told := s.Node().Explain(err)
+	if in.plan.desc.Schema.HasUniqueKey() && strings.Contains(told.Hint, "ON CONFLICT") {
+		told = new(*told).WithHint("%s That needs INSERT; for a file, use walle load --skip-existing.", told.Hint)
+	}
+	if o.durable+o.unknown > 0 && in.spool != nil && !in.spool.fitsGroup() { // any other code would promise that nothing was appended
+		cause := strings.TrimSpace(fmt.Sprintf("The cause was error %s, %s. %s", told.Code, told.Message, told.Detail))
+		told = s.Node().Describe(&engine.Error{Op: "append", Stream: in.plan.desc.ID, Name: in.plan.desc.Name, Kind: engine.KindUnknown,
+			Detail: fmt.Sprintf("The first %d of the %d rows are in the stream, and the next %d may be. %s", o.durable, in.spool.rows, o.unknown, cause),
+			Hint:   "Find out how many rows the stream has got, and copy only the others."})
+	}
+	return told.WithFact("rows_appended", o.durable).WithFact("rows_unknown", o.unknown)
+}

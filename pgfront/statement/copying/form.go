@@ -1,0 +1,135 @@
+package copying
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/copyformat"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
+)
+
+// A file may have another form than the options of COPY say: other delimiters, or a line with the
+// names of the columns where none is expected. Where that makes an error, the hint tells. Where the
+// lines can be read all the same, a warning does.
+
+// copyFormLines is how many lines are compared with the names of the columns.
+const copyFormLines = 10
+
+// delimiter is a character that may separate columns, in words and as an option of COPY.
+type delimiter struct {
+	char         byte
+	name, option string
+}
+
+var delimiters = []delimiter{
+	{';', "semicolons", "DELIMITER ';'"},
+	{'\t', "tabs", `DELIMITER E'\t'`},
+	{'|', "bars", "DELIMITER '|'"},
+	{',', "commas", "FORMAT csv, DELIMITER ','"},
+}
+
+// foreignDelimiter finds what may separate the columns of a line that the delimiter of the options
+// does not separate.
+func foreignDelimiter(o *copyformat.Options, line []byte) (delimiter, bool) {
+	if bytes.IndexByte(line, o.Delimiter) < 0 {
+		for _, d := range delimiters {
+			if bytes.IndexByte(line, d.char) >= 0 {
+				return d, true
+			}
+		}
+	}
+	return delimiter{}, false
+}
+
+// hintForm adds to the error about a row what may be wrong with the form of the file.
+func (in *copyIn) hintForm(err error) error {
+	told, ok := errors.AsType[*pgerror.Error](err)
+	typed := in.place.Column == "entry_id" || in.place.Column != "" && in.plan.desc.Schema != nil
+	if !ok || in.place.Text == nil || told.Code != pgerrcode.BadCopyFileFormat && !typed {
+		return err
+	}
+	hinted := *told
+	if d, ok := foreignDelimiter(&in.plan.options, in.place.Text); ok && (!typed || len(in.columns) > 1) {
+		return hinted.WithHint("If %s separate the columns, add %s.", d.name, d.option)
+	}
+	switch names := typed && strings.EqualFold(string(in.place.Value), in.place.Column); {
+	case names && in.plan.options.Header:
+		return hinted.WithHint("HEADER passes over the first line only. Remove the lines above the names of the columns.")
+	case names, in.place.Line == 1 && in.place.Column == "entry_id":
+		return hinted.WithHint("If this line names the columns, add HEADER.")
+	}
+	return err
+}
+
+// warnForm tells the client of one of the first lines that was read, but was probably meant in
+// another way. A header comes without fields.
+func (in *copyIn) warnForm(fields [][]byte) {
+	if in.plan.options.Format.Undelimited() != "" || in.place.Text == nil {
+		return
+	}
+	if in.namesColumns(fields) {
+		what := "column"
+		if len(fields) > 1 {
+			what = "columns"
+		}
+		in.warn(fmt.Sprintf("line %d of the input names the %s, and is appended as an entry", in.place.Line, what),
+			"HEADER passes over the first line, and no other.")
+	}
+	if d, ok := foreignDelimiter(&in.plan.options, in.place.Text); ok && len(fields) == 0 && len(in.columns) == 1 {
+		in.warn(fmt.Sprintf("%s do not separate the columns of the input", d.name), "If they should, add "+d.option+".")
+	}
+}
+
+// namesColumns reports whether a row is the names of the columns, and their types will accept it.
+func (in *copyIn) namesColumns(fields [][]byte) bool {
+	return slices.EqualFunc(fields, in.plan.given.Targets(), func(field []byte, t query.Target) bool {
+		return strings.EqualFold(string(field), t.Name) && (t.Type == datum.ByteaOID || datum.Category(t.Type) == 'S')
+	})
+}
+
+// warnHeaderOnly tells the client that nothing came after a header that does not name the columns. It
+// may be the rest of a file in UTF-16: psql sends each line up to the first byte that is zero.
+func (in *copyIn) warnHeaderOnly() {
+	header := string(in.place.Text)
+	if !in.plan.options.Header || in.place.Line != 1 || strings.Contains(header, in.columns[0]) {
+		return
+	}
+	in.warn(fmt.Sprintf("the input has a header, \"%.60s\", and no rows", header),
+		"If the file has rows, it may be UTF-16. Convert it: iconv -f UTF-16LE -t UTF-8.")
+}
+
+// warnLineEnds tells the client of entries in the format lines that are probably several records, or half of one.
+func (in *copyIn) warnLineEnds(lines *copyformat.LinesReader) {
+	if lines.Return > 0 {
+		in.warn(fmt.Sprintf("line %d has a carriage return that ends no line, and stays in the entry", lines.Return),
+			`If the lines of the file end in a carriage return alone, convert them: tr '\r' '\n'.`)
+	}
+	if lines.Blank > 0 {
+		in.warn(fmt.Sprintf("line %d is empty, and becomes an entry that is not JSON", lines.Blank),
+			"To leave empty lines out, pass the input through: grep .")
+	}
+	if lines.CutOff > 0 {
+		in.warn(fmt.Sprintf("line %d, the last one, ends in the middle of a JSON value", lines.CutOff),
+			"The file may be cut off, or still being written.")
+	}
+}
+
+func (in *copyIn) warn(message, hint string) {
+	in.session.Out().Notice("WARNING", &pgerror.Error{Code: pgerrcode.Warning, Message: message, Hint: hint})
+}
+
+// noteMarker tells a client that may have meant to end its data with \. that it did not. In the format
+// lines it is an entry.
+func (in *copyIn) noteMarker(line int64) {
+	if line > 0 {
+		in.session.Out().Notice("NOTICE", &pgerror.Error{Code: pgerrcode.SuccessfulCompletion, Message: fmt.Sprintf(`line %d is "\." and an entry, as all lines are`, line),
+			Hint: "Lines that are typed into psql end with Ctrl-D."})
+	}
+}

@@ -1,0 +1,102 @@
+package copying
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/session"
+)
+
+// copyGroups appends the rows of a COPY that is too large for one group: each chunk is a group, and several may be in
+// flight. After a failure, the stream has a prefix of the input.
+type copyGroups struct {
+	plan *Plan
+	bulk *session.Bulk
+
+	running sync.WaitGroup // groups in flight
+	mu      sync.Mutex     // guards what follows
+	copyOutcome
+	failedGroup int // the number of the group that has failed
+}
+
+// copyOutcome is what has become of the rows of a COPY.
+type copyOutcome struct {
+	durable int   // the first rows
+	unknown int   // rows behind those that may be in the stream, or not
+	failed  error // of the group that is first in the input, among those that failed
+}
+
+// appendAll appends nothing unless all rows have room. Then it goes on after the statement's cancellation, and
+// without its client, since to stop would leave a part.
+func (c *copyGroups) appendAll(ctx context.Context, spool *copySpool) copyOutcome {
+	s := c.plan.session
+	if err := cmp.Or(checkRoom(ctx, s, c.bulk.Desc(), spool), ctx.Err()); err != nil {
+		return copyOutcome{failed: err}
+	}
+	ctx, cancel := s.Unlimited().Uninterrupted(ctx)
+	defer cancel()
+	defer c.bulk.OutliveClient(false)
+	for number, chunk := range spool.chunks {
+		payloads, err := spool.read(chunk)
+		s.Node().Turns().NoteLogUse(time.Now())
+		s.Life().Turns().Pause() // the group may have to wait for those in flight
+		if c.plan.mayConflict(c.bulk.Desc()) {
+			c.running.Wait() // or a refused group would leave a hole
+		}
+		if c.hasFailed() {
+			break
+		}
+		answer := c.expect(number, chunk.rows)
+		if err == nil {
+			err = c.bulk.Start(ctx, payloads, func(err error) { answer(chunk.rows, err) })
+		}
+		if err != nil {
+			answer(0, err)
+		}
+		c.bulk.OutliveClient(true)
+	}
+	return c.outcome()
+}
+
+// expect counts a group as in flight, until the function is called, or the session gives up: see session.UnlimitedWaits.
+func (c *copyGroups) expect(number, rows int) (answer func(rows int, err error)) {
+	c.running.Add(1)
+	disarm := context.AfterFunc(c.plan.session.Unlimited().Over(), func() { c.answered(number, rows, session.ErrAbandoned(c.plan.desc.ID)) })
+	return func(rows int, err error) {
+		if disarm() {
+			c.answered(number, rows, err)
+		}
+	}
+}
+
+// answered notes the outcome of a group. Any goroutine may call it.
+func (c *copyGroups) answered(number, rows int, err error) {
+	defer c.running.Done()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case err == nil:
+		c.durable += rows
+	case engine.KindOf(err) == engine.KindUnknown:
+		c.unknown += rows
+	}
+	if err != nil && (c.failed == nil || number < c.failedGroup) {
+		c.failed, c.failedGroup = err, number
+	}
+}
+
+func (c *copyGroups) hasFailed() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.failed != nil
+}
+
+// outcome waits for the groups in flight. Those behind a refused one would leave a hole, and may say so before that one
+// has its answer.
+func (c *copyGroups) outcome() copyOutcome {
+	c.running.Wait()
+	return c.copyOutcome
+}

@@ -1,0 +1,363 @@
+package copying
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/internal/turn"
+	"github.com/walle-log/walle/pgfront/failure"
+	"github.com/walle-log/walle/pgfront/session"
+	"github.com/walle-log/walle/pgfront/statement"
+	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/copyformat"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/rowcodec"
+)
+
+// copyFrom takes the rows that the client sends. end.go says what becomes of them.
+func (p *Plan) copyFrom(ctx context.Context) error {
+	s := p.session
+	if err := s.Out().MustHaveNoGaps(); err != nil { // the request for the rows would have to wait behind that result
+		return err
+	}
+	in := &copyIn{session: s, plan: p, columns: p.inputColumns(), group: s.Tx().GroupOf(p.desc.ID)}
+	if err := in.mayAppend(); err != nil {
+		return err
+	}
+	in.codec = p.codec()
+	in.decoder = copyformat.NewDecoder(p.options.Format, p.options.LineEncoding(s.Codec().Client))
+	in.place.Relation = p.desc.Name
+	in.reader = copyformat.NewReader(p.options, in.columns, &in.place)
+	if !s.Tx().Block() && !s.Tx().HasWork() && s.Temp() != nil {
+		in.spool = newCopySpool(s)
+		defer in.spool.close()
+	}
+	if err := in.openGroup(ctx); err != nil {
+		return err
+	}
+	if err := p.given.StillMeant(s); err != nil {
+		return err
+	}
+	in.start, in.use = in.group.Len(), in.row
+	var columns *columnsIn
+	if p.desc.Schema != nil {
+		columns = newColumnsIn(in)
+		in.use = columns.row
+	}
+	s.Counters().NoteAppend(&p.desc)
+
+	buf, mark := s.Out().Begin('G')
+	s.Out().End(appendCopyFormats(buf, p.options.Format, p.width), mark)
+	s.Out().Flush()
+	err := in.receive(ctx)
+	if err == nil && columns != nil {
+		if err = columns.flush(ctx); err != nil {
+			err = in.at(err)
+		}
+	}
+	if err == nil {
+		in.warnHeaderOnly()
+	}
+	if lines, ok := in.reader.(*copyformat.LinesReader); ok && err == nil {
+		in.noteMarker(lines.Marker)
+		in.warnLineEnds(lines)
+	}
+	return in.finish(ctx, err)
+}
+
+// inputColumns names the columns of the input in their order.
+func (p *Plan) inputColumns() []string {
+	names := make([]string, p.width)
+	for i, t := range p.given.Targets() {
+		names[i] = t.Name
+	}
+	return names
+}
+
+// copyIn is one COPY … FROM STDIN.
+type copyIn struct {
+	session *session.Session
+	plan    *Plan
+	codec   *query.Codec
+	decoder copyformat.Decoder
+	reader  copyformat.Reader
+	group   *session.Group // the transaction's
+	start   int            // rows that it had before
+	spool   *copySpool     // nil if the rows have to fit that group
+	rest    []byte         // what has arrived of a row
+	ended   bool           // the rows have: what follows is passed over
+	steps   turn.Counter
+	place   copyformat.Place
+	columns []string                                         // of the input
+	block   []byte                                           // for payloads to come
+	use     func(ctx context.Context, fields [][]byte) error // takes a row: in.row, if rows are appended
+}
+
+func (in *copyIn) mayAppend() error {
+	return in.session.Access().MayRun(&in.plan.desc, rights.Insert, new(*rights.Actor))
+}
+
+// openGroup makes the group one for the stream of the COPY.
+func (in *copyIn) openGroup(ctx context.Context) error {
+	s, p := in.session, in.plan
+	if p.desc.Shared {
+		if _, err := s.Shared().OpenGroup(&p.desc, nil); err != nil {
+			return err
+		}
+		return s.Shared().Admit(ctx) // now that no data is in the way, it needs no probe
+	}
+	if err := s.CheckUndated(true); err != nil {
+		return err
+	}
+	c, err := s.Claims().ForAppend(ctx, p.desc, p.id >= 0)
+	if err != nil {
+		return err
+	}
+	return in.group.Open(c)
+}
+
+// receive reads messages up to CopyDone.
+func (in *copyIn) receive(ctx context.Context) error {
+	s := in.session
+	stop := context.AfterFunc(ctx, func() { _ = s.Life().SetReadDeadline(time.Unix(1, 0)) })
+	defer func() {
+		if !stop() {
+			_ = s.Life().SetReadDeadline(time.Time{}) // what is wrong with the connection the next read will say
+		}
+	}()
+	for {
+		if len(in.rest) <= wire.ShortMax {
+			s.Reserved().Release()
+		}
+		refills := !s.Reader().Ready()
+		if refills && !s.Conn().HasInput() {
+			s.Life().Turns().Pause()
+		}
+		kind, body, err := s.Reader().Message()
+		if long, ok := errors.AsType[*wire.LongError](err); ok {
+			body, err = s.ReceiveLong(ctx, kind, long.Length)
+		}
+		if refused := new(session.Refusal); errors.As(err, &refused) {
+			return refused.Reason
+		}
+		if err != nil {
+			if ctx.Err() != nil {
+				return ctx.Err()
+			}
+			s.BreakWith(s.ReadError(err))
+			return failure.ErrClientGone
+		}
+		switch kind {
+		case 'd':
+			if refills {
+				turn.Step(ctx)
+			}
+			if err := in.keepClaim(ctx); err != nil {
+				return err
+			}
+			if err := in.readRows(ctx, body, false); err != nil {
+				return err
+			}
+		case 'c':
+			return in.readRows(ctx, nil, true)
+		case 'f':
+			if body, err = s.Encoding().Decode(kind, body); err != nil {
+				return in.at(err)
+			}
+			m := wire.NewBody(body)
+			return in.at(&pgerror.Error{Code: pgerrcode.QueryCanceled, Message: fmt.Sprintf("COPY from stdin failed: %s", m.CString())})
+		case 'H', 'S':
+		default:
+			s.BreakWith(pgerror.Protocol("unexpected message type 0x%02X during COPY from stdin", kind))
+			return s.Broken()
+		}
+	}
+}
+
+// keepClaim renews a lease that appends would have renewed, had they not to wait for the end of the input.
+func (in *copyIn) keepClaim(ctx context.Context) error {
+	if in.spool == nil || in.group.Claim() == nil || in.group.Claim().Valid() > in.group.Claim().Lease()/2 {
+		return nil
+	}
+	return in.session.RenewClaim(ctx, in.group.Claim())
+}
+
+// readRows reads the rows of data, and of what was left of the data before.
+func (in *copyIn) readRows(ctx context.Context, data []byte, last bool) error {
+	if in.ended {
+		return nil
+	}
+	if err := in.session.Reserved().HoldInput(ctx, len(in.rest)+len(data)); err != nil {
+		return in.at(err)
+	}
+	data, broken := in.decoder.Decode(data, last)
+	last = last && broken == nil
+	buf := data
+	if len(in.rest) > 0 {
+		if len(in.rest)+len(data) > cap(in.rest) {
+			in.rest = slices.Grow(in.rest, len(in.rest)+len(data)) // append alone gives a long row a quarter more
+		}
+		in.rest = append(in.rest, data...)
+		buf = in.rest
+	}
+	whole := len(buf)
+	for {
+		in.steps.Tick(ctx)
+		fields, n, err := in.reader.Row(buf, last)
+		if err == io.EOF {
+			in.ended = true
+			return nil
+		}
+		if err == nil && n > 0 && in.place.Line <= copyFormLines {
+			in.warnForm(fields)
+		}
+		if err == nil && len(fields) > 0 {
+			err = in.use(ctx, fields)
+		}
+		if err != nil {
+			return in.at(in.hintForm(err))
+		}
+		if n == 0 {
+			break
+		}
+		buf = buf[n:]
+	}
+	if broken != nil {
+		return in.at(broken)
+	}
+	if len(buf) > copyformat.MaxRow {
+		return in.at(copyformat.ErrLongRow)
+	}
+	if len(in.rest) == 0 || len(buf) < whole { // else all of it stays where it is
+		in.rest = append(in.rest[:0], buf...)
+	}
+	return nil
+}
+
+// at adds to an error where in the input it is.
+func (in *copyIn) at(err error) error {
+	told := *in.session.Node().Explain(err)
+	told.Context = in.place.String()
+	return &told
+}
+
+// row takes a row for a stream of bytes.
+func (in *copyIn) row(ctx context.Context, fields [][]byte) (err error) {
+	var id query.Value
+	var payload []byte
+	for i, field := range fields {
+		if field == nil {
+			continue
+		}
+		if i == in.plan.id {
+			id, err = in.codec.Parse(datum.Int8OID, int16(in.plan.options.Format.Code()), field)
+		} else {
+			payload, err = in.payload(field)
+		}
+		if err != nil {
+			in.place.About(in.columns[i], field, in.plan.options.Format)
+			return err
+		}
+	}
+	if len(fields) < len(in.columns) {
+		return errMissingData(in.columns[len(fields)])
+	}
+	switch {
+	case in.plan.id >= 0 && id.IsNull():
+		return rowcodec.NullError(in.plan.desc.Name, "entry_id")
+	case fields[in.plan.data] == nil:
+		return rowcodec.NullError(in.plan.desc.Name, "data")
+	case in.plan.id >= 0:
+		if err := in.checkID(ctx, id.Int()); err != nil {
+			return err
+		}
+	}
+	return in.add(payload)
+}
+
+// add adds an entry to the group. If the group has a chunk's worth of rows, they first go to the spool. A large entry
+// follows at once, since the next one may need its memory.
+func (in *copyIn) add(payload []byte) error {
+	g := in.group
+	if in.spool != nil && (g.Bytes()+len(payload) > copyChunkBytes || g.Len() == copyChunkRows) {
+		if err := in.spoolGroup(); err != nil {
+			return err
+		}
+	}
+	if err := in.session.AddRow(g, payload); err != nil {
+		return err
+	}
+	g.NoteGenerated(in.plan.given.Identifier(nil))
+	if in.spool != nil && g.Bytes() > copyChunkBytes {
+		return in.spoolGroup()
+	}
+	return nil
+}
+
+// spoolGroup moves the group's rows to the spool.
+func (in *copyIn) spoolGroup() error {
+	g := in.group
+	if err := in.mayAppend(); err != nil || g.Empty() {
+		return err
+	}
+	err := in.spool.write(g.RowsFrom(0))
+	in.session.NoteSpooled(g, in.spool.rows)
+	return err
+}
+
+func errMissingData(column string) error {
+	return pgerror.Newf(pgerrcode.BadCopyFileFormat, "missing data for column \"%s\"", column)
+}
+
+// checkID returns an error unless the next row gets this id.
+func (in *copyIn) checkID(ctx context.Context, id int64) error {
+	if id == int64(in.group.Next()) {
+		in.group.Promise()
+		return in.session.Pipeline().MayGiveID(in.group)
+	}
+	return in.session.WrongID(ctx, in.group, id)
+}
+
+// payload reads the field of data.
+func (in *copyIn) payload(field []byte) ([]byte, error) {
+	if in.plan.options.Format.Code() == byte(datum.BinaryFormat) || bytes.IndexByte(field, '\\') < 0 {
+		return append(in.room(len(field)), field...), nil
+	}
+	if digits, ok := bytes.CutPrefix(field, []byte(`\x`)); ok {
+		if payload, ok := datum.AppendFromHex(in.room(len(digits)/2), digits); ok {
+			return payload, nil
+		}
+	}
+	payload, err := datum.ParseBytea(string(field))
+	if err == nil {
+		err = statement.CheckJSONText(string(field))
+	}
+	return []byte(payload), err
+}
+
+// copyBlock is the memory that small payloads share. Those of one block are
+// neighbours in the log, and leave memory together.
+const copyBlock = 32 << 10
+
+// room returns an empty slice with room for n bytes and no more.
+func (in *copyIn) room(n int) []byte {
+	if n > copyBlock/8 {
+		return make([]byte, 0, n)
+	}
+	if n >= len(in.block) { // never nil, also for none
+		in.block = make([]byte, copyBlock)
+	}
+	room := in.block[:0:n]
+	in.block = in.block[n:]
+	return room
+}

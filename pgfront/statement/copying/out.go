@@ -1,0 +1,163 @@
+package copying
+
+import (
+	"context"
+	"encoding/binary"
+	"sync"
+
+	"github.com/walle-log/walle/internal/turn"
+	"github.com/walle-log/walle/pgfront/encode"
+	"github.com/walle-log/walle/pgfront/session"
+	"github.com/walle-log/walle/pgfront/statement"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/copyformat"
+	"github.com/walle-log/walle/query/datum"
+)
+
+// copyTo sends the rows of a query as CopyData, one message a row.
+func (p *Plan) copyTo(ctx context.Context) error {
+	s := p.session
+	out := &copyOut{session: s, plan: p, fields: p.source.Columns(),
+		encoder: encode.NewRows(p.codec(), s.Node().Memory()), encoding: p.options.LineEncoding(s.Codec().Client)}
+	out.writer = copyformat.Writer{Options: p.options, Columns: len(out.fields)}
+	begin := sync.OnceValue(out.begin)
+	n, err := statement.RepeatOvertaken(s, p.source.Prepared, func() (int64, error) {
+		r, err := p.source.Run(ctx, nil)
+		if err != nil {
+			return 0, err
+		}
+		defer r.Rows.Close()
+		if err := begin(); err != nil {
+			return 0, err
+		}
+		return out.rows(ctx, r)
+	})
+	if err != nil {
+		return err
+	}
+	out.end()
+	s.Out().SendTag(session.CountedTag("COPY", n))
+	return nil
+}
+
+// copyOut writes rows in one of COPY's formats.
+type copyOut struct {
+	session  *session.Session
+	plan     *Plan
+	writer   copyformat.Writer // its options are those of all formats
+	fields   []query.Field
+	encoder  encode.Rows
+	encoding *datum.Encoding // of lines, nil: UTF-8
+	head     string          // of the binary format, until it is sent with the first row: drivers look for it there
+	scratch  []byte
+	written  int64 // rows, in the format lines
+}
+
+// rows sends the rows of a result, and returns how many it has sent.
+func (c *copyOut) rows(ctx context.Context, r *session.Result) (n int64, _ error) {
+	s := c.session
+	var steps turn.Counter
+	for r.Rows.Next(ctx) {
+		steps.Tick(ctx)
+		row := r.Rows.Row()
+		if err := s.Reserved().HoldRow(ctx, row); err != nil {
+			return n, err
+		}
+		if err := c.row(ctx, row); err != nil {
+			return n, err
+		}
+		n++
+		s.Meter().AddRows(1)
+		if err := s.SpillRows(); err != nil {
+			return n, err
+		}
+		if s.Reserved().Held() {
+			s.Reserved().Release()
+			c.scratch = nil
+		}
+	}
+	return n, r.Rows.Err()
+}
+
+// begin sends CopyOutResponse and the header of text and csv, if there is one.
+func (c *copyOut) begin() error {
+	out := c.session.Out()
+	buf, mark := out.Begin('H')
+	width := len(c.fields)
+	if c.writer.Format == copyformat.Lines {
+		width = 1
+	}
+	out.End(appendCopyFormats(buf, c.writer.Format, width), mark)
+	switch {
+	case c.writer.Format == copyformat.Binary:
+		c.head = copyformat.BinaryHeader
+	case c.writer.Header:
+		buf, mark := out.Begin('d')
+		for i, f := range c.fields {
+			buf = c.writer.Separate(buf, i)
+			buf = c.writer.Append(buf, []byte(f.Name), false)
+		}
+		return c.endLine(buf, mark)
+	}
+	return nil
+}
+
+// endLine completes a line and its message.
+func (c *copyOut) endLine(buf []byte, mark int) error {
+	const head = 5 // of the message
+	buf, err := c.encoding.EncodeFrom(append(buf, '\n'), mark+head)
+	if err != nil {
+		return err
+	}
+	c.session.Out().End(buf, mark)
+	return nil
+}
+
+// appendCopyFormats adds the body of CopyInResponse and CopyOutResponse.
+func appendCopyFormats(buf []byte, f copyformat.Format, columns int) []byte {
+	buf = append(buf, f.Code())
+	buf = binary.BigEndian.AppendUint16(buf, uint16(columns))
+	for range columns {
+		buf = append(buf, 0, f.Code())
+	}
+	return buf
+}
+
+func (c *copyOut) row(ctx context.Context, row []query.Value) (err error) {
+	if c.writer.Format == copyformat.Lines {
+		return c.rawLine(ctx, row)
+	}
+	out := c.session.Out()
+	buf, mark := out.Begin('d')
+	if c.writer.Format == copyformat.Binary {
+		if buf, err = c.encoder.AppendRow(ctx, append(buf, c.head...), c.fields, []int16{datum.BinaryFormat}, row); err != nil {
+			return err
+		}
+		c.head = ""
+		out.End(buf, mark)
+		return nil
+	}
+	for i, f := range c.fields {
+		buf = c.writer.Separate(buf, i)
+		if row[i].IsNull() {
+			buf = append(buf, c.writer.Null...)
+			continue
+		}
+		if c.scratch, err = c.encoder.AppendValue(ctx, c.scratch[:0], f.Type, datum.TextFormat, row[i]); err != nil {
+			return err
+		}
+		buf = c.writer.Append(buf, c.scratch, c.writer.ForceAll || c.writer.ForceQuote[f.Name])
+	}
+	return c.endLine(buf, mark)
+}
+
+// end sends the trailer and CopyDone.
+func (c *copyOut) end() {
+	out := c.session.Out()
+	if c.writer.Format == copyformat.Binary {
+		buf, mark := out.Begin('d')
+		out.End(append(append(buf, c.head...), copyformat.BinaryTrailer...), mark)
+	}
+	buf, mark := out.Begin('c')
+	out.End(buf, mark)
+}

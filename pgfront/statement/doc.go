@@ -1,0 +1,9 @@
+// Package statement has what the plans of all statements have in common, and the plan of SELECT. The larger statements are in
+// the packages below it: insert, claim, copying and consume.
+//
+// A Plan belongs to one session, and may run many times. It owns what it has looked up and compiled, but nothing of the
+// transaction: it changes that only through the methods of package session. It knows no portal and no prepared statement, and
+// returns a session.Result, which package pgfront sends. Only COPY writes messages itself.
+//
+// Most statements need no type of their own: see NewFunc, and PlanClauses for one with expressions.
+package statement

@@ -1,0 +1,243 @@
+package insert
+
+import (
+	"context"
+	"slices"
+
+	"github.com/jackc/pgerrcode"
+	pg_query "github.com/pganalyze/pg_query_go/v5"
+
+	"github.com/walle-log/walle/catalog/state"
+	rowformat "github.com/walle-log/walle/internal/row"
+	"github.com/walle-log/walle/pgfront/reading"
+	"github.com/walle-log/walle/pgfront/session"
+	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/rowcodec"
+	"github.com/walle-log/walle/sequencer"
+)
+
+// Columns are the columns for which INSERT or COPY gives values, in the statement's order.
+type Columns struct {
+	desc    state.Desc
+	layout  *rowcodec.Layout
+	targets []query.Target
+	places  []int // of each target in the layout; notDeclared for a column of all streams
+	id      int   // the index of entry_id in targets; -1 if it is not given, or the stream is shared
+	version int   // the place of the version in the layout; -1 if the stream has none
+
+	defaults []query.Value // for each column of the layout
+	row      []query.Value // scratch space of the same size
+	named    rowformat.Set // the fields of the targets, once fields has computed them
+
+	generatedColumns
+}
+
+// notDeclared is the place of entry_id, term and appended_at.
+const notDeclared = -2
+
+// NewColumns checks a list of columns. No list means the declared columns without the version, or data.
+func NewColumns(s *session.Session, desc state.Desc, stmt sql.Statement, list []sql.Column) (_ *Columns, err error) {
+	if err := checkPublishedVersion(s, desc, stmt); err != nil {
+		return nil, err
+	}
+	g := &Columns{desc: desc, layout: rowcodec.New(desc.Name, desc.Schema), id: -1, version: -1}
+	if place, ok := desc.Schema.VersionIndex(); ok {
+		g.version = place
+		if desc.Schema.Table {
+			g.layout.Rename(place, s.DescribeStream(desc).Columns[reading.DataColumn+place].Name)
+		}
+	}
+	if g.generatedColumns, err = planGenerated(s, desc); err != nil {
+		return nil, err
+	}
+	g.defaults = g.layout.Defaults()
+	g.row = make([]query.Value, len(g.defaults))
+	if len(list) == 0 {
+		for place := range g.layout.Columns() {
+			if place != g.version {
+				g.add(place).Optional = true
+			}
+		}
+	}
+	for _, c := range list {
+		if err := g.addNamed(stmt, c.Name); err != nil {
+			err.Position = stmt.Position(c.Location)
+			return nil, err
+		}
+	}
+	return g, nil
+}
+
+// Targets returns the columns.
+func (g *Columns) Targets() []query.Target { return g.targets }
+
+// ID returns the index of entry_id among them, or -1.
+func (g *Columns) ID() int { return g.id }
+
+// IndexOfData returns the index of the stream's first declared column, or of data; -1 if that is not given.
+func (g *Columns) IndexOfData() int { return slices.Index(g.places, 0) }
+
+// HasVersion reports whether the version is among the columns.
+func (g *Columns) HasVersion() bool { return slices.Contains(g.places, g.version) }
+
+// NeedsNumbers reports whether the stream has a counter that is not among the columns.
+func (g *Columns) NeedsNumbers() bool { return g.generates(g.counter, nil) }
+
+// addNamed adds a column of the list. An INSERT into a shared stream may name entry_id, term and appended_at, as long as
+// it gives them no values: postgres_fdw and some ORMs name all columns.
+func (g *Columns) addNamed(stmt sql.Statement, name string) *pgerror.Error {
+	_, copies := stmt.(*sql.Copy)
+	switch place := g.layout.Index(name); {
+	case slices.ContainsFunc(g.targets, func(t query.Target) bool { return t.Name == name }):
+		return pgerror.Newf(pgerrcode.DuplicateColumn, "column \"%s\" specified more than once", name)
+	case place >= 0:
+		g.add(place)
+		return nil
+	case name != "entry_id" && name != "term" && name != "appended_at":
+		return pgerror.Newf(pgerrcode.UndefinedColumn,
+			"column \"%s\" of relation \"%s\" does not exist", name, g.desc.Name)
+	case g.desc.Shared && copies:
+		return errAssigned(name)
+	case g.desc.Shared:
+	case name == "entry_id":
+		g.id = len(g.targets)
+	default:
+		return pgerror.Newf(pgerrcode.GeneratedAlways, "cannot insert into column \"%s\"", name).
+			WithDetail("The writer's node sets its value.").WithHint("Leave it out.")
+	}
+	target := query.Target{Name: name, Type: datum.Int8OID, Typmod: -1}
+	if name == "appended_at" {
+		target.Type = datum.TimestamptzOID
+	}
+	g.targets, g.places = append(g.targets, target), append(g.places, notDeclared)
+	return nil
+}
+
+// add adds the column at a place of the layout.
+func (g *Columns) add(place int) *query.Target {
+	c := &g.layout.Columns()[place]
+	target := query.Target{Name: c.Name, Type: c.Type, Typmod: c.Typmod(), Default: &g.defaults[place]}
+	g.targets, g.places = append(g.targets, target), append(g.places, place)
+	return &g.targets[len(g.targets)-1]
+}
+
+// keep drops all but the first n columns, for a statement that has no list and fewer values.
+func (g *Columns) keep(n int) { g.targets, g.places = g.targets[:n], g.places[:n] }
+
+// Encode returns the data of an entry with the given values. isDefault marks those that were DEFAULT; it may be nil.
+func (g *Columns) Encode(ctx context.Context, codec *query.Codec, values []query.Value, isDefault []bool) ([]byte, error) {
+	copy(g.row, g.defaults)
+	defer clear(g.row) // a prepared statement must not keep the values
+	for i, place := range g.places {
+		switch {
+		case isDefault != nil && isDefault[i]:
+		case place >= 0:
+			g.row[place] = values[i]
+		case g.desc.Shared && !values[i].IsNull():
+			return nil, errAssigned(g.targets[i].Name)
+		}
+	}
+	if g.version >= 0 {
+		if version := g.row[g.version]; version.IsNull() {
+			g.row[g.version] = datum.Int(0) // the sequencer assigns it
+		} else if version.Int() < 1 {
+			return nil, errVersionNotPositive(g.desc.Name, version.Int())
+		} else if version.Int() > 1 && g.desc.Schema.IsUnique() {
+			return nil, errVersionNotFirst(g.desc.Name, version.Int())
+		}
+	}
+	if g.rules == nil {
+		return g.encodeRow(codec)
+	}
+	if err := g.generate(ctx, isDefault); err != nil {
+		return nil, err
+	}
+	data, err := g.encodeRow(codec) // NOT NULL comes before the checks, as in PostgreSQL
+	if err != nil {
+		return nil, err
+	}
+	return data, g.rules.Check(ctx, codec, g.row)
+}
+
+func (g *Columns) encodeRow(codec *query.Codec) ([]byte, error) {
+	size := 0
+	for i := range g.row {
+		size += len(g.row[i].Str())
+	}
+	if size <= wire.ShortMax || g.desc.Schema == nil {
+		return g.layout.Encode(g.row)
+	}
+	entry, err := codec.Build(2*int64(size), func() (query.Value, error) { // the fields, and the entry made of them
+		data, err := g.layout.Encode(g.row)
+		return datum.Bytes(data), err
+	})
+	return entry.Bytes(), err
+}
+
+// fields returns those for which a row has values of its own. isDefault is as in encode.
+func (g *Columns) fields(isDefault []bool) rowformat.Set {
+	if g.desc.Schema == nil || isDefault == nil && g.named != "" {
+		return g.named
+	}
+	given := make([]bool, len(g.defaults))
+	for i, place := range g.places {
+		if place >= 0 {
+			given[place] = isDefault == nil || !isDefault[i]
+		}
+	}
+	fields := g.layout.Fields(given)
+	if isDefault == nil {
+		g.named = fields
+	}
+	return fields
+}
+
+// omitDefaults is for VALUES that run as a query, as after WITH. A column that is DEFAULT in all rows counts as omitted.
+// The query cannot generate values, so for a stream with such columns it returns the isDefault of all rows.
+func (g *Columns) omitDefaults(rows []*pg_query.Node) ([]bool, error) {
+	isDefault := make([]bool, len(g.targets))
+	for i := range isDefault {
+		hasValue := func(row *pg_query.Node) bool {
+			items := row.GetList().GetItems()
+			return i >= len(items) || items[i].GetSetToDefault() == nil
+		}
+		isDefault[i] = len(rows) > 0 && !slices.ContainsFunc(rows, hasValue)
+		lacksValue := func(row *pg_query.Node) bool { return !hasValue(row) }
+		if !isDefault[i] && slices.Contains(g.generated, g.places[i]) && slices.ContainsFunc(rows, lacksValue) {
+			return nil, pgerror.Unsupported("WITH before rows that mix DEFAULT and values for column \"%s\"", g.targets[i].Name).
+				WithHint("Use two statements, or subqueries in place of WITH.")
+		}
+	}
+	g.named = g.fields(isDefault)
+	if g.generated == nil {
+		return nil, nil
+	}
+	return isDefault, nil
+}
+
+// StillMeant returns an error if the name of a given column belongs to another column by now. That takes two changes
+// of the stream since the statement was planned, or a node that had not heard of them. Such a node may also have
+// missed a redefinition, until it confirmed its claim.
+func (g *Columns) StillMeant(s *session.Session) error {
+	if g.desc.Schema == nil {
+		return nil
+	}
+	now, ok := s.Catalog().StreamByID(g.desc.ID)
+	if !ok || now.Schema == g.desc.Schema {
+		return nil
+	}
+	isRolledBack := !now.Schema.Extends(g.desc.Schema)
+	if isRolledBack || sequencer.PlannedAt(s.Tx().StatementTime(), g.desc.Schema).Misses(now.Schema) {
+		return reading.ErrColumnsChanged(g.desc.Name)
+	}
+	for _, target := range g.targets {
+		if place := now.Schema.Index(target.Name); place >= 0 && place != g.desc.Schema.Index(target.Name) {
+			return reading.ErrColumnsChanged(g.desc.Name)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,36 @@
+package insert
+
+import (
+	pg_query "github.com/pganalyze/pg_query_go/v5"
+)
+
+// expressions returns those that make one value of the rows, as the statement has written them. A nil one stands for a
+// query that does not show its own.
+func (p *Plan) expressions(value int) (list []*pg_query.Node) {
+	for _, row := range p.stmt.Rows {
+		if row[value].Node != nil { // not DEFAULT
+			list = append(list, row[value].Node)
+		}
+	}
+	if p.stmt.Query == nil {
+		return list
+	}
+	for _, row := range p.stmt.Query.GetValuesLists() { // as after WITH
+		list = append(list, row.GetList().GetItems()[value])
+	}
+	if list != nil {
+		return list
+	}
+	if targets := p.stmt.Query.GetTargetList(); len(targets) == len(p.given.places) {
+		return append(list, targets[value].GetResTarget().GetVal())
+	}
+	return append(list, nil)
+}
+
+// withoutCasts returns what an expression converts.
+func withoutCasts(n *pg_query.Node) *pg_query.Node {
+	for n.GetTypeCast() != nil {
+		n = n.GetTypeCast().GetArg()
+	}
+	return n
+}

@@ -1,0 +1,30 @@
+package insert
+
+import (
+	"slices"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/pgfront/session"
+	"github.com/walle-log/walle/pgfront/sql"
+)
+
+// checkPublishedVersion returns an error if an INSERT gives the other "version" than its client means. A publisher remembers
+// a table across sessions, so only its statement can tell. It sets shared_stream_id because it relies on what it remembers,
+// and it asks for a receipt: the entry's ids, with the version exactly if it knows of a key.
+func checkPublishedVersion(s *session.Session, desc state.Desc, stmt sql.Statement) error {
+	insert, ok := stmt.(*sql.Insert)
+	if !ok || insert.Returning == nil || !session.VersionMayChange(s, desc.Schema) || s.Settings().Get("shared_stream_id") == "" {
+		return nil
+	}
+	var returned []string
+	for _, target := range insert.Returning.Targets {
+		returned = append(returned, columnName(target.GetResTarget().GetVal().GetColumnRef()))
+	}
+	isReceipt := returned[0] == "entry_id" && !slices.ContainsFunc(returned, func(name string) bool { return !slices.Contains(session.IDColumns, name) })
+	givesVersion := slices.ContainsFunc(insert.Columns, func(c sql.Column) bool { return c.Name == state.VersionColumn })
+	meansDeclared := !slices.Contains(returned, state.VersionColumn)
+	if isReceipt && givesVersion && meansDeclared != desc.Schema.DeclaresVersion() {
+		return session.ErrVersionChanged(desc.Name)
+	}
+	return nil
+}

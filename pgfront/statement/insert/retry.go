@@ -1,0 +1,55 @@
+package insert
+
+import (
+	"context"
+	"errors"
+
+	"github.com/walle-log/walle/engine"
+	rowformat "github.com/walle-log/walle/internal/row"
+	"github.com/walle-log/walle/pgfront/session"
+	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/replication"
+)
+
+// repeats checks that a row with the entry_id of an entry that exists has its
+// data too: then the client has sent it before, and it is passed over. Else the
+// entry is another writer's, and what the client sent before is lost.
+func (in *insertion) repeats(ctx context.Context, id replication.EntryID, data []byte, given rowformat.Set) error {
+	g, s := in.group, in.plan.session
+	if id < g.First() && id < in.trimmedTo {
+		return nil
+	}
+	stored, err := s.EarlierRow(ctx, g, id)
+	if first, ok := trimmedTo(err); ok {
+		in.trimmedTo = first
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if now, _ := s.Config().Catalog.Snapshot().StreamByID(in.plan.desc.ID); now.Schema.Repeats(stored, data, given) {
+		return nil
+	}
+	desc := g.Claim().Desc()
+	s.Pipeline().NoteDiverged(desc.ID)
+	return &engine.Error{Op: "append", Stream: desc.ID, Name: desc.Name, Kind: engine.KindEntryExists, Entry: id, Tail: g.Last(),
+		Detail: "It has other data than the row.",
+		Hint:   "The row is not in the stream. Give it the next entry_id, or none, to append it."}
+}
+
+// trimmedTo returns the lowest entry that a stream keeps, if err says that a
+// lower one was asked for.
+func trimmedTo(err error) (first replication.EntryID, ok bool) {
+	failed, ok := errors.AsType[*engine.Error](err)
+	if !ok || failed.Kind != engine.KindTrimmed {
+		return 0, false
+	}
+	return failed.First, true
+}
+
+// errNotCompared is the error for rows that may differ from the entries that were appended with their entry_id.
+func errNotCompared(stream string, first replication.EntryID) error {
+	return pgerror.Newf(pgerror.Unverifiable, "ON CONFLICT cannot compare a row with a trimmed entry of stream \"%s\"", stream).
+		WithDetail("The lowest entry kept is %d.", first).WithHint(session.HintNotCompared).
+		WithFact("compared", false).WithFact("first_entry_id", first)
+}

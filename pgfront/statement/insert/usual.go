@@ -1,0 +1,43 @@
+package insert
+
+import (
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/pgfront/session"
+	"github.com/walle-log/walle/query"
+)
+
+// The usual append is a prepared INSERT that runs again and again under one claim. With a statement for each of hundreds
+// of streams, it costs mainly the memory that it touches. This file lets it touch little.
+
+// keptClaim is the claim that a plan has last appended with.
+type keptClaim struct {
+	claim *session.Claim
+	desc  *state.Desc // the claim's at that time, which has the plan's name
+}
+
+// current returns the claim if session.Claims.ForAppend would do so without further work; otherwise nil.
+func (k keptClaim) current() *session.Claim {
+	c := k.claim
+	if c == nil || c.Desc() != k.desc || !c.IsCurrent() {
+		return nil
+	}
+	return c
+}
+
+// isBare reports whether the statement is no more than INSERT INTO s VALUES ($1), for a claimed stream without columns.
+func (p *Plan) isBare() bool {
+	return p.verbatim && len(p.direct) == 1 && p.given.id < 0 && p.desc.Schema == nil && !p.desc.Shared &&
+		p.returning == nil && !p.stmt.OnConflictDoNothing
+}
+
+// addBare adds the row of a bare statement to the group, which is open.
+func (p *Plan) addBare(data query.Value) (*session.Result, error) {
+	s := p.session
+	if err := s.AddRow(s.Tx().Group(), data.Bytes()); err != nil {
+		return nil, err
+	}
+	if !s.Tx().Block() {
+		s.Out().BeginReply()
+	}
+	return insertedOne, nil
+}

@@ -1,0 +1,52 @@
+package statement
+
+import (
+	"bytes"
+	"encoding/json"
+	"strings"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/query"
+	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/pgerror"
+)
+
+// The input of bytea has \\ for one backslash, as in PostgreSQL. So a JSON text that is appended to a stream of bytes
+// as a string would be stored as another document, or as no valid one, and an entry cannot be changed afterwards.
+
+// CheckJSONText returns an error if a text that is about to be read as the data of an entry is JSON with a backslash.
+func CheckJSONText(text string) error {
+	if !strings.Contains(text, `\`) || !json.Valid([]byte(text)) {
+		return nil
+	}
+	return pgerror.Newf(pgerrcode.NonstandardUseOfEscapeCharacter, "backslashes of a JSON text would be read as escapes of a bytea").
+		WithDetail(`The type bytea has \\ for one backslash.`).
+		WithHint("To keep a text as it is, append convert_to('…', 'UTF8'), or a parameter that the driver sends as bytea. " +
+			"In COPY, use FORMAT lines.")
+}
+
+// ByteaCheck returns CheckJSONText if the plan appends to the data of a stream, and otherwise nil.
+func ByteaCheck(plan Plan) func(string) error {
+	if p, ok := plan.(dataPlan); ok && p.GivesData() {
+		return CheckJSONText
+	}
+	return nil
+}
+
+// dataPlan is a plan that may append to a stream of bytes.
+type dataPlan interface {
+	// GivesData reports whether it gives values to the column data of such a stream.
+	GivesData() bool
+}
+
+// CheckJSONArgument checks a parameter that is given as text, and has a type with bytea.
+func CheckJSONArgument(plan Plan, codec *query.Codec, t query.OID, text []byte) error {
+	if t != datum.ByteaOID && datum.ElemType(t) != datum.ByteaOID || !bytes.Contains(text, []byte(`\\`)) {
+		return nil
+	}
+	if check := ByteaCheck(plan); check != nil {
+		return datum.CheckByteaInput(codec, t, string(text), check)
+	}
+	return nil
+}

@@ -22,16 +22,16 @@ var rowBoundaries = []boundary{
 	{"query", "singleRows", 16},
 	{"engine", "firstPickEntries", 32},
 	{"engine", "firstPageEntries", 128},
-	{"pgfront", "maxQueuedRows", 256},
+	{"pgfront/session", "maxQueuedRows", 256},
 	{"cmd/walle/outbox", "fetchRows", 1000},
 	{"query/relation", "batchValues", 1024},
 	{"cmd/walle/load", "fillRows", 2000},
-	{"pgfront", "maxRows", 4096}, // of a draw from a counter
-	{"pgfront", "copyChunkRows", 8192},
+	{"pgfront/statement/insert", "maxRows", 4096}, // of a draw from a counter
+	{"pgfront/statement/copying", "copyChunkRows", 8192},
 	{"engine", "maxPageEntries", 8192},
 	{"cmd/walle/outbox", "maxBatchRows", 8192},
-	{"pgfront", "batchMax", 10_000},
-	{"pgfront", "maxGroupRows", 65536},
+	{"pgfront/statement/consume", "batchMax", 10_000},
+	{"pgfront/session", "MaxGroupRows", 65536},
 	{"cmd/walle/load", "batchLines", 65536},
 }
 
@@ -43,12 +43,12 @@ var byteBoundaries = []boundary{
 	{"pgfront/wire", "bufferSize", 64 << 10},
 	{"engine", "maxFollowPageBytes", 128 << 10},
 	{"engine", "maxPageBytes", 256 << 10},
-	{"pgfront", "copyChunkBytes", 512 << 10},
+	{"pgfront/statement/copying", "copyChunkBytes", 512 << 10},
 	{"archive/object", "FrameBytes", 512 << 10},
 	{"engine/restore", "importBatch", 1 << 20},
 	{"cmd/walle/outbox", "maxBatchBytes", 1 << 20},
 	{"cmd/walle/load", "batchBytes", 4 << 20},
-	{"pgfront", "maxGroupBytes", 16 << 20},
+	{"pgfront/session", "MaxGroupBytes", 16 << 20},
 }
 
 // largeSizes have one row beyond a boundary.

@@ -61,8 +61,9 @@ func (w *writer) stageOnce(ctx context.Context, rows []row) (group, error) {
 	g.search = appender.Group{Writer: w.Writer, Columns: sqlList(w.knownBeforeCommit(w.target.current, rows))}
 	var returning string
 	switch {
-	case !w.Stream.Shared:
-		returning = " RETURNING entry_id, term"
+	case !w.Stream.Shared: // only the last row has to return its entry
+		w.target.queueInserts(batch, rows[:len(rows)-1], "")
+		rows, returning = rows[len(rows)-1:], " RETURNING entry_id, term"
 	case w.Stream.CanRead:
 		batch.ExecParams("SELECT coalesce(max(entry_id), 0) FROM "+w.Quoted(), nil, nil, nil, inBinary)
 		if g.rows = w.target.storedAsSent(rows); g.rows == nil {
@@ -77,8 +78,7 @@ func (w *writer) stageOnce(ctx context.Context, rows []row) (group, error) {
 	first, last := len(results)-inserts, results[len(results)-1]
 	switch {
 	case !w.Stream.Shared:
-		entry := last.Rows[len(last.Rows)-1]
-		g.last, g.term = bigint(entry[0]), replication.Term(bigint(entry[1]))
+		g.last, g.term = bigint(last.Rows[0][0]), replication.Term(bigint(last.Rows[0][1]))
 	case w.Stream.CanRead:
 		g.search.After = max(w.done.Last, bigint(results[first-1].Rows[0][0]))
 		g.identified = w.Stream.Key != "" && allGive(rows, w.Stream.Key) && (w.Stream.Unique || allGive(rows, "version"))

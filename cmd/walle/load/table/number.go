@@ -62,13 +62,14 @@ func ungroup(text string, thousands rune) string {
 	if first < 1 || first > 3 || text[0] == '0' || mark != thousands && !strings.ContainsRune(groupMarks, mark) {
 		return ""
 	}
-	groups := strings.Split(text, string(mark))
-	for _, group := range groups[1:] {
-		if len(group) != 3 || !allDigits(group) {
+	for rest := text[first:]; rest != ""; {
+		group, marked := strings.CutPrefix(rest, string(mark))
+		if !marked || leadingDigits(group) != 3 {
 			return ""
 		}
+		rest = group[3:]
 	}
-	return strings.Join(groups, "")
+	return strings.ReplaceAll(text, string(mark), "")
 }
 
 func leadingDigits(text string) int {

@@ -29,9 +29,12 @@ type orderPath struct {
 	isNested    bool // one of them is a projection
 	changesRows bool // they may have more or fewer rows than the scan
 	readsAhead  bool // one of them reads many rows before it returns the first
-	seesOrder   bool // the values that they return may depend on the direction of the scan
 	mayFail     bool // for a row that the scan could leave out
 	margin      int  // so many further rows of the scan may affect a row, as through lead()
+
+	// combinesRows says that one of them makes a value from several rows, as a group does. The value may depend on the
+	// direction of the scan, and it may be wrong, or fail, if a moving horizon takes some of those rows away.
+	combinesRows bool
 }
 
 // push returns a copy of p whose scans serve the ordering. If none does, it returns p and false.
@@ -120,10 +123,10 @@ func (o ordering) below(p step) (_ ordering, ok bool) {
 	case *projectNode, *dropColumnsNode, *frameNode, *oneTimeFilterNode:
 	case *windowNode:
 		margin, ok := n.marginAfter(o.keys[0])
-		if !ok {
+		if !ok || margin > 0 && o.path.margin > 0 { // margins do not add up: windows may put peers in different orders
 			return o, false
 		}
-		o.path.changesRows, o.path.margin = true, o.path.margin+margin
+		o.path.changesRows, o.path.margin = true, max(o.path.margin, margin)
 	default:
 		o.path.changesRows = true
 		if o.path.margin > 0 {
@@ -134,7 +137,7 @@ func (o ordering) below(p step) (_ ordering, ok bool) {
 	if isRowStep {
 		o.path.mayFail = o.path.mayFail || slices.ContainsFunc(p.(rowStep).evaluates(), mayFail)
 	} else if !unites {
-		o.path.readsAhead, o.path.seesOrder, o.path.mayFail = true, true, true
+		o.path.readsAhead, o.path.combinesRows, o.path.mayFail = true, true, true
 	}
 	o.keys = slices.Clone(o.keys)
 	for i := range o.keys {

@@ -21,7 +21,10 @@ func (n *windowNode) marginAfter(key sortKey) (margin int, ok bool) {
 			}
 			most = max(most, ahead)
 		}
-		margin += most
+		if margin > 0 && most > 0 { // margins do not add up: passes may put peers in different orders
+			return 0, false
+		}
+		margin = max(margin, most)
 	}
 	return margin, true
 }

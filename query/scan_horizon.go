@@ -57,7 +57,7 @@ func (it *scanRows) heed(h *scanHorizon) {
 	if upTo := it.finderOf(h.key); upTo != nil && h.node.order == nil && it.mayNarrow() {
 		it.ordering = it.indexes.on(h.key.e, false)
 		it.spec.Cutoff = func() (all relation.Lookup) {
-			if last := h.of.last.Load(); last != nil && h.path.margin == 0 {
+			if last := h.of.last.Load(); last != nil && !h.path.combinesRows {
 				return upTo(*last)
 			}
 			return all
@@ -65,7 +65,7 @@ func (it *scanRows) heed(h *scanHorizon) {
 		if h.of.sort != nil && !h.path.changesRows {
 			it.spec.CutoffAfter = h.of.sort.most
 		}
-		if h.key.desc && !h.path.seesOrder && !it.spec.Descending {
+		if h.key.desc && !h.path.combinesRows && !it.spec.Descending {
 			it.spec.Descending = true
 			it.readSpans(it.spans)
 		}

@@ -59,7 +59,7 @@ func (n *sortNode) orderScans(entersWith, mayRepeat bool) {
 	}
 	o := ordering{keys: n.keys[:1], entersSubqueries: true, entersWith: entersWith, atScan: atScan}
 	if n.keepsAll { // its horizon does not move
-		o.path = orderPath{changesRows: true, readsAhead: true, seesOrder: true}
+		o.path = orderPath{changesRows: true, readsAhead: true, combinesRows: true}
 	}
 	if input, ok := o.push(n.input); ok {
 		n.input, n.site, site.mayFix = input, site, mayRepeat

@@ -104,7 +104,11 @@ func (p *pinner) pinFound(ctx context.Context, views []*streamView) error {
 
 func (p *pinner) take(ctx context.Context, views []*streamView) (_ []*engine.Pin, err error) {
 	all, local := p.reader.Engine.Pins, p.reader.Settings.ReadsLocal()
-	pins, streams := make([]*engine.Pin, len(views)), make([]state.Desc, len(views))
+	var one [1]state.Desc // on the heap, it would be the largest allocation of a look-up
+	pins, streams := make([]*engine.Pin, len(views)), one[:]
+	if len(views) != 1 {
+		streams = make([]state.Desc, len(views))
+	}
 	for i, v := range views {
 		r := v.found
 		if !local {

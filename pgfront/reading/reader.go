@@ -67,7 +67,7 @@ func (rd *Reader) TailPages() uint64 { return rd.tailPages }
 
 // Consistency returns the level of the session's reads, unless they are local.
 func (rd *Reader) Consistency() engine.Consistency {
-	switch rd.Settings.Get("read_consistency") {
+	switch rd.Settings.ReadConsistency() {
 	case "default":
 		return engine.Fresh
 	case "linearizable":

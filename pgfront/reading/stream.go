@@ -54,7 +54,7 @@ func (r *Stream) permit() access.Permit { return r.reader.Access.PermitToRead(&r
 func (r *Stream) Desc() *relation.Desc { return r.rel }
 
 func (r *Stream) linearizable() bool {
-	return r.reader.Settings.Get("read_consistency") == "linearizable"
+	return r.reader.Settings.ReadConsistency() == "linearizable"
 }
 
 // Scan is relation.Relation's.

@@ -83,6 +83,7 @@ type joinRows struct {
 	looked  int       // at so many of these for those without a match
 
 	candidates keptCandidates // in place of table
+	sharesKept bool           // kept outlives the join: see join_steady.go
 
 	inRow bool  // a passing row is looked at
 	match int32 // the next row that may match it, -1 for none
@@ -93,6 +94,9 @@ type joinRows struct {
 func (n *joinNode) open(r *run, outer *frame) (Rows, error) {
 	if n.gate != noGate {
 		return n.openGated(r, outer)
+	}
+	if steady := n.steadyState(r); steady != nil {
+		return steady.open(n, r, outer)
 	}
 	openLeft, openRight := n.left.open, n.right.open
 	switch {
@@ -124,19 +128,29 @@ func (n *joinNode) open(r *run, outer *frame) (Rows, error) {
 // openLater leaves the side that a tail is joined with to keepFresh.
 func openLater(*run, *frame) (Rows, error) { return relation.RowsOf(), nil }
 
-func (n *joinNode) joined(left, right Rows, r *run, outer *frame) (Rows, error) {
-	it := &joinRows{node: n, cond: conjunction(n.rest), f: frame{outer: outer, run: r}, out: make([]Value, n.leftWidth+n.rightWidth)}
+func (n *joinNode) newRows(r *run, outer *frame) *joinRows {
+	return &joinRows{node: n, cond: conjunction(n.rest), f: frame{outer: outer, run: r}, out: make([]Value, n.leftWidth+n.rightWidth)}
+}
+
+// newPair returns the sides of the join, without their rows.
+func (n *joinNode) newPair(r *run) joinPair {
 	pair := joinPair{
-		left: &joinSide{rowLayout: n.leftColumns.layout(n.leftWidth), rest: left, all: n.preserves(leftSide),
+		left: &joinSide{rowLayout: n.leftColumns.layout(n.leftWidth), all: n.preserves(leftSide),
 			follows: n.leftFollows, kept: r.rowBudget("join", &n.left)},
-		right: &joinSide{at: n.leftWidth, rowLayout: n.rightColumns.layout(n.rightWidth), rest: right, all: n.preserves(rightSide),
+		right: &joinSide{at: n.leftWidth, rowLayout: n.rightColumns.layout(n.rightWidth), all: n.preserves(rightSide),
 			follows: n.rightFollows, kept: r.rowBudget("join", &n.right)},
 	}
 	for _, k := range n.keys {
 		pair.left.keys, pair.right.keys = append(pair.left.keys, k.left), append(pair.right.keys, k.right)
 	}
-	it.todo, it.sides = []joinPair{pair}, []*joinSide{pair.left, pair.right}
 	pair.left.other, pair.right.other = pair.right, pair.left
+	return pair
+}
+
+func (n *joinNode) joined(left, right Rows, r *run, outer *frame) (Rows, error) {
+	it, pair := n.newRows(r, outer), n.newPair(r)
+	pair.left.rest, pair.right.rest = left, right
+	it.todo, it.sides = []joinPair{pair}, []*joinSide{pair.left, pair.right}
 	if !pair.left.follows && !pair.right.follows {
 		it.merge = newMerge(n, left, right)
 	}
@@ -444,6 +458,9 @@ func (it *joinRows) nextPair() bool {
 }
 
 func (it *joinRows) Close() error {
+	if it.sharesKept {
+		it.kept = nil
+	}
 	sides := []*joinSide{it.kept, it.passing}
 	if it.merge != nil {
 		sides = append(sides, it.merge.side)

@@ -34,6 +34,8 @@ type joinNode struct {
 	leftFollows, rightFollows bool
 	// tails is set for a lateral right side that has no end.
 	tails tailUse
+	// steady is nil unless the join is the step of a recursion: see join_steady.go.
+	steady *steadyScan
 
 	conds []expr // over the joined row
 	// keys and rest are conds split: equalities between the sides, and what remains.

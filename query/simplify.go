@@ -139,6 +139,9 @@ func (s *simplifier) through(p step, d demand) planNode {
 	if n, ok := out.(*filterNode); ok {
 		n.readsAhead = s.plansJoins && s.mayReadAhead && !n.returned && correlates(n.cond)
 	}
+	if n, ok := out.(*recursiveNode); ok && s.plansJoins && s.mayReadAhead && s.effort >= 0 {
+		n.markSteady()
+	}
 	if s.narrows && s.effort >= 0 {
 		if n, ok := out.(*sortNode); ok && n.limit != nil {
 			n.orderScans(s.simplifies, s.mayReadAhead)

@@ -1,0 +1,112 @@
+package query
+
+import (
+	"math"
+	"slices"
+)
+
+// A recursive query opens its join once for each step, and a step that follows a chain has a single row. Setting up the
+// join and its look-up then takes far longer than the match. But the other side is the same in all steps. So once the steps
+// have cost as much as reading all of that side would, the run keeps it, and later steps only pass their rows by it.
+
+// steadyScan is the side of a join that is the same in each step of a recursion.
+type steadyScan struct {
+	scan *scanNode
+	side int // leftSide or rightSide
+}
+
+// steadyJoin is the state of such a join in a run.
+type steadyJoin struct {
+	lookupDebt
+	ticks   int       // of the run, when the last step began
+	kept    *joinSide // nil until it has been read
+	table   *rowIndex // of kept
+	passing joinSide  // as it is before a step
+}
+
+// joinedLookup is about how many entries are hashed in the time that it takes to begin a join and its look-up.
+const joinedLookup = 128
+
+// markSteady finds the topmost join of a step, if that joins the previous step's rows with a scan. A lower join is left
+// alone, since the joins above it may narrow its scan.
+func (n *recursiveNode) markSteady() {
+	p := n.step
+	for _, isStep := p.(step); isStep && len(p.children()) == 1; _, isStep = p.(step) {
+		p = p.children()[0]
+	}
+	join, ok := p.(*joinNode)
+	if !ok || len(join.keys) == 0 {
+		return
+	}
+	isWorkTable := func(p planNode) bool { _, is := p.(*workTableNode); return is }
+	inputs := []planNode{leftSide: join.left, rightSide: join.right}
+	for side, input := range inputs {
+		scan, ok := input.(*scanNode)
+		if !ok || join.preserves(side) || scan.readsOuter() || slices.ContainsFunc(scan.filter, readsOuter) {
+			continue
+		}
+		keyVaries := slices.ContainsFunc(join.keys, func(k joinKey) bool { return readsOuter(k.left) || readsOuter(k.right) })
+		other := inputs[1-side]
+		if !keyVaries && hasStep(other, isWorkTable) && !hasScan(other, func(*scanNode) bool { return true }) {
+			join.steady = &steadyScan{scan, side}
+		}
+	}
+}
+
+// steadyState counts a step. It returns nil unless the run keeps the steady side.
+func (n *joinNode) steadyState(r *run) *steadyJoin {
+	if n.steady == nil || r.follows {
+		return nil
+	}
+	s, ok := r.shared[n.steady].(*steadyJoin)
+	if !ok {
+		s = &steadyJoin{ticks: r.Ticks}
+		r.keep(n.steady, s)
+	}
+	s.spent += int64(joinedLookup + r.Ticks - s.ticks) // without an index, a step passes all rows
+	s.ticks = r.Ticks
+	if s.isDue(n.steady.scan.rel, r) {
+		s.read(n, r)
+	}
+	if s.kept == nil {
+		return nil
+	}
+	return s
+}
+
+// read keeps the steady side. If its rows exceed work_mem, or one of them fails, the steps go on as before.
+func (s *steadyJoin) read(n *joinNode, r *run) {
+	pair := n.newPair(r)
+	kept, passing, input := pair.right, pair.left, n.right
+	if n.steady.side == leftSide {
+		kept, passing, input = pair.left, pair.right, n.left
+	}
+	rows, err := input.open(r, nil)
+	if err != nil {
+		return
+	}
+	kept.rest = rows
+	it := n.newRows(r, nil)
+	if ended, err := kept.read(r, math.MaxInt64); !ended || err != nil || it.keep(kept, passing) != nil {
+		_ = kept.close() // a later step has any error that matters
+		return
+	}
+	kept.offerToSpill(r, joinRowSize)
+	s.kept, s.table, s.passing = kept, it.table, *passing
+}
+
+// open returns a join that has begun, with the kept side of all steps.
+func (s *steadyJoin) open(n *joinNode, r *run, outer *frame) (Rows, error) {
+	input := n.left
+	if n.steady.side == leftSide {
+		input = n.right
+	}
+	rows, err := input.open(r, outer)
+	if err != nil {
+		return nil, err
+	}
+	it := n.newRows(r, outer)
+	it.kept, it.table, it.passing, it.sharesKept = s.kept, s.table, new(s.passing), true
+	it.passing.rest = rows
+	return it, nil
+}

@@ -1,6 +1,10 @@
 package query
 
-import "github.com/walle-log/walle/query/datum"
+import (
+	"slices"
+
+	"github.com/walle-log/walle/query/datum"
+)
 
 // rowArena copies rows that are dropped together. Few large pieces of memory cost less than one for
 // each value; but they are there as long as one row of them is.
@@ -56,4 +60,12 @@ func (s *slab[T]) take(n int) []T {
 	taken := s.free[:n:n]
 	s.free = s.free[n:]
 	return taken
+}
+
+// appendDoubling is append for a list that may get long. append would grow that by a quarter, and so copy it far more often.
+func appendDoubling[T any](list []T, v T) []T {
+	if len(list) == cap(list) {
+		list = slices.Grow(list, len(list))
+	}
+	return append(list, v)
 }

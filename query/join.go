@@ -226,7 +226,7 @@ func (s *joinSide) read(r *run, most int64) (ended bool, err error) {
 }
 
 func (s *joinSide) add(packed []Value) {
-	s.rows = append(s.rows, s.arena.clone(packed))
+	s.rows = appendDoubling(s.rows, s.arena.clone(packed))
 	size := datum.RowSize(packed) + joinRowSize
 	s.size, s.full = s.size+size+int64(s.width-len(packed))*datum.Null.Size(), !s.kept.Fits(size)
 }

@@ -37,7 +37,7 @@ func (n *lookupNode) readIntoMemory(r *run, outer *frame, of planNode) (*memoryT
 	var buf []byte
 	err := n.readAll(r, outer, func(key []byte, packed []Value) error {
 		buf = datum.AppendRow(buf[:0], packed)
-		t.encoded = append(t.encoded, arena.bytes(buf))
+		t.encoded = appendDoubling(t.encoded, arena.bytes(buf))
 		size := len(buf) + encodedRowSize
 		if t.add(key) {
 			size += len(key) + keySize

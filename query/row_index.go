@@ -15,7 +15,7 @@ func (x *rowIndex) add(key []byte) (isNew bool) {
 	number, hash := x.keys.find(key)
 	if number < 0 {
 		x.keys.add(key, hash)
-		x.chains = append(x.chains, rowChain{row, row})
+		x.chains = appendDoubling(x.chains, rowChain{row, row})
 		return true
 	}
 	chain := &x.chains[number]
@@ -24,7 +24,7 @@ func (x *rowIndex) add(key []byte) (isNew bool) {
 }
 
 func (x *rowIndex) addWithoutKey() (row int32) {
-	x.next = append(x.next, -1)
+	x.next = appendDoubling(x.next, -1)
 	return int32(len(x.next)) - 1
 }
 

@@ -63,10 +63,7 @@ func (s *rowSorter) compareRows(a, b []Value) int {
 }
 
 func (s *rowSorter) add(row []Value) error {
-	if len(s.rows) == cap(s.rows) { // append would copy a long list five times as often
-		s.rows = slices.Grow(s.rows, len(s.rows))
-	}
-	s.rows = append(s.rows, sorted{row: s.arena.clone(row), seq: s.added})
+	s.rows = appendDoubling(s.rows, sorted{row: s.arena.clone(row), seq: s.added})
 	s.added, s.isSorted = s.added+1, false
 	return s.grow(datum.RowSize(row))
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/walle-log/walle/query/builtins"
 	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/memory"
 )
 
 // A join without keys would compare each passing row with all kept rows. Instead it indexes the kept rows by what its
@@ -29,11 +30,12 @@ func tooMany(candidates []int32, kept int) bool { return len(candidates) > fewKe
 
 // keptCandidates is the state of a join without keys.
 type keptCandidates struct {
-	passed  int       // rows so far
-	index   keptIndex // nil before it is worth having, and if no condition helps
-	indexed int       // comparisons in it
-	rows    []int32   // that may match the passing row, ascending
-	next    int       // in rows; 0 if all kept rows are compared
+	passed  int           // rows so far
+	index   keptIndex     // nil before it is worth having, and if no condition helps
+	indexed int           // comparisons in it
+	memory  memory.Budget // of the index, which is left out if the node or the role has no room for it
+	rows    []int32       // that may match the passing row, ascending
+	next    int           // in rows; 0 if all kept rows are compared
 }
 
 // firstCandidate is firstMatch for a join without keys.
@@ -43,6 +45,8 @@ func (it *joinRows) firstCandidate(row []Value) int32 {
 	c.passed++
 	if c.passed == fewPassing+1 && mayIndex && !slices.ContainsFunc(it.node.rest, isVolatile) {
 		isKnown := func(e expr) bool { return !mayHaveEffects(e) && (isFixed(e) || it.passing.computes(e)) }
+		c.memory = it.f.run.NewBudget("the index of a join").At(it.node)
+		c.memory.WorkMem *= maxIndexed
 		c.index = it.indexBy(termOf(conjunction(it.node.rest), isKnown))
 	}
 	c.next = 0
@@ -122,7 +126,9 @@ func (it *joinRows) indexBy(t term) keptIndex {
 // keptValues evaluates an expression for each kept row. It leaves an error to the join, which may never get to that row.
 func (it *joinRows) keptValues(e expr) (values []Value, ok bool) {
 	it.candidates.indexed++
-	if it.candidates.indexed > maxIndexed {
+	const nodesPerRow = 4 // at most, in the tree of keptRanges
+	budget := &it.candidates.memory
+	if it.candidates.indexed > maxIndexed || !budget.Fits(nodesPerRow*int64(len(it.kept.rows))*datum.Null.Size()) {
 		return nil, false
 	}
 	values, size := make([]Value, len(it.kept.rows)), int64(0)
@@ -131,7 +137,7 @@ func (it *joinRows) keptValues(e expr) (values []Value, ok bool) {
 		it.f.row = it.out
 		v, err := e.eval(&it.f)
 		size += v.Size()
-		if err != nil || it.f.run.Tick() != nil || size > it.kept.size {
+		if err != nil || it.f.run.Tick() != nil || size > it.kept.size || !budget.Fits(v.Size()) {
 			return nil, false
 		}
 		values[i] = v.Clone()

@@ -98,8 +98,11 @@ func (a *Actor) MayStream(on *Access, p Privileges) bool { return a.May(Streams,
 // SeesStream reports whether the role may know that a stream exists: it may do something with it, or
 // it watches over the cluster.
 func (a *Actor) SeesStream(on *Access) bool {
-	return a.super || a.privileges(Streams, on)|a.all != 0 || a.Owns(on) || a.Has(PgReadAllStats)
+	return a.SeesAllStreams() || a.privileges(Streams, on) != 0 || a.Owns(on)
 }
+
+// SeesAllStreams reports whether SeesStream is true of every stream.
+func (a *Actor) SeesAllStreams() bool { return a.super || a.all != 0 || a.Has(PgReadAllStats) }
 
 // MaySchema reports whether the role has all of some privileges on schema public.
 func (a *Actor) MaySchema(p Privileges) bool { return a.May(Schemas, &a.State.Schema, p) }

@@ -27,8 +27,8 @@ func (w *watched) wantDocumented(page string) {
 		w.t.Fatal(err)
 	}
 	exported := slices.Clone(withCertificates)
-	for _, command := range []string{"postgres/supervisor", "outbox"} { // their own tests scrape them
-		source, err := fs.ReadFile(root, "cmd/walle/"+command+"/metrics.go")
+	for _, command := range []string{"failover/supervisor", "cmd/walle/outbox"} { // their own tests scrape them
+		source, err := fs.ReadFile(root, command+"/metrics.go")
 		if err != nil {
 			w.t.Fatal(err)
 		}

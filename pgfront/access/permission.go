@@ -22,6 +22,12 @@ func (s *Session) Sees(d *state.Desc) bool {
 	return err == nil && (a.SeesStream(&d.Access) || a.SeesStream(s.consumed(d))) && a.MaySchema(rights.Usage)
 }
 
+// SeesAll reports whether the session sees every stream, whatever its owner and its grants.
+func (s *Session) SeesAll() bool {
+	a, err := s.Actor()
+	return err == nil && a.SeesAllStreams() && a.MaySchema(rights.Usage)
+}
+
 // consumed returns the access to the stream that d reads. If d is no consumer of a stream, it returns its own.
 func (s *Session) consumed(d *state.Desc) *rights.Access {
 	if d.Consumer != nil {

@@ -30,7 +30,7 @@ type hiddenStreams struct{ *Resolver }
 
 // exist reports whether the session is pg_dump's, and its role may not see some stream.
 func (h hiddenStreams) exist() bool {
-	if !pgcatalog.IsDump(h.session.view) {
+	if !pgcatalog.IsDump(h.session.view) || h.session.access.SeesAll() {
 		return false
 	}
 	for d := range h.Now().Streams() {

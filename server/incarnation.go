@@ -44,7 +44,7 @@ type disownedError struct {
 func (e *disownedError) Error() string {
 	return fmt.Sprintf("%s. It may lack promises and entries that node %s has acknowledged, so it must not vote. Nothing was deleted. "+
 		"To rejoin as a new node, start with an empty --data: under another --node if %[2]s runs elsewhere, or else after DROP NODE %[4]s FORCE. "+
-		"If this is the best copy that is left, --accept-rollback %[3]s starts it: see docs/operations/snapshots.md",
+		"If this is the best copy that is left, --accept-rollback %[3]s starts it: see docs/operations/nodes.md#clones-and-snapshots",
 		e.past.Refused, e.name, e.past.token(), quote.Name(e.name))
 }
 

@@ -6,7 +6,7 @@
  * In return, a writer relies on a longer lease than the bound only as far as every member has granted it.
  *
  * The catalog may have been recovered too, from a node that lacked its latest entries. ASSUMED: it has the stream's bound.
- * docs/guarantees/recovery.md says what happens otherwise.
+ * docs/operations/recovery.md#what-a-recovery-keeps says what happens otherwise.
  */
 #include "common.pml"
 

@@ -124,7 +124,7 @@ func TestREADME_Slow(t *testing.T) {
 func TestPsqlGuide_Slow(t *testing.T) {
 	longtest.Slow(t)
 	t.Parallel()
-	sessions, lines := fenced(t, "../docs/guide/psql.md", "psql")
+	sessions, lines := fenced(t, "../docs/guide/commands.md", "psql")
 	play(t, "psql.md", cluster(t, 3).DSN(1), transcript(sessions[0], lines[0]))
 }
 

@@ -158,7 +158,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Database {{ $labels.stream }} has no primary.
-          description: walle postgres list says why no standby takes over (docs/operations/postgres-faults.md).
+          description: walle postgres list says why no standby takes over (docs/operations/postgres.md#when-postgresql-fails).
 
       - alert: WallePostgresDown
         expr: up == 0 and on (job, instance) last_over_time(walle_postgres_priority[1d])
@@ -166,7 +166,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: walle postgres on {{ $labels.instance }} does not answer.
-          description: Start it; its log says why it stopped (docs/operations/postgres-faults.md).
+          description: Start it; its log says why it stopped (docs/operations/postgres.md#when-postgresql-fails).
 
       - alert: WallePostgresNotReady
         expr: |
@@ -194,7 +194,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The base backup of {{ $labels.stream }} is overdue, so its WAL piles up.
-          description: walle postgres list gives the reason (docs/operations/postgres-backups.md).
+          description: walle postgres list gives the reason (docs/operations/postgres.md#back-up-and-restore).
 
       - alert: WallePostgresWarning
         expr: max by (job, stream) (walle_postgres_warnings + walle_postgres_paused) > 0
@@ -202,7 +202,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Database {{ $labels.stream }} has warnings, differing settings, or paused failovers.
-          description: walle postgres list names them (docs/operations/postgres-maintenance.md).
+          description: walle postgres list names them (docs/operations/postgres.md#maintenance).
 
   - name: walle-disks
     rules:
@@ -417,7 +417,7 @@ groups:
           summary: A consumer cannot be read until its position is confirmed.
           description: >-
             walle status names it. Check its position, and run ALTER CONSUMER … RESTART FROM, or with workers CONFIRM
-            (docs/operations/recover-consumers.md).
+            (docs/operations/recovery.md#confirm-consumers).
 
       - alert: WalleConsumerHolds
         expr: max by (job) (walle_needs_attention{problem="consumer_holds"}) > 0

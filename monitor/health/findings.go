@@ -217,7 +217,7 @@ func (d *diagnosis) availability() {
 		d.add(Finding{Status: Down, Problem: StreamsUnavailable,
 			Reason: "Appends fail for " + unavailable.String() + ": no majority of the replicas can take them.",
 			NextStep: "The nodes of " + d.copies.givenUp.String() + " were given up, and must stay off. Start all remaining nodes. " +
-				"If such a stream stays unreadable, see docs/guarantees/recovery.md#the-catalog.",
+				"If such a stream stays unreadable, see docs/operations/recovery.md#the-catalog.",
 		}.about(unavailable))
 	case unavailable.all > 0:
 		d.add(Finding{Status: Down, Problem: StreamsUnavailable, NextStep: recovery,

@@ -34,7 +34,7 @@ func (d *diagnosis) nodeLoad(n *nodeState) {
 			f.Reason += fmt.Sprintf(" Role \"%s\" causes the most load.", quote.Line(role.Name))
 		}
 		f.NextStep = fmt.Sprintf("Do not restart %v. Find the statements in walle.cluster_sessions, and cancel them or run "+
-			"them on another node: see docs/operations/usage.md.", n)
+			"them on another node: see docs/operations/resources.md#find-out-who-loads-the-cluster.", n)
 	}
 	d.add(f)
 }
@@ -44,7 +44,7 @@ func (d *diagnosis) slowNodes() {
 	if trip := d.pace.Trips(1); trip > 0 {
 		d.add(Finding{Problem: NodesSlow,
 			Reason:   fmt.Sprintf("The nodes are slow: a round trip to a majority of them takes %v.", trip.Round(10*time.Millisecond)),
-			NextStep: "Do not restart them. Check their network and processors, and the leases: see docs/guarantees/leaders.md."})
+			NextStep: "Do not restart them. Check their network and processors, and the leases: see docs/operations/leaders.md."})
 	}
 }
 

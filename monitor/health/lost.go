@@ -77,7 +77,7 @@ func (d *diagnosis) lost() {
 	}
 	f := Finding{Status: Degraded, Problem: MissingCopies,
 		Reason:   "Some entries of " + g.String() + " are on no member, so waiting will not bring them back.",
-		NextStep: "See docs/guarantees/recovery.md, or after damage docs/operations/damage.md."}
+		NextStep: "See docs/operations/recovery.md#what-a-recovery-keeps, or after damage docs/operations/damage.md."}
 	if first, ok := d.snapshot.StreamByID(g.first); ok && first.Consumer == nil {
 		gap, _ := d.lostEntries(&first)
 		f.Reason += fmt.Sprintf(" %s lacks entries %d to %d.", nameOf(&first), gap.Lo, gap.Hi)
@@ -86,7 +86,7 @@ func (d *diagnosis) lost() {
 				"ABANDON ENTRIES %d TO %d. A trim would delete all archived entries too", quote.Name(first.Name), gap.Lo, gap.Hi) + seeArchiveFaults
 		} else if gap.HiChain != 0 { // otherwise they are damaged, and a trim has to go further
 			f.NextStep = fmt.Sprintf("Start a lost node that has them, if you can. Otherwise save the entries before them, and "+
-				"give up both with TRIM STREAM %s TO %d: see docs/guarantees/recovery.md.", quote.Name(first.Name), gap.Hi+1)
+				"give up both with TRIM STREAM %s TO %d: see docs/operations/recovery.md#what-a-recovery-keeps.", quote.Name(first.Name), gap.Hi+1)
 		}
 	}
 	d.add(f.about(g))

@@ -49,7 +49,7 @@ const toUnstallWriter = "Connect the writer to another node. Then check the link
 	"stream's members, their disks and their logs."
 
 const toUnstallRepair = "Stop no node. walle.replicas shows which nodes have the missing entries: check that they " +
-	"run, their links and their --repair-rate. If none has them, see docs/guarantees/recovery.md."
+	"run, their links and their --repair-rate. If none has them, see docs/operations/recovery.md#what-a-recovery-keeps."
 
 // stalls is the stalled work of one node.
 type stalls map[Problem]node.Idle

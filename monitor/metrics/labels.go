@@ -56,7 +56,7 @@ const (
 
 var claimEnds = []ClaimEnd{EndReleased, EndAbandoned, EndFenced, EndRevoked, EndDropped}
 
-// ClaimLoss is why a session has lost a claim that it has not released. docs/guarantees/leaders.md explains each.
+// ClaimLoss is why a session has lost a claim that it has not released. docs/operations/leaders.md explains each.
 type ClaimLoss string
 
 const (

@@ -1,4 +1,4 @@
-// Package tenure checks the three promises about leaders, for the simulators. docs/guarantees/leaders.md states them:
+// Package tenure checks the three promises about leaders, for the simulators. docs/operations/leaders.md states them:
 //
 //	stays   a program that renews in time keeps its claim
 //	comes   a free stream with candidates gets a leader

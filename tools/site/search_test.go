@@ -31,7 +31,7 @@ const (
 // questions are in the words of someone who has not read the manual.
 var questions = []struct{ words, page string }{
 	{"dead letter", "guide/workers"},
-	{"split brain", "guarantees/leaders"},
+	{"split brain", "operations/leaders"},
 	{"high availability", "operations/production"},
 	{"disaster recovery", "operations/recovery"},
 	{"troubleshooting", "troubleshooting"},
@@ -57,9 +57,9 @@ var questions = []struct{ words, page string }{
 	{"optimistic concurrency", "guide/event-store"},
 	{"CQRS", "guide/event-store"},
 	{"transactional outbox", "guide/outbox"},
-	{"crypto shredding", "guide/encrypt"},
+	{"crypto shredding", "guide/erase"},
 	{"PostgreSQL failover", "guide/postgres"},
-	{"PITR", "operations/postgres-backups"},
+	{"PITR", "operations/postgres"},
 	{"tiered storage", "operations/archive"},
 	{"TTL", "sql/retention"},
 	{"RPO", "operations/rpo-rto"},

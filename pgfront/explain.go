@@ -224,7 +224,7 @@ func (e *explainPlan) analyzeInsert(
 	r.Withdraw()
 	var rows int64
 	switch {
-	case s.Tx().Block() || s.Tx().HasDraft() || before > 0 || s.Batch().Continues(s.Reader().Rest()):
+	case s.Tx().Block() || s.Tx().HasDraft() || before > 0 || s.batchContinues():
 		text := "at COMMIT, " + plural.Count(g.Len(), "row is", "rows are") + " buffered"
 		top.Details = append(top.Details, query.ExplainDetail{Name: "Append", Text: text})
 		if rows, err = s.BufferedRows(ctx, g, before); err != nil {

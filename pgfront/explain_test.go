@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/walle-log/walle/engine/enginetest"
 )
 
@@ -68,6 +70,27 @@ func TestExplainAppend(t *testing.T) {
 		}
 		if all := strings.Join(lines, "\n"); rows.Err() != nil || !strings.Contains(all, "Append: entries 4..4, term 1") || !strings.Contains(all, "Replica n1: ") {
 			t.Errorf("%s\n%v", all, rows.Err())
+		}
+	})
+}
+
+// TestExplainSlowInsertInBatch: the INSERT looks for the rest of its batch after the session's watch has begun to read
+// ahead. The race detector notices if they share the reader.
+func TestExplainSlowInsertInBatch(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		conn := serve(t, 1).connect(0)
+		exec(t, conn, "CREATE STREAM s", "CLAIM STREAM s")
+		for behind, want := range []string{`"First Entry": 1,`, "at COMMIT, 1 row is buffered"} {
+			var batch pgx.Batch
+			var plan string
+			batch.Queue("EXPLAIN (ANALYZE, FORMAT JSON) INSERT INTO s (data) SELECT 'slow' FROM pg_sleep(0.1)").
+				QueryRow(func(row pgx.Row) error { return row.Scan(&plan) })
+			for range behind {
+				batch.Queue("INSERT INTO s (data) VALUES ('behind')")
+			}
+			if err := conn.SendBatch(t.Context(), &batch).Close(); err != nil || !strings.Contains(plan, want) {
+				t.Errorf("with %d statements behind it: %v\n%s", behind, err, plan)
+			}
 		}
 	})
 }

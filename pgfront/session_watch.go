@@ -92,3 +92,10 @@ func (w *watch) stop() {
 	<-done
 	_ = s.Life().SetReadDeadline(time.Time{})
 }
+
+// batchContinues reports whether another statement of the batch has arrived behind the one that is being watched.
+func (s *conversation) batchContinues() bool {
+	s.watch.stop()
+	defer s.watch.start()
+	return s.Batch().Continues(s.Reader().Rest())
+}

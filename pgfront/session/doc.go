@@ -25,6 +25,7 @@
 //	change a table   Session.RunDrafted
 //	hold a stream    Session.KeepClaim, Session.RenewClaim
 //	warn             Output.Notice
+//	end the session  Session.BreakWith, if the client's input cannot be read
 //
 // The methods in steps.go and end.go are for the protocol alone. The session calls it back through protocol.go.
 //

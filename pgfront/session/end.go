@@ -22,9 +22,6 @@ func (s *Session) Abort(err error) {
 	s.account.Close()
 }
 
-// BreakWith notes an error of the connection, or of the protocol, after which the session cannot go on.
-func (s *Session) BreakWith(err error) { s.broken = err }
-
 // CheckWaits notices a client that has gone while the session waits, and warns a follower whose node is cut off. One
 // goroutine of the server calls it for all sessions.
 func (s *Session) CheckWaits() {

@@ -51,7 +51,8 @@ type Group struct {
 
 	// rules are those of the first rows, and the others have the zero rule. So there are never more rules than rows.
 	rules []rowRule
-	// repeats is what a transaction block has skipped as retries, also in other streams. It lasts until the transaction ends.
+	// repeats is what a transaction block has skipped as retries, also in other streams. It lasts until the transaction ends,
+	// or is rolled back to an earlier savepoint.
 	repeats repeatedRows
 	// unchanged is set by checkReads just before the append: see sequencer.Request.
 	unchanged *replication.EntryID

@@ -49,7 +49,8 @@ type Output struct {
 	role     atomic.Uint32 // the rights.OID of current_user
 }
 
-// These add messages, as those of wire.Buffer do. No other package can remove or rewrite one.
+// These add messages, as those of wire.Buffer do. The slice that Begin returns starts with the earlier messages, so its caller
+// must only append to it. Only the protocol takes messages back, with DropHeld and RetractColumns.
 
 func (o *Output) Send(m pgproto3.BackendMessage)         { o.buf.Send(m) }
 func (o *Output) Begin(kind byte) (buf []byte, mark int) { return o.buf.Begin(kind) }

@@ -64,7 +64,7 @@ type Session struct {
 	meter Meter
 
 	// settings are those of SET. A rollback restores them, and each change calls SettingsChanged. Only that function sets
-	// the current role of access, codec, encoding, and the style and path of view.
+	// the current role of access, codec, encoding, and the style and path of view, but see UseStyle.
 	settings settings.Session
 	access   access.Session // SignedIn never changes, and any goroutine may read it
 	codec    *query.Codec   // for values

@@ -2,13 +2,10 @@ package session
 
 import (
 	"context"
-	"errors"
-	"os"
 	"time"
 
 	"github.com/walle-log/walle/pgfront/failure"
 	"github.com/walle-log/walle/pgfront/sql"
-	"github.com/walle-log/walle/pgfront/wire"
 	"github.com/walle-log/walle/query/pgerror"
 )
 
@@ -44,18 +41,6 @@ func (s *Session) Rest() error {
 		return failure.ErrShutdown
 	}
 	return nil
-}
-
-// ReadError says what to tell the client, if anything, when no message can be
-// read.
-func (s *Session) ReadError(err error) error {
-	switch {
-	case errors.Is(err, wire.ErrLength), errors.As(err, new(*Refusal)):
-		return pgerror.Protocol("%v", err)
-	case errors.Is(err, os.ErrDeadlineExceeded) && s.life.IsStopped():
-		return failure.ErrShutdown
-	}
-	return err
 }
 
 // BeginStep makes ctx, which the lifecycle has just returned, the current context of work that precedes a statement.

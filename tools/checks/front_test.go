@@ -64,3 +64,49 @@ func TestSessionKeepsItsFields(t *testing.T) {
 		t.Errorf("package session has no type %v", slices.Sorted(maps.Keys(unseen)))
 	}
 }
+
+// TestStatementsLeaveStepsToProtocol fails where a statement moves its session from message to message, ends it, or takes
+// messages back. The compiler cannot tell, since those methods are exported for the protocol.
+func TestStatementsLeaveStepsToProtocol(t *testing.T) {
+	files := goFiles(t)
+	var steps []string
+	for _, f := range files {
+		if f.name != "pgfront/session/steps.go" && f.name != "pgfront/session/end.go" {
+			continue
+		}
+		for _, decl := range f.ast.Decls {
+			if fn, ok := decl.(*ast.FuncDecl); ok && fn.Name.IsExported() {
+				steps = append(steps, fn.Name.Name)
+			}
+		}
+	}
+	if !slices.Contains(steps, "EndBatch") || !slices.Contains(steps, "Close") {
+		t.Fatalf("the steps of a session have moved: found only %v", steps)
+	}
+	for _, f := range files {
+		if !under(f.dir(), "pgfront/statement") || f.test() {
+			continue
+		}
+		for n := range ast.Preorder(f.ast) {
+			sel, ok := n.(*ast.SelectorExpr)
+			if !ok {
+				continue
+			}
+			name := sel.Sel.Name
+			if name == "DropHeld" || name == "RetractColumns" || slices.Contains(steps, name) && namesSession(sel.X) {
+				t.Errorf("%s: only the protocol may call %s", f.at(sel.Pos()), name)
+			}
+		}
+	}
+}
+
+// namesSession goes by the names that statements give their session: the variable s, and the field session.
+func namesSession(e ast.Expr) bool {
+	switch e := e.(type) {
+	case *ast.Ident:
+		return e.Name == "s"
+	case *ast.SelectorExpr:
+		return e.Sel.Name == "session"
+	}
+	return false
+}

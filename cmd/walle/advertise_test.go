@@ -77,8 +77,7 @@ func TestFoundingAddressesRemain_Slow(t *testing.T) {
 	for i, n := range list {
 		running[i] = n.launch(t, "--cluster", clusterFlag(list), "--advertise", nowhere.Addr(i))
 	}
-	for i, p := range running {
-		list[i].wantServing(p)
+	for _, p := range running { // a new cluster whose nodes cannot call each other may never serve
 		p.until("learned the other address", func() bool { return strings.Contains(p.out.String(), "a peer has a new address") })
 	}
 	for _, p := range running {

@@ -27,7 +27,7 @@ var PageColumns = []Column{
 	{Name: "page_info", Type: datum.JSONOID},
 }
 
-// PageSpec has the arguments of walle.read(), which docs/sql/resume.md explains.
+// PageSpec has the arguments of walle.read(), which docs/sql/follow.md explains.
 type PageSpec struct {
 	After      datum.Value  // a text, or null
 	Keys       *datum.Array // of texts; nil for all entries

@@ -18,7 +18,7 @@ import (
 // Classes of SQLSTATE in use; a string of five of these characters that begins with one is a code.
 var sqlstate = regexp.MustCompile(`^(0[389AL]|2[0-8BDF]|3[0-9BDF]|4[024]|5[3-8]|F0|HV|P0|XX)[0-9A-Z]{3}$|^WA[0-9]{3}$`)
 
-// unreachable are the documented codes that no test with a client can bring about, and why.
+// unreachable are the codes that no test with a client can bring about, and why.
 var unreachable = map[string]string{
 	"53300": "needs a thousand connections",
 	"XX000": "is a bug",
@@ -145,12 +145,12 @@ func documented(t *testing.T) []string {
 	return list
 }
 
-// TestSQLStatesDocumented fails where a client can receive a code that docs/sql/errors.md does not explain,
+// TestSQLStatesDocumented fails where a client can receive one of WALLE's own codes that docs/sql/errors.md does not explain,
 // or where it explains one that is never sent.
 func TestSQLStatesDocumented(t *testing.T) {
 	table, listed := codes(t, inPgfront), documented(t)
 	for _, code := range slices.Sorted(maps.Keys(table)) {
-		if !slices.Contains(listed, code) {
+		if strings.HasPrefix(code, "WA") && !slices.Contains(listed, code) {
 			t.Errorf("SQLSTATE %s of %v is not in the table of docs/sql/errors.md", code, table[code])
 		}
 	}
@@ -165,7 +165,7 @@ func TestSQLStatesDocumented(t *testing.T) {
 // wantCode is how the tests with clients demand a code.
 var wantCode = regexp.MustCompile(`wantCode\(.*\)`)
 
-// TestSQLStatesShown fails where no test shows how a documented code comes about.
+// TestSQLStatesShown fails where no test shows how a code of the front, or a documented one, comes about.
 func TestSQLStatesShown(t *testing.T) {
 	var shows strings.Builder
 	textFiles(t, func(name, text string) {
@@ -178,7 +178,9 @@ func TestSQLStatesShown(t *testing.T) {
 			}
 		}
 	})
-	for _, code := range documented(t) {
+	wanted := slices.AppendSeq(documented(t), maps.Keys(codes(t, inPgfront)))
+	slices.Sort(wanted)
+	for _, code := range slices.Compact(wanted) {
 		why, excused := unreachable[code]
 		switch shown := strings.Contains(shows.String(), code); {
 		case !shown && !excused:

@@ -38,8 +38,8 @@ var (
 	tutorialPort   = regexp.MustCompile(`^\$ psql .*-p (\d+) `)
 	tutorialNodes  = map[string]int{"7432": 1, "7442": 2, "7452": 3} // by port
 
-	// A claim may skip a term, valid_ms depends on how long it took, and a consumer's row ends with a stream_id.
-	claimRow = regexp.MustCompile(`^( (?:jobs|orders) +\|) +\d+( (?:\|[^|]+){3}\|) +\d+(?:( \| +\d+ \|) +\d+)?$`)
+	// A claim may skip a term, and valid_ms depends on how long it took.
+	claimRow = regexp.MustCompile(`^( jobs +\|) +\d+( (?:\|[^|]+){3}\|) +\d+$`)
 	// The tutorial leaves out most of these lines, because they depend on timing.
 	optionalLine = regexp.MustCompile(`^(NOTICE|DETAIL|HINT): |^$`)
 )
@@ -104,7 +104,7 @@ func openTerminal(t *testing.T, psql, dsn string) (*terminal, error) {
 func (term *terminal) expect(want string) error {
 	for term.output.Scan() {
 		got := strings.TrimRight(term.output.Text(), " ")
-		if claimRow.ReplaceAllString(got, "$1$2$3") == claimRow.ReplaceAllString(want, "$1$2$3") {
+		if claimRow.ReplaceAllString(got, "$1$2") == claimRow.ReplaceAllString(want, "$1$2") {
 			return nil
 		}
 		if !optionalLine.MatchString(got) {

@@ -226,11 +226,11 @@ func TestVerifyRefused(t *testing.T) {
 	for _, test := range []struct{ args, says string }{
 		{"", "Give one data directory"},
 		{"a b", "Give one data directory"},
-		{"a --cluster postgres://b", "Give one data directory"},
+		{"a --dsn postgres://b", "Give one data directory"},
 		{"--nonsense", "unknown flag"},
 		{filepath.Join(t.TempDir(), "nothing"), "is no data directory"},
 		{t.TempDir(), "is no data directory"},
-		{"--cluster postgres://app@127.0.0.1:1/walle", "failed to connect"},
+		{"--dsn postgres://app@127.0.0.1:1/walle", "failed to connect"},
 	} {
 		launch(t, append([]string{"verify"}, strings.Fields(test.args)...)...).wantExit(verify.ExitUnverified, "walle: ", test.says)
 	}

@@ -113,7 +113,7 @@ func (s *scout) movePays(ctx context.Context, next *conn, silent suspect) bool {
 
 // step returns how long a sync and a round trip between the nodes take.
 func (c *conn) step() (time.Duration, error) {
-	shown, err := c.query("SELECT current_setting('walle.step_ms')")
+	shown, err := c.query("SELECT current_setting('walle.step_ms', true)")
 	if err != nil {
 		return 0, err
 	}

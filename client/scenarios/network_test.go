@@ -45,7 +45,7 @@ func (n *network) deliver(to net.Conn, data []byte) {
 // feignSlowness changes a statement in place. It holds a late append back until the client has asked twice whether it can move,
 // which it does only if it has stayed after the first answer.
 func (n *network) feignSlowness(data []byte) {
-	const question = "current_setting('walle.step_ms')"
+	const question = "current_setting('walle.step_ms', true)"
 	if i := bytes.Index(data, []byte(question)); i >= 0 {
 		copy(data[i:], fmt.Sprintf("%-*s", len(question), "'1000'::text"))
 		n.scouts.Add(1)

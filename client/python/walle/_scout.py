@@ -70,7 +70,7 @@ class Scout:
         asked = now()
         spare.deadline = asked + self.lease / 4  # the next node may be quicker
         try:
-            [row] = spare.query("SELECT current_setting('walle.step_ms') AS step")
+            [row] = spare.query("SELECT current_setting('walle.step_ms', true) AS step")
         except (Temporary, psycopg.Error):
             return False
         finally:

@@ -56,7 +56,7 @@ export class Scout {
     const asked = now();
     spare.deadline = asked + this.leaseMs / 4; // the next node may be quicker
     try {
-      const [row] = await spare.query("SELECT current_setting('walle.step_ms') AS step");
+      const [row] = await spare.query("SELECT current_setting('walle.step_ms', true) AS step");
       const step = Number(row!.step);
       const cost = MOVE_STEPS * step + MOVE_TRIPS * spare.tripMs;
       if (MIN_LEASE_STEPS * step <= this.leaseMs && cost - Math.min(now() - asked, step) < this.leftMs()) return true;

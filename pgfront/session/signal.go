@@ -68,9 +68,10 @@ func (s systemSession) ClusterSessions(ctx context.Context) ([]activity.Session,
 	return list, nil
 }
 
-// currentName is the name of the role that has logged in, which may have been renamed since.
+// currentName is the name of the role that has logged in, which may have been renamed since. Other goroutines call it,
+// so it leaves out the transaction's draft.
 func (s *Session) currentName() string {
-	if role, ok := s.access.Roles().ByOID(s.access.SignedIn); ok && !s.access.Believed {
+	if role, ok := s.node.cfg.Catalog.Snapshot().Rights().ByOID(s.access.SignedIn); ok && !s.access.Believed {
 		return role.Name
 	}
 	return s.user

@@ -184,7 +184,7 @@ func (a *archiveScene) testFollowers(t *testing.T) {
 	r := newReplica(t, a.DSN(3))
 	r.create("slot", false)
 	r.must(r.start("slot", "orders", 0))
-	r.receives("1 k=a", "2 k=b", "3 k=c", "4 k=a")
+	r.receives("1 k=a", "2 k=b, 3 k=c", "4 k=a")
 }
 
 func (a *archiveScene) testStateMachine(t *testing.T) {

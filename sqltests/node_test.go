@@ -107,6 +107,11 @@ func TestNodeCommand_Slow(t *testing.T) {
 		}
 		_ = c.Act(t.Context(), 3, "start") // it may serve for a moment, or not
 	}
+	for listed := 1; listed > 0; <-tick.C { // the planner removes it at its next turn
+		if err := conn.QueryRow(t.Context(), "SELECT count(*) FROM walle.nodes WHERE state = 'dropped'").Scan(&listed); err != nil {
+			t.Fatal(err)
+		}
+	}
 	list, out := nodeCommand(t, c, "list")
 	wantEnd(t, list, out, 0, "n4")
 	if strings.Contains(out.String(), "n3") {

@@ -67,7 +67,7 @@ func TestBrowserResumes(t *testing.T) {
 	server.Kill()
 	order("trimmed")
 	order("cherries")
-	s.sql("TRIM STREAM orders TO 5")
+	s.sql("TRIM STREAM orders TO 5 FORCE")
 	startServer()
 	shows(rows, "cherries waiting")
 }

@@ -34,7 +34,7 @@ SOURCES = {name: path for path, name in IMPORTED.items()}
 
 # Factors for the search's scores, by the first part of a page's name. A word in a heading counts a thousand times,
 # so it takes a far smaller factor to rank a section last.
-SEARCH_BOOSTS = {"commands": 0.3, "changelog.md": 0.01, "internals": 1e-9}
+SEARCH_BOOSTS = {"troubleshooting.md": 2, "commands": 0.3, "changelog.md": 0.01, "internals": 1e-9}
 
 log = logging.getLogger("mkdocs.hooks")
 

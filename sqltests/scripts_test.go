@@ -111,10 +111,12 @@ func runScripts(t *testing.T, target sqltests.Target, names []string, rewritten 
 			target, known := target, differencesOf(t, name)
 			known.cut(script)
 			leavesObjects := len(known) > 0
+			// A replica of another script's stream may catch up only after 30 s, which is longer than a record retries.
+			needsHealth := filepath.Base(name) == "monitoring.slt" && target.System == "walle" && dsns == nil
 			switch empty := script.NeedsEmptyDatabase() && dsns == nil; {
 			case empty && target.System == "postgresql":
 				target = oracle(t).Target(target.Protocol)
-			case empty, leavesObjects, script.ActsOnNodes(), script.SetsPassword() && target.System == "walle" && dsns == nil:
+			case empty, leavesObjects, needsHealth, script.ActsOnNodes(), script.SetsPassword() && target.System == "walle" && dsns == nil:
 				if !*rewrite {
 					t.Parallel() // it mostly waits for leases and timeouts
 				}

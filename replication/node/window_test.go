@@ -200,6 +200,7 @@ func TestWindowBesideStuckWriters(t *testing.T) {
 			if !c.hasRoom(healthy) {
 				t.Fatalf("beside %d stuck writers, another one has no room", i+1)
 			}
+			synctest.Wait() // a writer that is shed frees its bytes a moment after it has made room
 			if err := healthy.Append([][]byte{make([]byte, windowBytes/4)}, node.AppendOptions{}, r.to(0)); err != nil {
 				t.Fatal(err)
 			}

@@ -246,8 +246,8 @@ func (d *Draft) MeansSame(base *Snapshot) bool {
 	if !d.ChangesRights() {
 		return true
 	}
-	for id, name := range d.rights.names {
-		if !hasName(id, name) {
+	for _, id := range slices.Sorted(maps.Keys(d.rights.names)) {
+		if !hasName(id, d.rights.names[id]) {
 			return false
 		}
 	}

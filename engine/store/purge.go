@@ -56,6 +56,8 @@ type purge struct {
 
 	// live has the length of the values in each blob file that still had a key at the end of compactKeys.
 	live map[blobID]uint64
+
+	freeAtRetry uint64 // the disk's free bytes when compactions that had no room last tried again
 }
 
 const (
@@ -133,12 +135,25 @@ func (p *purge) await(ctx context.Context, step string, look func(*layout) (byte
 // checkCompactions returns an error if compactions cannot be expected to succeed.
 func (p *purge) checkCompactions() error {
 	switch s := p.store; {
-	case s.room.waiting():
+	case s.room.waiting() && !p.retryWithMoreRoom():
 		return ErrNoRoom
 	case s.damaged.due.Load() || s.damaged.stays.Load() != nil:
 		return p.errDamaged()
 	}
 	return nil
+}
+
+// retryWithMoreRoom lets compactions try again if more space is free than when it last did. Pebble deletes replaced files
+// in the background, so a compaction can lack the space that the one before it is about to give back.
+func (p *purge) retryWithMoreRoom() bool {
+	s := p.store
+	usage, err := s.config.FS.GetDiskUsage(s.config.Dir)
+	if err != nil || usage.AvailBytes <= p.freeAtRetry {
+		return false
+	}
+	p.freeAtRetry = usage.AvailBytes
+	s.compactor.retry()
+	return true
 }
 
 func (p *purge) errDamaged() error {

@@ -27,6 +27,11 @@ func numberLines(first, last int) string {
 // beginCopy sends the first rows of a COPY. The function that it returns sends the rest. pgx's CopyFrom would wait for a
 // mutex, which stops the clock of a bubble.
 func beginCopy(t *testing.T, conn *pgx.Conn, target, rows string) (end func(rest string) error) {
+	return beginCopyIn(t, conn, "COPY "+target+" FROM STDIN", rows)
+}
+
+// beginCopyIn is beginCopy for a Query that may have other statements too.
+func beginCopyIn(t *testing.T, conn *pgx.Conn, query, rows string) (end func(rest string) error) {
 	front := conn.PgConn().Frontend()
 	send := func(first, second pgproto3.FrontendMessage) {
 		front.Send(first)
@@ -35,7 +40,7 @@ func beginCopy(t *testing.T, conn *pgx.Conn, target, rows string) (end func(rest
 			t.Fatal(err)
 		}
 	}
-	send(&pgproto3.Query{String: "COPY " + target + " FROM STDIN"}, &pgproto3.CopyData{Data: []byte(rows)})
+	send(&pgproto3.Query{String: query}, &pgproto3.CopyData{Data: []byte(rows)})
 	return func(rest string) (failure error) {
 		send(&pgproto3.CopyData{Data: []byte(rest)}, &pgproto3.CopyDone{})
 		for {
@@ -226,6 +231,27 @@ func TestOpenCopiesLeaveRoom(t *testing.T) {
 			t.Fatal(err)
 		}
 		wantPrefix(t, busy, "s", 40_000)
+	})
+}
+
+// A large COPY must be refused if its rows would get past a ROLLBACK, or past the isolation of its transaction.
+func TestLargeCopyAmongStatements(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		conn, rows := serve(t, 1).connect(0), numberLines(1, 70_000)
+		exec(t, conn, "CREATE TABLE s (n int)", "CREATE TABLE other (n int)")
+		for _, query := range []string{
+			"COPY s FROM STDIN; ROLLBACK",
+			"COPY s FROM STDIN; BEGIN; ROLLBACK",
+			"SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SELECT * FROM other; COPY s FROM STDIN",
+			"SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; SELECT * FROM s; COPY s FROM STDIN; SELECT * FROM s",
+		} {
+			wantCopyError(t, beginCopyIn(t, conn, query, rows)(""), "54000", "")
+			wantPrefix(t, conn, "s", 0)
+		}
+		if err := beginCopyIn(t, conn, "SELECT * FROM other; COPY s FROM STDIN; COMMIT", rows)(""); err != nil {
+			t.Error(err)
+		}
+		wantPrefix(t, conn, "s", 70_000)
 	})
 }
 

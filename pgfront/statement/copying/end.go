@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/failure"
 	"github.com/walle-log/walle/pgfront/keycheck"
 	"github.com/walle-log/walle/pgfront/session"
+	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/query/memory"
 )
 
@@ -22,6 +24,20 @@ import (
 
 // copyAppendCost is the memory for a byte of a group, with the copies that the sequencer, the journal and the links make.
 const copyAppendCost = 3
+
+// mayAppendEarly reports whether a COPY may append its rows before its transaction ends. The transaction must have no other
+// work, no snapshot that the rows would have to fit, and no later statement that could roll them back.
+func mayAppendEarly(s *session.Session) bool {
+	mayUndo := func(stmt sql.Statement) bool {
+		switch stmt.(type) {
+		case *sql.Rollback, *sql.Begin: // a block takes over the earlier statements of its Query
+			return true
+		}
+		return false
+	}
+	tx := s.Tx()
+	return !tx.Block() && !tx.HasWork() && tx.Reads().Pins() == nil && !slices.ContainsFunc(s.Batch().Following(), mayUndo)
+}
 
 // finish ends a COPY whose input has ended, with an error or without.
 func (in *copyIn) finish(ctx context.Context, err error) error {

@@ -38,7 +38,7 @@ func (p *Plan) copyFrom(ctx context.Context) error {
 	in.decoder = copyformat.NewDecoder(p.options.Format, p.options.LineEncoding(s.Codec().Client))
 	in.place.Relation = p.desc.Name
 	in.reader = copyformat.NewReader(p.options, in.columns, &in.place)
-	if !s.Tx().Block() && !s.Tx().HasWork() && s.Temp() != nil {
+	if mayAppendEarly(s) && s.Temp() != nil {
 		in.spool = newCopySpool(s)
 		defer in.spool.close()
 	}

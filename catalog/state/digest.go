@@ -19,5 +19,11 @@ func (s *Snapshot) Digest(id replication.StreamID) uint64 {
 	if d.Archived != nil {
 		fmt.Fprintln(h, d.Archived.First)
 	}
+	if s.ClusterVersion() >= Version13 {
+		fmt.Fprintln(h, d.Access)
+		if d.Independent != On { // an independent stream must not need the catalog because some other role has changed
+			fmt.Fprintln(h, s.rights.Version)
+		}
+	}
 	return h.Sum64()
 }

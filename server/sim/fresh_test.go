@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
@@ -263,6 +264,37 @@ func TestFreshWithUnreachableChange(t *testing.T) {
 		s.endOn(8, engine.Nearby)
 		heal()
 	})
+}
+
+// A node that has missed a change of rights must not read by the former ones. Only the readers of an independent stream go
+// on if the change has not touched its privileges.
+func TestFreshWithUnreachableRights(t *testing.T) {
+	for _, independent := range []state.Switch{state.Off, state.On} {
+		stageScene(t, calm(8, oneRegion), func(s *scene) {
+			_, _, err := s.on(1).catalog.Statements.CreateStream(s.Context(),
+				state.CreateRequest{Name: "s", Members: s.names(6, 7, 8), Options: state.Options{Independent: independent}})
+			s.must(err)
+			s.endOn(8, engine.Fresh)
+			catalogWriter, _ := s.catalogRoles()
+			defer s.world.cutLinks(func(from, to *host) bool {
+				return min(from.index, to.index) < 5 && max(from.index, to.index) == 7
+			})()
+			isRefusedAfter := func(edit func(*rights.Edit) error) bool {
+				_, err := s.on(catalogWriter).catalog.Statements.ChangeRights(s.Context(), rights.Bootstrap, edit)
+				s.must(err)
+				_, _, err = s.tryEndOn(8, engine.Fresh)
+				return errors.Is(err, engine.ErrOutdated)
+			}
+			create := func(e *rights.Edit) error { return e.CreateRole("r", rights.RoleOptions{}) }
+			if refused := isRefusedAfter(create); refused == (independent == state.On) {
+				s.Errorf("independent: %v; after a change of roles, the read is refused: %v", independent, refused)
+			}
+			grant := rights.Grant{Kind: rights.Streams, Streams: []string{"s"}, To: []string{"r"}}
+			if !isRefusedAfter(func(e *rights.Edit) error { return e.Grant(grant) }) {
+				s.Errorf("independent: %v; the read goes on with the stream's former privileges", independent)
+			}
+		})
+	}
 }
 
 // The catalog answers a linearizable read before a rename, and the members after an append under the new name.

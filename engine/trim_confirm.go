@@ -16,7 +16,12 @@ import (
 //  3. A fails, and C returns. The entries are back.
 func (q *Search) confirmTrim(ctx context.Context) error {
 	e, first := q.ends.engine, min(q.first, q.localFirst) // the catalog has the trims of archived entries
-	if first <= 1 || first <= e.trimmedOnMajority(q.target.Stream) {
+	isConfirmed := func() bool { return first <= 1 || first <= e.trimmedOnMajority(q.target.Stream) }
+	if isConfirmed() {
+		return nil
+	}
+	defer q.ends.awaitFirstReader(ctx, q.target.Stream)()
+	if isConfirmed() {
 		return nil
 	}
 	confirmed, err := e.completeTrim(ctx, q.target, first)
@@ -31,6 +36,21 @@ func (q *Search) confirmTrim(ctx context.Context) error {
 	}
 	return &Error{Op: "read", Stream: q.target.Stream, Kind: KindNoQuorum, Err: err,
 		Detail: fmt.Sprintf("A replica is trimmed to entry %d, and no majority confirms that trim.", first)}
+}
+
+// awaitFirstReader waits while another read on this node confirms a trim of the stream, since that usually serves the
+// caller too. A replica keeps only a few requests for the end of its write, and drops the others. If no read is at work,
+// later ones wait for the caller until it calls done. A read waits only once, so that failures do not add up.
+func (s *Ends) awaitFirstReader(ctx context.Context, id replication.StreamID) (done func()) {
+	own := make(chan struct{})
+	if other, found := s.confirming.LoadOrStore(id, own); found {
+		_ = await(ctx, other.(chan struct{})) // the caller's own question notices the end of ctx
+		return func() {}
+	}
+	return func() {
+		s.confirming.Delete(id)
+		close(own)
+	}
 }
 
 // completeTrim brings a trim of which this node has heard to a majority, or forgets it if no member that answers has it.

@@ -3,6 +3,7 @@ package engine_test
 import (
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -150,6 +151,46 @@ func TestReadCompletesTrim(t *testing.T) {
 		f.Nodes[0].Stop()
 		f.wantFirst(1, 50)
 		f.wantFirst(2, 50)
+	})
+}
+
+// The readers of one node must share the question about a trim. A replica would drop most of their requests.
+func TestReadersShareQuestionAboutTrim(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		f.mustAppend(f.claim(0, engine.Wait, long), 100)
+		if _, err := f.Nodes[0].Engine.Trim(f.ctx, engine.TrimRequest{Stream: stream, Config: f.config, First: 50}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second) // all replicas follow
+		var questions sync.Map
+		var answering atomic.Bool
+		f.Lose(func(e replication.Envelope) bool {
+			if _, trims := e.Msg.(replication.Trim); trims {
+				questions.Store(e.Claim, true)
+				return !answering.Load()
+			}
+			return false
+		})
+		var readers sync.WaitGroup
+		for range 40 {
+			readers.Go(func() {
+				end, err := f.Nodes[1].Engine.Ends.Find(f.ctx, engine.Fresh, engine.Target{Stream: stream, Config: f.config})
+				if err != nil || end.First != 50 {
+					t.Errorf("a read begins with entry %d: %v", end.First, err)
+				}
+			})
+		}
+		time.Sleep(100 * time.Millisecond) // all readers need the answer
+		answering.Store(true)
+		readers.Wait()
+		asked := 0
+		for range questions.Range {
+			asked++
+		}
+		if asked != 1 {
+			t.Errorf("%d questions", asked)
+		}
 	})
 }
 

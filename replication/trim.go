@@ -27,8 +27,9 @@ func (r *Replica) trimTo(env Envelope, m Trim, out *Output) {
 		r.answerTrim(env, out)
 		return
 	}
-	if r.marks.ref != 0 {
-		return // another disk read is under way; the sender will ask again
+	if r.marks.ref != 0 { // the trim's write follows that read (testdata/space/trim_during_read)
+		r.trim.answerLater(env)
+		return
 	}
 	k, ok := r.markAt(r.trimTarget()-1, env, out)
 	if ok {
@@ -43,6 +44,7 @@ func (r *Replica) trimTo(env Envelope, m Trim, out *Output) {
 func (r *Replica) giveUpTrim(now Time, env Envelope, out *Output) {
 	r.trim.wanted, r.trim.early, r.trim.retryAt = 0, 0, now.Add(measureAfter)
 	r.answerTrim(env, out)
+	r.trimSynced(out)
 }
 
 // confirm accepts an early request as far as the writer's commit allows, and forgets the rest.
@@ -53,6 +55,14 @@ func (t *trimming) confirm(commit EntryID) {
 // maxTrims limits how many Trims wait for one write. The senders of further ones ask again.
 const maxTrims = 16
 
+// answerLater keeps a Trim for trimSynced, unless it is the replica's own. Default reads wait for these answers, and
+// would ask again only after a pause.
+func (t *trimming) answerLater(env Envelope) {
+	if !env.Claim.IsZero() && len(t.waiting) < maxTrims {
+		t.waiting = append(t.waiting, env)
+	}
+}
+
 // answerTrim answers env now if the last trim is durable, else later.
 func (r *Replica) answerTrim(env Envelope, out *Output) {
 	switch {
@@ -62,8 +72,8 @@ func (r *Replica) answerTrim(env Envelope, out *Output) {
 			r.answer(Envelope{From: r.state.Claim.Node, Claim: r.state.Claim}, Trimmed{First: r.state.First}, out)
 		}
 		r.answer(env, Trimmed{First: r.state.First}, out)
-	case len(r.trim.waiting) < maxTrims:
-		r.trim.waiting = append(r.trim.waiting, env)
+	default:
+		r.trim.answerLater(env)
 	}
 }
 

@@ -68,7 +68,7 @@ func appendMutants() []mutant {
 		{name: "a replica far behind has a share above what the writer holds", file: "peer.go", rests: "bounded memory",
 			old: "case m.Flush >= w.window.base.ID:", new: "default:"},
 		{name: "trims that wait for the disk are remembered without end", file: "trim.go", rests: "bounded memory", hunter: scripts,
-			old: "case len(r.trim.waiting) < maxTrims:", new: "default:"},
+			old: " && len(t.waiting) < maxTrims", new: ""},
 		{name: "fetches are read without end", file: "fetch.go", rests: "bounded memory", hunter: scripts,
 			old: "|| len(r.fetches) >= maxFetches:", new: ":"},
 	}

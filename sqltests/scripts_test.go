@@ -111,7 +111,7 @@ func runScripts(t *testing.T, target sqltests.Target, names []string, rewritten 
 			target, known := target, differencesOf(t, name)
 			known.cut(script)
 			leavesObjects := len(known) > 0
-			// A replica of another script's stream may catch up only after 30 s, which is longer than a record retries.
+			// Health covers the streams of other scripts too, whose replicas may lag for longer than a record retries.
 			needsHealth := filepath.Base(name) == "monitoring.slt" && target.System == "walle" && dsns == nil
 			switch empty := script.NeedsEmptyDatabase() && dsns == nil; {
 			case empty && target.System == "postgresql":

@@ -43,6 +43,38 @@ func TestDraftKeepsItsTargets(t *testing.T) {
 	}
 }
 
+// Of two transactions that give one name to relations of any kinds, the second must fail, and change nothing.
+func TestDraftsRaceForName(t *testing.T) {
+	const table, renamed, index, key = "CREATE TABLE x (n int)", "ALTER TABLE u RENAME TO x", "CREATE INDEX x ON t (n)", "ALTER TABLE t ADD CONSTRAINT x UNIQUE (n)"
+	const ownKey = "CREATE TABLE v (n int, m int, CONSTRAINT x UNIQUE (n, m))"
+	for _, c := range [][2]string{
+		{table, index}, {index, table}, {renamed, index}, {index, renamed}, {table, key}, {key, table}, {table, ownKey}, {ownKey, table},
+		{"CREATE TABLE a_b (c serial)", "CREATE TABLE a (b_c serial)"},
+	} {
+		t.Run(c[0]+", "+c[1], func(t *testing.T) {
+			enginetest.Run(t, func(t *testing.T) {
+				s := serveVersion(t, 1, state.VersionNewest)
+				loser, winner := s.connect(0), s.connect(0)
+				exec(t, loser, "CREATE TABLE t (n int)", "CREATE TABLE u (n int)", "BEGIN", "CREATE TABLE lost (n int)", c[0])
+				exec(t, winner, "BEGIN", c[1], "COMMIT")
+				refused(t, loser, "COMMIT", "40001")
+				eventually(t, loser, "1", "SELECT count(*)::text FROM pg_class WHERE relname IN ('x', 'a_b_c_seq', 'lost')")
+			})
+		})
+	}
+}
+
+// The counter of a new table may take the name that another has given up, but a rename must not make two of one name.
+func TestDraftPassesCounterName(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		conn := serveVersion(t, 1, state.VersionNewest).connect(0)
+		exec(t, conn, "CREATE TABLE a_b (c serial)", "BEGIN", "CREATE TABLE fresh (b_c serial)", "SAVEPOINT s")
+		refused(t, conn, "ALTER TABLE fresh RENAME TO a", "42P07")
+		exec(t, conn, "ROLLBACK TO s", "ALTER TABLE a_b RENAME TO former", "ALTER TABLE fresh RENAME TO a", "COMMIT")
+		eventually(t, conn, "{a_b_c_seq,former_c_seq}", "SELECT array_agg(relname ORDER BY relname)::text FROM pg_class WHERE relkind = 'S'")
+	})
+}
+
 // A new table must not be committed with a default privilege of a role that no longer exists.
 func TestDraftForgetsDroppedRole(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {

@@ -48,6 +48,9 @@ func (f *Fold) setColumns(e *replication.Entry, old *Desc, schema *Schema) Outco
 	if err := schema.Check(); err != nil {
 		return Outcome{Desc: *old, Err: err}
 	}
+	if err := f.now.checkNames("alter", old, &Desc{Name: old.Name, Schema: schema}); err != nil {
+		return Outcome{Desc: *old, Err: err}
+	}
 	for c := range f.now.ConsumersOf(old.ID) {
 		if err := c.Consumer.Workers.checkColumns(schema); err != nil {
 			return Outcome{Desc: *old, Err: err}

@@ -20,6 +20,7 @@
 //	plan.go, repair.go       which replicas to move next, also for pins.go and follows.go; forecast.go looks ahead
 //	independent.go           streams that work without the catalog; pending_change.go has how they are changed
 //	ids.go, derived.go       the ids and OIDs of streams, and the names of counters
+//	relation_names.go        the names that streams, indexes and counters must not share
 //	index.go                 the definitions of indexes
 //	table.go, counter*.go    tables and checks; the numbers that a table's sequencer may hand out
 //	draft.go                 the changes of an open transaction; tables_changed.go has the entry that commits them

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -159,7 +160,7 @@ func (s *Snapshot) Try(ch Change, by rights.OID) (*Snapshot, Outcome) {
 		}
 	}
 	out := f.change(e, ch)
-	if out.Err != nil {
+	if out.Err = cmp.Or(out.Err, f.now.checkNewCounters(&out.Desc)); out.Err != nil {
 		return s, out
 	}
 	if changed, ok := ch.(*RightsChanged); ok {

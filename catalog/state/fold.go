@@ -265,6 +265,9 @@ func (f *Fold) create(e *replication.Entry, c *StreamCreated) Outcome {
 	if err := cmp.Or(f.now.checkStart(c.Consumer), f.now.checkArchived(c.Options, c.Consumer)); err != nil {
 		return Outcome{Err: err}
 	}
+	if err := f.now.checkNames("create", new(Desc), &Desc{Name: c.Name, Schema: c.Schema, Consumer: c.Consumer}); err != nil {
+		return Outcome{Err: err}
+	}
 	if c.Reads != "" { // a rename before the consumer exists would not reserve the former name
 		if _, ok := f.meant(c.Consumer.Stream, c.Reads); !ok {
 			return Outcome{Err: Invalid("The stream was renamed while the statement ran.", "Repeat the statement.")}
@@ -394,7 +397,7 @@ func (f *Fold) checkAltered(d *Desc, c *StreamAltered) error {
 		if _, taken := f.now.Find(name); taken {
 			return name.ErrorOf("alter", api.KindExists)
 		}
-		if err := f.now.checkReserved("alter", name, d.ID); err != nil {
+		if err := cmp.Or(f.now.checkReserved("alter", name, d.ID), f.now.checkNames("alter", d, &Desc{Name: c.Name, Consumer: d.Consumer})); err != nil {
 			return err
 		}
 	}

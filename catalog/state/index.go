@@ -196,7 +196,7 @@ func (f *Fold) createIndex(c *IndexCreated) Outcome {
 		return Outcome{Desc: *old, Err: Invalid("A column of the index was dropped while the statement ran.", "")}
 	}
 	list := slices.Concat(old.Indexes, parts)
-	if err := list.Check(); err != nil {
+	if err := cmp.Or(list.Check(), f.now.checkNames("alter", old, &Desc{Name: old.Name, Indexes: parts})); err != nil {
 		return Outcome{Desc: *old, Err: err}
 	}
 	return f.setIndexes(*old, list)

@@ -97,10 +97,15 @@ func (f *Fold) applyTables(e *replication.Entry, c *TablesChanged) Outcome {
 		}
 	}
 	for i := range c.Tables {
-		switch t := &c.Tables[i]; {
-		case t.Keeps():
+		if t := &c.Tables[i]; t.Keeps() {
 			all.Tables[i] = f.alterTable(e, former[i], t)
-		case t.Created != nil:
+		}
+		if err := all.Tables[i].Err; err != nil {
+			return Outcome{Err: err}
+		}
+	}
+	for i := range c.Tables { // only now have the counters of renamed tables given up their names
+		if t := &c.Tables[i]; t.Created != nil {
 			all.Tables[i] = f.createTable(e, t)
 		}
 		if err := all.Tables[i].Err; err != nil {
@@ -149,7 +154,7 @@ func (f *Fold) releaseNames(e *replication.Entry, id replication.StreamID, next 
 }
 
 func (f *Fold) alterTable(e *replication.Entry, d Desc, t *TableChange) Outcome {
-	if f.now.isTaken(t.Name, t.Indexes) {
+	if f.now.isTaken(&d, &Desc{Name: t.Name, Indexes: t.Indexes}) {
 		return Outcome{Err: &ConflictError{Table: t.Name}}
 	}
 	var marks []PendingChange
@@ -177,7 +182,7 @@ func (f *Fold) alterTable(e *replication.Entry, d Desc, t *TableChange) Outcome 
 func (f *Fold) createTable(e *replication.Entry, t *TableChange) Outcome {
 	created := *t.Created
 	created.Schema = f.dated(e, created.Schema, created.Schema)
-	if f.now.isTaken(created.Name, t.Indexes) {
+	if f.now.isTaken(new(Desc), &Desc{Name: created.Name, Schema: created.Schema, Indexes: t.Indexes}) {
 		return Outcome{Err: &ConflictError{Table: created.Name}}
 	}
 	if err := cmp.Or(f.now.checkNew("create", &created).Err, f.now.checkArchived(created.Options, nil)); err != nil {
@@ -207,9 +212,10 @@ func (f *Fold) dated(e *replication.Entry, to, old *Schema) *Schema {
 	return to.dated(old, e.AppendedAt)
 }
 
-// isTaken reports whether the name of a table, or of one of its indexes, is in use.
-func (s *Snapshot) isTaken(table string, indexes Indexes) bool {
-	return has(s.byName, table) || slices.ContainsFunc(indexes, func(x Index) bool { return has(s.indexNames, x.Name) })
+// isTaken reports whether one of the names that a table is going to have is in use. before is as for checkNames.
+func (s *Snapshot) isTaken(before, after *Desc) bool {
+	isIndex := func(x Index) bool { return has(s.indexNames, x.Name) }
+	return has(s.byName, after.Name) || slices.ContainsFunc(after.Indexes, isIndex) || s.checkNames("change", before, after) != nil
 }
 
 func (ch *TablesChanged) format(c *coder) {

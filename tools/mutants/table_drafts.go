@@ -12,6 +12,8 @@ func draftMutants() []mutant {
 			old: "StreamCreated{Name: d.Name, ", new: "StreamCreated{"},
 		{name: "a draft ignores a change of rights", dir: folded, file: "tables_changed.go", rests: atomic, test: judged,
 			old: "c.Rights.From != s.rights.Version", new: "false"},
+		{name: "a draft takes the name of another kind of relation", dir: folded, file: "tables_changed.go", rests: atomic,
+			test: test{"pgfront", "^TestDraftsRaceForName$"}, old: ` || s.checkNames("change", before, after) != nil`, new: ""},
 		{name: "a draft that fails leaves a part", dir: folded, file: "tables_changed.go", rests: atomic, test: judged,
 			old: "if out.Err == nil {", new: "if true {"},
 		{name: "a draft's tables get no replicas", dir: "catalog", file: "follow.go", rests: atomic, test: crashes,

@@ -1,0 +1,55 @@
+package state
+
+import (
+	"slices"
+
+	"github.com/walle-log/walle/engine/api"
+)
+
+// Tools expect one row of pg_class for a name. So no statement gives a stream the name of an index, an index that of a
+// stream, or the counter of a new table that of another counter. Each statement checks that itself, but two may race, so
+// from Version13 on the fold decides.
+//
+// A restore may bring such names all the same. So only the names that a change gives are checked.
+
+// checkNames returns an error if after has a name that before lacks, and another relation has. For a new stream, before is
+// the zero value.
+func (s *Snapshot) checkNames(op string, before, after *Desc) error {
+	if s.cluster < Version13 || after.Consumer != nil {
+		return nil
+	}
+	if after.Name != before.Name && has(s.indexNames, after.Name) {
+		return errNameTaken(op, after.Name)
+	}
+	for _, name := range after.indexAndKeyNames() {
+		if has(s.byName, name) && !slices.Contains(before.indexAndKeyNames(), name) {
+			return errNameTaken(op, name)
+		}
+	}
+	if counter := after.Schema.SequenceName(after.Name); before.ID == 0 && has(s.bySequence, counter) {
+		return errNameTaken(op, counter)
+	}
+	return nil
+}
+
+// checkNewCounters returns an error if, in a view, the counter of d shares its name with that of another table, and one of
+// the two is new. A rename can cause that, and the entry of the draft would then never fit.
+func (s *Snapshot) checkNewCounters(d *Desc) error {
+	counter := d.Schema.SequenceName(d.Name)
+	if ids, _ := s.bySequence.Get(counter); len(ids) > 1 && slices.ContainsFunc(ids, IsProvisional) {
+		return errNameTaken("alter", counter)
+	}
+	return nil
+}
+
+func (d *Desc) indexAndKeyNames() (names []string) {
+	for _, x := range d.Indexes {
+		names = append(names, x.Name)
+	}
+	for _, k := range d.Schema.FurtherKeys() {
+		names = append(names, k.Name)
+	}
+	return names
+}
+
+func errNameTaken(op, name string) error { return &api.Error{Op: op, Kind: api.KindExists, Name: name} }

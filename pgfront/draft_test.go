@@ -1,10 +1,12 @@
 package pgfront_test
 
 import (
+	"sync/atomic"
 	"testing"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine/enginetest"
+	"github.com/walle-log/walle/replication/node"
 )
 
 // A quota that was reached before COMMIT must refuse the whole transaction, and not only its rows.
@@ -19,6 +21,38 @@ func TestDraftBeyondQuota(t *testing.T) {
 		exec(t, leader, "CREATE TABLE empty (n int); INSERT INTO events (k, version) VALUES (1, 1) ON CONFLICT DO NOTHING")
 		exec(t, leader, "RESET ROLE", "BEGIN", "ALTER ROLE tenant RESET max_stored_bytes", "INSERT INTO events (k) VALUES (2)", "COMMIT")
 		eventually(t, leader, "{1,2}", "SELECT array_agg(k ORDER BY k)::text FROM events")
+	})
+}
+
+// lowDisk is a storage whose free space is below its reserve on demand.
+type lowDisk struct {
+	node.Storage
+	isLow *atomic.Bool
+}
+
+func (d lowDisk) Space() node.Space {
+	if d.isLow.Load() {
+		return node.Space{Free: 1 << 29, Total: 1 << 40, Reserve: 1 << 30, Room: node.RoomLow}
+	}
+	return d.Storage.Space()
+}
+
+// Such a disk still takes the entry of a draft. It must refuse the whole transaction, and not only its rows.
+func TestDraftOnFullDisk(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		nodes, isLow := enginetest.New(t, 1), new(atomic.Bool)
+		nodes.Nodes[0].Wrap = func(s node.Storage) node.Storage { return lowDisk{s, isLow} }
+		nodes.Nodes[0].Stop()
+		nodes.Nodes[0].Start()
+		conn := serveNodes(t, nodes).connect(0)
+		exec(t, conn, "CREATE TABLE old (n int)", "CREATE STREAM log (n int)", "CLAIM STREAM log")
+		for _, table := range []string{"fresh", "old", "log"} {
+			isLow.Store(false)
+			exec(t, conn, "BEGIN", "CREATE TABLE fresh (n int)", "INSERT INTO "+table+" VALUES (1)")
+			isLow.Store(true)
+			refused(t, conn, "COMMIT", "53100")
+			refused(t, conn, "TABLE fresh", "42P01")
+		}
 	})
 }
 

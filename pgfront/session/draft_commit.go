@@ -4,14 +4,17 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/admin"
 	"github.com/walle-log/walle/pgfront/failure"
 	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/sequencer"
 )
 
@@ -119,7 +122,7 @@ func (d *draft) prepare(ctx context.Context) error {
 func (d *draft) tryRows(ctx context.Context, g *Group) error {
 	s := d.session
 	if g.shared == nil {
-		return cmp.Or(g.claim.Err(), g.claim.checkStored(&engine.AppendRequest{First: g.first}))
+		return cmp.Or(g.claim.Err(), g.claim.checkStored(&engine.AppendRequest{First: g.first}), checkDisks(ctx, s.node, g.desc()))
 	}
 	// Step 4 vouches that the rows know all rules of the table, which includes any that came between them and the ALTER.
 	if t, changed := d.Changes().Table(g.desc().ID); changed && t.Before != nil && t.Before.Schema != nil && !g.planned.Knows(t.Before.Schema) {
@@ -131,7 +134,19 @@ func (d *draft) tryRows(ctx context.Context, g *Group) error {
 	if err != nil || skipsAll(r) {
 		return err
 	}
-	return checkStoredIn(s.node, d.Snapshot(), g.desc())
+	return cmp.Or(checkStoredIn(s.node, d.Snapshot(), g.desc()), checkDisks(ctx, s.node, g.desc()))
+}
+
+// checkDisks returns an error if too many members of a stream take no new entries. One that does not answer may take them.
+func checkDisks(ctx context.Context, n *Node, d *state.Desc) error {
+	spaces := n.cfg.Engine.Status.Spaces(ctx, d.Config.Nodes())
+	hasRoom := func(member replication.NodeID) bool {
+		return !slices.ContainsFunc(spaces, func(s status.NodeSpace) bool { return s.Node == member && s.Full() })
+	}
+	if d.Config.Majority(hasRoom) {
+		return nil
+	}
+	return &engine.Error{Op: "append", Kind: engine.KindDiskFull, Stream: d.ID, Name: d.Name}
 }
 
 // pendingAppends is step 4.

@@ -14,14 +14,32 @@ import (
 // own change of the catalog: it evicts the readers of consumers, and validates new rules.
 type Draft struct {
 	*catalog.Draft
-	forced      map[replication.StreamID]bool // see noteForce
-	takesRights bool                          // as for changeRights
+	draftNotes
+}
+
+// draftNotes is what the statements of a draft have told its commit, apart from their changes.
+type draftNotes struct {
+	forced      []replication.StreamID // see noteForce. Savepoints share the list, so it is never changed in place
+	takesRights bool                   // as for changeRights
+}
+
+// Savepoint is a state of a Draft to go back to.
+type Savepoint struct {
+	View  *state.Snapshot
+	notes draftNotes
+}
+
+// Savepoint returns the present state.
+func (d *Draft) Savepoint() Savepoint { return Savepoint{d.Snapshot(), d.draftNotes} }
+
+// RollbackTo returns to a savepoint, or with a snapshot of the catalog as its View to the beginning.
+func (d *Draft) RollbackTo(p Savepoint) {
+	d.Reset(p.View)
+	d.draftNotes = p.notes
 }
 
 // NewDraft returns a draft without changes.
-func NewDraft(c *catalog.Catalog) *Draft {
-	return &Draft{Draft: catalog.NewDraft(c), forced: make(map[replication.StreamID]bool)}
-}
+func NewDraft(c *catalog.Catalog) *Draft { return &Draft{Draft: catalog.NewDraft(c)} }
 
 // refresh is Session.Snapshot, with every change that had been made on any node when the call began.
 func refresh(ctx context.Context, s Session) (*state.Snapshot, error) {
@@ -33,10 +51,16 @@ func refresh(ctx context.Context, s Session) (*state.Snapshot, error) {
 
 // noteForce records whether a statement that takes a table's name has said FORCE. d may be nil.
 func (d *Draft) noteForce(table state.Desc, force bool) {
-	if d != nil {
-		d.forced[table.ID] = force
+	switch {
+	case d == nil, d.isForced(table.ID) == force:
+	case force:
+		d.forced = append(slices.Clip(d.forced), table.ID)
+	default:
+		d.forced = slices.DeleteFunc(slices.Clone(d.forced), func(id replication.StreamID) bool { return id == table.ID })
 	}
 }
+
+func (d *Draft) isForced(table replication.StreamID) bool { return slices.Contains(d.forced, table) }
 
 // Commit is a draft that the catalog has taken. The caller must close it.
 type Commit struct {
@@ -105,7 +129,7 @@ func (d *Draft) Propose(ctx context.Context, s Session) (_ *Commit, err error) {
 // lostConsumers lists the consumers of the tables that are dropped with FORCE, or of those that are dropped without.
 func (d *Draft) lostConsumers(s Session, forced bool) (list []state.Desc) {
 	for _, t := range d.Changes().Tables() {
-		if t.After == nil && d.forced[t.ID()] == forced {
+		if t.After == nil && d.isForced(t.ID()) == forced {
 			list = slices.AppendSeq(list, s.Cluster().Catalog.Snapshot().ConsumersOf(t.ID()))
 		}
 	}
@@ -114,7 +138,7 @@ func (d *Draft) lostConsumers(s Session, forced bool) (list []state.Desc) {
 
 // forcesAll reports whether each statement that takes a name from a table has said FORCE.
 func (d *Draft) forcesAll() bool {
-	return !slices.ContainsFunc(d.Changes().Tables(), func(t state.DraftTable) bool { return t.LosesName() && !d.forced[t.ID()] })
+	return !slices.ContainsFunc(d.Changes().Tables(), func(t state.DraftTable) bool { return t.LosesName() && !d.isForced(t.ID()) })
 }
 
 // Validate makes the new rules valid, or takes those of a table back. It goes on after a failure, and returns the first.

@@ -163,7 +163,7 @@ func (d *draft) isRepeatable() bool {
 }
 
 func (d *draft) repeat(ctx context.Context) error {
-	d.Reset(d.session.node.cfg.Catalog.Snapshot())
+	d.RollbackTo(admin.Savepoint{View: d.session.node.cfg.Catalog.Snapshot()})
 	for _, statement := range d.statements {
 		if err := statement(ctx, quietSession{adminSession{d.session}}); err != nil {
 			return err
@@ -214,8 +214,8 @@ func (d *draft) committedName(desc *state.Desc) string {
 
 // draftSavepoint is a state of a draft to go back to. The zero value is from before its first statement.
 type draftSavepoint struct {
-	view *state.Snapshot
-	rows map[replication.StreamID]Group
+	changes admin.Savepoint
+	rows    map[replication.StreamID]Group
 }
 
 // savepoint may be called on nil. size is about the memory that the result keeps alive.
@@ -224,7 +224,7 @@ func (d *draft) savepoint() (p draftSavepoint, size int64) {
 		return p, 0
 	}
 	const viewBytes, tableBytes, rowBytes = 64 << 10, 64, 24
-	p = draftSavepoint{view: d.Snapshot(), rows: make(map[replication.StreamID]Group)}
+	p = draftSavepoint{changes: d.Savepoint(), rows: make(map[replication.StreamID]Group)}
 	size = viewBytes + tableBytes*int64(len(d.Changes().Tables()))
 	for id, g := range d.tables.rows {
 		saved := *g
@@ -237,10 +237,10 @@ func (d *draft) savepoint() (p draftSavepoint, size int64) {
 // rollbackTo leaves the counters of the earlier tables as they are, like PostgreSQL. That includes a table that was dropped,
 // since an earlier savepoint can bring it back.
 func (d *draft) rollbackTo(p draftSavepoint) {
-	if d.Changes() != p.view.Draft() {
+	if d.Changes() != p.changes.View.Draft() {
 		d.session.audit.Write("transaction", "outcome", "rolled back to a savepoint")
 	}
-	d.Reset(p.view)
+	d.RollbackTo(p.changes)
 	for id, g := range d.tables.rows {
 		g.rollbackTo(p.rows[id])
 	}

@@ -96,7 +96,7 @@ func RollbackTo(_ context.Context, s *Session, stmt *sql.RollbackTo) error {
 	p := s.tx.savepoints[i]
 	s.tx.keepSavepoints(s.account, i+1)
 	s.portals.RollbackTo(i)
-	if p.draft.view == nil {
+	if p.draft.changes.View == nil {
 		s.tx.dropDraft()
 	} else {
 		s.tx.draft.rollbackTo(p.draft)

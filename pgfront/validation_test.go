@@ -139,6 +139,7 @@ func TestInterruptedValidation(t *testing.T) {
 		eventually(t, conn, "t_pkey:building walle_not_null_1", lateRules)
 		for text, code := range map[string]string{
 			"INSERT INTO t VALUES (7) ON CONFLICT (n) DO NOTHING":   "42P10",
+			"SELECT n, padding FROM t GROUP BY n":                   "42803",
 			"ALTER TABLE t ADD CONSTRAINT t_pkey PRIMARY KEY (n)":   "42P07",
 			"CREATE OR ALTER TABLE t (n int, m int, UNIQUE (n, m))": "0A000",
 			"INSERT INTO t VALUES (301) ON CONFLICT DO NOTHING":     "",

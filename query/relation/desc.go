@@ -76,13 +76,13 @@ type FurtherKey struct {
 	Building   bool // even new ones
 }
 
-// PrimaryColumns returns the columns of the declared PRIMARY KEY, or nil.
+// PrimaryColumns returns the columns of the declared PRIMARY KEY, or nil if the rows need not satisfy one.
 func (d *Desc) PrimaryColumns() []int {
 	if d.Key != nil && d.Key.Primary {
 		return []int{d.Key.Column}
 	}
 	for _, k := range d.Further {
-		if k.Primary {
+		if k.Primary && !k.NotValid {
 			return k.Columns
 		}
 	}

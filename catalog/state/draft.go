@@ -347,7 +347,7 @@ func (d *Draft) Needs() ClusterVersion {
 func (d *Draft) Entry(v ClusterVersion) Change {
 	all := d.netEffect()
 	for i, t := range d.tables {
-		if c := &all.Tables[i]; c.Created != nil {
+		if c := &all.Tables[i]; c.Created != nil && c.Created.Schema != nil {
 			c.Created.Schema = c.Created.Schema.undated(new(Schema))
 		} else if c.Schema != nil {
 			c.Schema = c.Schema.undated(t.Before.Schema)

@@ -46,6 +46,7 @@ const (
 	forAge
 	forCaretakers
 	forRegions
+	forDrafts
 )
 
 // between returns a time from low to high.

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/walle-log/walle/catalog"
@@ -17,7 +19,23 @@ import (
 	"github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/sequencer"
+	"github.com/walle-log/walle/tools/longtest"
 )
+
+// Changes that are made in transactions must satisfy all checkers, as those of single statements do.
+func TestDraftSeeds(t *testing.T) {
+	struck := make(map[string]bool)
+	for seed := range longtest.Or[uint64](10, 500) {
+		r := Run(Options{Seed: seed, Drafts: true}, func(f func()) { synctest.Test(t, func(*testing.T) { f() }) })
+		if r.Failure != nil {
+			t.Errorf("seed %d with -drafts: %v\nThe story is in %s", seed, r.Failure, keep(t, r))
+		}
+		maps.Copy(struck, r.Struck)
+	}
+	if !struck["committed draft"] || !struck["overtaken draft"] {
+		t.Errorf("the runs have had only %v", struck)
+	}
+}
 
 // commitStep is how far a migrator has come.
 type commitStep int32

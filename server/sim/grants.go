@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
@@ -14,11 +15,15 @@ import (
 // grant makes a role with the number of the statement, and lets it read the stream.
 func (c *client) grant() {
 	c.do(&statement{verb: grant, name: c.name}, func(ctx context.Context, s *statement) (state.Desc, error) {
-		_, err := c.session.catalog.Statements.ChangeRights(ctx, rights.Bootstrap, func(e *rights.Edit) error {
+		edit := func(e *rights.Edit) error {
 			if err := e.CreateRole(s.grantee(), rights.RoleOptions{}); err != nil {
 				return err
 			}
 			return e.Grant(rights.Grant{Kind: rights.Streams, Streams: []string{s.name}, To: []string{s.grantee()}})
+		}
+		_, err := c.world.transact(ctx, c.session, s.number, func(st *catalog.Statements) (state.Desc, error) {
+			_, err := st.ChangeRights(ctx, rights.Bootstrap, edit)
+			return state.Desc{}, err
 		})
 		if refused, ok := errors.AsType[*rights.Error](err); ok && refused.Reason == rights.NoStream {
 			err = &engine.Error{Op: "grant", Kind: engine.KindNoStream, Name: s.name, Err: err}

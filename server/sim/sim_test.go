@@ -30,6 +30,7 @@ var (
 	aloneFlag = flag.Bool("independent", false, "most streams are independent, and their members get cut off")
 	staysFlag = flag.Bool("minority", false, "only worlds in which a node stays broken")
 	leadFlag  = flag.Bool("leaders", false, "all nodes are slow, and leaders must stay, come and go")
+	draftFlag = flag.Bool("drafts", false, "most changes of the catalog are made in transactions")
 	sameFlag  = flag.Bool("same", false, "with -times: count the seeds that are the same run each time")
 )
 
@@ -60,7 +61,7 @@ func TestSeeds(t *testing.T) {
 		}
 	}
 	t.Logf("runs with each fault: %v", struck)
-	if *seedsFlag == flag.Lookup("seeds").DefValue && !*onlyFlag && !*holesFlag && !*keysFlag && !*smallFlag && !*aimedFlag && !*crewFlag && !*tiersFlag && !*slowFlag && !*staysFlag && !*forksFlag && !*aloneFlag && !*leadFlag && !t.Failed() {
+	if *seedsFlag == flag.Lookup("seeds").DefValue && !*onlyFlag && !*holesFlag && !*keysFlag && !*smallFlag && !*aimedFlag && !*crewFlag && !*tiersFlag && !*slowFlag && !*staysFlag && !*forksFlag && !*aloneFlag && !*leadFlag && !*draftFlag && !t.Failed() {
 		seed := last + 1 // any change to the nodes' messages moves a rare fault to other seeds
 		for _, fault := range allFaults() {
 			for ; struck[fault] == 0 && seed <= 3*last; seed++ {
@@ -107,14 +108,15 @@ func runSeed(t *testing.T, seed uint64, struck map[string]int) (same bool) {
 	same = true
 	for i := range *timesFlag {
 		o := Options{Seed: seed, Small: *smallFlag, Consumers: *aimedFlag, Workers: *crewFlag, Archive: *tiersFlag,
-			Slow: *slowFlag, Minority: *staysFlag, Forks: *forksFlag, Independent: *aloneFlag, Leaders: *leadFlag, Logs: *logsFlag, Tell: *sameFlag || *logsFlag}
+			Slow: *slowFlag, Minority: *staysFlag, Forks: *forksFlag, Independent: *aloneFlag, Leaders: *leadFlag,
+			Drafts: *draftFlag, Logs: *logsFlag, Tell: *sameFlag || *logsFlag}
 		r := Run(o, func(f func()) { synctest.Test(t, func(*testing.T) { f() }) })
 		for fault := range r.Struck {
 			struck[fault]++
 		}
 		if r.Failure != nil {
-			t.Errorf("seed %d: %v\nThe story is in %s. Again: go test ./server/sim -args -shared=%t -consumers=%t -workers=%t -archive=%t -slow=%t -minority=%t -forks=%t -independent=%t -leaders=%t -seeds %d -times 50",
-				seed, r.Failure, keep(t, r), *smallFlag, *aimedFlag, *crewFlag, *tiersFlag, *slowFlag, *staysFlag, *forksFlag, *aloneFlag, *leadFlag, seed)
+			t.Errorf("seed %d: %v\nThe story is in %s. Again: go test ./server/sim -args -shared=%t -consumers=%t -workers=%t -archive=%t -slow=%t -minority=%t -forks=%t -independent=%t -leaders=%t -drafts=%t -seeds %d -times 50",
+				seed, r.Failure, keep(t, r), *smallFlag, *aimedFlag, *crewFlag, *tiersFlag, *slowFlag, *staysFlag, *forksFlag, *aloneFlag, *leadFlag, *draftFlag, seed)
 			return false
 		}
 		if *logsFlag {

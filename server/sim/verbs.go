@@ -85,12 +85,16 @@ func (c *client) create() {
 	members, lease := c.members(), time.Duration(1+c.random.IntN(20))*leaseStep
 	limit, local := c.retention(), c.localLimits()
 	c.do(&statement{verb: create, name: c.name, age: limit.Age}, func(ctx context.Context, s *statement) (state.Desc, error) {
-		d, _, err := c.session.catalog.Statements.CreateStream(ctx, c.world.withFurtherKey(c.world.share(state.CreateRequest{
+		req := c.world.withFurtherKey(c.world.share(state.CreateRequest{
 			Name: s.name, Members: members, Schema: c.world.schema(),
 			Options: state.Options{Lease: lease + time.Duration(s.number)*time.Microsecond, Retention: limit, Local: local,
 				Independent: c.independence(s.number)},
-		}, s.number)))
-		return d, err
+		}, s.number))
+		return c.world.byDetour(ctx, c.session, s.number, s.name, func(st *catalog.Statements, name string) (state.Desc, error) {
+			req.Name = name
+			d, _, err := st.CreateStream(ctx, req)
+			return d, err
+		})
 	})
 }
 
@@ -123,8 +127,10 @@ func (c *client) members() (list []string) {
 
 func (c *client) drop() {
 	c.do(&statement{verb: drop, name: c.name}, func(ctx context.Context, s *statement) (state.Desc, error) {
-		_, err := c.session.catalog.Statements.Drop(ctx, catalog.DropRequest{Ref: state.Ref{Name: s.name}, Cascade: true})
-		return state.Desc{}, err
+		return c.world.transact(ctx, c.session, s.number, func(st *catalog.Statements) (state.Desc, error) {
+			_, err := st.Drop(ctx, catalog.DropRequest{Ref: state.Ref{Name: s.name}, Cascade: true})
+			return state.Desc{}, err
+		})
 	})
 }
 
@@ -140,7 +146,9 @@ func (c *client) rename() {
 
 func (c *client) renameTo(to string) {
 	c.do(&statement{verb: rename, name: c.name, to: to}, func(ctx context.Context, s *statement) (state.Desc, error) {
-		return c.session.catalog.Statements.AlterStream(ctx, catalog.AlterRequest{Name: s.name, Rename: s.to})
+		return c.world.byDetour(ctx, c.session, s.number, s.to, func(st *catalog.Statements, name string) (state.Desc, error) {
+			return st.AlterStream(ctx, catalog.AlterRequest{Name: s.name, Rename: name})
+		})
 	})
 }
 

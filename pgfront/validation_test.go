@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -120,6 +121,48 @@ func TestValidationFailsHalfway(t *testing.T) {
 		}
 		eventually(t, rival, "m:not-null", lateRules)
 	})
+}
+
+// Whenever a row refutes the rule that replaces another, the former one must stay as it was. At no time may both be out of force.
+func TestReplacedRuleRacesWithRow(t *testing.T) {
+	const constraints = `SELECT string_agg(conname || ' ' || pg_get_constraintdef(oid), '; ') FROM pg_constraint WHERE conrelid = 't'::regclass`
+	for _, c := range []struct{ name, before, added, after, refuting, forbidden, codes string }{
+		{"key", "k UNIQUE (n)", "ADD UNIQUE (m)", "t_m_key UNIQUE (m)", "0, 7", "7, 7", "23505"},
+		{"same name", "k UNIQUE (n)", "ADD CONSTRAINT k UNIQUE (m)", "k UNIQUE (m)", "0, 7", "7, 7", "23505"},
+		{"primary key", "k PRIMARY KEY (n)", "ADD PRIMARY KEY (m)", "t_pkey PRIMARY KEY (m)", "0, 7", "7, 7", "23505"},
+		{"check", "k CHECK ((n < 500))", "ADD CONSTRAINT k CHECK (m > 0)", "k CHECK ((m > 0))", "0, 0", "500, 0", "23514"},
+		{"a column too", "k UNIQUE (n)", "ADD o int DEFAULT 1, ADD CONSTRAINT k UNIQUE (m, o)", "k UNIQUE (m, o)", "0, 7", "7, 7", "23505 08007"},
+	} {
+		for _, form := range []struct{ name, text string }{
+			{"alone", "ALTER TABLE t DROP CONSTRAINT k, %s"},
+			{"in a block", "BEGIN; ALTER TABLE t DROP CONSTRAINT k; ALTER TABLE t %s; COMMIT"},
+		} {
+			t.Run(c.name+" "+form.name, func(t *testing.T) {
+				enginetest.Run(t, func(t *testing.T) {
+					s := serve(t, 3)
+					admin, rival, violator := s.connect(0), s.connect(1), s.connect(2)
+					s.nodes.Separate(roundTrip)
+					for delay, isReplaced := time.Duration(0), false; !isReplaced; delay += roundTrip {
+						exec(t, admin, "DROP TABLE IF EXISTS t", "CREATE TABLE t (n int, m int)", "ALTER TABLE t ADD CONSTRAINT "+c.before,
+							"INSERT INTO t VALUES (7, 7)")
+						altered := outcomeOf(admin, fmt.Sprintf(form.text, c.added))
+						<-time.After(delay)
+						inserted, violated := outcomeOf(rival, "INSERT INTO t VALUES ("+c.refuting+")"), outcomeOf(violator, "INSERT INTO t VALUES ("+c.forbidden+")")
+						alter, insert, violation := <-altered, <-inserted, <-violated
+						exec(t, admin, "ROLLBACK")
+						switch isReplaced = alter == ""; {
+						case violation != "" && isReplaced && insert != "":
+							eventually(t, admin, c.after, constraints)
+						case violation != "" && !isReplaced && insert == "" && strings.Contains(c.codes, alter):
+							eventually(t, admin, c.before, constraints)
+						default:
+							t.Fatalf("after %v, ALTER gets %q, the refuting row %q, and the forbidden one %q", delay, alter, insert, violation)
+						}
+					}
+				})
+			})
+		}
+	}
 }
 
 // The rules of a statement whose node has crashed must not pass for valid, and another statement must be able to finish them.

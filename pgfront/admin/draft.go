@@ -70,12 +70,14 @@ type Commit struct {
 	Unconfirmed error
 
 	validations []*validation
+	isOneSchema bool // all that it changes is the schema of one table
 }
 
 // Propose tests the rows against the new rules once more, and writes the entry. From then on it ignores a cancellation.
 // After an error, nothing has changed unless the outcome is unknown.
 func (d *Draft) Propose(ctx context.Context, s Session) (_ *Commit, err error) {
-	c, changes := new(Commit), d.Changes()
+	changes := d.Changes()
+	c := &Commit{isOneSchema: isOneSchema(changes)}
 	defer func() {
 		if err != nil {
 			c.Close()
@@ -151,6 +153,18 @@ func (c *Commit) Validate(ctx context.Context) (first error) {
 	return first
 }
 
+// IsUndone reports whether a failure of Validate has left nothing of the draft.
+func (c *Commit) IsUndone() bool { return c.isOneSchema && c.validations[0].isUndone }
+
+func isOneSchema(changes *state.Draft) bool {
+	tables := changes.Tables()
+	if len(tables) != 1 || changes.ChangesRights() {
+		return false
+	}
+	t := tables[0]
+	return t.IsRedefined() && !t.LosesName() && t.Before.Indexes.Created().Sum() == t.After.Indexes.Created().Sum()
+}
+
 // Close frees the memory of the validations.
 func (c *Commit) Close() {
 	for _, v := range c.validations {
@@ -168,7 +182,8 @@ func unvalidated(before, drafted *state.Schema) (_ *state.Schema, wanted rules) 
 			continue
 		}
 		if column, _ := maybeNotNullOf(c); c.Dropped && hasBecomeNotNull(s, c) {
-			s.Checks[i].Dropped, s.Columns[column].NotNull = false, false
+			s.Checks[i].Dropped = false
+			s.UndoNotNull(column, before)
 		}
 		if !s.Checks[i].Dropped {
 			s.Checks[i].NotValid, wanted.checks = true, append(wanted.checks, i)

@@ -23,6 +23,7 @@ import (
 //  3. The checks become Fenced and the keys stop Building. Once the sequencer has heard of that, it takes no row that
 //     violates them (S10). The rows since step 1 are tested.
 //  4. The rules are marked as valid. After any failure, the statement drops those that it has added instead.
+//     Only this step drops the rules that they replace: see replaced.go.
 //
 // The rules are in the catalog, so a failover of the sequencer changes nothing. If the statement's own node fails, they
 // stay NotValid until another statement validates or drops them. NOT NULL begins as a check: see not_null.go.
@@ -50,6 +51,9 @@ type validation struct {
 	wanted  rules      // that the rows must satisfy
 	added   rules      // those of them that the statement adds
 	rows    rowTest
+
+	replaced replacedRules
+	isUndone bool // it has failed, and nothing of the statement stays
 }
 
 // newValidation is for a statement that gives a stream the schema after. The caller must close it.
@@ -92,6 +96,7 @@ func (v *validation) prepare(schema *state.Schema) {
 		k := schema.FurtherKey(i + 1)
 		k.Building = v.rows.bytes > unindexedBytes && !hasTwin(k, v.before.Schema.FurtherKeys())
 	}
+	v.replaced = keepReplaced(v.session, v.before, schema)
 }
 
 // finish is all that follows the entry of step 2, which has made the stream changed.
@@ -104,25 +109,30 @@ func (v *validation) finish(ctx context.Context, changed state.Desc) error {
 		ctx = lasting
 	}
 	failure := v.validate(ctx)
-	if failure == nil || (isUndoable && v.added.isEmpty()) || !v.session.Cluster().Catalog.Snapshot().Has(v.desc.ID) {
+	if failure == nil || !v.session.Cluster().Catalog.Snapshot().Has(v.desc.ID) {
+		return failure
+	}
+	if isUndoable && v.added.isEmpty() && v.replaced.isEmpty() {
+		v.isUndone = true
 		return failure
 	}
 	switch err := v.change(lasting, v.takeBack); {
 	case err == nil && v.wanted.areAll(valid, v.desc.Schema):
 		return nil
 	case err != nil || !v.added.areAll(dropped, v.desc.Schema):
-		return v.errHalfDone(failure, "The statement has taken effect, but its new constraints may not be valid.",
-			"\\d shows them. Use VALIDATE CONSTRAINT, or drop them.")
+		return v.errHalfDone(failure, "The statement has taken effect, but its new constraints may not be valid, and those that they replace may remain.",
+			"\\d shows them. Use VALIDATE CONSTRAINT, and drop those that you do not want.")
 	case !isUndoable:
-		return v.errHalfDone(failure, "The new constraints that needed a validation were taken back. The statement's other changes stay.",
-			"Remove the cause, and add these constraints again.")
+		return v.errHalfDone(failure, "The new constraints that needed a validation were taken back, and those that they were to replace stay, "+
+			"unless these have lost a column. The statement's other changes stay.", "Remove the cause, and change these constraints again.")
 	}
+	v.isUndone = true
 	return failure
 }
 
 // addsOnlyRules reports whether takeBack undoes all of the statement.
 func (v *validation) addsOnlyRules() bool {
-	before, rest := v.before.Schema, *v.desc.Schema
+	before, rest := v.before.Schema, v.replaced.undone(*v.desc.Schema)
 	rest.Keys, rest.Checks = rest.Keys[:len(rest.Keys)-len(v.added.keys)], rest.Checks[:len(rest.Checks)-len(v.added.checks)]
 	return rest.Equal(before)
 }
@@ -200,6 +210,7 @@ func (v *validation) enforce(now state.Desc, schema *state.Schema) error {
 
 func (v *validation) markValid(now state.Desc, schema *state.Schema) error {
 	v.wanted.markValid(schema)
+	v.replaced.drop(schema)
 	return v.mustStand(now)
 }
 
@@ -214,7 +225,11 @@ func (r rules) markValid(schema *state.Schema) {
 }
 
 // takeBack leaves a rule that another statement has validated, since its program relies on it.
-func (v *validation) takeBack(_ state.Desc, schema *state.Schema) error {
+func (v *validation) takeBack(now state.Desc, schema *state.Schema) error {
+	if v.wanted.areAll(valid, schema) {
+		v.replaced.drop(schema)
+		return nil
+	}
 	for _, i := range v.added.keys {
 		k := &schema.Keys[i]
 		k.Dropped = k.Dropped || k.NotValid
@@ -223,6 +238,7 @@ func (v *validation) takeBack(_ state.Desc, schema *state.Schema) error {
 		c := &schema.Checks[i]
 		c.Dropped = c.Dropped || c.NotValid
 	}
+	v.replaced.restore(v.session, now.Name, schema)
 	return nil
 }
 

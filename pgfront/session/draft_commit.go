@@ -27,7 +27,8 @@ import (
 //     work proves that all the rest is there.
 //
 // Only step 2 is atomic. From there on the commit ignores cancels and the loss of its client, and any failure is error 08007,
-// since all other codes promise that nothing has happened.
+// since all other codes promise that nothing has happened. The exception is a draft that only adds or replaces rules of one
+// table, since step 3 can take all of that back.
 
 // commit ends the draft, and appends all rows of the transaction. It returns the outcome for the existing stream.
 func (d *draft) commit(ctx context.Context) (engine.AppendResult, error) {
@@ -61,7 +62,10 @@ func (d *draft) commit(ctx context.Context) (engine.AppendResult, error) {
 	defer cancel()
 	s.shared.outlivesClient = true
 	defer func() { s.shared.outlivesClient = false }()
-	if err := done.Validate(lasting); err != nil {
+	if err := done.Validate(lasting); err != nil && done.IsUndone() {
+		s.audit.Write("transaction", "outcome", "taken back")
+		return engine.AppendResult{}, err
+	} else if err != nil {
 		return engine.AppendResult{}, rest.errHalfDone(err, "New constraints may have been taken back, or may not be valid.")
 	}
 	r, err := rest.appendAll(lasting)

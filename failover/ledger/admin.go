@@ -21,21 +21,26 @@ type Admin struct {
 	Session func(context.Context, func(*pgx.Conn) error) error // calls a function with a new session
 }
 
-// CheckRetention fails if one of the two streams has a retention. If the cluster does not tell, the database starts all the
-// same, and walle.health notes a retention.
+// ErrRetention means that the ledger or its backups have a retention.
+var ErrRetention = errors.New("has a retention, which could delete the only base backup or its WAL")
+
+// CheckRetention returns ErrRetention, nil, or the reason why the cluster cannot tell.
 func (a Admin) CheckRetention(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
 	var name string
-	_ = a.Session(ctx, func(conn *pgx.Conn) error {
-		return conn.QueryRow(ctx, "SELECT name FROM walle.streams WHERE name IN ($1, $2) AND (retention_ms > 0 OR retention_bytes > 0)",
-			a.Name, a.Name+backupSuffix).Scan(&name)
+	err := a.Session(ctx, func(conn *pgx.Conn) error {
+		return conn.QueryRow(ctx, `SELECT coalesce(min(name::text), '') FROM walle.streams
+			WHERE name IN ($1, $2) AND (retention_ms > 0 OR retention_bytes > 0)`, a.Name, a.Name+backupSuffix).Scan(&name)
 	})
-	if name == "" {
-		return nil
+	switch {
+	case err != nil:
+		return fmt.Errorf("cannot tell whether stream %q has a retention: %w", a.Name, err)
+	case name != "":
+		return fmt.Errorf("stream %q %w. Run ALTER STREAM %s RESET (retention, retention_bytes), and use --keep",
+			name, ErrRetention, quote.Name(name))
 	}
-	return fmt.Errorf("stream %q has a retention, which could delete the only base backup or its WAL. "+
-		"Run ALTER STREAM %s RESET (retention, retention_bytes), and use --keep", name, quote.Name(name))
+	return nil
 }
 
 // Room measures the nodes that keep the backups, and what the quota of their owner leaves.

@@ -111,10 +111,7 @@ func Run(ctx context.Context, c *client.Client, in *instance.Instance, cfg Confi
 }
 
 func (s *supervisor) supervise(ctx context.Context, r roster.Roster) error {
-	if err := s.awaitCluster(ctx, s.ledger.Prepare); err != nil {
-		return err
-	}
-	if err := s.Admin.CheckRetention(ctx); err != nil {
+	if err := s.awaitCluster(ctx, s.prepare); err != nil {
 		return err
 	}
 	if err := r.Prepare(ctx); err != nil {
@@ -138,6 +135,29 @@ func (s *supervisor) supervise(ctx context.Context, r roster.Roster) error {
 			s.kept.release()
 			s.status.warnOf(aboutServer, err)
 			pause.Wait(ctx)
+		}
+	}
+}
+
+// prepare makes sure that the ledger's streams exist, and have no retention.
+func (s *supervisor) prepare(ctx context.Context) error {
+	if err := s.ledger.Prepare(ctx); err != nil {
+		return err
+	}
+	return s.awaitNoRetention(ctx)
+}
+
+// awaitNoRetention asks until the cluster answers, as package client does. A server that ended instead would be missing at
+// the next failover.
+func (s *supervisor) awaitNoRetention(ctx context.Context) error {
+	for pause := (backoff.Delay{Min: minPause, Max: maxPause}); ; {
+		err := s.Admin.CheckRetention(ctx)
+		if err == nil || errors.Is(err, ledger.ErrRetention) {
+			return err
+		}
+		s.Log.Warn("waiting for WALLE", "error", err)
+		if !pause.Wait(ctx) {
+			return ctx.Err()
 		}
 	}
 }

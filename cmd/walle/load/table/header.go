@@ -264,7 +264,7 @@ func (f *file) headerByShape(skip int) (candidate, error) {
 			return c, lineError(c.line, "%s may be a title or the header. Name the header's line with --header-line",
 				shown(c.cells[0].text))
 		}
-		if i := firstValue(c, sample[i+1:]); i >= 0 {
+		if i := slices.IndexFunc(c.cells, isValue); i >= 0 {
 			return c, lineError(c.line, "field %d, %s, looks like a value, not like the name of a column. Name the "+
 				"header's line with --header-line, or the fields of a file without one with --columns",
 				i+1, shown(c.cells[i].text))
@@ -273,11 +273,11 @@ func (f *file) headerByShape(skip int) (candidate, error) {
 			return c, lineError(c.line, "this may be a title, since line %d looks like a header too. Name the header's "+
 				"line with --header-line", next)
 		}
-		if err := f.checkGuessedHeader(sample[:i], c, sample[i+1:]); err != nil || f.showsNames(c, sample[i+1:]) {
+		if err := f.checkGuessedHeader(sample[:i], c, sample[i+1:]); err != nil || f.isHeader(c, sample[i+1:]) {
 			return c, err
 		}
-		return c, lineError(c.line, "this may be the header or a row, since it looks like the rows below. If it is the header, "+
-			"add --header-line %d. If the file has none, name its fields with --columns", c.line)
+		return c, lineError(c.line, "this may be the header or a row. If it is the header, add --header-line %d. "+
+			"If the file has none, name its fields with --columns", c.line)
 	}
 	_, _, err := f.split(skip, ',', nil)
 	return candidate{}, cmp.Or(f.lines.failure(), err, errors.New("the file has no header"))

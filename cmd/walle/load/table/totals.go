@@ -5,9 +5,10 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
-var totalsLabel = regexp.MustCompile(`(?i)^((grand |sub-?)?totals?|sum|summe|gesamt):?$`)
+var totalsLabel = regexp.MustCompile(`(?i)^((grand |sub-?)?total[set]?|totaal|sum|(gesamt)?summe|gesamt|итого|всего|[合总][计計]):?$`)
 
 // isTotals reports whether a record has a label such as "Total", and beside it only amounts.
 func isTotals(cells []cell) bool {
@@ -16,7 +17,8 @@ func isTotals(cells []cell) bool {
 		return false
 	}
 	label, rest := strings.TrimSpace(cells[first].text), cells[first+1:]
-	if !strings.ContainsRune("GSTgst", rune(label[0])) || !totalsLabel.MatchString(label) { // most rows fail the quick test
+	initial, _ := utf8.DecodeRuneInString(label)
+	if !strings.ContainsRune("GSTgstИиВв合总", initial) || !totalsLabel.MatchString(label) { // most rows fail the quick test
 		return false
 	}
 	return filled(rest) > 0 && !slices.ContainsFunc(rest, func(c cell) bool {

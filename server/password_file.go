@@ -42,6 +42,8 @@ func passwordIn(text []byte) (string, error) {
 		return "", errors.New("has no password")
 	case bytes.ContainsAny(text, "\r\n"):
 		return "", errors.New("has more than one line, and a password has one")
+	case bytes.Contains(text, []byte(usertext.Replacement)):
+		return "", errors.New("has a damaged character")
 	case bytes.IndexByte(text, 0) >= 0:
 		return "", errors.New("has a zero byte, which no client can send in a password")
 	}

@@ -22,6 +22,7 @@ func TestPasswordIn(t *testing.T) {
 		{"secret\n\n", "", "more than one line"},
 		{"a\r\nb\r\n", "", "more than one line"},
 		{"\xff\xfes\x00e\x00\r\x00\n\x00", "se", ""},
+		{"\xff\xfes\x00e", "", "damaged character"},
 		{"a\x00b", "", "zero byte"},
 	} {
 		got, err := passwordIn([]byte(test.text))

@@ -189,6 +189,9 @@ func TestRowsSurviveEveryCopy_Slow(t *testing.T) {
 		c.run("", "append", marked, "\ufeffa")
 		plain, _ := c.run("", "tail", marked)
 		c.wantCopy(marked, "v "+typ, plain, "append")
+		if _, said := c.run("\xff\xfea\x00\n\x00", "append", marked); !strings.Contains(said, "line 1: the input seems to be UTF-16") {
+			t.Errorf("UTF-16 for %s: %q", typ, said)
+		}
 	}
 	testAppendDoubts(c)
 }

@@ -109,6 +109,11 @@ func errUTF16(furtherHint string) error {
 		Hint: "Save it as UTF-8, or convert it: iconv -f UTF-16 -t UTF-8." + furtherHint}
 }
 
+// TrimMark returns the beginning of an input without the byte order mark of UTF-8. ok is false if it has that of UTF-16.
+func TrimMark(data []byte) (text []byte, ok bool) {
+	return bytes.TrimPrefix(data, []byte(byteOrderMark)), !hasMarkOfUTF16(data)
+}
+
 // hasMarkOfUTF16 reports whether data begin with that byte order mark. COPY cannot convert such input, because psql
 // sends each line only up to its first zero byte.
 func hasMarkOfUTF16(data []byte) bool {

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"strings"
+	"unicode/utf8"
 
 	"github.com/walle-log/walle/cmd/walle/load/table"
 	"github.com/walle-log/walle/internal/usertext"
@@ -41,17 +43,31 @@ func (d decoding) decode(from io.Reader) (source table.Source, release func(), e
 		}
 		raw, release = bufio.NewReaderSize(plain, readSize), func() { plain.Close() }
 	}
-	decoded := usertext.NewReader(raw)
-	text := bufio.NewReader(decoded)
-	head, err = firstBytes(text)
-	if d.columns { // the error about a zero byte in a later line names its column
-		head, _, _ = bytes.Cut(head, []byte("\n"))
-	}
-	if err = cmp.Or(err, checkText(head)); err != nil {
+	if source, err = d.open(raw); err != nil {
 		release()
 		return source, nil, err
 	}
-	return table.Source{Text: text, Unicode: decoded.Marked(), Say: d.say}, release, nil
+	return source, release, nil
+}
+
+// open returns the text of an input that is not compressed.
+func (d decoding) open(raw *bufio.Reader) (table.Source, error) {
+	head, err := firstBytes(raw)
+	if err != nil {
+		return table.Source{}, err
+	}
+	saved := string(head[:min(len(head), 3)])
+	text := raw
+	if len(saved) == 3 || !strings.HasSuffix(saved, "\n") { // the reader would wait for more of a pipe's shorter first line
+		text = bufio.NewReader(usertext.NewReader(raw))
+	}
+	head, err = firstBytes(text)
+	marked := !strings.HasPrefix(string(head), saved) // the reader has removed a byte order mark
+	if d.columns {                                    // the error about a zero byte in a later line names its column
+		head, _, _ = bytes.Cut(head, []byte("\n"))
+	}
+	source := table.Source{Text: text, Unicode: marked, UTF16: marked && !utf8.ValidString(saved), Say: d.say}
+	return source, cmp.Or(err, checkText(head))
 }
 
 // firstBytes returns what has arrived of an input: a pipe may have no more for a long time. It waits for enough to

@@ -3,6 +3,7 @@ package load
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -44,7 +45,7 @@ func (s splitter) split(source table.Source, yield func(line []byte) bool) error
 		if err == nil && !ended {
 			err = checkUnended(line, source.Growing())
 		}
-		if err != nil {
+		if err = cmp.Or(err, source.CheckConverted(line)); err != nil {
 			return fmt.Errorf("line %d: %w", number, err)
 		}
 		if !yield(line) {

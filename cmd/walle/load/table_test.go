@@ -196,6 +196,7 @@ func TestDoubtfulFiles(t *testing.T) {
 		{inUTF16(binary.LittleEndian, commas+"a,1,,\n"), "UTF-16 without a byte order mark", "", ""},
 		{inUTF16(binary.LittleEndian, "\ufeff"+commas+"a,1,,") + "\x3d\xd8\n\x00",
 			"line 2: the text is UTF-16, and has half", "", ""},
+		{inUTF16(binary.LittleEndian, "\ufeff"+commas+"a,1,,") + "x", "line 2: the text is UTF-16, and has half", "", ""},
 		{"customer_name,amount,size\na,1,2\n", `line 1, column "size": the stream has no such`, "--ignore-unknown",
 			"a|1|∅|∅\n"},
 		{"customer_name,amount,Amount\n", `two fields are named after it`, "", ""},
@@ -297,7 +298,7 @@ func TestChosenTypes(t *testing.T) {
 			}
 			want += fmt.Sprintf("x|%s\n", value)
 		}
-		if rows, told := readTable(t, nil, text); rows != want || !strings.Contains(told, "k text, v "+c.typ) {
+		if rows, told := readTable(t, nil, text, "--header-line", "1"); rows != want || !strings.Contains(told, "k text, v "+c.typ) {
 			t.Errorf("%s: %q, and %q", c.values, rows, told)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/walle-log/walle/cmd/walle/internal/interrupt"
 	"github.com/walle-log/walle/internal/usertext"
+	"github.com/walle-log/walle/query/copyformat"
 )
 
 const (
@@ -52,7 +53,7 @@ func (t *target) readWhole(ctx context.Context, in io.Reader) ([]row, error) {
 
 // appendLines appends lines until the input ends. Its error says how far it has come.
 func (w *writer) appendLines(ctx context.Context, in io.Reader) error {
-	r := newBatcher(newReadAhead(ctx, in))
+	r := &batcher{lines: usertext.NewLines(newReadAhead(ctx, in), maxEntry)}
 	for next := 1; ; { // the number of the first line that is not appended
 		lines, readErr := interruptible(ctx, func() ([][]byte, error) { return r.next(maxValues / len(w.target.declared)) })
 		rows, parsed, parseErr := w.target.parseLines(lines)
@@ -99,34 +100,41 @@ func (t *target) parseLines(lines [][]byte) (rows []row, parsed int, err error) 
 
 // batcher reads the lines of an input in batches.
 type batcher struct {
-	input *bufio.Reader // before it is decoded, which happens in small parts
 	lines *usertext.Lines
-}
-
-func newBatcher(in io.Reader) batcher {
-	input := bufio.NewReaderSize(in, bufferSize)
-	return batcher{input, usertext.NewLines(usertext.NewReader(input), maxEntry)}
+	begun bool // the first line has been read
 }
 
 // next waits for a line, and adds those that have arrived with it. It may return both lines and an error.
-func (b batcher) next(limit int) (lines [][]byte, err error) {
+func (b *batcher) next(limit int) (lines [][]byte, err error) {
 	for size := 0; ; {
-		line, _, err := b.lines.Next()
+		line, ended, err := b.lines.Next()
 		if err == bufio.ErrTooLong {
 			err = errTooLarge
+		}
+		if err == nil && !b.begun {
+			b.begun = true
+			line, err = withoutMark(line, ended)
 		}
 		if err != nil {
 			return lines, err
 		}
 		lines, size = append(lines, bytes.Clone(line)), size+len(line)
-		if len(lines) >= limit || size > bufferSize || !b.ready() {
+		if len(lines) >= limit || size > bufferSize || !b.lines.Ready() {
 			return lines, nil
 		}
 	}
 }
 
-// ready reports whether another line has arrived.
-func (b batcher) ready() bool {
-	buffered, _ := b.input.Peek(b.input.Buffered())
-	return b.lines.Ready() || bytes.IndexByte(buffered, '\n') >= 0
+// withoutMark treats the first line as COPY … (FORMAT lines) does. usertext.NewReader would hold back a first line of one
+// character, perhaps for hours.
+func withoutMark(line []byte, ended bool) ([]byte, error) {
+	line, ok := copyformat.TrimMark(line)
+	switch {
+	case !ok:
+		return nil, errors.New("the input seems to be UTF-16. Convert it first: iconv -f UTF-16 -t UTF-8. If it is not, " +
+			"put the byte order mark of UTF-8 in front of it, which is skipped")
+	case len(line) == 0 && !ended:
+		return nil, io.EOF
+	}
+	return line, nil
 }

@@ -44,3 +44,13 @@ func TestReadScriptRefuses(t *testing.T) {
 		}
 	}
 }
+
+// Half a character of UTF-16 must not become U+FFFD, which a file in UTF-8 may still have itself.
+func TestReadScriptWithHalfCharacter(t *testing.T) {
+	if list, err := ReadScript("f", strings.NewReader("\xff\xfe'\x00\x3d\xd8'\x00")); !strings.Contains(fmt.Sprint(err), "half a") {
+		t.Errorf("%+v, %v", list, err)
+	}
+	if list, err := ReadScript("f", strings.NewReader("\ufeff'\ufffd'")); err != nil || list[0].Text != "'\ufffd'" {
+		t.Errorf("%+v, %v", list, err)
+	}
+}

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/walle-log/walle/internal/usertext"
 	"github.com/walle-log/walle/query/datum"
 )
 
@@ -135,7 +134,7 @@ func (r *lineReader) readLine() error {
 		if errors.Is(r.scanner.Err(), bufio.ErrTooLong) {
 			return lineError(number, "it has more than 64 MiB")
 		}
-		return cmp.Or(r.readError(number), io.EOF)
+		return cmp.Or(r.scanner.Err(), io.EOF)
 	}
 	data, err := r.decode(r.scanner.Bytes())
 	switch {
@@ -159,7 +158,7 @@ func (r *lineReader) decode(data []byte) ([]byte, error) {
 	}
 	switch {
 	case r.encoding == nil:
-		return data, nil
+		return data, r.source.CheckConverted(data)
 	case !r.encoding.Converts():
 	case !utf8.Valid(data):
 		r.otherBytes++
@@ -183,20 +182,11 @@ func (r *lineReader) checkEncoding() error {
 	return fmt.Errorf("the file is in UTF-8, not in %s. Load it without --encoding", r.encoding.Name)
 }
 
-// readError returns the error of the text, or nil. It names the line if the fault is in that line.
-func (r *lineReader) readError(number int) error {
-	err := r.scanner.Err()
-	if errors.Is(err, usertext.ErrHalfCharacter) {
-		return lineError(number, "%w", err)
-	}
-	return err
-}
-
 // checkUnended is for a line without an ending, which may be cut off.
 func (r *lineReader) checkUnended(number int) error {
 	switch {
 	case r.scanner.Err() != nil:
-		return r.readError(number)
+		return r.scanner.Err()
 	case r.source.Growing():
 		return lineError(number, "%w: it has no line ending, and the file is still being written", ErrUnfinished)
 	}

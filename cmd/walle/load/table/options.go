@@ -1,11 +1,13 @@
 package table
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"time"
 
+	"github.com/walle-log/walle/internal/usertext"
 	"github.com/walle-log/walle/query/datum"
 )
 
@@ -76,9 +78,19 @@ type Options struct {
 type Source struct {
 	Text    io.Reader
 	Unicode bool              // the file began with a byte order mark, so Options.Encoding does not apply
+	UTF16   bool              // Text is converted from that
 	Say     func(text string) // shows a note
 	Growing func() bool       // reports whether the file is still being written
 	Tally   *Tally            // is increased; may be nil
+}
+
+// CheckConverted refuses a part of the text in which the conversion may have replaced half a character.
+func (s Source) CheckConverted(part []byte) error {
+	if s.UTF16 && bytes.Contains(part, []byte(usertext.Replacement)) {
+		return errors.New("the text is UTF-16, and has half a character or U+FFFD, so it may be cut off or damaged. " +
+			"If it is not, convert it first: iconv -f UTF-16 -t UTF-8")
+	}
+	return nil
 }
 
 // Column is a column of a stream.

@@ -101,7 +101,27 @@ func (s start) earlier(ctx context.Context, c claim, stored *mark) (*mark, error
 			"Without --from-%[1]s the load continues after them; %[5]s appends them again",
 			m.unit(), m.Skipped+1, m.reach(), c.Name, m.flagsToBegin(s.fromLine))
 	}
-	return m, nil
+	return m, s.checkAddedFiles(c, m)
+}
+
+// checkAddedFiles returns an error if a run continues a load with more files, of which another load has appended one.
+func (s start) checkAddedFiles(c claim, continued *mark) error {
+	added := slices.DeleteFunc(s.names(), func(name string) bool { return slices.Contains(continued.Inputs, name) })
+	if s.named || len(added) == 0 {
+		return nil
+	}
+	for _, file := range marksBeside(s.inputs) {
+		stored, _ := file.read() // it may be any file, or another user's
+		m := stored.find(c)
+		if m == nil || m.reach() == m.Skipped {
+			continue
+		}
+		if i := slices.IndexFunc(added, func(name string) bool { return slices.Contains(m.Inputs, name) }); i >= 0 {
+			return conflict("%s belongs to another load, which has appended %s to stream %s.\n"+
+				"Leave that file out, or append all lines again with --restart", file, quote.Word(added[i]), c.Name)
+		}
+	}
+	return nil
 }
 
 // isReplaced reports whether a load has ended and the input is another one now, as when an export is written to the

@@ -24,6 +24,11 @@ func TestStart(t *testing.T) {
 	if err := markFile("log.load").write(m); err != nil {
 		t.Fatal(err)
 	}
+	m = start{inputs: inputsOf(t, writeFile(t, "loaded", "d\n"))}.newMark(stream, 0)
+	m.Lines, m.Ended = 1, true
+	if err := markFile("loaded.load").write(m); err != nil {
+		t.Fatal(err)
+	}
 	for _, c := range []struct {
 		o     options
 		files string
@@ -38,6 +43,9 @@ func TestStart(t *testing.T) {
 		{options{}, "log.1", another, "after line 0"},
 		{options{}, "log.1 log", stream, "--resume log.load continues that load"},
 		{options{}, "other log", stream, "an earlier load of some of these files"},
+		{options{}, "log other", stream, "after line 1"},
+		{options{}, "log loaded", stream, "Leave that file out"},
+		{options{restart: true}, "log loaded", stream, "after line 0"},
 		{options{}, "log", another, "belongs to another load"},
 		{options{resume: "other", restart: true}, "log", stream, "other is not the progress of a load"},
 	} {
@@ -46,6 +54,7 @@ func TestStart(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.streamID = c.c.ID
+		s.feed = startFeed(9, func(yield func([]byte) bool) error { return new(reader).read(s.inputs, yield) })
 		m, err := s.mark(t.Context(), c.c)
 		got := fmt.Sprint(err)
 		if err == nil {

@@ -63,6 +63,8 @@ func TestTitleOrHeader(t *testing.T) {
 		{nil, strings.ReplaceAll(names, "\n", "\n\n"), "", "", doubt},
 		{nil, "author\nHomer\nSappho\n\nAusten,Jane\nWoolf,Virginia\n", "", "", doubt},
 		{nil, "shop,town\na,Ulm\nb,Kiel,north,large\nc,Kiel,north,small\nd,Kiel,west,small\n", "", "", "--header-line"},
+		{oneText, "the\nan\na\nsome\n", "", "", "line 1: this may be a row, but the header is in line 3"},
+		{oneText, "Articles\n\na\nthe\n", "", "the\n", "the header is in line 3"},
 		{nil, "Report\nname,n\nanna,1\n", "", "anna|1\n", "the header is in line 2"},
 		{nil, "Report\n\nname,city\nanna,Rome\n", "", "anna|Rome\n", "the header is in line 3"},
 		{nil, "Report,,\na,b,c\nxx,yy,zz\n", "", "xx|yy|zz\n", "the header is in line 2"},

@@ -33,13 +33,15 @@ func (f *file) checkGuessedHeader(above []candidate, header candidate, rest []ca
 // checkTitle tells the user which lines above the header are skipped. It refuses to skip what may be a row.
 func (f *file) checkTitle(skip int, header candidate) error {
 	var title *record
+	above, _ := f.lines.peek(max(header.after-1, 0))
+	setApart := isBlank(above.text) // only that tells a title from a row of a single column
 	for after := skip; after < header.after; after++ {
 		r, _, err := f.split(after, header.delimiter, nil)
 		if err != nil {
 			l, _ := f.lines.peek(after)
 			r = record{l.number, []cell{{text: l.text}}}
 		}
-		if n := filled(r.cells); n > 1 && n >= filled(header.cells) && !isComment(r.cells) {
+		if n := filled(r.cells); n >= filled(header.cells) && (n > 1 || n == 1 && !setApart) && !isComment(r.cells) {
 			return lineError(r.line, "this may be a row, but the header is in line %d. --header-line %d skips "+
 				"all lines above that", header.line, header.line)
 		} else if n > 0 && title == nil {

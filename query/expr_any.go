@@ -45,7 +45,7 @@ func (q *quantified) eval(f *frame) (Value, error) {
 func (q *quantified) elements(f *frame) (Value, error) {
 	if q.run != f.run {
 		q.run, q.known = f.run, false
-		f.run.addLeftover(q)
+		addLeftover(f.run, q)
 	}
 	if q.known {
 		return q.list, nil

@@ -1,6 +1,11 @@
 package query
 
-import "github.com/walle-log/walle/query/builtins"
+import (
+	"slices"
+	"weak"
+
+	"github.com/walle-log/walle/query/builtins"
+)
 
 // A plan outlives its executions, and its price does not include their values. But some of its expressions hold values
 // while they are evaluated, or from row to row: a parameter of many megabytes, or a text that points into a page of
@@ -8,6 +13,12 @@ import "github.com/walle-log/walle/query/builtins"
 
 // leftover is a part of a plan that refers to a run, or to its values, until the run is closed.
 type leftover interface{ forget() }
+
+// leftoverOf is a leftover that points to a T.
+type leftoverOf[T any] interface {
+	*T
+	leftover
+}
 
 // forgetLeftovers leaves nothing in the plan that refers to r.
 func (r *run) forgetLeftovers() {
@@ -17,18 +28,46 @@ func (r *run) forgetLeftovers() {
 	r.leftovers = nil
 }
 
-func (r *run) addLeftover(part leftover) {
+// manyLeftovers is how many leftovers a run keeps in memory. It refers to further ones only weakly, since they may be copies
+// that it has made for a single row or scan, and a tail makes those without end.
+const manyLeftovers = 256
+
+func addLeftover[T any, P leftoverOf[T]](r *run, part P) {
 	if r.leftovers == nil {
 		r.leftovers = r.fewLeftovers[:0]
 	}
-	r.leftovers = append(r.leftovers, part)
+	if len(r.leftovers) < manyLeftovers {
+		r.leftovers = append(r.leftovers, part)
+		return
+	}
+	if len(r.leftovers) == cap(r.leftovers) {
+		live := slices.DeleteFunc(r.leftovers, isCollected)
+		r.leftovers = slices.Grow(live, len(live))
+	}
+	r.leftovers = append(r.leftovers, weakLeftover[T, P]{weak.Make((*T)(part))})
+}
+
+// weakLeftover is a leftover that may be collected as garbage.
+type weakLeftover[T any, P leftoverOf[T]] struct{ part weak.Pointer[T] }
+
+func (w weakLeftover[T, P]) isCollected() bool { return w.part.Value() == nil }
+
+func (w weakLeftover[T, P]) forget() {
+	if part := w.part.Value(); part != nil {
+		P(part).forget()
+	}
+}
+
+func isCollected(part leftover) bool {
+	w, isWeak := part.(interface{ isCollected() bool })
+	return isWeak && w.isCollected()
 }
 
 // in returns the call's description for an evaluation in r.
 func (c *callExpr) in(r *run) *builtins.Call {
 	if c.info.Statement != &r.Statement {
 		c.info.Statement = &r.Statement
-		r.addLeftover(c)
+		addLeftover(r, c)
 	}
 	return &c.info
 }

@@ -239,6 +239,23 @@ func TestFewEntriesLookUpTheirRows(t *testing.T) {
 	})
 }
 
+// A look-up that reads many entries for one row must not be repeated for each entry, since reading all of them once is cheaper.
+func TestCostlyLookUpsEnd(t *testing.T) {
+	for _, joined := range []string{"(SELECT k, count(*) FROM long GROUP BY k)", "(SELECT k FROM long WHERE n = 1)"} {
+		runCase(t, joined, func(t *testing.T) {
+			writer, reader := tailScene(t)
+			exec(t, writer, "CREATE STREAM long (k int, n int) WITH (writers = 'any', key = 'k')",
+				"INSERT INTO long SELECT 7, generate_series(1, 2000)", "INSERT INTO s SELECT 7 FROM generate_series(1, 8)")
+			rows, _ := reader.Query(t.Context(), "EXPLAIN ANALYZE SELECT FROM tail('s', 1) JOIN "+joined+" j USING (k) LIMIT 10")
+			plan, err := pgx.CollectRows(rows, pgx.RowTo[string])
+			readsTwice := func(line string) bool { return strings.TrimSpace(line) == "Entries Read: 4000" }
+			if err != nil || !slices.ContainsFunc(plan, readsTwice) {
+				t.Errorf("ten entries have the plan %q, want one look-up and one scan: %v", plan, err)
+			}
+		})
+	}
+}
+
 // The rows that a join had fetched when its memory ran out must not match a second time.
 func TestLargeTableMatchesOnce(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {

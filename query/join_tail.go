@@ -61,8 +61,10 @@ func (it *joinRows) lookUp(row []Value) (done bool, err error) {
 	if !usesIndex {
 		return false, err
 	}
+	snapshot := it.f.run.snapshot
+	before := snapshot.EntriesRead() // a plan that groups or filters reads many entries for each row
 	err = it.readKept(plan, true)
-	side.fresh.spent += int64(lookupCost + len(side.rows))
+	side.fresh.spent += lookupCost + max(snapshot.EntriesRead()-before, int64(len(side.rows)))
 	return true, err
 }
 

@@ -68,6 +68,7 @@ func (r *streamRows) Pass(part relation.Part) {
 	rest, _ := r.unread()
 	rest.Skip(p.count)
 	r.stream.reader.Client.CountRead(p.bytes, true)
+	r.stream.reader.entriesRead.Add(p.count)
 }
 
 // streamPart implements relation.Part.

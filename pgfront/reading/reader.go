@@ -58,12 +58,16 @@ type Reader struct {
 	Memory      engine.Lender // for pages of entries
 	Turns       *turn.Taker
 
-	tailPages uint64  // counts the pages of entries that tails have got
-	pageEnd   pageEnd // of the last walle.read()
+	tailPages   uint64       // counts the pages of entries that tails have got
+	entriesRead atomic.Int64 // by all scans of the session
+	pageEnd     pageEnd      // of the last walle.read()
 }
 
 // TailPages counts the pages of entries that the session's tails have got.
 func (rd *Reader) TailPages() uint64 { return rd.tailPages }
+
+// EntriesRead is relation.Snapshot's.
+func (sn *snapshot) EntriesRead() int64 { return sn.reader.entriesRead.Load() }
 
 // Consistency returns the level of the session's reads, unless they are local.
 func (rd *Reader) Consistency() engine.Consistency {

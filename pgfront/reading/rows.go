@@ -140,6 +140,7 @@ func (r *streamRows) nextPage(ctx context.Context) bool {
 		e := r.scan.Entry()
 		r.ahead, r.at = r.scan.Ahead(), 0
 		r.stream.reader.Client.CountRead(pageBytes(e, r.ahead), false)
+		r.stream.reader.entriesRead.Add(int64(1 + len(r.ahead)))
 		if r.readers != nil {
 			r.readers.Passed(e.ID)
 		}

@@ -40,6 +40,8 @@ type Snapshot interface {
 	Add(ctx context.Context, rel Relation) error
 	// TailPages rises whenever a tail reads a page of entries. Until then, a View need not be read again for their sake.
 	TailPages() uint64
+	// EntriesRead rises with each entry that a scan reads, whether or not it passes the prefilters.
+	EntriesRead() int64
 }
 
 // Followed marks a stream that a snapshot needs only to tell where a tail begins.

@@ -48,6 +48,9 @@ func (it *joinRows) firstCandidate(row []Value) int32 {
 		c.memory = it.f.run.NewBudget("the index of a join").At(it.node)
 		c.memory.WorkMem *= maxIndexed
 		c.index = it.indexBy(termOf(conjunction(it.node.rest), isKnown))
+		if c.index == nil {
+			c.memory.Fits(-c.memory.Used) // the attempt must not count until the statement ends
+		}
 	}
 	c.next = 0
 	if c.index != nil {

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"runtime/debug"
 	"slices"
@@ -79,6 +80,46 @@ func TestBeyondWorkMem_Slow(t *testing.T) {
 		if full := ask(env, sql); codeOf(full.err) != "53200" {
 			t.Errorf("%s\nwithout memory: %v, want 53200", sql, full.err)
 		}
+	}
+}
+
+// TestJoinIndexMemory fails if the index of a join without keys does not count for its role, if it makes a statement exceed
+// a quota, or if it still counts after the join has done without it.
+func TestJoinIndexMemory(t *testing.T) {
+	const kept = 10_000
+	counted := func(on string, quota int64) int64 {
+		t.Helper()
+		env := memEnv()
+		env.Memory = &memory.Limit{Live: func() int64 { return 0 }, Bytes: 1 << 30, Heap: func() int64 { return 0 }, Collect: func() {}}
+		role := env.Memory.NewRole(func() memory.Quota { return memory.Quota{Role: "app", Bytes: quota} })
+		env.Account = role.NewAccount()
+		p, err := PlanText(fmt.Sprintf("select a, b from generate_series(1, %d) a join generate_series(1, %d) b on %s", 2*kept, kept, on), env)
+		if err != nil {
+			t.Fatal(err)
+		}
+		rows, err := p.Execute(t.Context(), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer rows.Close()
+		for n := int64(1); n <= 10; n++ {
+			if !rows.Next(t.Context()) || rows.Row()[0].Int() != n || rows.Row()[1].Int() != n {
+				t.Fatalf("on %s, with a quota of %d: row %d is missing: %v", on, quota, n, rows.Err())
+			}
+		}
+		return role.Used()
+	}
+	plain := counted("a - b = 0", -1)
+	for _, on := range []string{"b >= a and b <= a", "b = a or b = -a"} {
+		if used := counted(on, -1); used < plain+2*kept*datum.Null.Size() {
+			t.Errorf("on %s: %d bytes count with the index, and %d without it", on, used, plain)
+		}
+		if used := counted(on, 2*plain); used > 2*plain {
+			t.Errorf("on %s: %d bytes count with a quota of %d", on, used, 2*plain)
+		}
+	}
+	if used := counted("b = a or a - b = 0", -1); used != plain {
+		t.Errorf("%d bytes count after an attempt at an index, want %d", used, plain)
 	}
 }
 

@@ -190,8 +190,8 @@ func (a *analyzer) recordCall(f *overload.Function, args []expr, columns []outCo
 		return nil, err
 	}
 	types := append(typesOf(args), columnTypes(columns)...) // the columns tell whether the catalog is looked at
-	return &setCall{fn: builtins.RecordFunc(f.Name, fields), args: args, info: call0(types, f.ResultType), shape: columns,
-		record: true, text: f.Name + "(" + joinStrings(args) + ")"}, nil
+	return &setCall{fn: builtins.RecordFunc(f.Name, fields, a.env.CheckBytea), args: args, info: call0(types, f.ResultType),
+		shape: columns, record: true, text: f.Name + "(" + joinStrings(args) + ")"}, nil
 }
 
 // definedColumns analyzes a column definition list.

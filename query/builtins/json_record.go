@@ -19,8 +19,9 @@ type RecordColumn struct {
 
 // A recordReader makes rows of JSON objects, whose columns are known by name and type.
 type recordReader struct {
-	codec   *datum.Codec
-	columns []RecordColumn
+	codec      *datum.Codec
+	columns    []RecordColumn
+	checkBytea func(text string) error // may be nil
 }
 
 // row reads an object. What it lacks is as in base, or null if there is none.
@@ -99,14 +100,18 @@ func (r *recordReader) value(t OID, typmod int32, j *datum.JSON) (Value, error) 
 	if t == datum.JSONOID || t == datum.JSONBOID {
 		s = jsonValue(datum.JSONOID, j) // keeps the quotes of a string
 	}
-	return r.codec.ParseModifiedText(t, typmod, s.Str())
+	v, err := r.codec.ParseModifiedText(t, typmod, s.Str())
+	if err != nil || r.checkBytea == nil {
+		return v, err
+	}
+	return v, datum.CheckByteaInput(r.codec, t, s.Str(), r.checkBytea)
 }
 
 // RecordFunc makes one of the functions whose columns the query defines. Those with a record as first argument
-// have its columns, and take from it what the objects lack.
-func RecordFunc(name string, columns []RecordColumn) SetFunc {
+// have its columns, and take from it what the objects lack. checkBytea may refuse a text that is read as a bytea, or is nil.
+func RecordFunc(name string, columns []RecordColumn, checkBytea func(text string) error) SetFunc {
 	return func(c *Call, v []Value) (SetRows, error) {
-		r := &recordReader{codec: c.Codec, columns: columns}
+		r := &recordReader{codec: c.Codec, columns: columns, checkBytea: checkBytea}
 		var base []Value
 		types := c.Types
 		if strings.Contains(name, "_populate_") {
@@ -190,7 +195,7 @@ func populateRecord(name string) FnN {
 			return Value{}, pgerror.Newf(pgerrcode.FeatureNotSupported, "could not determine row type for result of %s", name).
 				WithHint("Provide a non-null record argument, or call the function in the FROM clause using a column definition list.")
 		}
-		rows, err := RecordFunc(name, nil)(c, v)
+		rows, err := RecordFunc(name, nil, nil)(c, v)
 		if err != nil {
 			return Value{}, err
 		}

@@ -102,7 +102,8 @@
 //	expiry.go     deadlines, and AwaitDecided
 //	writer.go     names of writers, and their fences
 //	columns.go    rows that were made with outdated columns
-//	counter.go    the numbers of serial and identity columns; counter_kept.go keeps a block between claims
+//	counter.go    the numbers of serial and identity columns; counter_kept.go keeps a block between claims,
+//	              and counter_idle.go reads a counter without a claim
 //	flight.go     answers in order; early.go lets some dry runs overtake
 //	versions.go   the decision about versions and unique keys
 //	key.go        one key of the stream; cache.go and lookup.go know the latest entry of each value

@@ -78,15 +78,19 @@ func (c *Counters) DrawAhead(ctx context.Context, d *state.Desc, count int, foll
 	return err
 }
 
-// ask draws count numbers at the table's sequencer, and returns the number before them.
-func (c *Counters) ask(ctx context.Context, d *state.Desc, count int) (int64, error) {
+// ask draws count numbers at the table's sequencer, and returns the number before them. count may be 0.
+func (c *Counters) ask(ctx context.Context, d *state.Desc, count int) (before int64, err error) {
 	s := c.session
 	if IsNew(d) {
 		return s.tx.draft.tables.draw(d, int64(count)), nil
 	}
 	s.life.Turns().Pause()
 	req := sequencer.Request{Stream: d.ID, Name: s.tx.draft.committedName(d), Timeout: s.settings.AppendTimeout()}
-	before, err := s.node.cfg.Sequencer.Draw(ctx, req, int64(count))
+	if count == 0 {
+		before, err = s.node.cfg.Sequencer.LastDrawn(ctx, req)
+	} else {
+		before, err = s.node.cfg.Sequencer.Draw(ctx, req, int64(count))
+	}
 	if err != nil {
 		return 0, s.node.explainShared(d, nil, failure.Ended(ctx, err))
 	}

@@ -79,6 +79,41 @@ func TestCounterOutlastsClaim(t *testing.T) {
 	})
 }
 
+func (s *scene) wantLastDrawn(n int, want int64) {
+	s.Helper()
+	req := sequencer.Request{Stream: s.stream().ID, Name: "s", Timeout: 20 * time.Second}
+	if got, err := s.host(n).running().shared().LastDrawn(s.withTimeout(), req); got != want || err != nil {
+		s.Fatalf("n%d finds the counter at %d (%v), want %d", n, got, err, want)
+	}
+}
+
+// To read the counter of an idle table starts no sequencer. The answer covers what any node has drawn, or else there is none.
+func TestCounterIsReadWithoutClaim(t *testing.T) {
+	withTable(t, func(s *scene) {
+		const idle = 35 * time.Second
+		s.wantLastDrawn(2, 100)
+		s.elapse(idle)
+		d := s.stream()
+		s.wantLastDrawn(1, 100)
+		s.wantLastDrawn(2, d.Counted.Last)
+		if e, _ := s.host(1).running().parts(); !e.Status.IsVacant(s.withTimeout(), d.ID, d.Config) {
+			s.Error("a read has claimed the table")
+		}
+		s.wantNumber(2, d.Counted.Last+1)
+		s.elapse(idle)
+		s.wantLastDrawn(1, s.stream().Counted.Last)
+		s.wantLastDrawn(2, d.Counted.Last+1)
+		s.must(s.on(3).catalog.Statements.SetCounter(s.Context(), state.CounterSet{ID: d.ID, Value: 7, Called: true}))
+		s.wantLastDrawn(2, 7)
+
+		defer cutOff(s.host(1))()
+		s.wantNumber(2, 8)
+		if last, err := s.host(1).running().shared().LastDrawn(s.withTimeout(), sequencer.Request{Stream: d.ID, Name: "s"}); err == nil {
+			s.Errorf("a node that is cut off finds the counter at %d", last)
+		}
+	})
+}
+
 // setval ends the block before it returns.
 func TestCounterIsSet(t *testing.T) {
 	withTable(t, func(s *scene) {
@@ -115,6 +150,7 @@ func TestCounterIsRecovered(t *testing.T) {
 				s.elapse(time.Second)
 				recoverOnFirst(s)
 				s.elapse(time.Second)
+				s.wantLastDrawn(1, 5000)
 				s.wantNumber(1, 5001)
 			})
 		})

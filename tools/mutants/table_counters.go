@@ -4,7 +4,7 @@ package main
 func counterMutants() []mutant {
 	failover, set, recovered := inSim("TestCounterFailsOver"), inSim("TestCounterIsSet"), inSim("TestCounterIsRecovered")
 	quiet, archived, another := inSim("TestCounterOutlastsClaim"), inSim("TestCounterIsArchived"), inSim("TestWitnessOfAnother")
-	answer, later := inSim("TestWitnessGetsAnswer"), inSim("TestWitnessInLaterTerm")
+	answer, later, idle := inSim("TestWitnessGetsAnswer"), inSim("TestWitnessInLaterTerm"), inSim("TestCounterIsReadWithoutClaim")
 	return []mutant{
 		{name: "a counter continues the block of another claim", dir: "sequencer", file: "counter.go", rests: "S14", test: failover,
 			old: "max(s.cfg.Random(), 1)", new: "1"},
@@ -18,6 +18,10 @@ func counterMutants() []mutant {
 			old: "max(greatest, numberOf(", new: "max(0, numberOf("},
 		{name: "a counter keeps its owner without its position", dir: "sequencer", file: "counter_kept.go", rests: "S14", test: quiet,
 			old: "return p\n", new: "return &position{owner: p.owner}\n"},
+		{name: "an idle counter is read from another node's block", dir: "sequencer", file: "counter_idle.go", rests: "S14", test: idle,
+			old: " && p.owner == d.Counted.Owner && p.block == d.Counted.Block", new: ""},
+		{name: "an idle counter is trusted after a recovery", dir: "sequencer", file: "counter_idle.go", rests: "S14", test: recovered,
+			old: " && d.Counted.Doubted == 0", new: ""},
 		{name: "a counter reads the archive", dir: "sequencer", file: "counter.go", rests: "S14", test: archived,
 			old: "d, d.Counted.Sure,", new: "d, 0,"},
 		{name: "a counter ignores its record", dir: "catalog/state", file: "counter_saved.go", rests: "S14", test: archived,

@@ -1,0 +1,56 @@
+package sequencer
+
+import (
+	"context"
+
+	"github.com/walle-log/walle/catalog/state"
+)
+
+// LastDrawn returns where the counter of a table stands. No greater number was drawn before the call, unless setval has
+// moved the counter back since. req has no rows.
+//
+// pg_dump asks that for every table, and most are idle. To start their sequencers would take a synced write each, so
+// LastDrawn gives the answer that a new sequencer on this node would.
+func (s *Service) LastDrawn(ctx context.Context, req Request) (int64, error) {
+	if !s.isIdle(ctx, req) {
+		return s.Draw(ctx, req, 0)
+	}
+	// Each number is reserved before it is drawn, so a fresh catalog covers them all, even if the table is not idle after all.
+	fresh, err := s.cfg.Catalog.Refresh(ctx)
+	if err != nil {
+		return 0, withoutCatalog(err)
+	}
+	if d, _ := fresh.StreamByID(req.Stream); d.Name == req.Name && hasSureCounter(d) {
+		if last, ok := s.lastWithoutSequencer(d); ok {
+			return last, nil
+		}
+	}
+	return s.Draw(ctx, req, 0)
+}
+
+// isIdle reports whether a table seems to have no sequencer.
+func (s *Service) isIdle(ctx context.Context, req Request) bool {
+	d, ok := s.cfg.Catalog.Snapshot().StreamByID(req.Stream)
+	return ok && s.existingSequencer(d.ID) == nil && s.cfg.Engine.Status.IsVacant(ctx, d.ID, d.Config)
+}
+
+// hasSureCounter reports whether the catalog covers all numbers of a table. After a disaster, a sequencer has to read
+// the rows first.
+func hasSureCounter(d state.Desc) bool {
+	_, counts := d.Schema.CounterIndex()
+	return counts && d.Counted.Doubted == 0 && !d.IsRecovering() && !d.Restoring
+}
+
+// lastWithoutSequencer returns this node's position if it owns the block of a table, and otherwise the end of the block.
+// ok is false if a sequencer has started here, which may be changing the position.
+func (s *Service) lastWithoutSequencer(d state.Desc) (last int64, ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.sequencers[d.ID] != nil {
+		return 0, false
+	}
+	if p := s.positions.of(d.ID); p != nil && p.owner == d.Counted.Owner && p.block == d.Counted.Block {
+		return p.last, true
+	}
+	return d.Counted.Last, true
+}

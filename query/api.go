@@ -210,6 +210,7 @@ type Prepared struct {
 	root   planNode
 	reads  []relation.Relation
 	tables []relation.Relation
+	spare  spareRun
 
 	readsNothing bool
 	hasTail      bool  // see analyzer
@@ -242,6 +243,7 @@ type Exprs struct {
 	exprs  []expr
 	reads  []relation.Relation
 	tables []relation.Relation
+	spare  spareRun
 }
 
 // MayRun is like Prepared.MayRun.

@@ -161,6 +161,11 @@ func walk(e expr, visit func(expr) bool) {
 	if e == nil || !visit(e) {
 		return
 	}
+	if c, ok := e.(*call2); ok { // the most common one, whose list of inputs would be allocated
+		walk(c.left, visit)
+		walk(c.right, visit)
+		return
+	}
 	for _, in := range e.inputs() {
 		walk(in, visit)
 	}

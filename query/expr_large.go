@@ -62,6 +62,7 @@ func (r *run) detach(bytes int64, build func() (Value, error)) (Value, error) {
 	if err := r.Interrupted(); err != nil {
 		return Value{}, err
 	}
+	r.hasDetached = true
 	return bounded(r.env.Memory.RunDetached(r.Ctx, compute))
 }
 

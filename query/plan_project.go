@@ -53,7 +53,9 @@ func (n *projectNode) open(r *run, outer *frame) (Rows, error) {
 }
 
 func newProjectRows(in Rows, exprs []expr, f frame) *projectRows {
-	return &projectRows{in: in, exprs: exprs, f: f, batched: onlyColumns(exprs), base: base{row: make([]Value, len(exprs))}}
+	it := f.run.firstProjection.take()
+	it.in, it.exprs, it.f, it.batched, it.row = in, exprs, f, onlyColumns(exprs), make([]Value, len(exprs))
+	return it
 }
 
 // isWhole tells whether the projected rows are those of a relation, as for SELECT *.

@@ -51,10 +51,14 @@ func (e *Exprs) Defer(args []Value) Deferred {
 	codec, now := NewCodec(e.env), e.env.Session.TransactionTime()
 	return func(ctx context.Context, row, early []Value) (out []Value, err error) {
 		defer pgerror.Recover(&err)
-		r := newRun(ctx, e.env, args)
+		r := e.spare.begin(ctx, &e.env, args)
 		defer func() { err = cmp.Or(err, r.close()) }()
 		r.Codec, r.Now, out = codec, now, make([]Value, len(e.exprs))
+		f := &frame{row: row, run: r}
+		if early == nil {
+			return out, evalAll(e.exprs, f, out)
+		}
 		copy(out, early)
-		return out, evalSome(e.exprs, false, &frame{row: row, run: r}, out)
+		return out, evalSome(e.exprs, false, f, out)
 	}
 }

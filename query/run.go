@@ -35,11 +35,25 @@ type run struct {
 	openedCTEs         int
 	leftovers          []leftover
 	fewLeftovers       [4]leftover // the first array of leftovers
+
+	// See run_spare.go.
+	spare           *spareRun // gets the run when it is closed; or nil
+	hasDetached     bool
+	codec           *Codec // the first Codec of the statement, which may replace it
+	firstScan       firstOf[scanRows]
+	firstProjection firstOf[projectRows]
 }
 
 func newRun(ctx context.Context, env Env, args []Value) *run {
-	r := &run{args: args, env: env}
-	r.Statement = builtins.Statement{Ctx: ctx, Catalog: env.catalog(), Codec: NewCodec(env), Memory: env.Memory, WorkMem: env.WorkMem}
+	r := &run{codec: NewCodec(env)}
+	r.start(ctx, &env, args)
+	return r
+}
+
+// start takes the session's settings and time.
+func (r *run) start(ctx context.Context, env *Env, args []Value) {
+	r.args, r.env = args, *env
+	r.Statement = builtins.Statement{Ctx: ctx, Catalog: env.catalog(), Codec: r.codec, Memory: env.Memory, WorkMem: env.WorkMem}
 	r.Ledger.Account, r.Workspace.Account = env.Account, env.Account
 	if s, ok := env.Session.(MemorySetting); ok && r.WorkMem == 0 {
 		r.WorkMem = s.WorkMem()
@@ -48,7 +62,6 @@ func newRun(ctx context.Context, env Env, args []Value) *run {
 	if env.Session != nil {
 		r.Now = env.Session.TransactionTime()
 	}
-	return r
 }
 
 // view returns a relation of the plan as this execution sees it.
@@ -93,8 +106,11 @@ func (r *run) keep(key, v any) {
 	r.shared[key] = v
 }
 
-// close ends what the statement's shared parts still read from.
+// close ends what the statement's shared parts still read from. The run must not be used afterwards.
 func (r *run) close() error {
+	if r.spare != nil && r.isAlone() {
+		defer r.spare.keep(r)
+	}
 	var err error
 	for _, v := range r.shared {
 		if c, ok := v.(io.Closer); ok {
@@ -194,7 +210,7 @@ func (p *Prepared) Execute(ctx context.Context, args []Value) (rows Rows, err er
 	if err := p.MayRun(); err != nil {
 		return nil, err
 	}
-	r := newRun(ctx, p.env, args)
+	r := p.spare.begin(ctx, &p.env, args)
 	r.Ledger.Resume()
 	r.follows = p.ReadsAnew()
 	if (len(p.reads) > 0 || p.hasTail) && p.env.Snapshot != nil {
@@ -217,7 +233,7 @@ func (r *run) open(root planNode) (rows Rows, err error) {
 
 // result hands the context of each call down to the plan.
 type result struct {
-	run *run
+	run *run // nil after Close
 	it  Rows
 	err error
 }
@@ -230,6 +246,9 @@ func (r *result) Next(ctx context.Context) (more bool) {
 
 // resume reports whether the statement can go on.
 func (r *result) resume(ctx context.Context) bool {
+	if r.run == nil {
+		return false
+	}
 	r.run.Ledger.Resume()
 	r.run.Ctx = ctx
 	if r.err == nil {
@@ -249,10 +268,21 @@ func (r *result) Err() error {
 
 func (r *result) Close() (err error) {
 	defer pgerror.Recover(&err)
+	if r.run == nil {
+		return nil
+	}
 	r.run.Ledger.Resume()
-	err = r.it.Close()
-	return cmp.Or(err, r.run.close())
+	run, it := r.run, r.it
+	*r = result{it: endedRows{}, err: r.Err()} // the plan's next execution may get the memory of both
+	return cmp.Or(it.Close(), run.close())
 }
+
+type endedRows struct{}
+
+func (endedRows) Next(context.Context) bool { return false }
+func (endedRows) Row() []Value              { return nil }
+func (endedRows) Err() error                { return nil }
+func (endedRows) Close() error              { return nil }
 
 // Eval evaluates the list over row, a row of the relation of RETURNING (nil for Exprs).
 func (e *Exprs) Eval(ctx context.Context, args []Value, row []Value) ([]Value, error) {
@@ -281,7 +311,7 @@ func (e *Exprs) eval(ctx context.Context, args, row []Value, evalList func([]exp
 		return nil, err
 	}
 	out = make([]Value, len(e.exprs))
-	f := &frame{row: row, run: newRun(ctx, e.env, args)}
+	f := &frame{row: row, run: e.spare.begin(ctx, &e.env, args)}
 	if len(e.reads) > 0 && e.env.Snapshot != nil {
 		if f.run.snapshot, err = e.env.Snapshot(ctx, e.tables, false); err != nil {
 			return nil, err

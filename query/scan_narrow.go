@@ -71,7 +71,7 @@ func (it *scanRows) narrow(s selection) {
 func (it *scanRows) narrowInferred(s selection) {
 	first, last := it.spans[0], it.spans[len(it.spans)-1]
 	entries := max(first.To, last.To) - max(min(first.From, last.From), 0)
-	if !isStopped(mayRejectRow, it.conds...) { // else even a slow look-up may spare a row that fails
+	if !it.mayReject { // else even a slow look-up may spare a row that fails
 		s.keys = slices.DeleteFunc(s.keys, func(key relation.IndexKey) bool { return entries < worthSeeking*int64(len(key.Values)) })
 	}
 	for i := range s.keys {
@@ -83,7 +83,7 @@ func (it *scanRows) narrowInferred(s selection) {
 // readSpans sets the entries that the scan reads.
 func (it *scanRows) readSpans(spans relation.Spans) {
 	it.spans, it.many = spans, len(spans) >= manySpans && !it.spec.Follow
-	it.batched = !it.many && !mayHaveEffects(it.filter)
+	it.batched = !it.many && !it.mayAct
 	if it.spec.Descending {
 		slices.Reverse(it.spans)
 	}

@@ -16,15 +16,14 @@ import (
 // them: to begin a scan takes as long as to read some KiB. The first spans are read one by one, to
 // measure how many entries that is.
 type scanRows struct {
-	rel    relation.Relation
-	spec   relation.ScanSpec
-	spans  []relation.Span // still to be read
-	conds  []expr          // of the plan
-	filter expr            // all of conds
-	f      frame
-	in     Rows
-	parts  *parallel.Scan // the same as in, or nil
-	err    error
+	scanFilter
+	rel   relation.Relation
+	spec  relation.ScanSpec
+	spans []relation.Span // still to be read
+	f     frame
+	in    Rows
+	parts *parallel.Scan // the same as in, or nil
+	err   error
 
 	indexes  indexSet
 	ordering *relation.Index // of spec.Cutoff

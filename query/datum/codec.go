@@ -29,6 +29,11 @@ type Codec struct {
 // NewCodec makes a codec. names may be nil; OIDs of objects then print as numbers.
 func NewCodec(style Style, names Names) *Codec { return &Codec{style: style, names: names} }
 
+// Reset gives the codec other settings, and drops what it has kept of earlier values.
+func (c *Codec) Reset(style Style) {
+	*c = Codec{Now: c.Now, Client: c.Client, Room: c.Room, style: style, names: c.names}
+}
+
 // Style returns the settings that the codec was made with.
 func (c *Codec) Style() Style { return c.style }
 

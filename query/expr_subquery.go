@@ -108,8 +108,7 @@ func (x *existsQuery) with([]expr) expr { return x }
 
 func (x *existsQuery) eval(f *frame) (Value, error) {
 	return x.once(f, func() (Value, error) {
-		found := false
-		err := x.each(f, func([]Value) (bool, error) { found = true; return false, nil })
+		found, err := hasRow(x.q.plan, f.run, f)
 		return datum.Bool(found), err
 	})
 }

@@ -276,7 +276,8 @@ func (it *joinRows) indexKept() error {
 		return nil
 	}
 	if it.table == nil {
-		it.table = &rowIndex{next: make([]int32, 0, len(kept.rows))}
+		it.table = new(rowIndex)
+		it.table.reserve(len(kept.rows))
 	}
 	for i := len(it.table.next); i < len(kept.rows); i++ {
 		ok, err := it.keyOf(kept, kept.unpacked(i))

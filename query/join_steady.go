@@ -18,10 +18,12 @@ type steadyScan struct {
 // steadyJoin is the state of such a join in a run.
 type steadyJoin struct {
 	lookupDebt
-	ticks   int       // of the run, when the last step began
-	kept    *joinSide // nil until it has been read
-	table   *rowIndex // of kept
-	passing joinSide  // as it is before a step
+	ticks int // of the run, when the last step began
+
+	// The join and its passing side as they are before a step. first.kept is nil until the steady side has been read.
+	first        joinRows
+	firstPassing joinSide
+	passing      joinSide // of the present step, which ends before the next begins
 }
 
 // joinedLookup is about how many entries are hashed in the time that it takes to begin a join and its look-up.
@@ -68,7 +70,7 @@ func (n *joinNode) steadyState(r *run) *steadyJoin {
 	if s.isDue(n.steady.scan.rel, r) {
 		s.read(n, r)
 	}
-	if s.kept == nil {
+	if s.first.kept == nil {
 		return nil
 	}
 	return s
@@ -85,14 +87,15 @@ func (s *steadyJoin) read(n *joinNode, r *run) {
 	if err != nil {
 		return
 	}
-	kept.rest = rows
+	kept.rest, kept.rows = rows, make([][]Value, 0, s.expectedRows(n.steady.scan, r))
 	it := n.newRows(r, nil)
 	if ended, err := kept.read(r, math.MaxInt64); !ended || err != nil || it.keep(kept, passing) != nil {
 		_ = kept.close() // a later step has any error that matters
 		return
 	}
 	kept.offerToSpill(r, joinRowSize)
-	s.kept, s.table, s.passing = kept, it.table, *passing
+	it.passing, it.sharesKept = &s.passing, true
+	s.first, s.firstPassing = *it, *passing
 }
 
 // open returns a join that has begun, with the kept side of all steps.
@@ -105,8 +108,8 @@ func (s *steadyJoin) open(n *joinNode, r *run, outer *frame) (Rows, error) {
 	if err != nil {
 		return nil, err
 	}
-	it := n.newRows(r, outer)
-	it.kept, it.table, it.passing, it.sharesKept = s.kept, s.table, new(s.passing), true
-	it.passing.rest = rows
+	it := new(s.first) // with a frame of its own, by which a subquery notices that the outer rows may have changed
+	s.passing = s.firstPassing
+	it.f.outer, s.passing.rest = outer, rows
 	return it, nil
 }

@@ -2,7 +2,9 @@ package query
 
 import (
 	"bytes"
+	"encoding/binary"
 	"hash/maphash"
+	"math/bits"
 	"slices"
 
 	"github.com/walle-log/walle/query/datum"
@@ -26,9 +28,20 @@ const keySize = 64
 
 var keySeed = maphash.MakeSeed()
 
+// hashOfKey gives a few consecutive integers consecutive hashes. Ids mostly come in their order, and then share the
+// processor's cache line: in a large table, a miss takes longer than all else that is done with a key.
+func hashOfKey(key []byte) uint32 {
+	const integerKey, slotsPerLine = 9, 8 // see datum.AppendKey
+	if len(key) != integerKey {
+		return uint32(maphash.Bytes(keySeed, key))
+	}
+	n := binary.LittleEndian.Uint64(key[1:])
+	return uint32(maphash.Comparable(keySeed, n/slotsPerLine)*slotsPerLine + n%slotsPerLine)
+}
+
 // find returns the number of a key, -1 if it has none, and its hash for add.
 func (t *keyTable) find(key []byte) (number int, hash uint32) {
-	hash = uint32(maphash.Bytes(keySeed, key))
+	hash = hashOfKey(key)
 	mask := uint32(len(t.slots) - 1)
 	for i := hash & mask; t.slots != nil && t.slots[i].next != 0; i = (i + 1) & mask {
 		if s := t.slots[i]; s.hash == hash && bytes.Equal(t.keys[s.next-1], key) {
@@ -41,16 +54,20 @@ func (t *keyTable) find(key []byte) (number int, hash uint32) {
 // add gives the next number to a copy of a key that find has not found.
 func (t *keyTable) add(key []byte, hash uint32) {
 	if 2*len(t.keys) >= len(t.slots) {
-		t.grow()
+		t.reserve(max(len(t.slots), 4))
 	}
 	t.keys = append(t.keys, t.arena.bytes(key))
 	t.place(keySlot{hash, uint32(len(t.keys))})
 }
 
-func (t *keyTable) grow() {
+// reserve makes room for so many keys in all.
+func (t *keyTable) reserve(keys int) {
+	if 2*keys <= len(t.slots) {
+		return
+	}
 	old := t.slots
-	t.slots = make([]keySlot, max(2*len(old), 8))
-	t.keys = slices.Grow(t.keys, len(t.slots)/2-len(t.keys))
+	t.slots = make([]keySlot, 1<<bits.Len(uint(2*keys-1)))
+	t.keys = slices.Grow(t.keys, keys-len(t.keys))
 	t.arena.size = min(8*len(t.slots), maxArena)
 	for _, s := range old {
 		if s.next != 0 {

@@ -31,9 +31,11 @@ const encodedRowSize = 40
 // errTableFull never reaches a client.
 var errTableFull = errors.New("the rows of a subquery exceed work_mem")
 
-// readIntoMemory takes over the memory of the previous table of the same step.
-func (n *lookupNode) readIntoMemory(r *run, outer *frame, of planNode) (*memoryTable, error) {
+// readIntoMemory takes over the memory of the previous table of the same step. It begins with room for so many rows.
+func (n *lookupNode) readIntoMemory(r *run, outer *frame, of planNode, rows int) (*memoryTable, error) {
 	t, kept, arena := &memoryTable{}, r.NewBudget("subquery").At(of), rowArena{size: maxArena / 4}
+	t.reserve(rows)
+	t.encoded = make([][]byte, 0, rows)
 	var buf []byte
 	err := n.readAll(r, outer, func(key []byte, packed []Value) error {
 		buf = datum.AppendRow(buf[:0], packed)
@@ -55,19 +57,28 @@ func (t *memoryTable) rows(key []byte) Rows { return &chainedRows{of: t, next: t
 func (t *memoryTable) drop() {}
 
 type chainedRows struct {
-	base
-	of   *memoryTable
-	next int32
+	of      *memoryTable
+	next    int32
+	encoded []byte // the present row until Row has decoded it, which EXISTS never asks for
+	row     []Value
 }
 
 func (it *chainedRows) Next(context.Context) bool {
 	if it.next < 0 {
 		return false
 	}
-	it.row, it.next = datum.ReadRow(it.of.encoded[it.next], it.row), it.of.next[it.next]
+	it.encoded, it.next = it.of.encoded[it.next], it.of.next[it.next]
 	return true
 }
 
+func (it *chainedRows) Row() []Value {
+	if it.encoded != nil {
+		it.row, it.encoded = datum.ReadRow(it.encoded, it.row), nil
+	}
+	return it.row
+}
+
+func (it *chainedRows) Err() error   { return nil }
 func (it *chainedRows) Close() error { return nil }
 
 // fileTable is a lookupTable in the statement's temporary file, sorted by the hashes of the keys. Memory holds only the

@@ -63,6 +63,19 @@ func eachRow(p planNode, r *run, outer *frame, visit func(row []Value) (more boo
 	return rows.Err()
 }
 
+// hasRow opens a plan, and reports whether it has a row.
+func hasRow(p planNode, r *run, outer *frame) (found bool, err error) {
+	rows, err := p.open(r, outer)
+	if err != nil {
+		return false, err
+	}
+	defer func() { err = cmp.Or(err, rows.Close()) }()
+	if rows.Next(r.Ctx) {
+		return true, nil
+	}
+	return false, rows.Err()
+}
+
 // base is what most iterators are made of: a row and an error.
 type base struct {
 	row []Value

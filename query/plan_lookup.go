@@ -175,7 +175,7 @@ func (n *lookupNode) build(l *lookup, r *run, outer *frame) (err error) {
 	if l.large {
 		table, err = n.readIntoFile(r, outer)
 	} else {
-		table, err = n.readIntoMemory(r, outer, n)
+		table, err = n.readIntoMemory(r, outer, n, 0)
 	}
 	switch {
 	case err == nil:
@@ -214,20 +214,31 @@ func (n *lookupNode) readAll(r *run, outer *frame, add func(key []byte, packed [
 // foundRows are the rows of a table that belong to one enclosing row.
 type foundRows struct {
 	base
-	packed Rows
-	layout rowLayout
-	cond   expr // may be nil
-	f      frame
+	packed   Rows
+	layout   rowLayout
+	cond     expr // may be nil
+	f        frame
+	unpacked bool // row is the present one
+}
+
+// Row unpacks the row only on demand, since EXISTS needs none.
+func (it *foundRows) Row() []Value {
+	if it.row == nil {
+		it.row = make([]Value, it.layout.width)
+	}
+	if !it.unpacked {
+		it.layout.unpack(it.row, it.packed.Row())
+	}
+	it.unpacked = true
+	return it.row
 }
 
 func (it *foundRows) Next(ctx context.Context) bool {
 	for it.packed.Next(ctx) {
-		if it.row == nil {
-			it.row = make([]Value, it.layout.width)
-		}
-		it.f.row = it.layout.unpack(it.row, it.packed.Row())
+		it.unpacked = false
 		passes, err := datum.Bool(true), it.f.run.Tick()
 		if err == nil && it.cond != nil {
+			it.f.row = it.Row()
 			passes, err = it.cond.eval(&it.f)
 		}
 		if err != nil {

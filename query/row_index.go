@@ -1,5 +1,7 @@
 package query
 
+import "slices"
+
 // rowIndex finds the numbers of the rows that have a key, in the order in which they were added.
 type rowIndex struct {
 	keys   keyTable
@@ -8,6 +10,12 @@ type rowIndex struct {
 }
 
 type rowChain struct{ first, last int32 }
+
+// reserve makes room for so many more rows with distinct keys. A table that grows moves all its keys again and again.
+func (x *rowIndex) reserve(rows int) {
+	x.keys.reserve(len(x.chains) + rows)
+	x.chains, x.next = slices.Grow(x.chains, rows), slices.Grow(x.next, rows)
+}
 
 // add appends a row, and reports whether its key is new.
 func (x *rowIndex) add(key []byte) (isNew bool) {

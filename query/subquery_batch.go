@@ -116,6 +116,6 @@ func (b *keyBatch) read(n *scanNode, outer frame, rows [][]Value) (ok bool) {
 	all.terms = []scanTerm{{term: t}}
 	most := maxEntriesPerKey * max(len(keys), minBatch) / entryCost(outer.run.view(n.rel), outer.run)
 	b.lookup.all = &limitNode{input: all, limit: newConstant(datum.Int(int64(most)), datum.Int8OID)}
-	b.table, err = b.lookup.readIntoMemory(outer.run, nil, n)
+	b.table, err = b.lookup.readIntoMemory(outer.run, nil, n, 0)
 	return err == nil && len(b.table.encoded) < most
 }

@@ -39,8 +39,9 @@ func (n *scanNode) maybeOpenHashed(r *run, outer *frame) (rows Rows, ok bool) {
 
 // hash fills the table. If the rows exceed work_mem, or one of them fails, the look-ups go on as before.
 func (s *keyLookups) hash(n *scanNode, r *run) {
-	s.lookup.all = n.withoutFilter()
-	if table, err := s.lookup.readIntoMemory(r, nil, s.lookup); err == nil {
+	all := n.withoutFilter()
+	s.lookup.all = all
+	if table, err := s.lookup.readIntoMemory(r, nil, s.lookup, s.expectedRows(all, r)); err == nil {
 		s.table = table
 	}
 }

@@ -72,9 +72,9 @@ func (s *splitter) offset() int { return s.lines.last.end - len(s.line.ending) -
 // quoted reads a field after its opening quote. It copies nothing before it has found the closing one.
 func (s *splitter) quoted() (text string, more bool, err error) {
 	for begin := s.offset(); ; {
-		_, rest, found := strings.Cut(s.rest, `"`)
-		switch s.rest = rest; {
-		case !found:
+		var closed bool
+		switch s.rest, closed = afterClosingQuote(s.rest); {
+		case !closed:
 			s.at++
 			if s.line, err = s.lines.peek(s.at); err == io.EOF || err == nil && s.lines.last.begin-begin > maxRecord {
 				return "", false, errOpenQuote
@@ -82,8 +82,6 @@ func (s *splitter) quoted() (text string, more bool, err error) {
 				return "", false, err
 			}
 			s.rest = s.line.text
-		case strings.HasPrefix(rest, `"`):
-			s.rest = rest[1:]
 		default:
 			text = s.lines.ahead.String()[begin : s.offset()-len(`"`)]
 			after, more := s.bare()
@@ -91,7 +89,38 @@ func (s *splitter) quoted() (text string, more bool, err error) {
 				return "", false, fmt.Errorf("%s follows its closing quote in line %d. A quote within quotes is "+
 					"written twice. %s", shown(after), s.line.number, hintQuotes)
 			}
-			return strings.ReplaceAll(text, `""`, `"`), more, nil
+			return withSingleQuotes(text), more, nil
 		}
 	}
+}
+
+// afterClosingQuote returns what follows the first quote that is not doubled. JSON has a quote every few bytes, so this
+// loop and the next one are faster than a search for each.
+func afterClosingQuote(text string) (rest string, found bool) {
+	for i := strings.IndexByte(text, '"'); i >= 0 && i < len(text); i++ {
+		if text[i] != '"' {
+			continue
+		}
+		i++
+		if i == len(text) || text[i] != '"' {
+			return text[i:], true
+		}
+	}
+	return "", false
+}
+
+// withSingleQuotes undoes the doubling of all quotes in a text.
+func withSingleQuotes(text string) string {
+	if !strings.Contains(text, `"`) {
+		return text
+	}
+	var single strings.Builder
+	single.Grow(len(text))
+	for i := 0; i < len(text); i++ {
+		single.WriteByte(text[i])
+		if text[i] == '"' {
+			i++
+		}
+	}
+	return single.String()
 }

@@ -91,7 +91,7 @@ func (r *Resolver) WantsFreshNames() bool { return r.follows && !r.session.setti
 
 // NeedsFreshColumns reports whether a plan must know all changes of columns that were acknowledged on any node.
 func (r *Resolver) NeedsFreshColumns() bool {
-	return r.readsColumns && r.session.settings.Get("read_consistency") == "linearizable"
+	return r.readsColumns && r.session.settings.ReadConsistency() == "linearizable"
 }
 
 // Outdates reports whether one of some names now means another stream, or other columns or indexes.

@@ -78,9 +78,12 @@ func (f *forgetting) heard(from NodeID, m Status) {
 	}
 }
 
-// noteAlone stores h, the history of a Begin, if that begins the replica's first term as a sole member.
+// noteAlone stores h, the history of a Begin, if that begins the replica's first term as a sole member. A writer that
+// only changes its term may keep entries that the replica has not got, and the next claim would give their ids to other
+// entries. So h counts only if the log has reached its last term (testdata/history/sole_behind).
 func (r *Replica) noteAlone(h History) {
-	if r.state.Alone == nil && r.state.Config.needsAlone() && r.forgetting.keep.Alone {
+	reached := h[len(h)-1].Start <= r.tail.ID+1
+	if reached && r.state.Alone == nil && r.state.Config.needsAlone() && r.forgetting.keep.Alone {
 		r.state.Alone = h
 	}
 }

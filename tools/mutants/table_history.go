@@ -7,6 +7,8 @@ func historyMutants() []mutant {
 			old: "least = min(least, r.forgetting.complete[i].commit)", new: "least = max(least, r.forgetting.complete[i].commit)"},
 		{name: "a sole member forgets terms that it needs after damage", file: "forget.go", rests: "no loss", hunter: scripts,
 			old: " || r.config.needsAlone() && r.state.Alone == nil {", new: " {"},
+		{name: "a sole member vouches for entries that it has not got", file: "forget.go", rests: "no loss", hunter: scripts,
+			old: "reached := h[len(h)-1].Start <= r.tail.ID+1", new: "reached := true"},
 		{name: "a former sole member relies on no entry being replaced", file: "promise.go", rests: "I5", hunter: scripts,
 			old: "r.state.Alone = nil //", new: "//"},
 		{name: "an entry that a sole member's first term has replaced comes back after damage", file: "forget.go", rests: "I5",

@@ -178,6 +178,7 @@ func (n *Net) serveCall(s grpc.ServerStream) error {
 		return err
 	}
 	if r.method == noMethod {
+		_ = s.SetHeader(n.handshakeFor(p.ID).header()) // it fails only if headers were sent before
 		return s.SendMsg(new(answer))
 	}
 	ctx, stop := n.untilClose(s.Context())

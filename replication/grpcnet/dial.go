@@ -154,8 +154,8 @@ func onlyOnce(socket net.Conn) func(context.Context, string) (net.Conn, error) {
 // noMethod is called to find out whether a node accepts a handshake.
 const noMethod = ""
 
-// confirm returns nil if the other end of conn, which was dialled at addr, is the peer and accepts this node. It also
-// records the socket that conn really uses.
+// confirm returns nil if the other end of conn, which was dialled at addr, is the peer, accepts this node, and
+// runs a release that fits. It also records the socket that conn really uses.
 func (p *peer) confirm(ctx context.Context, conn *connection, addr string) error {
 	ctx, cancel := context.WithCancel(p.net.withHandshake(ctx, p.ID))
 	defer cancel()
@@ -170,7 +170,8 @@ func (p *peer) confirm(ctx context.Context, conn *connection, addr string) error
 	}
 	_ = s.SendMsg(&request{method: noMethod}) // if it fails, RecvMsg returns the reason
 	if err = s.RecvMsg(new(answer)); err == nil {
-		return nil
+		md, _ := s.Header() // it has come before the answer
+		return p.net.checkFarRelease(ctx, conn, md)
 	}
 	err = streamError(err)
 	if other, bad := readHandshake(s.Trailer()); bad == nil && other.wire == wireVersion && other.from != p.ID {

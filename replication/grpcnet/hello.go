@@ -61,7 +61,7 @@ func (h *hello) size() int { return len(h.json) }
 func (n *Net) Hello(ctx context.Context, addr string, h Hello) (Hello, error) {
 	h.Incarnation = n.cfg.Lineage.Current()
 	answer, err := n.hello(ctx, addr, h)
-	if err == nil && h.within(answer) {
+	if err == nil && h.within(answer) && len(n.cfg.Lineage) > 0 {
 		err = n.heed(answer)
 	}
 	if err != nil {
@@ -73,15 +73,20 @@ func (n *Net) Hello(ctx context.Context, addr string, h Hello) (Hello, error) {
 func (n *Net) hello(ctx context.Context, addr string, h Hello) (answer Hello, err error) {
 	ctx, cancel := n.untilClose(ctx)
 	defer cancel()
-	out, err := json.Marshal(h)
-	if err != nil {
-		return answer, err
-	}
 	conn, err := n.newConn(addr, askWindow, n.cfg.Network.Dial)
 	if err != nil {
 		return answer, notSent(err)
 	}
 	defer conn.Close()
+	return greet(ctx, conn, h)
+}
+
+// greet exchanges a Hello on conn.
+func greet(ctx context.Context, conn grpc.ClientConnInterface, h Hello) (answer Hello, err error) {
+	out, err := json.Marshal(h)
+	if err != nil {
+		return answer, err
+	}
 	s, err := open(ctx, conn, methodHello, &hello{out})
 	if err != nil {
 		return answer, err

@@ -43,9 +43,6 @@ var errDialAgain = errors.New("the peer has connected meanwhile")
 
 // conn returns the connection for a purpose, and dials it if there is none.
 func (p *peer) conn(ctx context.Context, use purpose) (*connection, error) {
-	if unfit := p.unfit.Load(); unfit != nil {
-		return nil, *unfit
-	}
 	for {
 		c, err := p.keep(use)
 		if err != nil {

@@ -47,9 +47,8 @@ type peer struct {
 	net        *Net
 	live, bulk *lane
 	version    atomic.Pointer[string]
-	unfit      atomic.Pointer[error] // see checkRelease
-	absent     atomic.Bool           // see PeerStatus
-	distance   atomic.Int64          // the round trip of the idle link, in nanoseconds; 0 before the first ping
+	absent     atomic.Bool  // see PeerStatus
+	distance   atomic.Int64 // the round trip of the idle link, in nanoseconds; 0 before the first ping
 
 	ctx  context.Context // ends when the peer is removed or the Net is closed
 	stop context.CancelCauseFunc

@@ -2,9 +2,15 @@ package grpcnet
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
+	"net"
 	"strings"
 	"testing"
+
+	"google.golang.org/grpc"
+
+	"github.com/walle-log/walle/replication/node"
 )
 
 func TestIsTooOld(t *testing.T) {
@@ -53,4 +59,48 @@ func TestUnfitReleaseIsRefused(t *testing.T) {
 			t.Errorf("after the upgrade: %v", err)
 		}
 	}
+}
+
+// The releases up to 0.10 accept every handshake, and answer calls without one. Not even the first request may reach
+// one that is too old.
+func TestFirstRequestToOlderRelease(t *testing.T) {
+	for version, fits := range map[string]bool{"v0.9.0": false, "v0.10.0": true} {
+		a := newHost(t, 1, Handlers{})
+		a.SetPeers([]Peer{{ID: 2, Name: "b", Addr: serveAsRelease(t, version)}})
+		body, err := a.Call(t.Context(), 2, "anything", nil)
+		if fits {
+			if string(body) != "anything" || err != nil {
+				t.Errorf("%s answers %q, %v", version, body, err)
+			}
+			continue
+		}
+		_, errScan := a.Scan(t.Context(), 2, node.ScanRequest{})
+		_, errPipe := a.Pipe(t.Context(), 2)
+		for _, err := range []error{err, errScan, errPipe} {
+			if err == nil || !strings.Contains(err.Error(), `node "b" runs release v0.9.0, which cannot work with`) {
+				t.Errorf("towards %s: %v", version, err)
+			}
+		}
+	}
+}
+
+// serveAsRelease returns the address of a node that answers Hello, and each call with the name of its method.
+func serveAsRelease(t *testing.T, version string) string {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := grpc.NewServer(grpc.ForceServerCodecV2(new(frameCodec)), grpc.UnknownServiceHandler(func(_ any, s grpc.ServerStream) error {
+		if method, _ := grpc.MethodFromServerStream(s); method == methodHello {
+			return s.SendMsg(&hello{fmt.Appendf(nil, `{"Node": {"Name": "b"}, "Version": %q}`, version)})
+		}
+		var r request
+		if err := s.RecvMsg(&r); err != nil {
+			return err
+		}
+		return s.SendMsg(&answer{[]byte(r.method)})
+	}))
+	go server.Serve(listener)
+	t.Cleanup(server.Stop)
+	return listener.Addr().String()
 }

@@ -27,6 +27,7 @@ import (
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/grpcnet"
+	"github.com/walle-log/walle/replication/incarnation"
 	"github.com/walle-log/walle/replication/node"
 )
 
@@ -178,6 +179,8 @@ func (n *Node) listen() {
 		n.Peer.ID = s.Identity().NodeID
 	}
 	config := grpcnet.Config{Self: n.Peer, Cluster: number, Network: n.cluster.Network, Logger: logger(n.Peer.Name)}
+	// All starts of a node look like one, so a test may give it any disk.
+	config.Lineage, config.Mark = incarnation.Lineage{{Number: 1, Nonce: 1}}, func() incarnation.Mark { return 0 }
 	n.Net, err = grpcnet.Listen(config, n.Peer.Addr)
 	if err != nil {
 		t.Fatal(err)

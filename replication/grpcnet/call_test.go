@@ -128,7 +128,7 @@ func TestHello(t *testing.T) {
 		}
 		return answer, nil
 	}})
-	a, err := Listen(Config{Self: Peer{ID: 1, Name: "a"}}, "127.0.0.1:0") // in no cluster, and not serving yet
+	a, err := Listen(Config{Self: Peer{ID: 1, Name: "a"}, Lineage: firstStart, Mark: noMark}, "127.0.0.1:0") // in no cluster, and not serving yet
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -149,7 +149,7 @@ func TestHello(t *testing.T) {
 // TestFormation fails if a node does not connect when it joins its cluster after it began to
 // listen.
 func TestFormation(t *testing.T) {
-	a, err := Listen(Config{Self: Peer{ID: 1, Name: "a"}, RetryMin: time.Millisecond}, "127.0.0.1:0")
+	a, err := Listen(Config{Self: Peer{ID: 1, Name: "a"}, Lineage: firstStart, Mark: noMark, RetryMin: time.Millisecond}, "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -158,7 +158,9 @@ func TestSuccession(t *testing.T) {
 	lane := n.newPeer(Peer{ID: 2, Name: "b"}).bulk
 	var runs sync.WaitGroup
 	run := func(s *fakeStream) {
-		runs.Go(func() { lane.run(t.Context(), s, farEnd{}, func() error { close(s.ready); return nil }) })
+		runs.Go(func() {
+			lane.run(t.Context(), &markedStream{stream: s, peer: new(sighting), mark: noMark}, farEnd{}, func() error { close(s.ready); return nil })
+		})
 		<-s.ready
 	}
 	last := newFakeStream()

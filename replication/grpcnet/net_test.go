@@ -12,6 +12,7 @@ import (
 
 	"github.com/walle-log/walle/internal/port"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/incarnation"
 	"google.golang.org/grpc/metadata"
 )
 
@@ -32,12 +33,17 @@ func (h *host) deliver(list []replication.Envelope) {
 	}
 }
 
+func noMark() incarnation.Mark { return 0 }
+
 // listen starts a node at addr. Missing handlers get defaults.
 func listen(t testing.TB, cfg Config, addr string, handlers Handlers) *host {
 	t.Helper()
 	cfg.RetryMin, cfg.RetryMax = cmp.Or(cfg.RetryMin, time.Millisecond), cmp.Or(cfg.RetryMax, 20*time.Millisecond)
 	if cfg.Cluster == 0 {
 		cfg.Cluster = testCluster
+	}
+	if cfg.Lineage == nil {
+		cfg.Lineage, cfg.Mark = firstStart, noMark
 	}
 	n, err := Listen(cfg, addr)
 	if err != nil {

@@ -102,6 +102,14 @@ func Settings(req state.CreateRequest, columns *state.Schema) []Setting {
 	return subject{req, columns}.settings()
 }
 
+// RelOptions is pg_class.reloptions of a stream: all options that walle schema prints.
+func RelOptions(snapshot *state.Snapshot, d state.Desc) (list []string) {
+	for _, s := range statedOf(snapshot, d).settings() {
+		list = append(list, s.unquoted())
+	}
+	return list
+}
+
 // Alterable lists the options of d that differ from their defaults, and that ALTER can change. Each is name=value, without
 // quotes, as in pg_class.reloptions.
 func Alterable(snapshot *state.Snapshot, d state.Desc) []string {

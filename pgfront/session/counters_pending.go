@@ -12,20 +12,12 @@ type pendingDraw struct {
 	draw  func() error // nil if there is none
 	// unreadable, if set, is the error for reading the table's counter now.
 	unreadable error
-
-	counters *Counters
-	before   query.OID // Counters.latest when the statement began
-	foreign  bool      // lastval() was then about something other than this table
 }
 
 // PutOff notes that the running INSERT owes a table's counter some draws. Until EndPutOff, the functions of counters first
 // call draw, to make up for them.
 func (c *Counters) PutOff(table *state.Desc, draw func() error) {
-	d := pendingDraw{table: StreamOID(table.ID), draw: draw, counters: c, before: c.latest}
-	_, claimed := c.session.claims.lastEntry(0)
-	_, shared := c.session.shared.lastEntry(0)
-	d.foreign = d.before != d.table && (d.before != 0 || claimed || shared)
-	c.pending = d
+	c.pending = pendingDraw{table: StreamOID(table.ID), draw: draw}
 }
 
 // RefuseReads makes it an error to read that counter.
@@ -51,16 +43,7 @@ func (d *pendingDraw) beforeRead(table query.OID) error {
 	case d.unreadable != nil:
 		return d.unreadable
 	}
-	if err := d.draw(); err != nil {
-		return err
-	}
-	// In INSERT INTO items (order_id) VALUES (lastval()), PostgreSQL stores the item's number, and release 0.8 the order's.
-	// Either answer would silently store wrong rows for a program that expects the other, so the statement fails.
-	if table == 0 && d.foreign && d.counters.latest == d.table {
-		d.counters.latest = d.before // so that a repetition fails too
-		return errWhichLastval
-	}
-	return nil
+	return d.draw()
 }
 
 // beforeMove precedes nextval() or setval(). It draws even if the call is for another table, because lastval() depends
@@ -69,18 +52,12 @@ func (d *pendingDraw) beforeMove() error {
 	if d.draw == nil {
 		return nil
 	}
-	d.foreign = false
 	if d.unreadable == ErrPreviousNumber {
 		d.unreadable = nil
 	}
 	return d.draw()
 }
 
-var (
-	errWhichLastval = pgerror.Unsupported("lastval() of another table in an INSERT that has drawn a number").
-			WithDetail("It would be the number of this statement, and not that of the previous one.").
-			WithHint("Name the sequence, as in currval('orders_id_seq').")
-	ErrPreviousNumber = pgerror.Unsupported("reading the table's own counter in several rows of VALUES").
-				WithDetail("Each row would get the number of the previous row, and not its own.").
-				WithHint("List the counter's column first, with DEFAULT as its value. For another table's number, use currval().")
-)
+var ErrPreviousNumber = pgerror.Unsupported("reading the table's own counter in several rows of VALUES").
+	WithDetail("Each row would get the number of the previous row, and not its own.").
+	WithHint("List the counter's column first, with DEFAULT as its value. For another table's number, use currval().")

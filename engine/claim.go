@@ -66,7 +66,7 @@ func (e *Engine) claimHosted(ctx context.Context, req ClaimRequest) (*node.Write
 			Stream: req.Stream, Mode: nodeModes[req.Mode],
 			Newest: func() replication.Configuration { return e.newest(req.Stream, req.Config) },
 			Lease:  req.Lease, Holder: req.holder(), Quiet: req.Quiet, Shared: req.Shared,
-			Place: req.Place, Sleeps: req.Sleeps, Begun: req.Begun, Elected: req.Elected,
+			Place: req.Place, Begun: req.Begun, Elected: req.Elected,
 		})
 		if err == nil {
 			return w, nil

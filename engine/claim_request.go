@@ -32,8 +32,6 @@ type ClaimRequest struct {
 	Attempt replication.Attempt
 	// Place, if set, lets the claim continue the wait of an earlier one that had the same Place.
 	Place *Place
-	// Sleeps is replication.WriterConfig's.
-	Sleeps bool
 	// FinishTakeover is for callers with fixed deadlines: see takeovers.
 	FinishTakeover bool
 	// Quiet turns off the automatic renewal of the lease. Only appends and Renew renew it,

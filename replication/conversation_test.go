@@ -328,7 +328,6 @@ func (s *stage) claim(t *testing.T, d *datadriven.TestData) {
 		Mode:   map[string]ClaimMode{"wait": ClaimWait, "nowait": ClaimNoWait, "force": ClaimForce}[mode],
 		Limits: Limits{Keep: keep, Window: window, Batch: batch, Peer: peer},
 		Quiet:  d.HasArg("no-heartbeats"),
-		Sleeps: d.HasArg("sleeps"),
 		Ticket: ticket,
 		Turn:   uint8(turn),
 	})

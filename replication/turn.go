@@ -85,7 +85,7 @@ func (w *Writer) waitInLine(now Time, remaining time.Duration) {
 // On slow nodes the replicas wait longer, and frequent probes would make them slower still.
 func (w *Writer) maySleep() bool {
 	unsettled := func(p peer) bool { return p.status != nil && !(w.heldBy(p.status) && p.status.Follows()) }
-	return w.cfg.Sleeps && (w.turn.near || w.pace > 0) && w.turn.shown && !slices.ContainsFunc(w.peers, unsettled)
+	return (w.turn.near || w.pace > 0) && w.turn.shown && !slices.ContainsFunc(w.peers, unsettled)
 }
 
 // wake ends a claim's sleep when a Status arrives. If the Status shows no change, waitInLine puts the claim back to

@@ -41,7 +41,6 @@ type WriterConfig struct {
 	Mode   ClaimMode
 	Lease  time.Duration
 	Ticket Ticket // of an earlier claim whose wait this one continues; may be zero
-	Sleeps bool   // while it waits in line, it relies on the replicas to wake it
 	// A Quiet writer sends no heartbeats of its own: only appends and Renew keep its lease.
 	Quiet bool
 	// Turn chooses one of a few points in the period of heartbeats. Writers with the same point send together, so that

@@ -17,7 +17,6 @@ type ClaimRequest struct {
 	Lease  time.Duration
 	Holder replication.Holder // describes the claimant
 	Place  *Place             // may be nil
-	Sleeps bool               // see replication.WriterConfig
 	// A Quiet claim sends no heartbeats: only appends and Renew keep the lease.
 	Quiet bool
 	// Shared says that the appends come from many sessions.
@@ -140,7 +139,6 @@ func (s *shard) startWriter(w *Writer, req ClaimRequest) {
 		Mode:   req.Mode,
 		Lease:  req.Lease,
 		Ticket: req.Place.ticket(),
-		Sleeps: req.Sleeps,
 		Quiet:  req.Quiet,
 		Turn:   uint8(req.Stream),
 		Limits: s.node.config.Writers,

@@ -38,7 +38,7 @@ func (c *candidate) claim(mode replication.ClaimMode) {
 		attempt = c.program.last
 	}
 	c.session = c.world.openClaim(c.anyHost(), replication.WriterConfig{
-		Mode: mode, Lease: c.Lease, Holder: replication.ClientHolder("sim", attempt), Quiet: true, Sleeps: true,
+		Mode: mode, Lease: c.Lease, Holder: replication.ClientHolder("sim", attempt), Quiet: true,
 	})
 	if c.program != nil {
 		c.session.program, c.program.sessions = c.program, append(c.program.sessions, c.session)

@@ -11,7 +11,7 @@ import (
 func calmWorld(seed uint64) *world {
 	w := newWorld(Options{Seed: seed, Nodes: 3, Without: NoFaults})
 	w.events = eventQueue{}
-	w.weights.quiet, w.weights.oldRelease, w.weights.limits = 0, 0, replication.Limits{}
+	w.weights.quiet, w.weights.limits = 0, replication.Limits{}
 	return w
 }
 

@@ -25,7 +25,7 @@ const incidentsPerRun = 5
 func newElections(w *world) *elections {
 	e := &elections{Slowness: tenure.DrawSlowness(w.rand), world: w}
 	w.weights = drawWeights(w.rand, NoFaults)
-	w.weights.oldRelease, w.weights.limits = 0, replication.Limits{}
+	w.weights.limits = replication.Limits{}
 	w.weights.syncMin, w.weights.syncMax = e.Sync/2, e.Sync
 	w.weights.delayMin, w.weights.delayMax = e.Delay/2, e.Delay
 	w.weights.trip = e.Trip()

@@ -25,9 +25,6 @@ func (w *world) send(from *host, envelope replication.Envelope) {
 		w.fail(CheckOrigin, "%v is sent to an unknown node", envelope)
 		return
 	}
-	if old := w.weights.oldRelease; from.id == old || to.id == old {
-		envelope.Msg = withoutHints(envelope.Msg)
-	}
 	p := &parcel{envelope: envelope}
 	if w.weights.vigilant {
 		p.print = fmt.Sprint(envelope)

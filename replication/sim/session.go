@@ -48,7 +48,7 @@ func (w *world) openAttempt(
 ) *session {
 	s := w.openClaim(h, replication.WriterConfig{
 		Holder: replication.ClientHolder("sim", attempt), Mode: mode, Lease: lease,
-		Quiet: w.healing == nil && w.chance(w.weights.quiet), Sleeps: w.nonce%4 != 3,
+		Quiet: w.healing == nil && w.chance(w.weights.quiet),
 	})
 	s.claimBy = w.now + instant(patience)
 	return s

@@ -42,13 +42,12 @@ type weights struct {
 	compete          float64       // chance that a client claims while another one serves
 	vigilant         bool          // messages are compared with their text when they were sent
 	limits           replication.Limits
-	tickLate         time.Duration      // how late a timer may be
-	quiet            float64            // chance that the owner of a session renews its lease
-	silentRot        bool               // disks do not notice damage, and return changed bytes
-	capacity         int                // about how many bytes of entries fit on a disk; 0: disks are never full
-	readers          float64            // chance for each action of a client that readers arrive or leave somewhere
-	trip             time.Duration      // nodes measure round trips of up to this long
-	oldRelease       replication.NodeID // this node, if it exists, neither sends nor gets hints
+	tickLate         time.Duration // how late a timer may be
+	quiet            float64       // chance that the owner of a session renews its lease
+	silentRot        bool          // disks do not notice damage, and return changed bytes
+	capacity         int           // about how many bytes of entries fit on a disk; 0: disks are never full
+	readers          float64       // chance for each action of a client that readers arrive or leave somewhere
+	trip             time.Duration // nodes measure round trips of up to this long
 }
 
 // drawWeights makes these choices.
@@ -136,7 +135,6 @@ func drawWeights(r *rand.Rand, without Fault) weights {
 		w.proposalDeadline = logBetween(r, 5*time.Millisecond, time.Second)
 	}
 	w.readers = r.Float64() * r.Float64() * 0.3
-	w.oldRelease = replication.NodeID(r.IntN(2 * maxHosts))
 	return w
 }
 

@@ -86,11 +86,7 @@ func (u *updater) tellLoss(ctx context.Context) error {
 		<-ctx.Done()
 		return ctx.Err()
 	}
-	format := state.Version6
-	if len(u.lost.Archives) > 0 {
-		format = state.Version8
-	}
-	body := state.EncodeChange(format, u.lost.Request, &state.ClusterRecovered{
+	body := state.EncodeRecovery(u.lost.Request, &state.ClusterRecovered{
 		Survivor: u.catalog.cfg.Self.ID, System: u.lost.System, Lost: u.lost.Lost, ComparesCopies: true, Joined: u.lost.Joined, Archives: u.lost.Archives,
 	})
 	for attempt := newAttempt(); ; attempt.delay.Wait(ctx) {

@@ -84,7 +84,7 @@ func (c *Cluster) FoundHalfUpgraded(n, upgraded int) {
 	for i := range upgraded {
 		c.Open(i)
 	}
-	if v := c.Agree().ClusterVersion(); v != state.VersionFirst {
+	if v := c.Agree().ClusterVersion(); v >= state.VersionOldest {
 		c.T.Fatalf("the cluster has version %d", v)
 	}
 }

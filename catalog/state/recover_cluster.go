@@ -20,6 +20,18 @@ type ClusterRecovered struct {
 	Archives []Location
 }
 
+// EncodeRecovery is EncodeChange in the oldest format that has all of ch. The entry may continue the stored log of any
+// release, before the cluster's version can rise.
+func EncodeRecovery(req RequestID, ch *ClusterRecovered) []byte {
+	if len(ch.Archives) > 0 {
+		return EncodeChange(Version8, req, ch)
+	}
+	return EncodeChange(Version6, req, ch)
+}
+
+// PredatesArchives reports whether a stored catalog is too old for ClusterRecovered.Archives: its saved form has none.
+func (s *Snapshot) PredatesArchives() bool { return s.cluster < Version7 }
+
 // RecoveryGap is how far a recovery raises the ids of streams and the numbers of configurations. The lost nodes may
 // have issued some that the survivor does not know, and other nodes may hold data under them. No stream has that many
 // configurations. But the survivor may have missed more changes than that, so a search that finds a higher id skips

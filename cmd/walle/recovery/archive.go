@@ -20,7 +20,7 @@ func (r *recovery) laterArchives() (later []state.Location, _ error) {
 	switch {
 	case r.archives == nil && r.endpoint != "":
 		return nil, errors.New("--archive-endpoint needs --archive")
-	case r.archives != nil && r.catalog.ClusterVersion() < state.Version7:
+	case r.archives != nil && r.catalog.PredatesArchives():
 		return nil, errors.New("--archive: this catalog is from before release 0.4. Recover without it, and use walle restore for the archive")
 	}
 	for _, address := range r.archives {

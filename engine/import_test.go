@@ -101,7 +101,7 @@ func TestManyTerms(t *testing.T) {
 		f := newFixture(t, 1)
 		n, written := f.Nodes[0], new(atomic.Int64)
 		n.Stop()
-		n.Tune = func(c *engine.Config) { c.KeptTerms = func() int { return kept } }
+		n.Tune = func(c *engine.Config) { c.KeptTerms = kept }
 		n.Wrap = func(s node.Storage) node.Storage { return stateMeter{s, written} }
 		n.Start()
 		in, err := n.Engine.Replicas.Import(stream+1, replication.Entry{})

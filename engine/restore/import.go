@@ -28,8 +28,8 @@ type Config struct {
 	Clock   node.Clock
 	Closing context.Context // ends when the engine closes
 
-	GroupEntries, GroupBytes int        // limits of one group
-	KeptTerms                func() int // see node.Config
+	GroupEntries, GroupBytes int // limits of one group
+	KeptTerms                int // see node.Config
 
 	// Failure turns an error of this package into one of the engine. Ended returns that for a context that has ended.
 	Failure func(op string, id replication.StreamID, err error) error
@@ -276,8 +276,8 @@ func (i *Import) rise(ctx context.Context, term replication.Term, next []replica
 		return err
 	}
 	l.extend(term, next)
-	if kept := i.cfg.KeptTerms; kept != nil && kept() > 0 && len(l.history) > kept() {
-		l.history = l.history.Trimmed(min(l.tail.ID, l.history[len(l.history)-kept()].Start))
+	if kept := i.cfg.KeptTerms; len(l.history) > kept {
+		l.history = l.history.Trimmed(min(l.tail.ID, l.history[len(l.history)-kept].Start))
 	}
 	return i.send(ctx, replication.Begin{
 		Term: term, History: l.history, Base: l.base, BaseAt: l.baseAt, Mark: l.tail, MarkAt: l.tailAt, Commit: l.tail.ID,

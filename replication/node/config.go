@@ -24,9 +24,8 @@ type Config struct {
 	// RepairRate limits the bytes a second that the node reads for replicas that fetch missing entries; 0 is
 	// no limit.
 	RepairRate int
-	// KeptTerms returns how many terms of a stream's history must stay: see replication.KeepTerms. Nil, or a result
-	// of 0, keeps all, as release 0.3 requires of the replicas that it talks to or opens.
-	KeptTerms func() int
+	// KeptTerms is how many terms of a stream's history must stay: see replication.KeepTerms.
+	KeptTerms int
 	// StoresAlone reports whether the storage's format has replication.State.Alone. Nil if it has not.
 	StoresAlone func() bool
 	// Nearness returns how near the other nodes are. It must not block. Nil, or a result of nil, prefers none.

@@ -61,7 +61,7 @@ func newCluster(t *testing.T, retention time.Duration) *cluster {
 	for i, n := range c.Nodes {
 		c.keyDirs[i] = segment.Disk(t.TempDir())
 		n.TuneStore = func(cfg *store.Config) { cfg.FS, cfg.MinFree = roomyDisk{cfg.FS}, 4<<20 }
-		n.Tune = func(cfg *engine.Config) { cfg.KeptTerms = func() int { return longtest.Or(2, 32) } }
+		n.Tune = func(cfg *engine.Config) { cfg.KeptTerms = longtest.Or(2, 32) }
 		n.Stop()
 		n.Start()
 	}

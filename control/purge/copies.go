@@ -10,6 +10,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer/dispatch"
+	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -25,7 +26,7 @@ type stored struct {
 // checksAtOnce is how many streams' members are asked at the same time.
 const checksAtOnce = 16
 
-// errHidden never becomes a Hold, because hidden entries are certain to be erased when their grace ends.
+// errHidden never becomes a Hold, because hidden entries are erased when their grace ends, if the disk has room.
 var errHidden = errors.New("trimmed entries are kept for running statements")
 
 // briefGrace is longer than the trimmed entries of a stream without readers stay hidden.
@@ -125,6 +126,9 @@ func (p *pass) check(ctx context.Context, c *stored) (err error) {
 		self, _ := s.NodeByID(p.Self)
 		return setAside(d, self.Name)
 	case hosted && replica.First() >= c.first && p.Engine.Pins.Oldest(id, c.first) < c.first:
+		if p.Store.Space().Cramped {
+			return store.ErrNoRoom
+		}
 		return errHidden
 	case err != nil:
 		return err

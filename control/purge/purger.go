@@ -33,6 +33,7 @@ type Config struct {
 type Store interface {
 	Streams() ([]replication.StreamID, error)
 	Scan(node.ScanRequest) node.Scanner
+	Space() node.Space
 	Purge(ctx context.Context, progress func(step string, bytesLeft uint64)) error
 }
 

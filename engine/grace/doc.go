@@ -14,7 +14,11 @@
 //	G1  after firstReaderWait if the stream has had no recent reader, and at once if the replica does not vouch for them;
 //	G2  after Config.Period;
 //	G3  beyond a cap for each owner and one for the node, and all of them long before the disk is full;
-//	G4  when the node stops, or when it starts again after a crash.
+//	G4  when the node starts again.
+//
+// There is one exception. To erase a part of a pack, the storage writes the rest of the pack again. A disk that is
+// node.Space.Cramped never gets the space of the old pack back, so a series of trims would fill it, and end the node.
+// There, the hidden entries in the pack of the first live entry stay until the disk has room.
 //
 // Rejected: an open iterator for each reader. It would keep the files of all streams on the disk, for as long as a client
 // pauses.

@@ -44,7 +44,7 @@ func (k *Keeper) signal() {
 func (k *Keeper) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		k.measure()
-		if k.erase(k.dueLocked) {
+		if k.erase() {
 			backoff.Sleep(ctx, sweepEvery)
 			continue
 		}
@@ -55,45 +55,61 @@ func (k *Keeper) Run(ctx context.Context) {
 	}
 }
 
-// EraseAll is for a node that stops (G4).
-func (k *Keeper) EraseAll() {
-	k.erase(func() map[replication.StreamID]int {
-		all := make(map[replication.StreamID]int)
-		for id, runs := range k.hidden {
-			all[id] = len(runs)
-		}
-		return all
-	})
-}
-
-// erase erases as many runs of each stream as chooseLocked says, and reports whether any are left.
-func (k *Keeper) erase(chooseLocked func() map[replication.StreamID]int) (more bool) {
+// erase erases the runs that are due, and reports whether any are left.
+func (k *Keeper) erase() (more bool) {
 	k.lockWriting()
 	defer k.unlockWriting()
-	k.mu.Lock()
+	disk, hasPacks := k.Storage.(packed)
+	keepPacks := hasPacks && k.Space().Cramped
 	var writes []replication.Write
-	for id, n := range chooseLocked() {
-		runs := k.hidden[id]
-		writes = append(writes, replication.Write{Stream: id, Below: runs[n-1].below, Lazy: true})
-		k.hidden[id] = runs[n:]
-		if n == len(runs) {
-			delete(k.hidden, id)
+	for id, last := range k.lastDue() {
+		below := last.below
+		if keepPacks {
+			if last.stuck {
+				continue
+			}
+			below = disk.PackStart(id, below)
 		}
+		k.forget(id, last.below, below)
+		writes = append(writes, replication.Write{Stream: id, Below: below, Lazy: true})
 	}
-	more = len(k.hidden) > 0
-	k.mu.Unlock()
 	if len(writes) > 0 {
 		_, _ = k.Storage.Apply(writes, false) // an error is final, so the next write of a replica reports it
 	}
-	return more
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return len(k.hidden) > 0
+}
+
+// packed is a storage that keeps consecutive entries in packs: see store.Store.
+type packed interface {
+	PackStart(replication.StreamID, replication.EntryID) replication.EntryID
+}
+
+// forget removes the runs of a stream that end by due. If only the entries below erased go, the rest becomes one run.
+func (k *Keeper) forget(id replication.StreamID, due, erased replication.EntryID) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	rest := k.hidden[id][0]
+	runs := slices.DeleteFunc(k.hidden[id], func(r run) bool { return r.below <= due })
+	if erased < due {
+		rest.from, rest.below, rest.measured, rest.stuck = max(rest.from, erased), due, false, true
+		runs = slices.Insert(runs, 0, rest)
+	}
+	k.hidden[id] = runs
+	if len(runs) == 0 {
+		delete(k.hidden, id)
+	}
 }
 
 // erasedAtOnce limits the streams that expire in one sweep, because appends wait for their erasure.
 const erasedAtOnce = 256
 
-// dueLocked returns how many runs of each stream are too old (G2) or too large (G3). The streams with the fewest
+// lastDue returns the last run of each stream that is too old (G2) or too large (G3). The streams with the fewest
 // hidden bytes get their share of the caps first, so a large trim does not erase the hidden entries of other streams.
-func (k *Keeper) dueLocked() map[replication.StreamID]int {
+func (k *Keeper) lastDue() map[replication.StreamID]run {
+	k.mu.Lock()
+	defer k.mu.Unlock()
 	sizes := make(map[replication.StreamID]uint64, len(k.hidden))
 	for id, runs := range k.hidden {
 		for _, r := range runs {
@@ -104,7 +120,7 @@ func (k *Keeper) dueLocked() map[replication.StreamID]int {
 		return cmp.Or(cmp.Compare(sizes[a], sizes[b]), cmp.Compare(a, b))
 	})
 	now, limit := k.cfg.Clock.Now(), nodeCap(k.Space())
-	due, owned, total := make(map[replication.StreamID]int), make(map[uint32]uint64), uint64(0)
+	due, owned, total := make(map[replication.StreamID]run), make(map[uint32]uint64), uint64(0)
 	for _, id := range ids {
 		owner, bytes := k.cfg.Owner(id), sizes[id]
 		for _, r := range k.hidden[id] {
@@ -116,7 +132,7 @@ func (k *Keeper) dueLocked() map[replication.StreamID]int {
 			if !expired && total+bytes < limit && owned[owner]+bytes < limit/2 {
 				break
 			}
-			due[id]++
+			due[id] = r
 			bytes -= r.bytes
 		}
 		total += bytes

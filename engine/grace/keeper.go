@@ -54,6 +54,7 @@ type run struct {
 	bytes       uint64
 	measured    bool
 	unread      bool // the stream had no readers when they were trimmed: see firstReaderWait
+	stuck       bool // they are due, but share their pack with entries that are not, on a cramped disk
 }
 
 // runSpan is for how long further trims join a run. It bounds the memory for a stream that is trimmed all the time.
@@ -128,7 +129,7 @@ func (k *Keeper) hides(w *replication.Write) bool {
 	if w.Below == 0 {
 		return false
 	}
-	if !w.Intact || nodeCap(k.Space()) == 0 {
+	if space := k.Space(); !w.Intact || nodeCap(space) == 0 && !space.Cramped {
 		delete(k.hidden, w.Stream)
 		return false
 	}
@@ -137,7 +138,7 @@ func (k *Keeper) hides(w *replication.Write) bool {
 		span = sweepEvery
 	}
 	if n := len(runs); n > 0 && now.Sub(runs[n-1].since) < span {
-		runs[n-1].below, runs[n-1].measured = w.Below, false
+		runs[n-1].below, runs[n-1].measured, runs[n-1].stuck = w.Below, false, false
 	} else {
 		k.hidden[w.Stream] = append(runs, run{from: from, below: w.Below, since: now, unread: unread})
 	}
@@ -156,7 +157,7 @@ func (k *Keeper) Drop(id replication.StreamID) error {
 	return k.Storage.Drop(id)
 }
 
-// Load implements node.Storage. The first load of a replica finds the hidden entries that a crash has left (G4).
+// Load implements node.Storage. The first load of a replica finds the hidden entries that the node's last run has left (G4).
 func (k *Keeper) Load(id replication.StreamID) (replication.Loaded, bool, error) {
 	l, ok, err := k.Storage.Load(id)
 	if l.Tail != nil && l.Tail.ID < l.State.First {

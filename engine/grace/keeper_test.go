@@ -169,11 +169,9 @@ func TestRestart(t *testing.T) {
 	play(t, func(f *fixture) {
 		f.disk.free.Store(9000)
 		f.fill(1)
-		f.trim(1, 10)
-		f.keeper.EraseAll()
-		f.wantStored(1, 0, 90)
 		f.trim(1, 100)
-		f.start() // after a crash
+		f.wantStored(1, 0, 100)
+		f.start()
 		if l, _, err := f.keeper.Load(1); l.Tail != nil || err != nil {
 			f.Errorf("an empty log ends with %v, %v", l.Tail, err)
 		}

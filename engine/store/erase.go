@@ -151,3 +151,21 @@ func (f *filling) leftovers(stream replication.StreamID, low, high replication.E
 	}
 	return rest, errors.Join(err, c.close())
 }
+
+// PackStart returns the first entry of the stored pack that has entry id; id if there is none, or it cannot be read. An
+// erasure of the entries below that one does not write a pack again.
+func (s *Store) PackStart(stream replication.StreamID, id replication.EntryID) replication.EntryID {
+	if s.enter() != nil {
+		return id
+	}
+	defer s.users.leave()
+	c, err := s.newCursor(s.reader, stream, id, format.LastEntryID)
+	if err != nil {
+		return id
+	}
+	defer c.close() // it was only read
+	if c.enter(c.it.First(), id) && c.pack.Has(id) {
+		return c.pack.First()
+	}
+	return id
+}

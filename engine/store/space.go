@@ -112,6 +112,7 @@ func (s *Store) measureSpace(before node.Room) (node.Space, error) {
 		free -= min(free, now.Owed)
 	}
 	now.Room = max(roomOf(now.Free, now.Reserve, before), min(roomOf(free, now.Reserve, before), node.RoomLow))
+	now.Cramped = now.Room == node.RoomNone || now.Room == node.RoomLow && s.room.lacking()
 	return now, err
 }
 

@@ -18,6 +18,8 @@ type Space struct {
 	Owed    uint64 // the part of Free that the flush of applied writes will take
 	Lent    uint64 // the part of Free that belongs to the storage's ballast, while that is missing
 	Journal uint64 // this many bytes of any write fit into space that the storage's journal already has
+	// Cramped says that the storage cannot free what it replaces, because the disk has no room for that work.
+	Cramped bool
 }
 
 // isTight reports whether new members pause their copies. Half a reserve is then left for appends.

@@ -1,0 +1,73 @@
+package store_test
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/walle-log/walle/engine/grace"
+	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/engine/store/storetest"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
+)
+
+type bubbleClock struct{}
+
+func (bubbleClock) Now() replication.Time { return replication.Time(time.Now().UnixNano()) }
+func (bubbleClock) Wall() int64           { return time.Now().UnixMicro() }
+
+// The tables of release 0.2 hold the packs themselves, so their compaction needs much room. Without it, trims inside
+// packs must not fill the disk with the rests of those packs. They are erased once there is room.
+func TestTrimsInsidePacksOnFullDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &crowded{disk: storetest.NewQuota(vfs.NewMem(), 1<<30)}
+		c.Store = openWith(t, store.Config{FS: c.disk, MinFree: crowdedReserve}.InTables(true))
+		defer closeStore(t, c.Store)
+		entries := (&storetest.Log{Term: 1}).Noise(crowdedEntries, partitionEntry)
+		var writes []replication.Write
+		for id := range replication.StreamID(crowdedStreams) {
+			writes = append(writes, replication.Write{Stream: 1 + id, State: inTerms(1), Entries: entries})
+		}
+		_, err := c.Apply(writes, false)
+		check(t, err)
+		check(t, c.Flush())
+		c.SeparateValues()
+		synctest.Wait()
+
+		keeper := grace.New(grace.Config{Storage: c.Store, Clock: bubbleClock{}, Period: grace.DefaultPeriod,
+			Owner: func(replication.StreamID) uint32 { return 1 }, OnTrim: func(replication.StreamID) {}})
+		go keeper.Run(t.Context())
+		c.leave(crowdedReserve / 4)
+		const last = crowdedEntries - 1
+		trimmed := []replication.StreamID{1, 4, 8, 12, 16, crowdedStreams}
+		for first := replication.EntryID(2); first <= last; first++ {
+			c.watch(2 * time.Second)
+			for _, id := range trimmed {
+				state := inTerms(1)
+				state.First = first
+				_, err := keeper.Apply([]replication.Write{{Stream: id, State: state, Below: first, Intact: true}}, false)
+				check(t, err)
+			}
+		}
+		wantFrom := func(first replication.EntryID) {
+			t.Helper()
+			c.watch(time.Minute)
+			for _, id := range trimmed {
+				got, err := storetest.Collect(c.Scan(node.ScanRequest{Stream: id, From: 1, To: crowdedEntries}))
+				check(t, err)
+				same := func(a, b replication.Entry) bool { return a.ID == b.ID && bytes.Equal(a.Data, b.Data) }
+				if !slices.EqualFunc(got, entries[first-1:], same) {
+					t.Errorf("stream %d has %d entries, want those from %d on", id, len(got), first)
+				}
+			}
+		}
+		wantFrom(c.PackStart(1, last))
+		c.leave(crowdedReserve * 8)
+		wantFrom(last)
+	})
+}

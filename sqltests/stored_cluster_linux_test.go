@@ -101,7 +101,7 @@ func TestStoredCluster(t *testing.T) {
 				trimmed, err := n1.rows(t.Context(), "SELECT stream_id FROM walle.streams WHERE name = 'trimmed'")
 				noError(t, err)
 				n1.await("the object with the entries 1 to 20 is replaced", func(context.Context) error {
-					return firstDifference(c.archivedSpans(trimmed[0]), []string{"15-20"})
+					return firstDifference(archivedSpans(c.dir, trimmed[0]), []string{"15-20"})
 				})
 				n3.compareRows("SELECT n FROM trimmed", []string{"15", "16", "17", "18", "19", "20"})
 			}
@@ -166,13 +166,7 @@ func TestStoreCluster(t *testing.T) {
 		write(fmt.Sprintf("INSERT INTO moving (data) VALUES ('late %d')", i))
 	}
 
-	entries := map[string][]string{}
-	streams, err := n1.rows(t.Context(), "SELECT name FROM walle.streams")
-	noError(t, err)
-	for _, stream := range streams {
-		entries[stream], err = n1.rows(t.Context(), "SET read_consistency = 'linearizable'; "+selectEntries(stream))
-		noError(t, err)
-	}
+	entries := n1.entries()
 	if movesStreams(release) {
 		n1.awaitRows("SELECT state, missing BETWEEN 20 AND 99 FROM walle.changes WHERE stream = 'moving'", "copying|t")
 	}
@@ -224,8 +218,8 @@ func newStoredCluster(t *testing.T, release, peerHost string) storedCluster {
 }
 
 // archivedSpans lists the first and last entries of a stream's objects in the archive, such as "1-3".
-func (c storedCluster) archivedSpans(streamID string) (spans []string) {
-	files, _ := filepath.Glob(filepath.Join(c.dir, "archive/*/entries", streamID, "*")) // the pattern is well-formed
+func archivedSpans(dir, streamID string) (spans []string) {
+	files, _ := filepath.Glob(filepath.Join(dir, "archive/*/entries", streamID, "*")) // the pattern is well-formed
 	for _, file := range files {
 		parts := strings.Split(strings.TrimLeft(filepath.Base(file), "0"), "-")
 		if len(parts) > 2 {
@@ -261,6 +255,21 @@ func startTogether(nodes ...storedNode) {
 
 func selectEntries(stream string) string {
 	return "SELECT entry_id, term, appended_at, * FROM " + stream + " ORDER BY 1"
+}
+
+// entries returns the rows of every stream.
+func (n storedNode) entries() map[string][]string {
+	entries := map[string][]string{}
+	n.await("all entries", func(ctx context.Context) error {
+		streams, err := n.rows(ctx, "SELECT name FROM walle.streams")
+		for _, stream := range streams {
+			if entries[stream], err = n.rows(ctx, "SET read_consistency = 'linearizable'; "+selectEntries(stream)); err != nil {
+				break
+			}
+		}
+		return err
+	})
+	return entries
 }
 
 // wantEntries fails unless the cluster has exactly these streams and rows.

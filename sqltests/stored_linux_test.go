@@ -147,13 +147,15 @@ func (n storedNode) launch() {
 func (n storedNode) awaitSessions() {
 	ctx, cancel := context.WithTimeout(n.t.Context(), time.Minute)
 	defer cancel()
-	noError(n.t, n.Await(ctx, func(ctx context.Context) error {
-		s, err := n.connect(ctx, 1)
-		if err != nil {
-			return err
-		}
-		return s.Close(ctx)
-	}))
+	noError(n.t, n.Await(ctx, n.trySession))
+}
+
+func (n storedNode) trySession(ctx context.Context) error {
+	s, err := n.connect(ctx, 1)
+	if err != nil {
+		return err
+	}
+	return s.Close(ctx)
 }
 
 func (n storedNode) runScript(name string) {

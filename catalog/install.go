@@ -37,6 +37,7 @@ func (u *updater) installSnapshot(ctx context.Context, first replication.EntryID
 		}
 	}
 	u.dropped = append(u.dropped, f.Now().DroppedSince(u.fold.Now(), c.cfg.Engine.Replicas.Stored())...)
+	c.RightsFeed.tell(f.Now().Rights(), time.Time{})
 	u.fold, u.hosting = f, false
 	c.waiting.abandon()
 	return c.applySystemConfig(f.Now().System())

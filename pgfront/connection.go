@@ -2,6 +2,7 @@ package pgfront
 
 import (
 	"errors"
+	"time"
 
 	"github.com/jackc/pgerrcode"
 
@@ -34,6 +35,7 @@ func (s *Server) serveConn(conn *socket.Conn, pending *login.Pending) {
 		return
 	}
 	defer s.unregister(conv)
+	defer s.review.Watch(client, s.cfg.Engine.TimeOfDay(time.Now()), conv.Life().Expel)()
 	client.OnDistrust(conv.Life().Expel)
 	conv.Audit().Write("login", "database", client.Database, "proof", string(client.Proof))
 	conv.serve()

@@ -30,6 +30,7 @@ type Server struct {
 	cfg    *Config // the node's
 	kinds  statementTable
 	logins *login.Authenticator
+	review login.Review
 
 	running sync.WaitGroup // connections
 	drained chan struct{}  // closed once the server stops and has no session
@@ -53,6 +54,7 @@ func New(c Config) (_ *Server, err error) {
 		return nil, err
 	}
 	s.cfg = s.node.Config()
+	c.Catalog.RightsFeed.Listen(s.review.Note)
 	s.logins = login.NewAuthenticator(login.Config{
 		Catalog: loginCatalog{c.Catalog}, Database: s.cfg.Database,
 		Certificates: c.Certificates, AcceptInsecure: c.AcceptInsecure,

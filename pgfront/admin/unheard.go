@@ -46,7 +46,7 @@ func whyUnheard(unheard *catalog.UnheardError) string {
 }
 
 // judgeUnheardRights returns the outcome of a statement that takes rights away. Nodes that have no majority of any stream
-// serve neither appends nor default reads, so they only need a warning.
+// serve neither appends nor default reads without a node that has the change, so they only need a warning.
 func judgeUnheardRights(s Session, unheard catalog.UnheardNodes) error {
 	nodes := strings.Join(unheard.Names, ", ")
 	if unheard.CanServe {
@@ -54,7 +54,7 @@ func judgeUnheardRights(s Session, unheard catalog.UnheardNodes) error {
 	}
 	if nodes != "" {
 		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "not all nodes know of the change yet").
-			WithDetail("Until they can be reached, these nodes allow logins and recent reads by the old rights: %s.", nodes))
+			WithDetail("Until they learn of it, these nodes go by the old rights: %s.", nodes))
 	}
 	return nil
 }

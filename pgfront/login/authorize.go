@@ -14,9 +14,8 @@ import (
 const MaintenanceDatabase = "postgres"
 
 // authorize returns the role of an authenticated client, if that may have a session in the database that it names.
-// It reads the roles again: the client may have held its password back while its role was locked out.
-func (a *Authenticator) authorize(startup Startup, proof Proof) (*rights.Actor, error) {
-	actor, err := a.actorOf(startup.User, proof)
+func (a *Authenticator) authorize(roles *rights.State, startup Startup, proof Proof) (*rights.Actor, error) {
+	actor, err := a.actorOf(roles, startup.User, proof)
 	if err == nil {
 		err = a.checkDatabase(startup)
 	}
@@ -37,11 +36,10 @@ func (a *Authenticator) authorize(startup Startup, proof Proof) (*rights.Actor, 
 
 // actorOf returns the role with a name, if it may log in. On a node with certificates, NOLOGIN disables only the
 // password of the first superuser: its certificate always works.
-func (a *Authenticator) actorOf(name string, proof Proof) (*rights.Actor, error) {
+func (a *Authenticator) actorOf(roles *rights.State, name string, proof Proof) (*rights.Actor, error) {
 	if proof == ProofNone {
 		name = rights.BootstrapName
 	}
-	roles := a.cfg.Catalog.Roles()
 	role, exists := roles.ByName(name)
 	exempt := name == rights.BootstrapName && proof != ProofPassword && a.cfg.Certificates != nil
 	switch {

@@ -11,6 +11,7 @@ import (
 	"github.com/walle-log/walle/pgfront/socket"
 	"github.com/walle-log/walle/pgfront/wire"
 	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/replication"
 )
 
 // Client is a connection that has logged in, and waits for Welcome or Refuse. Its read deadline is still that of the
@@ -29,6 +30,10 @@ type Client struct {
 	certificate certs.Kind // of the one on which the login has relied; 0 if none
 	unwatch     func()     // nil unless OnDistrust watches it
 	closed      bool
+
+	// These are for Review.
+	known    replication.EntryID // the version of the rights when the login began
+	verifier string              // with ProofPassword, that of the password
 }
 
 // Proof is how a client has shown that it is a role, in the words of the audit trail.

@@ -12,6 +12,7 @@
 //	                         (on a node without certificates, if it has one)      plain.go
 //	                         checks that the role may connect to the database     authorize.go, role_limit.go
 //	Client                 goes to a session, or to package relay                 client.go
+//	Review                 ends the session if the node had missed a change       review.go
 //	Client.Close           gives the slot back
 //
 // Login tells a refused client why, and writes the refusal to the audit trail. http.go applies the same rules to

@@ -19,7 +19,7 @@ import (
 // CheckCertified returns the role whose certificate a client has presented, if that role may log in.
 func (a *Authenticator) CheckCertified(from net.Addr, role string) (*rights.Actor, error) {
 	startup := Startup{User: role, Database: a.cfg.Database}
-	actor, err := a.authorize(startup, ProofCertificate)
+	actor, err := a.authorize(a.cfg.Catalog.Roles(), startup, ProofCertificate)
 	a.auditRefusal(from, startup, err)
 	return actor, err
 }
@@ -30,7 +30,7 @@ func (a *Authenticator) CheckPassword(ctx context.Context, from net.Addr, role, 
 	var actor *rights.Actor
 	err := a.comparePassword(ctx, from, startup.User, secret)
 	if err == nil {
-		actor, err = a.authorize(startup, ProofPassword)
+		actor, err = a.authorize(a.cfg.Catalog.Roles(), startup, ProofPassword)
 	}
 	a.auditRefusal(from, startup, err)
 	return actor, err
@@ -46,7 +46,7 @@ func (a *Authenticator) CheckPlain(ctx context.Context, from net.Addr, role, sec
 	case err != nil, proof == ProofPassword:
 		return a.CheckPassword(ctx, from, role, secret)
 	}
-	actor, err := a.authorize(startup, proof)
+	actor, err := a.authorize(a.cfg.Catalog.Roles(), startup, proof)
 	a.auditRefusal(from, startup, err)
 	return actor, err
 }

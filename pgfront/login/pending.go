@@ -23,6 +23,7 @@ type Pending struct {
 
 	proof       Proof
 	certificate certs.Kind // of the one on which the login relies; 0 if none
+	verifier    string     // of the password that the client was asked for
 	// authenticated: a refusal comes after AuthenticationOk, as in PostgreSQL for a database that does not exist.
 	// Balancers look no further than that.
 	authenticated bool
@@ -70,6 +71,7 @@ func (p *Pending) admit(startup Startup) (*Client, error) {
 	a := p.auth
 	// This is decided once, because the name may come to mean this cluster at any time.
 	self, named := a.cfg.Catalog.Cluster(startup.Database)
+	known := a.cfg.Catalog.Roles()
 	remote := named && !self && !startup.relayed()
 	if err := p.authenticate(startup, remote); err != nil {
 		return nil, err
@@ -82,14 +84,15 @@ func (p *Pending) admit(startup Startup) (*Client, error) {
 		return c, nil
 	}
 	p.authenticated = true
-	actor, err := a.authorize(startup, p.proof)
+	// The roles are read again: the client may have held its password back while its role was locked out.
+	actor, err := a.authorize(a.cfg.Catalog.Roles(), startup, p.proof)
 	if err == nil {
 		err = a.perRole.enter(actor.Role)
 	}
 	if err != nil {
 		return nil, err
 	}
-	c.Role, c.certificate = actor.Role.OID, p.certificate
+	c.Role, c.certificate, c.known, c.verifier = actor.Role.OID, p.certificate, known.Version, p.verifier
 	return c, nil
 }
 

@@ -39,6 +39,9 @@ func (h *handshake) binding() scram.ChannelBinding {
 // askPassword returns an error unless the client proves that it has the password of a role. What the client sees, and
 // how long it takes, is the same for a role that does not exist, or has no password that is valid.
 func (p *Pending) askPassword(role string, roles *rights.State, binding scram.ChannelBinding) error {
+	if r, exists := roles.ByName(role); exists {
+		p.verifier = r.Verifier
+	}
 	stored := p.auth.verifierOrMock(roles, role)
 	server, err := scram.SHA256.NewServer(func(string) (scram.StoredCredentials, error) { return stored, nil })
 	if err != nil {

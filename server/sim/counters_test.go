@@ -149,7 +149,7 @@ func TestCounterIsRecovered(t *testing.T) {
 				s.must(err)
 				s.elapse(time.Second)
 				recoverOnFirst(s)
-				s.elapse(time.Second)
+				s.elapse(35 * time.Second) // the table has no writer by then
 				s.wantLastDrawn(1, 5000)
 				s.wantNumber(1, 5001)
 			})

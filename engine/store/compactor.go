@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -20,6 +21,7 @@ type compactor struct {
 	ctx     context.Context // ends when the store is closed
 	cancel  context.CancelFunc
 	runs    sync.WaitGroup
+	rushing atomic.Bool
 
 	mu    sync.Mutex
 	spans []pebble.KeyRange // the first one is being compacted
@@ -43,6 +45,20 @@ func (c *compactor) add(span pebble.KeyRange) {
 	if c.spans = append(c.spans, span); len(c.spans) == 1 {
 		c.runs.Go(func() { c.run(span) })
 	}
+}
+
+// rush has a small span compacted at once, although larger compactions wait for room. Pebble prefers it to those. The
+// caller must be a user of the store.
+func (c *compactor) rush(span pebble.KeyRange) {
+	if c.rushing.Swap(true) {
+		return
+	}
+	c.runs.Go(func() {
+		defer c.rushing.Store(false)
+		c.room.scheduler.waive(true)
+		defer c.room.scheduler.waive(false)
+		_ = c.db.Compact(c.ctx, span.Start, span.End, false) // Pebble has reported the error
+	})
 }
 
 // idle reports whether no span is being compacted.

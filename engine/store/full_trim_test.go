@@ -71,3 +71,24 @@ func TestTrimsInsidePacksOnFullDisk(t *testing.T) {
 		wantFrom(last)
 	})
 }
+
+// While a large compaction waits for room, the small tables that each checkpoint leaves must not fill the disk.
+func TestCheckpointsOnFullDisk(t *testing.T) {
+	withCrowded(t, true, func(t *testing.T, c *crowded) {
+		c.leave(crowdedReserve / 16)
+		writeSoon(t, c.Store, replication.Write{Stream: 1, Below: 2})
+		writeSoon(t, c.Store, replication.Write{Stream: crowdedStreams, Below: 2})
+		for range 140 {
+			c.watch(time.Millisecond)
+			writeSoon(t, c.Store, replication.Write{Stream: 2, State: inTerms(1)})
+			check(t, c.Flush())
+		}
+		c.watch(time.Millisecond)
+		if tables := c.Metrics().Levels[0].TablesCount; tables > 50 || !c.Space().Cramped {
+			t.Errorf("level 0 has %d tables, with %+v", tables, c.Space())
+		}
+		if lost := c.unreadable(t, c.Store, 2); lost > 0 {
+			t.Errorf("%d entries are lost", lost)
+		}
+	})
+}

@@ -30,6 +30,8 @@ const (
 	maxSublevels = 80
 	// manySmallTables is for the tables of states and commits, of which a flush makes two.
 	manySmallTables = 2 * maxSublevels
+	// fewSmallTables replaces manySmallTables on a cramped disk.
+	fewSmallTables = 4
 	// stallPoll is how often a write that waits looks at level 0.
 	stallPoll = 10 * time.Millisecond
 )
@@ -85,7 +87,11 @@ func (l level0) compactIfScattered() {
 			}
 		}
 	}
-	if tables > manySmallTables && !l.store.room.lacking() {
+	switch {
+	case tables > fewSmallTables && l.store.Space().Cramped:
+		// Each checkpoint leaves such tables, and one with the node's records. They would fill the rest of the disk.
+		l.store.compactor.rush(pebble.KeyRange{Start: []byte{format.MetaSpace}, End: span.End})
+	case tables > manySmallTables && !l.store.room.lacking():
 		l.store.compactor.add(span)
 	}
 }

@@ -19,6 +19,7 @@ type scheduler struct {
 	db      pebble.DBForCompaction // nil while the database is not open
 	running int
 	held    bool          // see compactionRoom
+	waived  bool          // neither the hold nor the pause counts: see compactor.rush
 	pause   time.Duration // the length of the last pause
 	until   time.Time     // its end
 	timer   *time.Timer   // calls grant
@@ -59,6 +60,14 @@ func (s *scheduler) hold(held bool) {
 	s.held = held
 }
 
+// waive suspends the hold and the pause, or ends that.
+func (s *scheduler) waive(waived bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.waived = waived
+	s.grantInLocked(0)
+}
+
 // idle reports whether no compaction runs, although one could.
 func (s *scheduler) idle() bool {
 	s.mu.Lock()
@@ -88,11 +97,11 @@ func (s *scheduler) grant() {
 
 // freeLocked reports whether another compaction may start. During a pause it arranges a grant at its end.
 func (s *scheduler) freeLocked() bool {
-	if left := time.Until(s.until); left > 0 {
+	if left := time.Until(s.until); left > 0 && !s.waived {
 		s.grantInLocked(left)
 		return false
 	}
-	return s.db != nil && !s.held && s.running < s.db.GetAllowedWithoutPermission()
+	return s.db != nil && (!s.held || s.waived) && s.running < s.db.GetAllowedWithoutPermission()
 }
 
 func (s *scheduler) grantInLocked(d time.Duration) {

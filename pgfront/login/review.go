@@ -56,12 +56,16 @@ func (r *Review) Watch(c *Client, began time.Time, end func(farewell *pgerror.Er
 }
 
 // Note takes a change of roles or rights that was made at a time of day, before that change is in force on this node.
+// If made is zero, the change may be older than any session that is still under review.
 func (r *Review) Note(now *rights.State, made time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.latest = now
 	for c, session := range r.sessions {
-		if session.began.After(made.Add(clockMargin)) && c.isRefusedBy(now) {
+		switch {
+		case !session.began.After(made.Add(clockMargin)): // so the node had missed no change, and no later one concerns the login
+			delete(r.sessions, c)
+		case c.isRefusedBy(now):
 			session.end(errOutdatedLogin)
 		}
 	}

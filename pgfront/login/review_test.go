@@ -45,6 +45,7 @@ func TestReview(t *testing.T) {
 		var first, second login.Review
 		first.Watch(client, made.Add(-time.Second), func(*pgerror.Error) { older = true })
 		first.Note(roles.Roles(), made)
+		first.Note(roles.Roles(), time.Time{}) // the node continues from the catalog of another
 		second.Watch(client, made.Add(time.Second), func(*pgerror.Error) { later = true })
 		second.Note(roles.Roles(), made)
 		first.Watch(client, made, func(*pgerror.Error) { unfinished = true })

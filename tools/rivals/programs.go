@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 type program struct {
 	title             string
 	before            []string // statements
+	filled            bool     // the table then gets its rows
 	input             func(rows int) []byte
 	piped             bool     // the input comes through a pipe, instead of the file {file}
 	walle, postgresql []string // command lines
@@ -50,6 +52,16 @@ func replaceEach(texts []string, pairs ...string) (replaced []string) {
 
 const createOrders = "CREATE TABLE {log} (id bigint PRIMARY KEY, at timestamptz, amount numeric(10,2), doc jsonb)"
 
+// insertOrders returns statements that each fit into a transaction of WALLE.
+func insertOrders(rows int) (statements []string) {
+	const step = 50_000
+	for first := 1; first <= rows; first += step {
+		statements = append(statements, fmt.Sprintf(`INSERT INTO {log} SELECT g, now(), g / 4.0, '{"items": [{"qty": 1}]}'
+			FROM generate_series(%d, %d) g`, first, min(first+step-1, rows)))
+	}
+	return statements
+}
+
 func psql(commands ...string) []string {
 	line := []string{"psql", "-X", "-v", "ON_ERROR_STOP=1", "{dsn}"}
 	for _, command := range commands {
@@ -72,8 +84,6 @@ func linesOf(header, format string) func(int) []byte {
 func commands() []load {
 	const allThere = "SELECT count(DISTINCT id) = {rows} FROM {log}"
 	empty := []string{createOrders}
-	filled := []string{createOrders, `INSERT INTO {log} SELECT g, now(), g / 4.0, '{"items": [{"qty": 1}]}'
-		FROM generate_series(1, {rows}) g`}
 	return []load{
 		program{title: "JSON lines from a pipe", before: empty, done: allThere, piped: true,
 			input: linesOf("", `{"id": %[1]d, "at": "2026-01-01T12:00:00Z", "amount": %[1]d.25, "doc": {"items": [{"qty": 1}]}}`),
@@ -84,10 +94,10 @@ func commands() []load {
 			input:      linesOf("id,at,amount,doc\n", `%[1]d,2026-01-01 12:00:00+00,%[1]d.25,"{""items"": [{""qty"": 1}]}"`),
 			walle:      []string{"{walle}", "load", "--dsn", "{dsn}", "{log}", "{file}"},
 			postgresql: psql(`\copy {log} from '{file}' (format csv, header)`)},
-		program{title: "print rows as JSON", before: filled,
+		program{title: "print rows as JSON", before: empty, filled: true,
 			walle:      []string{"{walle}", "tail", "--dsn", "{dsn}", "--all", "{log}"},
 			postgresql: psql("COPY (SELECT row_to_json(r) FROM {log} r) TO STDOUT")},
-		program{title: "print rows as a table", before: filled,
+		program{title: "print rows as a table", before: empty, filled: true,
 			walle:      []string{"{walle}", "sql", "--dsn", "{dsn}", "-c", "SELECT * FROM {log}"},
 			postgresql: psql("SELECT * FROM {log}")},
 	}
@@ -139,6 +149,9 @@ func (p program) run(ctx context.Context, o *options, sys system, log string) ([
 	defer os.RemoveAll(dir)
 	file := filepath.Join(dir, "rows")
 	names := []string{"{log}", log, "{file}", file, "{rows}", fmt.Sprint(o.lines)}
+	if p.filled {
+		p.before = slices.Concat(p.before, insertOrders(o.lines))
+	}
 	l, err := sh.connect(ctx)
 	for _, statement := range replaceEach(p.before, names...) {
 		if err == nil {

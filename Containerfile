@@ -1,6 +1,6 @@
 # podman build --pull -t walle .      or docker build --pull -f Containerfile -t walle .
 # With --pull, the build gets the newest patch release of Go.
-FROM docker.io/library/golang:1.26-bookworm AS build
+FROM docker.io/library/golang:1.27-bookworm AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

@@ -8,7 +8,7 @@ WITH_PROGRAM = WALLE_PROGRAM=$$(tools/program) && export WALLE_PROGRAM &&
 demo install program test: compiler
 compiler:
 	@. tools/env && go version >/dev/null && go_is_supported || { \
-		echo "WALLE needs Go 1.26 or 1.27: install one of them, or set GOTOOLCHAIN=$$supported_go to let go fetch it." >&2; exit 1; }
+		echo "WALLE needs Go 1.27: install it, or set GOTOOLCHAIN=$$supported_go to let go fetch it." >&2; exit 1; }
 	@cc=$$(go env CC) && { command -v "$${cc%% *}" >/dev/null && [ "$$(go env CGO_ENABLED)" = 1 ] || { \
 		echo "WALLE needs cgo and a C compiler: install $$cc or set CC, and do not set CGO_ENABLED=0." >&2; exit 1; }; }
 

@@ -30,11 +30,11 @@ func TestToolchain(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ version, toolchain, want string }{
-		{"go1.26.0", "auto", "built with go1.26.0"},
+		{"go1.27.0", "auto", "built with go1.27.0"},
 		{"go1.27.3 X:nodwarf5", "local", "built with go1.27.3"},
-		{"go1.28rc1", "auto", "built with go1.26."},
-		{"go1.30.1", "auto", "built with go1.26."},
-		{"go1.28.0", "local", "set GOTOOLCHAIN=go1.26."},
+		{"go1.28rc1", "auto", "built with go1.27."},
+		{"go1.30.1", "auto", "built with go1.27."},
+		{"go1.28.0", "local", "set GOTOOLCHAIN=go1.27."},
 	} {
 		cmd := exec.Command("make", "-s", "-C", root, "install")
 		cmd.Env = []string{"PATH=" + bin + ":" + os.Getenv("PATH"), "VERSION=" + c.version, "GOTOOLCHAIN=" + c.toolchain}

@@ -1,6 +1,6 @@
 module github.com/walle-log/walle/sqltests/testdata/go
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/lib/pq v1.12.3
@@ -15,6 +15,6 @@ require (
 	github.com/jackc/puddle/v2 v2.2.4 // indirect
 	github.com/jinzhu/inflection v1.0.0 // indirect
 	github.com/jinzhu/now v1.1.5 // indirect
-	golang.org/x/sync v0.24.0 // indirect
-	golang.org/x/text v0.42.0 // indirect
+	golang.org/x/sync v0.25.0 // indirect
+	golang.org/x/text v0.45.0 // indirect
 )

@@ -124,8 +124,7 @@ func (c *Catalog) sendChange(ctx context.Context, to route, body []byte) error {
 	if errors.Is(err, engine.ErrNotSent) {
 		return &engine.Error{Op: "append", Stream: replication.SystemStream, Kind: engine.KindNotClaimed, Err: err}
 	}
-	var known *engine.Error
-	if errors.As(err, &known) {
+	if known, ok := errors.AsType[*engine.Error](err); ok {
 		return known
 	}
 	return &engine.Error{Op: "append", Stream: replication.SystemStream, Kind: engine.KindUnknown, Err: err}

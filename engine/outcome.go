@@ -65,8 +65,7 @@ func kindOfCause(c replication.Cause) Kind {
 
 // failure turns the error of an operation into an *Error.
 func (e *Engine) failure(op string, id replication.StreamID, err error) *Error {
-	var known *Error
-	if errors.As(err, &known) {
+	if known, ok := errors.AsType[*Error](err); ok {
 		return known
 	}
 	out := &Error{Op: op, Stream: id, Kind: KindInternal, Err: err}

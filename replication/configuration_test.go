@@ -20,7 +20,7 @@ func TestReached(t *testing.T) {
 		}
 		of := func(n NodeID) (EntryID, bool) { v, ok := values[n]; return v, ok }
 		var want EntryID
-		for v := EntryID(0); v < 6; v++ {
+		for v := range EntryID(6) {
 			if c.Majority(func(n NodeID) bool { have, ok := values[n]; return ok && have >= v }) {
 				want = v
 			}

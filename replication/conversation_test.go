@@ -109,7 +109,7 @@ func (s *stage) command(t *testing.T, d *datadriven.TestData) {
 				deadline = s.now.Add(duration(t, x))
 			}
 			var group [][]byte
-			for _, p := range strings.Split(a.Key, "+") {
+			for p := range strings.SplitSeq(a.Key, "+") {
 				group = append(group, payload(t, p))
 			}
 			s.stepWriter(w, Propose{Ref: s.refs, Payloads: group, Deadline: deadline, First: EntryID(at), UseReserve: d.HasArg("reserve")})

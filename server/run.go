@@ -40,8 +40,7 @@ func (s *server) run(ctx context.Context) error {
 // closeAfter closes a node whose start was ended by err or by the end of ctx, which is no
 // error.
 func (s *server) closeAfter(ctx context.Context, err error) error {
-	var fatal *FatalError
-	if errors.As(err, &fatal) {
+	if _, ok := errors.AsType[*FatalError](err); ok {
 		return err
 	}
 	if ctx.Err() != nil {

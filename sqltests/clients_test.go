@@ -58,7 +58,7 @@ func play(t *testing.T, file, dsn string, steps []step) {
 	answers := psql(t, dsn, statements)
 	for i, s := range steps {
 		var got []string
-		for _, line := range strings.Split(strings.TrimRight(answers[i], "\n"), "\n") {
+		for line := range strings.SplitSeq(strings.TrimRight(answers[i], "\n"), "\n") {
 			got = append(got, strings.TrimRight(line, " "))
 		}
 		want := strings.TrimRight(strings.Join(s.output, "\n"), "\n")

@@ -54,8 +54,7 @@ func TestCopyFiles_Slow(t *testing.T) {
 		said = ""
 		mustExec(t, conn, "BEGIN")
 		_, err := conn.PgConn().CopyFrom(t.Context(), strings.NewReader(c.input), "COPY s "+c.sql)
-		var refused *pgconn.PgError
-		if errors.As(err, &refused) {
+		if refused, ok := errors.AsType[*pgconn.PgError](err); ok {
 			said += refused.Code + ": " + refused.Hint
 		} else {
 			rows, _ := conn.Query(t.Context(), "SELECT convert_from(data, 'UTF8') FROM s ORDER BY entry_id")

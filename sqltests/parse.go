@@ -197,7 +197,7 @@ func (p *parser) query(rest string) (Step, error) {
 		return nil, fmt.Errorf("query %q: one letter a column, of I R B T", types)
 	}
 	rows := Rows{Types: types, Sort: NoSort, SQLite: isSQLite(p.name)}
-	for _, opt := range strings.Fields(opts) {
+	for opt := range strings.FieldsSeq(opts) {
 		switch opt {
 		case "nosort", "rowsort", "valuesort":
 			rows.Sort = Sort(opt)

@@ -3,6 +3,7 @@ package sqltests
 import (
 	"context"
 	"fmt"
+	"maps"
 	"regexp"
 	"strings"
 	"sync"
@@ -64,7 +65,7 @@ func rowsOf(rows ...string) Result {
 	res := Result{}
 	for _, row := range rows {
 		var values []*string
-		for _, v := range strings.Split(row, ",") {
+		for v := range strings.SplitSeq(row, ",") {
 			if v == "null" {
 				values = append(values, nil)
 				continue
@@ -144,9 +145,7 @@ func TestRun(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			own := map[string][]Result{}
-			for sql, all := range answers {
-				own[sql] = all
-			}
+			maps.Copy(own, answers)
 			problems, _ := run(t, &fakeServer{answers: own}, c.text)
 			switch {
 			case c.want == "" && len(problems) > 0:

@@ -76,8 +76,7 @@ func (s *pgSession) Exec(ctx context.Context, sql string, args []*string) (Resul
 	if ctx.Err() != nil {
 		return Result{}, fmt.Errorf("no answer: %w", ctx.Err())
 	}
-	var pgErr *pgconn.PgError
-	if errors.As(err, &pgErr) {
+	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return Result{Failed: true, Error: errorText(pgErr)}, nil
 	}
 	return Result{Failed: true, Error: "08006: connection lost: " + err.Error()}, nil

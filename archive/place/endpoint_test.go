@@ -17,7 +17,7 @@ import (
 
 // setenv sets variables, given as "NAME=value NAME=value".
 func setenv(t *testing.T, variables string) {
-	for _, v := range strings.Fields(variables) {
+	for v := range strings.FieldsSeq(variables) {
 		name, value, _ := strings.Cut(v, "=")
 		t.Setenv(name, value)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -51,9 +52,7 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (s *store) begin(w http.ResponseWriter, r *http.Request, n int) (complete bool) {
 	answer := httptest.NewRecorder()
 	s.s3.ServeHTTP(answer, r)
-	for name, values := range answer.Header() {
-		w.Header()[name] = values
-	}
+	maps.Copy(w.Header(), answer.Header())
 	w.WriteHeader(answer.Code)
 	w.Write(answer.Body.Next(n))
 	w.(http.Flusher).Flush()

@@ -3,6 +3,7 @@ package store_test
 import (
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -292,8 +293,8 @@ var nearlyFull = vfs.DiskUsage{AvailBytes: 100 << 20, TotalBytes: 1 << 30}
 
 // lastIndex returns the last index of dump in dumps, or -1.
 func lastIndex(dumps []string, dump string) int {
-	for i := len(dumps) - 1; i >= 0; i-- {
-		if dumps[i] == dump {
+	for i, dump0 := range slices.Backward(dumps) {
+		if dump0 == dump {
 			return i
 		}
 	}

@@ -2,6 +2,7 @@ package seaweedfs
 
 import (
 	"io"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"net/http"
@@ -87,9 +88,7 @@ func (p *Proxy) pass(w http.ResponseWriter, r *http.Request) {
 		panic(http.ErrAbortHandler)
 	}
 	p.count(r, answer)
-	for name, values := range answer.Header {
-		w.Header()[name] = values
-	}
+	maps.Copy(w.Header(), answer.Header)
 	w.WriteHeader(answer.StatusCode)
 	buffer := p.buffers.Get().(*[bufferBytes]byte)
 	defer p.buffers.Put(buffer)

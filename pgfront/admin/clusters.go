@@ -208,7 +208,7 @@ func readCluster(stmt sql.Statement, name string, options []sql.Option) (to stat
 	for _, opt := range options {
 		switch {
 		case opt.Name == "address" && opt.Kind == sql.OptionString:
-			for _, a := range strings.Split(opt.Value, ",") {
+			for a := range strings.SplitSeq(opt.Value, ",") {
 				to.Addresses = append(to.Addresses, strings.TrimSpace(a))
 			}
 		case opt.Name == "connect" && opt.Kind == sql.OptionBool:

@@ -20,8 +20,7 @@ func Ended(ctx context.Context, err error) error {
 	var failed *engine.Error
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) ||
 		errors.As(err, &failed) && kind == engine.KindCancelled || isCancelled(err) {
-		var told *pgerror.Error
-		if errors.As(context.Cause(ctx), &told) {
+		if told, ok := errors.AsType[*pgerror.Error](context.Cause(ctx)); ok {
 			return told
 		}
 	}

@@ -127,7 +127,7 @@ func (l *restlessLog) checkStep(from, to Position) error {
 
 // follow reads pages until it is refused. The last ones find the log calm, and have to reach its end.
 func (l *restlessLog) follow(ctx context.Context, req Request) error {
-	for round := 0; round < 1000; round++ {
+	for round := range 1000 {
 		l.calm, req.Checked = round > 20, req.Checked && round < 20
 		acknowledged, term := l.commit(), l.term
 		page, err := Open(ctx, l, req)

@@ -122,7 +122,7 @@ func actorOf(c *Call, role []Value) (*rights.Actor, error) {
 // hasPrivilege says whether a role has one of some privileges, which are apart by commas.
 func hasPrivilege(a *rights.Actor, kind rights.Kind, on *rights.Access, list string) (Value, error) {
 	has := false
-	for _, one := range strings.Split(list, ",") {
+	for one := range strings.SplitSeq(list, ",") {
 		one = strings.TrimSpace(one)
 		name, option := strings.CutSuffix(strings.ToUpper(one), " WITH GRANT OPTION")
 		p, ok := rights.PrivilegeNamed(name)
@@ -147,7 +147,7 @@ func hasRole(p *pgdata.Proc) FnN {
 		if err != nil {
 			return Value{}, err
 		}
-		for _, one := range strings.Split(v[at+1].Str(), ",") {
+		for one := range strings.SplitSeq(v[at+1].Str(), ",") {
 			switch one = strings.ToUpper(strings.TrimSpace(one)); one {
 			case "USAGE":
 				if actor.Has(of.Role.OID) {

@@ -28,7 +28,7 @@ var unitNames = func() map[string]string {
 		"millennium": "millennium millennia mil mils millenium", "timezone_h": "timezone_hour timezone_h", "timezone_m": "timezone_minute timezone_m",
 		"julian": "julian j jd",
 	} {
-		for _, spelling := range strings.Fields(spellings) {
+		for spelling := range strings.FieldsSeq(spellings) {
 			names[spelling] = name
 		}
 	}

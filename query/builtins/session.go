@@ -1,12 +1,12 @@
 package builtins
 
 import (
-	"crypto/rand"
 	"errors"
 	"net"
 	"net/netip"
 	"strings"
 	"time"
+	"uuid"
 
 	"github.com/jackc/pgerrcode"
 
@@ -107,9 +107,7 @@ func setConfig(c *Call, name, value, local Value) (Value, error) {
 
 // randomUUID is gen_random_uuid: of version 4.
 func randomUUID(*Call) (Value, error) {
-	var id [16]byte
-	rand.Read(id[:])
-	id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80
+	id := uuid.NewV4()
 	return datum.String(string(id[:])), nil
 }
 

@@ -84,8 +84,8 @@ func visitMemory(v reflect.Value, visit func(reflect.Value)) {
 	}
 	switch v.Kind() {
 	case reflect.Struct:
-		for i := range v.NumField() {
-			visitMemory(v.Field(i), visit)
+		for _, field := range v.Fields() {
+			visitMemory(field, visit)
 		}
 	case reflect.Pointer:
 		if !v.IsNil() {

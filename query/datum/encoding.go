@@ -98,7 +98,7 @@ var encodingsByName = sync.OnceValue(func() map[string]*Encoding {
 	names := make(map[string]*Encoding)
 	for _, e := range encodings {
 		names[e.Name], names[lettersAndDigits(e.Name)] = e, e
-		for _, name := range strings.Fields(e.also) {
+		for name := range strings.FieldsSeq(e.also) {
 			names[name] = e
 		}
 	}

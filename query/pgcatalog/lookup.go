@@ -26,7 +26,7 @@ func (cat Catalog) ExplicitPath() []string {
 		}
 	}
 	var path []string
-	for _, item := range strings.Split(text, ",") {
+	for item := range strings.SplitSeq(text, ",") {
 		name := strings.TrimSpace(item)
 		if unquoted, ok := strings.CutPrefix(name, `"`); ok {
 			name = strings.TrimSuffix(unquoted, `"`)

@@ -355,7 +355,7 @@ func TestClose(t *testing.T) {
 	}
 	stacks := make([]byte, 1<<20)
 	stacks = stacks[:runtime.Stack(stacks, true)]
-	for _, stack := range strings.Split(string(stacks), "\n\n") {
+	for stack := range strings.SplitSeq(string(stacks), "\n\n") {
 		if strings.Contains(stack, "grpc.(*addrConn).connect") {
 			continue // gRPC cancels a dial, but does not wait for it
 		}

@@ -134,8 +134,7 @@ func TestViolation(t *testing.T) {
 			Msg: replication.Append{Term: w.Status().Term, Prev: prev, Entries: []replication.Entry{forged}},
 		}})
 		<-w.Lost()
-		var violation replication.Violation
-		if !errors.As(w.Err(), &violation) {
+		if _, ok := errors.AsType[replication.Violation](w.Err()); !ok {
 			t.Fatalf("the writer was lost with %v", w.Err())
 		}
 		inOrder(t, r.wait(1), 1, replication.Unknown)

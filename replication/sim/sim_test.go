@@ -92,7 +92,7 @@ func TestRunsAreReproducible_Slow(t *testing.T) {
 func TestCoverage_Slow(t *testing.T) {
 	longtest.Slow(t)
 	var all Coverage
-	for seed := uint64(0); seed < 160; seed++ {
+	for seed := range uint64(160) {
 		r := Run(Options{Seed: seed, Slow: seed >= 150})
 		all.Add(&r.Coverage)
 	}

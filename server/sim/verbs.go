@@ -40,8 +40,7 @@ func (c *client) do(s *statement, f func(context.Context, *statement) (state.Des
 		c.world.history.end(s, errHungUp, c.world.now())
 		return
 	}
-	var unheard *catalog.UnheardError
-	if errors.As(err, &unheard) { // a warning: the change has been made
+	if _, ok := errors.AsType[*catalog.UnheardError](err); ok { // a warning: the change has been made
 		s.unheard, err = true, nil
 	}
 	s.stream, s.entries, s.term, s.writer = madeBy(d), ran.entries, ran.term, ran.writer

@@ -225,7 +225,7 @@ func (w *world) healWorkers(d state.Desc) {
 
 // drain acknowledges all that it can receive, and reports whether the consumer is at the end of its stream then.
 func (k *worker) drain(d state.Desc) (finished bool, err error) {
-	for rounds := 0; rounds < 1000; rounds++ {
+	for range 1000 {
 		batch, err := k.receive(d, 50, 0)
 		if err != nil && !errors.Is(err, dispatch.ErrClogged) {
 			return false, err

@@ -128,8 +128,7 @@ func (p *postgres) askTyped(ctx context.Context, sql string, args [][]byte, type
 	}
 	_, err := res.Close()
 	out.warnings = p.warnings
-	var failed *pgconn.PgError
-	if errors.As(err, &failed) {
+	if failed, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return answer{code: failed.Code, text: failed.Message}, nil
 	}
 	return out, err

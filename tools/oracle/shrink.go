@@ -1,5 +1,7 @@
 package main
 
+import "slices"
+
 import "context"
 
 // shrink looks for a smaller statement with the same kind of difference: a part of it that
@@ -30,10 +32,10 @@ func (w *worker) shrink(ctx context.Context, statement *node, d difference) (*no
 // part returns a closed part of the statement that still differs, nil if there is none.
 func (w *worker) part(statement *node, still func(*node) (bool, error)) (*node, error) {
 	parts := closedParts(statement)
-	for i := len(parts) - 1; i >= 0; i-- { // the innermost first
-		ok, err := still(parts[i])
+	for _, part := range slices.Backward(parts) { // the innermost first
+		ok, err := still(part)
 		if err != nil || ok {
-			return parts[i], err
+			return part, err
 		}
 	}
 	return nil, nil

@@ -166,7 +166,7 @@ func (h *history) read(ctx context.Context, i int) (*record, error) {
 
 // newest returns the newest record that is not damaged; nil if there is none.
 func (h *history) newest(ctx context.Context, warn func(string)) (*record, error) {
-	for i := len(h.records) - 1; i >= 0; i-- {
+	for i := range slices.Backward(h.records) {
 		r, err := h.read(ctx, i)
 		if !errors.Is(err, errDamaged) {
 			return r, err

@@ -191,7 +191,7 @@ func TestPartOfPack(t *testing.T) {
 	if err != nil || p.First() != 5 || p.Last != 7 {
 		t.Fatalf("%d..%d, %v", p.First(), p.Last, err)
 	}
-	for from := 0; from < 3; from++ {
+	for from := range 3 {
 		for to := from + 1; to <= 3; to++ {
 			size := 0
 			for _, e := range entries[from:to] {

@@ -120,7 +120,7 @@ func TestCertificates(t *testing.T) {
 		{"user.app.crt", "h", "ca.crt: no such file or directory"},
 	} {
 		dir := t.TempDir()
-		for _, name := range strings.Fields(c.files) {
+		for name := range strings.FieldsSeq(c.files) {
 			if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
 				t.Fatal(err)
 			}

@@ -16,7 +16,7 @@ runs:
         cache: false # CI has a cache for each job, and a release uses none
     - uses: actions/setup-node@v6
       with:
-        node-version: 22 # Debian 12 has 18, and the TypeScript package needs 20
+        node-version: 26
     - uses: mamba-org/setup-micromamba@v2
       with:
         init-shell: none

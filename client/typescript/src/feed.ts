@@ -97,8 +97,7 @@ export class Feed {
   }
 
   async #wait(key: Key, signal: AbortSignal): Promise<IndexedPage> {
-    let waiter!: Waiter;
-    const page = new Promise<IndexedPage>((resolve, reject) => (waiter = { resolve, reject }));
+    const { promise: page, ...waiter } = Promise.withResolvers<IndexedPage>();
     const waiters = this.#waiters.get(key) ?? new Set();
     this.#waiters.set(key, waiters.add(waiter));
     this.#waiting++;

@@ -51,8 +51,8 @@ class Hub {
 
   /** Returns a follower's next page, or nothing if the signal comes first. */
   read(cursor: Cursor, signal: AbortSignal): Promise<CheckedPage | undefined> {
-    let request!: Request;
-    const page = new Promise<CheckedPage | undefined>((resolve, reject) => (request = { cursor, resolve, reject }));
+    const { promise: page, resolve, reject } = Promise.withResolvers<CheckedPage | undefined>();
+    const request: Request = { cursor, resolve, reject };
     this.#backlog.add(request);
     const forget = onAbort(signal, () => this.#backlog.delete(request) && request.resolve());
     if (!this.#serving) void this.#serve();

@@ -4,9 +4,10 @@ import { randomUUID } from "node:crypto";
 import { types } from "node:util";
 import { Decimal } from "./decimal.js";
 
-// Node 20 has no JSON.rawJSON, so a bigint or a Decimal passes through JSON as a string with this prefix.
+// A bigint or a Decimal passes through JSON.parse as a string with this prefix.
 const MARK = randomUUID();
-const MARKED = new RegExp(`"${MARK}([^"]+)"`, "g");
+
+const { rawJSON } = JSON as JSON & { rawJSON: (text: string) => unknown }; // TypeScript does not declare it
 
 /** Names a value in an error, without showing its contents. */
 export function kindOf(value: unknown): string {
@@ -46,15 +47,15 @@ export function formatJSON(root: unknown, target: string, longNumbers: boolean):
   function replace(this: Record<string, unknown>, key: string, given: unknown): unknown {
     const original = this[key]; // before its toJSON
     const value: unknown = types.isBoxedPrimitive(given) ? (given as object).valueOf() : given;
-    if (longNumbers && original instanceof Decimal) return MARK + original.text;
-    if (longNumbers && typeof value === "bigint") return `${MARK}${value}`;
+    if (longNumbers && original instanceof Decimal) return rawJSON(original.text);
+    if (longNumbers && typeof value === "bigint") return rawJSON(`${value}`);
     if (original !== root && types.isTypedArray(value)) return value; // its JSON has each element, by index
     const isInvalidDate = value === null && types.isDate(original);
     if (!isInvalidDate && !isLost(value, original !== root && !Array.isArray(this))) return value;
     const advice = original instanceof Blob ? "pass await blob.arrayBuffer() to a bytea" : "convert it first";
     throw new TypeError(`${target} cannot store ${kindOf(original)}${key && ` in "${key}"`}: ${advice}`);
   }
-  return JSON.stringify(root, replace).replace(MARKED, "$1");
+  return JSON.stringify(root, replace);
 }
 
 const significantDigits = (text: string): string | undefined =>

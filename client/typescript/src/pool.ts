@@ -39,8 +39,7 @@ export class Pool {
   }
 
   async #await(timeoutMs: number, signal?: AbortSignal): Promise<Session> {
-    let take!: (session: Session) => void;
-    const turn = new Promise<Session>((resolve) => (take = resolve));
+    const { promise: turn, resolve: take } = Promise.withResolvers<Session>();
     this.#waiting.add(take);
     await settles(turn, timeoutMs, signal);
     if (!this.#waiting.delete(take)) return turn;

@@ -7,8 +7,8 @@ const listeners = new WeakMap<AbortSignal, Set<() => void>>();
 /**
  * Calls the listener once the signal has aborted. Returns a function that removes the listener.
  *
- * A thousand followers may share a signal that lives as long as the process. Node would warn of so many listeners, and
- * AbortSignal.any of Node 20 keeps some memory for each call, so a signal gets only one listener from this package.
+ * A thousand followers may share a signal that lives as long as the process. Node would warn of so many listeners, so
+ * a signal gets only one from this package.
  */
 export function onAbort(signal: AbortSignal | undefined, listener: () => void): () => void {
   if (signal?.aborted) listener();

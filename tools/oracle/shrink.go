@@ -1,8 +1,9 @@
 package main
 
-import "slices"
-
-import "context"
+import (
+	"context"
+	"slices"
+)
 
 // shrink looks for a smaller statement with the same kind of difference: a part of it that
 // stands alone, then plain values in the place of its operands.

@@ -4,7 +4,7 @@ const assert = require('node:assert');
 const { createAggregate, createCommands, createDomain, MemoryBookmark, VersionError } = require('evtstore');
 const knex = require('knex');
 const { Pool } = require('pg');
-const postgres = require('postgres');
+const postgres = require('postgres').default;
 
 /** @typedef {import('evtstore').Provider<any>} Provider */
 

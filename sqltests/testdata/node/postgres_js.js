@@ -1,7 +1,7 @@
 // An application on postgres.js: node postgres_js.js DSN OTHER_DSN. Exits with a trace on surprise.
 'use strict';
 const assert = require('node:assert');
-const postgres = require('postgres');
+const postgres = require('postgres').default;
 
 const [dsn, otherDSN] = process.argv.slice(2);
 

@@ -47,16 +47,16 @@ func (c *compactor) add(span pebble.KeyRange) {
 	}
 }
 
-// rush has a small span compacted at once, although larger compactions wait for room. Pebble prefers it to those. The
-// caller must be a user of the store.
+// rush has a small span compacted at once, although larger compactions wait for room. Pebble may put one of those
+// first. When that one has failed, the span waits for the next call. The caller must be a user of the store.
 func (c *compactor) rush(span pebble.KeyRange) {
+	c.room.scheduler.waive(true)
 	if c.rushing.Swap(true) {
 		return
 	}
 	c.runs.Go(func() {
-		defer c.rushing.Store(false)
-		c.room.scheduler.waive(true)
 		defer c.room.scheduler.waive(false)
+		defer c.rushing.Store(false)
 		_ = c.db.Compact(c.ctx, span.Start, span.End, false) // Pebble has reported the error
 	})
 }

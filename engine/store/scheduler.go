@@ -35,6 +35,7 @@ const (
 func (s *scheduler) failed() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.waived = false
 	if time.Since(s.until) > maxFailurePause {
 		s.pause = 0
 	}
@@ -60,7 +61,7 @@ func (s *scheduler) hold(held bool) {
 	s.held = held
 }
 
-// waive suspends the hold and the pause, or ends that.
+// waive suspends the hold and the pause until the next failure, or ends that.
 func (s *scheduler) waive(waived bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -28,7 +28,9 @@ func (*failingDB) GetWaitingCompaction() (bool, pebble.WaitingCompaction) {
 }
 
 func (db *failingDB) Schedule(h pebble.CompactionGrantHandle) bool {
-	db.tries.Add(1)
+	if db.tries.Add(1) > 100 { // without pauses, simulated time would never pass
+		return false
+	}
 	db.scheduler.failed()
 	go h.Done()
 	return true
@@ -51,6 +53,12 @@ func TestFailingCompactionPauses(t *testing.T) {
 		synctest.Wait()
 		if more := db.tries.Load() - tries; more != 1 {
 			t.Errorf("%d tries when the pause is ended", more)
+		}
+		tries = db.tries.Load()
+		s.waive(true)
+		synctest.Wait()
+		if more := db.tries.Load() - tries; more != 1 {
+			t.Errorf("%d tries when the pause is waived", more)
 		}
 	})
 }

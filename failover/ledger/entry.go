@@ -48,6 +48,7 @@ func (e entry) encode() []byte {
 	b = binary.BigEndian.AppendUint64(b, uint64(e.state))
 	b = binary.BigEndian.AppendUint32(b, uint32(e.timeline))
 	b = binary.BigEndian.AppendUint64(b, uint64(e.end))
+	//lint:ignore SA1019 S2 is the stored format, and standbys of earlier releases read no other
 	return append(b, s2.Encode(b[headerSize:cap(b)], e.body)...)
 }
 

@@ -105,6 +105,7 @@ func (it *scanRows) end(ctx context.Context) {
 	if it.err = it.in.Err(); it.err == relation.ErrPaused {
 		return
 	}
+	it.f.row = nil // an idle cursor would keep its page in memory
 	it.err = cmp.Or(it.err, it.closeInput())
 	it.separate(ctx)
 }

@@ -70,12 +70,13 @@ func startShop(t *testing.T) *shop {
 	s.page, s.url, s.data = "http://"+ports.Addr(0), "postgres://walle@"+ports.Addr(3)+"/walle?sslmode=disable", dir
 	s.must(os.CopyFS(rig.Path("source"), os.DirFS("../../examples/orders")))
 	s.must(os.Symlink(rig.Walle, rig.Path("walle")))
+	s.must(os.Symlink(installed.Program(t, "node"), rig.Path("node"))) // /usr/bin may have an older one
 	s.must(os.Mkdir(rig.Path("app"), 0o755))
 	for _, name := range []string{"package.json", "node_modules", "dist", "python"} {
 		s.must(exec.Command("cp", "-r", filepath.Join(packages(t), name), rig.Path("app")).Run())
 	}
 	cmd := rig.Command(context.Background(), rig.Path("source/start"), dir)
-	path := []string{dir, rig.Bin, "/usr/bin", "/bin", filepath.Dir(installed.Program(t, "node"))}
+	path := []string{dir, rig.Bin, "/usr/bin", "/bin"}
 	cmd.Env = append(cmd.Env, fmt.Sprint("PORT=", ports.Port(0)), "REMIND_AFTER=2s", "PATH="+strings.Join(path, ":"))
 	p := s.launch(cmd)
 	t.Cleanup(func() {

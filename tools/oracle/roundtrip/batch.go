@@ -19,6 +19,7 @@ type wayIn struct {
 	carries func(*columnType) bool        // nil: every type
 	takes   func(*columnType, value) bool // nil: every value
 	casts   bool                          // it applies the cuts of casts.go
+	reads   bool                          // its query names a relation, so it cannot follow rows whose date was shown
 	first   bool                          // it needs an empty relation
 	limits
 }

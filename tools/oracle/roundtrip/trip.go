@@ -123,7 +123,8 @@ func (t *trip) take(s step, allColumns bool) {
 	t.returning = ""
 	if slices.Contains(insertWays, s.way) && t.oneIn(2) {
 		t.returning = " RETURNING " + listOf(t.columns)
-		if hasIDs := t.isClaimed() || s.frame != inBlock; (hasIDs || t.table) && t.oneIn(2) {
+		hasIDs, mayShowDate := t.isClaimed() || s.frame != inBlock, !s.way.reads || s.frame != inBatch
+		if (hasIDs || t.table) && t.oneIn(2) && mayShowDate {
 			t.returning = " RETURNING *"
 		}
 	}

@@ -48,6 +48,9 @@ func tightLimits(r *rand.Rand) sequencer.Config {
 
 // openShared opens the sequencer of a process whose catalog is open.
 func (p *process) openShared(logger *slog.Logger) {
+	if h := p.host.world.weights.senderLog; h != nil {
+		logger = slog.New(slog.NewMultiHandler(logger.Handler(), h))
+	}
 	cfg := p.host.world.sequencerLimits()
 	cfg.Engine, cfg.Catalog = p.parts()
 	cfg.Self, cfg.Keys, cfg.Peers, cfg.Random, cfg.Logger = p.host.self.ID, p.keys, p, p.draw, logger

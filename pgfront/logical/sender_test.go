@@ -204,29 +204,33 @@ func TestGroups(t *testing.T) {
 // TestFeedbackWithinTransaction fails where a slot moves into a transaction, whose first rows a subscriber would lose
 // with its connection (R3), or where it moves for a position of pg_current_wal_lsn() (R7).
 func TestFeedbackWithinTransaction(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := start(t, 0)
-		l.group = 100
-		close(l.reading)
-		l.append(1, 200)
-		received, _ := l.seen()
-		confirms := func(what string, at LSN, want replication.EntryID) {
-			l.report(at, at, false)
-			time.Sleep(confirmInterval)
-			if _, confirmed := l.seen(); confirmed[len(confirmed)-1] != want {
-				t.Fatalf("%s %v confirms entry %d, want %d", what, at, confirmed[len(confirmed)-1], want)
+	for _, afterSum := range []bool{false, true} { // after a sum, the sender rounds every position down to a whole group
+		synctest.Test(t, func(t *testing.T) {
+			l := start(t, 0)
+			l.group = 100
+			close(l.reading)
+			l.append(1, 200)
+			received, _ := l.seen()
+			confirms := func(what string, at LSN, want replication.EntryID) {
+				l.report(at, at, false)
+				time.Sleep(confirmInterval)
+				if _, confirmed := l.seen(); confirmed[len(confirmed)-1] != want {
+					t.Fatalf("%s %v confirms entry %d, want %d", what, at, confirmed[len(confirmed)-1], want)
+				}
 			}
-		}
-		confirms("the current position", EndOf(200).Vague(), 0)
-		confirms("the sum of a short row", changeOf(101)+21, 0)
-		committed := replication.EntryID(0)
-		for _, m := range received {
-			if m[0] == 'w' && m[25] == 'C' {
-				committed += 100
+			confirms("the current position", EndOf(200).Vague(), 0)
+			if afterSum {
+				confirms("the sum of a short row", changeOf(101)+21, 0)
 			}
-			confirms("a message at", lsnAt(m, 1), committed)
-		}
-	})
+			committed := replication.EntryID(0)
+			for _, m := range received {
+				if m[0] == 'w' && m[25] == 'C' {
+					committed += 100
+				}
+				confirms("a message at", lsnAt(m, 1), committed)
+			}
+		})
+	}
 }
 
 // TestKeepalive fails where a keepalive names an entry that has not been sent before it (R2), or where none comes at the

@@ -25,7 +25,7 @@ func freshMutants() []mutant {
 		{name: "a default read in a region without a majority is recent", dir: "engine", file: "ends.go", rests: fresh,
 			hunter: nodes, old: "\tinReach := ", new: "if q.wanted == Fresh && !q.target.Config.Blocks(q.ends.catalog().IsNear) {\nq.wanted = Nearby\n}\ninReach := "},
 		{name: "a default read that reaches no majority is recent", dir: "engine", file: "ends.go", rests: fresh,
-			hunter: nodes, old: "if q.wanted == Fresh {", new: "if false {"},
+			test: inSim("TestFreshWithoutMajority"), old: "if q.wanted == Fresh {", new: "if false {"},
 		{name: "a default read goes on with a definition that it knows to be old", dir: "engine", file: "ends.go", rests: fresh,
 			test: inSim("TestFreshWithUnreachableChange"), old: "!known && q.wanted == Fresh", new: "!known && false"},
 		{name: "a node that is cut off denies a new column", dir: "pgfront/session", file: "resolver_refresh.go", rests: fresh,

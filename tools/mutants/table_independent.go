@@ -45,7 +45,7 @@ func pendingMutants() []mutant {
 			dir: "engine/status", file: "holders.go", rests: safe, test: test{"engine/status", "^TestHoldersBehindNewerClaim$"},
 			old: " && !search.mayHideWriter(config, answers, claims)", new: ""},
 		{name: "a change of an independent stream does not wait for the members",
-			dir: "catalog", file: "pending.go", rests: safe, test: inSim("TestIndependentChangeIsPending"),
+			dir: "catalog", file: "pending.go", rests: safe, test: inSim("TestIndependentClaimWhilePending"),
 			old: "!q.ask(ctx, &c.cfg, d.Config.Nodes(), enough)", new: "q.here == nil"},
 		{name: "a change of an independent stream does not wait for the writer",
 			dir: "catalog", file: "pending.go", rests: safe, test: inSim("TestIndependentWaitsForWriter"),

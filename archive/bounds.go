@@ -56,7 +56,7 @@ func (s *Service) beginning(snapshot *state.Snapshot, id replication.StreamID, l
 	if !x.Empty() {
 		return engine.Archived{First: x.First, Last: x.Last}, true
 	}
-	first := max(x.First, s.trims.of(&d))
+	first := max(x.First, min(s.trims.of(&d), local)) // local falls if the node forgets a trim that has failed
 	return engine.Archived{First: first}, first >= local
 }
 

@@ -15,18 +15,10 @@ import (
 //  2. B returns. A read asks A and B, and shows the entries as trimmed.
 //  3. A fails, and C returns. The entries are back.
 func (q *Search) confirmTrim(ctx context.Context) error {
-	e, first := q.ends.engine, min(q.first, q.localFirst) // the catalog has the trims of archived entries
-	isConfirmed := func() bool { return first <= 1 || first <= e.trimmedOnMajority(q.target.Stream) }
-	if isConfirmed() {
-		return nil
-	}
-	defer q.ends.awaitFirstReader(ctx, q.target.Stream)()
-	if isConfirmed() {
-		return nil
-	}
-	confirmed, err := e.completeTrim(ctx, q.target, first)
+	first := min(q.first, q.localFirst) // the catalog has the trims of archived entries
+	decided, err := q.ends.decideTrim(ctx, q.target, first)
 	switch kind := KindOf(err); {
-	case confirmed || kind == KindInvalid: // after a recovery, the search begins again
+	case decided || kind == KindInvalid: // after a recovery, the search begins again
 		return nil
 	case err != nil && kind != KindUnknown:
 		return err
@@ -34,8 +26,38 @@ func (q *Search) confirmTrim(ctx context.Context) error {
 		q.level = Recent
 		return nil
 	}
-	return &Error{Op: "read", Stream: q.target.Stream, Kind: KindNoQuorum, Err: err,
+	return errUnconfirmedTrim(q.target.Stream, first, err)
+}
+
+// ConfirmTrim is for a caller that acts on a trim of which it has heard. It fails with KindNoQuorum unless the entries
+// below first can never return.
+func (s *Ends) ConfirmTrim(ctx context.Context, t Target, first replication.EntryID) error {
+	e := s.engine
+	if archive := e.Tiers.of(t.Stream); archive != nil && first <= archive.AsOfNow().Archived(t.Stream).First {
+		return nil // the catalog has the trim
+	}
+	if _, err := s.decideTrim(ctx, t, first); !e.isTrimmedOnMajority(t.Stream, first) {
+		return errUnconfirmedTrim(t.Stream, first, err)
+	}
+	return nil
+}
+
+func errUnconfirmedTrim(id replication.StreamID, first replication.EntryID, cause error) error {
+	return &Error{Op: "read", Stream: id, Kind: KindNoQuorum, Err: cause,
 		Detail: fmt.Sprintf("A replica is trimmed to entry %d, and no majority confirms that trim.", first)}
+}
+
+// decideTrim is completeTrim, unless this node already knows that a majority has the trim.
+func (s *Ends) decideTrim(ctx context.Context, t Target, first replication.EntryID) (decided bool, err error) {
+	e := s.engine
+	if e.isTrimmedOnMajority(t.Stream, first) {
+		return true, nil
+	}
+	defer s.awaitFirstReader(ctx, t.Stream)()
+	if e.isTrimmedOnMajority(t.Stream, first) {
+		return true, nil
+	}
+	return e.completeTrim(ctx, t, first)
 }
 
 // awaitFirstReader waits while another read on this node confirms a trim of the stream, since that usually serves the
@@ -85,10 +107,13 @@ func (e *Engine) furthestTrim(ctx context.Context, t Target, all bool) replicati
 	return first
 }
 
-func (e *Engine) trimmedOnMajority(id replication.StreamID) replication.EntryID {
+func (e *Engine) isTrimmedOnMajority(id replication.StreamID, first replication.EntryID) bool {
+	if first <= 1 {
+		return true
+	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.cache[id].trimmed
+	return first <= e.cache[id].trimmed
 }
 
 // rememberTrimmed is remember for a first entry that is durable on a majority.

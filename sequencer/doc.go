@@ -32,6 +32,7 @@
 //	S14 A table's numbers come from the newest block in the catalog, and only from the process that has reserved it.
 //	S15 A request without an answer has succeeded if the log has its group, with a value that was generated for it alone.
 //	S16 A request waits for a transaction block that has checked one of its keys, but no decision rests on that.
+//	S17 A trim frees a key only when it is durable on a majority.
 //
 // # Requests in doubt
 //
@@ -109,6 +110,7 @@
 //	key.go        one key of the stream; cache.go and lookup.go know the latest entry of each value
 //	caches.go     keeps them within their share of memory.go; spares.go has the slices that all streams reuse
 //	marks.go      the keys of open transaction blocks
+//	trim.go       the keys of trimmed entries
 //	lost.go       the versions of keys with abandoned entries
 //	aside.go      requests that wait for the archive; fetch.go reads it, and sender_aside.go expects their answers
 //	dispatcher.go the same pipes and claim for the log of a consumer with workers, which another package decides

@@ -61,11 +61,8 @@ func (l *log) walkRun(ctx context.Context, list [][]byte, wanted map[string]bool
 		// would, the search begins again without the keys that are done.
 		for needless := 0; len(wanted) > 0 && needless <= len(wanted); {
 			if !scan.Next(ctx) {
-				_ = scan.Close()                                     // it has only read
-				if engine.KindOf(scan.Err()) == engine.KindTrimmed { // the walk has reached the new beginning of the stream
-					return nil
-				}
-				return scan.Err()
+				_ = scan.Close() // it has only read
+				return q.unlessTrimmed(ctx, scan.Err())
 			}
 			e := scan.Entry()
 			from = e.ID - 1
@@ -104,7 +101,7 @@ func (l *log) walkFar(ctx context.Context, list [][]byte, from replication.Entry
 		p, _ := l.parse(scan.Entry().Data)
 		note(scan.Entry(), p)
 	}
-	if err := scan.Err(); err != nil && engine.KindOf(err) != engine.KindTrimmed {
+	if err := q.unlessTrimmed(ctx, scan.Err()); err != nil {
 		return err
 	}
 	return l.walk(ctx, rest(), from, visit)

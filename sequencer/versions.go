@@ -54,6 +54,11 @@ func (v *versions) load(ctx context.Context, batch []job) error {
 	v.rows, v.undo = slices.Grow(spareParsed.take(), values), spareChanges.take()
 	stream, _ := q.service.cfg.Catalog.Snapshot().StreamByID(q.stream)
 	first := q.claim.First(q.desc.Config)
+	if first > v.keys[0].first {
+		if err := q.confirmTrim(ctx, first); err != nil {
+			return err
+		}
+	}
 	for _, k := range v.keys {
 		k.first, k.lost = max(k.first, first, 1), stream.Lost()
 	}

@@ -41,6 +41,8 @@ func archiveMutants() []mutant {
 			test: scene("TestDelayRaisedDuringSweep"), old: " || !w.isOver(ctx, cut, s.Archive().Grace())", new: ""},
 		{name: "archive deletes an object that is partly trimmed", dir: archiver, file: "sweep.go", rests: "A3",
 			test: scene("TestTrimAndDrop"), old: "if n.Last < cut.Below {", new: "if n.First < cut.Below {"},
+		{name: "archive never forgets a failed trim", dir: archive, file: "bounds.go", rests: "all nodes show the same entries",
+			test: inSim("TestFailedTrimBesideArchive"), old: "min(s.trims.of(&d), local)", new: "s.trims.of(&d)"},
 		{name: "archive takes an eviction for a trim", dir: archive, file: "bounds.go", rests: "A4",
 			test: scene("TestEvictionIsNotTakenForTrim"), old: "{First: first}, first >= local", new: "{First: max(first, local)}, true"},
 		{name: "stand-ins: a reader tries only the linked object", dir: archive, file: "stand_in.go", rests: "A5",

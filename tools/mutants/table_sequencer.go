@@ -2,7 +2,7 @@ package main
 
 import "cmp"
 
-// sequencerMutants break the rules S1 to S11 of package sequencer, and its versions.
+// sequencerMutants break the rules of package sequencer, and its versions.
 func sequencerMutants() []mutant {
 	list := []mutant{
 		{name: "a conflict is answered before what it saw is committed", file: "flight.go", rests: "S1",
@@ -69,6 +69,10 @@ func sequencerMutants() []mutant {
 			old: "if j.misses(q.columns)", new: "if false"},
 		{name: "a node does not wait for what it has forwarded", file: "pipe.go", rests: "a session reads its appends",
 			old: "p.recovered, a.seen)", new: "p.recovered, 0)"},
+		{name: "a failed trim frees a key", file: "versions.go", rests: "S17", test: inSim("TestSequencerKeepsKeyOfFailedTrim"),
+			old: "if first > v.keys[0].first {", new: "if false {"},
+		{name: "a look-up ends at a failed trim", file: "trim.go", rests: "S17", test: inSim("TestSequencerLooksUpKeyOfFailedTrim"),
+			old: "return q.confirmTrim(ctx, asError(err).First)", new: "return nil"},
 		{name: "a decided batch stays parsed", file: "spares.go", rests: "idle costs little", test: inSim("TestSequencerFreesBatch"),
 			old: "clear(list)", new: ""},
 	}

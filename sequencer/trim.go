@@ -1,0 +1,25 @@
+package sequencer
+
+import (
+	"context"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// confirmTrim returns nil if the keys of the entries below first are free (S17). Hearing of their trim is not enough:
+//
+//  1. A trim reaches only C, and fails. The sequencer on A hears of it.
+//  2. A client repeats an INSERT whose entry is trimmed on C. The sequencer appends the row again.
+//  3. C is lost. A and B have both rows, with the same key.
+func (q *sequencer) confirmTrim(ctx context.Context, first replication.EntryID) error {
+	return q.service.cfg.Engine.Ends.ConfirmTrim(ctx, engine.Target{Stream: q.stream, Config: q.desc.Config}, first)
+}
+
+// unlessTrimmed returns the error of a descending scan, or nil if the scan has reached the new beginning of the stream.
+func (q *sequencer) unlessTrimmed(ctx context.Context, err error) error {
+	if engine.KindOf(err) != engine.KindTrimmed {
+		return err
+	}
+	return q.confirmTrim(ctx, asError(err).First)
+}

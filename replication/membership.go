@@ -18,7 +18,7 @@ func (Configure) input() {}
 // (testdata/members/release_without_lease).
 func (w *Writer) configure(now Time, c Configuration) {
 	releasing := w.phase == Releasing
-	mayHaveSuccessor := now >= w.validUntil || c.Recovered > w.cfg.Config.Recovered
+	mayHaveSuccessor := w.mayHaveSuccessor(now) || c.Recovered > w.cfg.Config.Recovered
 	if c.Number <= max(w.cfg.Config.Number, w.newer.Number) || w.final() || releasing && mayHaveSuccessor {
 		return
 	}

@@ -166,7 +166,7 @@ func (w *Writer) serve(now Time, p *peer, out *Output) {
 		w.heartbeat(now, p, out)
 	}
 	if w.releasable(p) && now >= p.releaseAt {
-		p.releaseAt = now.Add(resendAfter)
+		p.releaseAt, w.gaveBack = now.Add(resendAfter), true
 		w.send(p, Release{Term: w.term}, out)
 	}
 }

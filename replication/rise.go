@@ -73,10 +73,11 @@ func (w *Writer) renewed(now Time) {
 //  2. A standby finds D and E free, and gets their promises. It cannot win, since A, B and C refuse it.
 //  3. The writer needs D or E to rise. If it gave way, or only waited, it would lose its lease (testdata/members/stale_rival).
 //
-// A claim with force still fences the writer, by the old members.
+// A claim with force still fences the writer, by the old members. A writer that has given its lease back would only
+// delay its successor (testdata/members/release_in_move).
 func (w *Writer) mayOverrule(now Time, p *peer) bool {
 	old := w.cfg.Config.Old
-	return w.serving() && now < w.validUntil && old != nil && !slices.Contains(old, p.node)
+	return w.serving() && !w.mayHaveSuccessor(now) && old != nil && !slices.Contains(old, p.node)
 }
 
 // keepsOldMembers reports whether the writer can outlast claim c during a move, whatever the new members have promised.

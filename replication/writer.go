@@ -165,6 +165,8 @@ type Writer struct {
 	dirty bool
 	// closeBy is when a releasing writer stops waiting for answers. It is Never until the release begins.
 	closeBy Time
+	// gaveBack says that a releasing writer has sent a Release of its lease. It is never reset.
+	gaveBack bool
 }
 
 // NewWriter returns a claim. It starts with its first Tick.
@@ -211,6 +213,10 @@ func (w *Writer) ValidUntil() Time {
 	}
 	return w.validUntil
 }
+
+// mayHaveSuccessor reports whether another claim may have got the stream without force. Unlike ValidUntil, it is false
+// while a releasing writer still needs a term to give back.
+func (w *Writer) mayHaveSuccessor(now Time) bool { return now >= w.validUntil || w.gaveBack }
 
 // LapsedAt is when the lease has run out, whatever the phase; 0 if it has not.
 func (w *Writer) LapsedAt(now Time) Time {

@@ -19,6 +19,8 @@ func foundMutants() []mutant {
 			test: outlasts, old: forgets, new: "w.commit, w.first = 0, 1"},
 		{name: "a waiting claim keeps a trim that a recovery has lost", file: "membership.go", rests: "I5",
 			test: outlasts, old: forgets, new: "w.commit, w.base = 0, mark{}"},
+		{name: "a writer that has released takes the new members from its successor", file: "writer.go", rests: progress,
+			test: test{"replication", "TestConversations/members/release_in_move"}, old: " || w.gaveBack", new: ""},
 		{name: "a read falls back on bounds that a recovery has erased", dir: "engine", file: "bounds_cache.go", rests: reads,
 			test: inSim("TestReadDuringRecovery/asking"), old: "!still {", new: "!still && false {"},
 		{name: "a claim from before a recovery spares a read its question", dir: "engine", file: "bounds_cache.go", rests: reads,

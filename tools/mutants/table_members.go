@@ -38,6 +38,6 @@ func membersMutants() []mutant {
 		{name: "a releasing writer rises after a recovery", file: "membership.go", rests: "I8", hunter: scripts,
 			old: " || c.Recovered > w.cfg.Config.Recovered", new: ""},
 		{name: "a releasing writer rises without a lease", file: "membership.go", rests: "progress", hunter: scripts,
-			old: "now >= w.validUntil || ", new: ""},
+			old: "w.mayHaveSuccessor(now) || ", new: ""},
 	}
 }

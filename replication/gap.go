@@ -186,14 +186,15 @@ func (r *Replica) fetched(now Time, env Envelope, m Fetched, out *Output) {
 	b := &r.backfill
 	expected := b.asked != nil && env.From == b.from && m.From == b.asked.From && m.To == b.asked.To
 	late := m.Answer == Have && m.From == b.overdue.From && m.To == b.overdue.To && b.ref == 0 && !r.low
-	if !expected && !late {
-		return // a duplicate
-	}
-	b.asked, b.at = nil, now
 	if env.Config == 0 || r.isVoid(env) {
 		m = r.proven(m)
 	}
-	i := r.gapOf(m.From, m.To)
+	if !expected && !late { // a duplicate, or the answer to askForBase
+		r.trimToBase(m, out)
+		return
+	}
+	b.asked, b.at = nil, now
+	i := r.gapOf(m.To)
 	switch {
 	case i < 0: // trimmed in the meantime
 	case m.Answer == HaveNot && m.First > m.To:
@@ -211,6 +212,7 @@ func (r *Replica) fetched(now Time, env Envelope, m Fetched, out *Output) {
 	default:
 		r.backfillFailed(now)
 	}
+	r.askForBase(env.From, m.First, out)
 }
 
 // fetchRefused handles the answer of a node that has no copy.
@@ -265,7 +267,8 @@ func (r *Replica) closeGap(i int, m Fetched, out *Output) {
 	}
 }
 
-// gapOf returns the index of the gap whose high end is from..to, or -1.
-func (r *Replica) gapOf(from, to EntryID) int {
-	return slices.IndexFunc(r.state.Gaps, func(g Gap) bool { return g.Lo <= from && g.Hi == to })
+// gapOf returns the index of the gap that ends with an entry, or -1. Its low end does not matter: frequent trims there
+// must not spoil each chunk that is under way.
+func (r *Replica) gapOf(hi EntryID) int {
+	return slices.IndexFunc(r.state.Gaps, func(g Gap) bool { return g.Hi == hi })
 }

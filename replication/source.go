@@ -62,7 +62,7 @@ func AnswerFromCopy(env Envelope, read ReadDone) Envelope {
 // proven returns the part of m that can be trusted although its sender is not a member. Entries are kept only if the
 // chain above their gap can check them, and a reported trim is removed.
 func (r *Replica) proven(m Fetched) Fetched {
-	i := r.gapOf(m.From, m.To)
+	i := r.gapOf(m.To)
 	if m.Answer != Have || i >= 0 && r.state.Gaps[i].HiChain == 0 && r.backfill.above.none {
 		m.Answer = CannotTell
 	}

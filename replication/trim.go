@@ -1,5 +1,7 @@
 package replication
 
+import "slices"
+
 // trimming drops a committed prefix. A request may go beyond what this replica knows to be
 // committed; the replica then follows it step by step.
 type trimming struct {
@@ -119,14 +121,30 @@ func (r *Replica) continueTrim(now Time, out *Output) {
 // trimAt makes the entry after k the first.
 func (r *Replica) trimAt(k mark, out *Output) {
 	must(k.ID <= r.commit, "I5", "stream %d: trim after %v, commit %d", r.stream, k, r.commit)
-	r.setFirst(k)
-	n := 0
-	for n < len(r.state.Gaps) && r.state.Gaps[n].Hi < r.state.First {
-		n++
+	intact := len(r.state.Gaps) == 0 || r.state.Gaps[0].Lo > k.ID
+	r.adoptBase(k)
+	r.write(Write{State: r.stateCopy(), Below: r.state.First, Intact: intact}, Envelope{}, out)
+}
+
+// askForBase asks a member that begins with first for the chain before that entry, if a trim here waits for it in a gap.
+// Back-fill may take hours to get there, and default reads wait until a majority has the trim
+// (testdata/gap/trim_into_gap). If a message is lost, the member's next chunk repeats the question.
+func (r *Replica) askForBase(member NodeID, first EntryID, out *Output) {
+	if first <= r.trim.wanted && r.splitsGap(first) {
+		r.answer(Envelope{From: member}, Fetch{From: first - 1, To: first - 1}, out)
 	}
-	r.state.Gaps = append([]Gap(nil), r.state.Gaps[n:]...)
-	r.write(Write{State: r.stateCopy(), Below: r.state.First, Intact: n == 0}, Envelope{}, out)
-	r.trim.seq = r.lastSeq
+}
+
+// trimToBase handles the answer to askForBase. Like a Summary, it stays true for ever.
+func (r *Replica) trimToBase(m Fetched, out *Output) {
+	if m.Answer == HaveNot && m.Prev.ID <= r.commit && r.splitsGap(m.Prev.ID+1) && r.marks.ref == 0 {
+		r.trimAt(mark{m.Prev, m.PrevAt}, out)
+	}
+}
+
+// splitsGap reports whether a trim to first would leave a part of a gap.
+func (r *Replica) splitsGap(first EntryID) bool {
+	return slices.ContainsFunc(r.state.Gaps, func(g Gap) bool { return g.Lo < first && first <= g.Hi })
 }
 
 // setFirst makes the entry after k the lowest that is kept.

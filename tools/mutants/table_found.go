@@ -21,6 +21,8 @@ func foundMutants() []mutant {
 			test: outlasts, old: forgets, new: "w.commit, w.base = 0, mark{}"},
 		{name: "a writer that has released takes the new members from its successor", file: "writer.go", rests: progress,
 			test: test{"replication", "TestConversations/members/release_in_move"}, old: " || w.gaveBack", new: ""},
+		{name: "a trim waits until its gap is filled", file: "gap.go", rests: progress,
+			test: test{"replication", "TestConversations/gap/trim_into_gap"}, old: "r.askForBase(env.From, m.First, out)", new: ""},
 		{name: "a read falls back on bounds that a recovery has erased", dir: "engine", file: "bounds_cache.go", rests: reads,
 			test: inSim("TestReadDuringRecovery/asking"), old: "!still {", new: "!still && false {"},
 		{name: "a claim from before a recovery spares a read its question", dir: "engine", file: "bounds_cache.go", rests: reads,

@@ -47,8 +47,9 @@ func (c *compactor) add(span pebble.KeyRange) {
 	}
 }
 
-// rush has a small span compacted at once, although larger compactions wait for room. Pebble may put one of those
-// first. When that one has failed, the span waits for the next call. The caller must be a user of the store.
+// rush has a small span compacted at once, although larger compactions wait for room. Pebble may start one of those
+// beside it. If that one fails before the span's has begun, the span waits for the next call. The caller must be a user
+// of the store.
 func (c *compactor) rush(span pebble.KeyRange) {
 	c.room.scheduler.waive(true)
 	if c.rushing.Swap(true) {

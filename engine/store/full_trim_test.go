@@ -96,9 +96,9 @@ func TestCheckpointsOnFullDisk(t *testing.T) {
 // Nor when trims have made level 0 so deep that Pebble puts the large compaction before all others. It must not repeat
 // that one without a pause either, or simulated time would stand still here.
 func TestCheckpointsBehindUrgentCompaction(t *testing.T) {
-	const trims = 50
+	const trims = 150
 	withCrowded(t, true, func(t *testing.T, c *crowded) {
-		c.leave(crowdedReserve / 4)
+		c.leave(crowdedReserve / 16)
 		for round := range replication.EntryID(200) {
 			if round < trims {
 				writeSoon(t, c.Store, replication.Write{Stream: 1, Below: 2 + round})
@@ -108,7 +108,7 @@ func TestCheckpointsBehindUrgentCompaction(t *testing.T) {
 			check(t, c.Flush())
 			c.watch(time.Millisecond)
 		}
-		if level := c.Metrics().Levels[0]; level.Sublevels < trims || level.TablesCount > 5*trims {
+		if level := c.Metrics().Levels[0]; level.Sublevels < trims/2 || level.TablesCount > 2*trims {
 			t.Errorf("level 0 has %d tables in %d sublevels", level.TablesCount, level.Sublevels)
 		}
 		if lost := c.unreadable(t, c.Store, 2); lost > 0 {

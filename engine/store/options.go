@@ -118,7 +118,10 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 		// Run one compaction at a time, so that appends keep a core; run a second one only
 		// if the first falls behind, and they do not compete for the last of the disk.
 		CompactionConcurrencyRange: func() (int, int) {
-			if log.separation.diskLow() {
+			switch {
+			case log.scheduler.waived.Load(): // Pebble may give the first to a large one, which has no room
+				return 2, 2
+			case log.separation.diskLow():
 				return 1, 1
 			}
 			return 1, 2

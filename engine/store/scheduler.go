@@ -2,6 +2,7 @@ package store
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -13,13 +14,13 @@ import (
 //
 // Pebble asks with TrySchedule. Once it has been refused it waits until grant calls it back.
 type scheduler struct {
-	granting sync.Mutex // held by grant, which takes Pebble's mutex
+	granting sync.Mutex  // held by grant, which takes Pebble's mutex
+	waived   atomic.Bool // neither the hold nor the pause counts: see compactor.rush. It changes with mu held
 
 	mu      sync.Mutex             // guards below; taken with Pebble's mutex held
 	db      pebble.DBForCompaction // nil while the database is not open
 	running int
 	held    bool          // see compactionRoom
-	waived  bool          // neither the hold nor the pause counts: see compactor.rush
 	pause   time.Duration // the length of the last pause
 	until   time.Time     // its end
 	timer   *time.Timer   // calls grant
@@ -35,7 +36,7 @@ const (
 func (s *scheduler) failed() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.waived = false
+	s.waived.Store(false)
 	if time.Since(s.until) > maxFailurePause {
 		s.pause = 0
 	}
@@ -65,7 +66,7 @@ func (s *scheduler) hold(held bool) {
 func (s *scheduler) waive(waived bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.waived = waived
+	s.waived.Store(waived)
 	s.grantInLocked(0)
 }
 
@@ -98,11 +99,11 @@ func (s *scheduler) grant() {
 
 // freeLocked reports whether another compaction may start. During a pause it arranges a grant at its end.
 func (s *scheduler) freeLocked() bool {
-	if left := time.Until(s.until); left > 0 && !s.waived {
+	if left := time.Until(s.until); left > 0 && !s.waived.Load() {
 		s.grantInLocked(left)
 		return false
 	}
-	return s.db != nil && (!s.held || s.waived) && s.running < s.db.GetAllowedWithoutPermission()
+	return s.db != nil && (!s.held || s.waived.Load()) && s.running < s.db.GetAllowedWithoutPermission()
 }
 
 func (s *scheduler) grantInLocked(d time.Duration) {

@@ -52,15 +52,14 @@ func (s *Service) Control(ctx context.Context, t Target, v Verb, ids []replicati
 	return Effect{Changed: r.entries, Trimmed: r.outlook == bereft}, err
 }
 
-// latestOf is streamOf with all appends and trims that were answered before the call.
+// latestOf is streamOf with all appends and trims that were answered before the call, and without failed trims.
 func (s *Service) latestOf(ctx context.Context, t Target) (state.Desc, engine.Bounds, error) {
 	stream, bounds, err := s.streamOf(ctx, t, engine.Recent)
 	if err != nil {
 		return stream, bounds, err
 	}
-	commit, err := s.Engine.ReadPoint(ctx, stream.ID, stream.Config)
-	known, _ := s.Engine.Known(stream.ID)
-	return stream, engine.Bounds{First: known.First, Commit: commit}, stream.Ref().Named(err)
+	b, err := s.Engine.Latest(ctx, stream.ID, stream.Config)
+	return stream, b, stream.Ref().Named(err)
 }
 
 // lookUp describes the entries with some ids, in order, as far as they are committed and not abandoned. Trimmed ones

@@ -22,6 +22,7 @@
 //	source.go      feeds the queue from the stream; entries.go reads keys, due times and filters
 //	searcher.go    finds the next entries of a key, in turns
 //	surveyor.go    reads scheduled entries again, in the background
+//	trim.go        confirms the trims that affect the queue, in the background
 //	control.go     what people do to entries
 //	census.go      counts the unfinished entries; roster.go counts the workers
 //	backup.go      a queue in a backup

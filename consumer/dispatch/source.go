@@ -32,8 +32,10 @@ type source struct {
 	queue     *queue.Queue
 	options   *state.Workers // of which it uses those that never change
 	readAhead int
-	stream    state.Desc // as of this round
-	bounds    engine.Bounds
+	stream    state.Desc          // as of this round
+	bounds    engine.Bounds       // First is confirmed, and may lack trims that do not affect the queue
+	heard     replication.EntryID // the first entry by the news of this round, which may be that of a failed trim
+	trims     trimCheck
 	failed    *failure // of the last read; nil if that has succeeded
 	failedAt  time.Time
 	surveyor  surveyor
@@ -46,7 +48,7 @@ type source struct {
 
 // learn takes note of what some node knows of the stream.
 func (s *source) learn(b engine.Bounds) {
-	s.bounds = engine.Bounds{First: max(s.bounds.First, b.First), Commit: max(s.bounds.Commit, b.Commit)}
+	s.heard, s.bounds.Commit = max(s.heard, b.First), max(s.bounds.Commit, b.Commit)
 }
 
 func (s *source) reader() entryReader { return entryReader{s.seat.Engine, s.stream, s.options} }
@@ -124,7 +126,7 @@ func (s *source) note(err error) {
 	case err == nil:
 		s.failed = nil
 	case kind == engine.KindTrimmed:
-		s.bounds.First = max(s.bounds.First, e.First) // workers hear that the consumer is lost
+		s.learn(engine.Bounds{First: e.First}) // once that is confirmed, workers hear that the consumer is lost
 		s.failed = &failure{kind: engine.KindNoQuorum}
 	case kind == engine.KindCorrupt, kind == engine.KindIO:
 		s.failed = &failure{kind: kind, entry: e.Entry}
@@ -190,6 +192,7 @@ func (s *source) close() {
 		s.stop()
 	}
 	s.watcher.Wait()
+	s.trims.close()
 	s.surveyor.close()
 }
 

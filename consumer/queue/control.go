@@ -79,10 +79,7 @@ func (q *Queue) Trim(first replication.EntryID) (found bool) {
 	if q.Position()+1 >= first {
 		return false
 	}
-	q.byPhase[Parked].Ascend(q.kept, func(id replication.EntryID, _ *Item) bool {
-		found = id < first
-		return false
-	})
+	found = q.keepsParkedBelow(first)
 	q.kept = max(q.kept, first)
 	for _, it := range q.trimmed(Ready, Delayed) {
 		if it.Attempts > 0 || it.Phase == Delayed || it.Error != "" { // Unpark resets the attempts, but keeps the error
@@ -90,6 +87,20 @@ func (q *Queue) Trim(first replication.EntryID) (found bool) {
 			found = true
 		}
 	}
+	return found
+}
+
+// IsAffectedByTrim reports whether a stream that begins with first lacks an entry that is Needed, or a parked one that
+// Trim has not found yet.
+func (q *Queue) IsAffectedByTrim(first replication.EntryID) bool {
+	return q.Needed() < first || q.keepsParkedBelow(first)
+}
+
+func (q *Queue) keepsParkedBelow(first replication.EntryID) (found bool) {
+	q.byPhase[Parked].Ascend(q.kept, func(id replication.EntryID, _ *Item) bool {
+		found = id < first
+		return false
+	})
 	return found
 }
 

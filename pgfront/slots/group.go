@@ -2,6 +2,7 @@ package slots
 
 import (
 	"context"
+	"errors"
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
@@ -42,9 +43,9 @@ func (c *cursor) WholeGroups(ctx context.Context, entry replication.EntryID) (re
 		return entry, nil
 	}
 	first, err := c.manager.Cluster.Engine.Limits.FirstOfGroup(ctx, c.borders(position+1), entry+1)
-	switch {
-	case engine.KindOf(err) == engine.KindTrimmed: // the slot is lost unless it goes on to entry
-		return entry, nil
+	switch failed, ok := errors.AsType[*engine.Error](err); {
+	case ok && failed.Kind == engine.KindTrimmed: // the slot is lost unless it goes on to entry
+		return entry, c.confirmTrim(ctx, failed.First)
 	case err != nil:
 		return 0, c.streamError(err)
 	}

@@ -77,16 +77,14 @@ func (c *cursor) readBounds(ctx context.Context) (logical.Stream, error) {
 		if c.stream, err = view.Catalog.AwaitRecovered(ctx, c.stream); err != nil {
 			return err
 		}
-		if c.commit, err = view.Engine.ReadPoint(ctx, c.stream.ID, c.stream.Config); err == nil {
-			kept, err = view.Engine.Bounds(ctx, c.stream.ID, c.stream.Config)
-		}
+		kept, err = view.Engine.Latest(ctx, c.stream.ID, c.stream.Config)
 		return err
 	})
 	if err != nil {
 		return logical.Stream{}, c.streamError(err)
 	}
 	stream := published(c.stream)
-	stream.First, stream.Commit = max(kept.First, 1), max(c.commit, kept.Commit)
+	stream.First, stream.Commit, c.commit = max(kept.First, 1), kept.Commit, kept.Commit
 	return stream, nil
 }
 
@@ -103,7 +101,16 @@ func (c *cursor) checkUnbound(ctx context.Context, stream logical.Stream) error 
 	if trimmed.AppendedAt < c.created.UnixMicro() {
 		return nil
 	}
+	if err := c.confirmTrim(ctx, trimmed.ID+1); err != nil { // it may be later than that of readBounds
+		return err
+	}
 	return cmp.Or(c.start(ctx, trimmed.ID-1), logical.ErrTrimmed(c.slot.Name, trimmed.ID+1))
+}
+
+// confirmTrim returns an error unless the entries below first can never return.
+func (c *cursor) confirmTrim(ctx context.Context, first replication.EntryID) error {
+	target := engine.Target{Stream: c.stream.ID, Config: c.stream.Config}
+	return c.streamError(c.manager.Cluster.Engine.Ends.ConfirmTrim(ctx, target, first))
 }
 
 // start binds the slot to the stream, after an entry.

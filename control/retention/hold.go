@@ -48,10 +48,14 @@ func (t *Trimmer) firstHeld(ctx context.Context, d state.Desc, h holders, limit 
 	// another node could trim up to there. The consumer would then look lost, and hold nothing.
 	kept, _ := t.cfg.Engine.Known(d.ID)
 	needs, err := t.nextEntries(ctx, h, kept.First)
+	isTrimmed := func(id replication.EntryID) bool { return id < kept.First }
+	if err == nil && slices.ContainsFunc(needs, isTrimmed) { // a failed trim ends no hold
+		err = t.cfg.Engine.Ends.ConfirmTrim(ctx, engine.Target{Stream: d.ID, Config: d.Config}, kept.First)
+	}
 	if err != nil {
 		return 0, err
 	}
-	first := slices.Min(append(slices.DeleteFunc(needs, func(id replication.EntryID) bool { return id < kept.First }), limit))
+	first := slices.Min(append(slices.DeleteFunc(needs, isTrimmed), limit))
 	if first < limit {
 		first, err = t.cfg.Engine.Limits.FirstOfGroup(ctx, engine.ReadRequest{Stream: d.ID, Config: d.Config, From: kept.First}, first)
 	}

@@ -20,12 +20,11 @@ func CheckTrim(ctx context.Context, s Session, stream state.Desc, end replicatio
 	if !keepsVersions && !mayBeHeld {
 		return nil
 	}
-	last, err := s.Cluster().Engine.ReadPoint(ctx, stream.ID, stream.Config)
+	b, err := s.Cluster().Engine.Latest(ctx, stream.ID, stream.Config)
 	if err != nil {
 		return stream.Ref().Named(err)
 	}
-	known, _ := s.Cluster().Engine.Known(stream.ID) // ReadPoint has asked a majority
-	first := max(known.First, 1)
+	first, last := max(b.First, 1), b.Commit
 	switch {
 	case end <= first:
 		return nil

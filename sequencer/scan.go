@@ -26,6 +26,10 @@ func (s *Service) Scan(
 			if trimmed.Kind != engine.KindTrimmed || trimmed.First <= run.First {
 				return 0, err
 			}
+			target := engine.Target{Stream: d.ID, Config: d.Config}
+			if err := s.cfg.Engine.Ends.ConfirmTrim(ctx, target, trimmed.First); err != nil { // or the entries may return
+				return 0, err
+			}
 			run.First = trimmed.First
 		}
 	}

@@ -106,23 +106,35 @@ func (r *backupRelation) Scan(ctx context.Context, _ relation.ScanSpec) (relatio
 
 // pin pins a view, and returns the entry before those of the backup. A backup is never a local read, so a session that
 // makes those gets no pin.
-func (r *backupRelation) pin(ctx context.Context, v *streamView) (base replication.Entry, err error) {
-	e, prepare := v.reader.Engine, v.checkPin
+func (r *backupRelation) pin(ctx context.Context, v *streamView) (replication.Entry, error) {
+	prepare := v.checkPin
 	if v.reader.Settings.ReadsLocal() {
 		prepare = v.ready
 	}
 	if err := prepare(ctx); err != nil {
-		return base, err
+		return replication.Entry{}, err
 	}
-	beginning, d := e.Beginning, &v.found.desc
+	return r.base(ctx, v.reader.Engine, &v.found.desc, v.pin)
+}
+
+// base returns the entry before those of the backup, and extends the pin if that was trimmed after it. pin may be nil.
+func (r *backupRelation) base(ctx context.Context, e *engine.Engine, d *state.Desc, pin *engine.Pin) (replication.Entry, error) {
+	beginning := e.Beginning
 	if r.local {
 		beginning = e.Tiers.LocalBeginning
 	}
-	if base, err = beginning(ctx, d.ID, d.Config); err != nil || v.pin == nil || base.ID < v.pin.First {
+	base, err := beginning(ctx, d.ID, d.Config)
+	if err != nil || pin == nil || base.ID < pin.First {
 		return base, err
 	}
+	evicted := r.local && base.ID <= d.Extent().Last.ID
+	if pin.Confirmed && !evicted { // the node may have heard of a failed trim since the pin
+		if err := e.Ends.ConfirmTrim(ctx, engine.Target{Stream: d.ID, Config: d.Config}, base.ID+1); err != nil {
+			return base, err
+		}
+	}
 	now, err := e.Bounds(ctx, d.ID, d.Config) // a later trim needs the appends before it
-	v.pin.Commit = max(v.pin.Commit, now.Commit)
+	pin.Commit = max(pin.Commit, now.Commit)
 	return base, err
 }
 

@@ -8,7 +8,7 @@ func mutants() []mutant {
 	return slices.Concat(foundMutants(), simulatorMutants(), healerMutants(), scanMutants(), pinMutants(), snapshotMutants(), valueMutants(), livenessMutants(),
 		promiseMutants(), attemptMutants(), partitionMutants(), databaseMutants(), patienceMutants(),
 		turnMutants(), recoveryMutants(), appendMutants(), commitMutants(),
-		freshMutants(),
+		freshMutants(), failedTrimMutants(),
 		caretakerMutants(),
 		slowMutants(), gapMutants(), progressMutants(), membersMutants(), storeMutants(), nameMutants(), copyMutants(), keyMutants(),
 		lookUpMutants(), indexMutants(),

@@ -89,6 +89,8 @@ export class Endpoint {
     } catch (error) {
       if (/unable to (verify|get)|self.signed/.test(String(error))) {
         (error as Error).message += ": name the cluster's ca.crt in sslrootcert or PGSSLROOTCERT";
+      } else if (String(error).includes("bad decrypt")) {
+        (error as Error).message += ": give sslpassword, or override PGSSLKEY with sslcert=&sslkey= in the URL";
       }
       throw error;
     }

@@ -97,7 +97,7 @@ func (r *Replica) shortened(h History, out *Output) History {
 	}
 	h = h.Trimmed(min(r.completeOnAll(), h[len(h)-f.keep.N].Start))
 	if f.long(h) {
-		r.probeOthers(out)
+		r.askOthers(Probe{}, out)
 	}
 	return h
 }

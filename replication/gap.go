@@ -186,14 +186,13 @@ func (r *Replica) fetched(now Time, env Envelope, m Fetched, out *Output) {
 	b := &r.backfill
 	expected := b.asked != nil && env.From == b.from && m.From == b.asked.From && m.To == b.asked.To
 	late := m.Answer == Have && m.From == b.overdue.From && m.To == b.overdue.To && b.ref == 0 && !r.low
+	if !expected && !late {
+		return // a duplicate
+	}
+	b.asked, b.at = nil, now
 	if env.Config == 0 || r.isVoid(env) {
 		m = r.proven(m)
 	}
-	if !expected && !late { // a duplicate, or the answer to askForBase
-		r.trimToBase(m, out)
-		return
-	}
-	b.asked, b.at = nil, now
 	i := r.gapOf(m.To)
 	switch {
 	case i < 0: // trimmed in the meantime
@@ -212,7 +211,6 @@ func (r *Replica) fetched(now Time, env Envelope, m Fetched, out *Output) {
 	default:
 		r.backfillFailed(now)
 	}
-	r.askForBase(env.From, m.First, out)
 }
 
 // fetchRefused handles the answer of a node that has no copy.

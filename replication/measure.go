@@ -80,15 +80,15 @@ func (r *Replica) continueMeasure(now Time, out *Output) {
 	m.pause = min(2*max(m.pause, shortest), longest)
 	m.at, m.unsure = now.Add(r.staggered(m.pause)), false
 	m.answers = append(m.answers[:0], measured{r.self, r.durableTerm(), r.flush})
-	r.probeOthers(out)
+	r.askOthers(Probe{}, out)
 	r.raiseCommit(now, min(r.measuredCommit(), r.tail.ID)) // enough if there is only one member
 }
 
-// probeOthers asks the other members for their Status.
-func (r *Replica) probeOthers(out *Output) {
+// askOthers sends a request to the other members.
+func (r *Replica) askOthers(m Message, out *Output) {
 	for _, to := range r.config.Nodes() {
 		if to != r.self {
-			r.answer(Envelope{From: to}, Probe{}, out)
+			r.answer(Envelope{From: to}, m, out)
 		}
 	}
 }

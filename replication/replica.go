@@ -211,6 +211,7 @@ func (r *Replica) Step(now Time, in Input, out *Output) {
 	}
 	r.saveCommit(now, out)
 	r.continueTrim(now, out)
+	r.askForBase(now, out)
 	r.answerPrepare(now, out)
 	r.callNext(now, out)
 	r.continueBackfill(now, out)
@@ -270,6 +271,7 @@ func (r *Replica) receive(now Time, env Envelope, out *Output) {
 	case Summarize:
 		r.summarize(env, out)
 	case Summary:
+		r.trimToBase(mark{m.Base, m.BaseAt}, out)
 		r.catchUp(now, env, m, out)
 	}
 }

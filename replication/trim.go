@@ -11,6 +11,7 @@ type trimming struct {
 	seq     uint64     // number of the last trim's write
 	waiting []Envelope // Trims to answer when that write is durable
 	retryAt Time       // earliest time to try again, after a failed read
+	askAt   Time       // earliest time for the next askForBase
 }
 
 // trimTo handles a Trim. It answers at once if there is nothing to drop, else when the trim is
@@ -126,19 +127,20 @@ func (r *Replica) trimAt(k mark, out *Output) {
 	r.write(Write{State: r.stateCopy(), Below: r.state.First, Intact: intact}, Envelope{}, out)
 }
 
-// askForBase asks a member that begins with first for the chain before that entry, if a trim here waits for it in a gap.
-// Back-fill may take hours to get there, and default reads wait until a majority has the trim
-// (testdata/gap/trim_into_gap). If a message is lost, the member's next chunk repeats the question.
-func (r *Replica) askForBase(member NodeID, first EntryID, out *Output) {
-	if first <= r.trim.wanted && r.splitsGap(first) {
-		r.answer(Envelope{From: member}, Fetch{From: first - 1, To: first - 1}, out)
+// askForBase asks the other members where their logs begin, if a trim ends within a gap, where this replica lacks the
+// chain. Back-fill may take hours to get there, or wait for room, and default reads wait until a majority has the trim
+// (testdata/gap/trim_into_gap). It needs no timer: the writer and those readers repeat their requests.
+func (r *Replica) askForBase(now Time, out *Output) {
+	if now >= r.trim.askAt && r.splitsGap(min(r.trim.wanted, r.commit+1)) {
+		r.trim.askAt = now.Add(backfillPause)
+		r.askOthers(Summarize{}, out)
 	}
 }
 
-// trimToBase handles the answer to askForBase. Like a Summary, it stays true for ever.
-func (r *Replica) trimToBase(m Fetched, out *Output) {
-	if m.Answer == HaveNot && m.Prev.ID <= r.commit && r.splitsGap(m.Prev.ID+1) && r.marks.ref == 0 {
-		r.trimAt(mark{m.Prev, m.PrevAt}, out)
+// trimToBase follows another member's trim into a gap, if that was asked for.
+func (r *Replica) trimToBase(base mark, out *Output) {
+	if first := base.ID + 1; first <= min(r.trim.wanted, r.commit+1) && r.splitsGap(first) && r.marks.ref == 0 {
+		r.trimAt(base, out)
 	}
 }
 

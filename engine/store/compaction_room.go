@@ -44,7 +44,9 @@ func (r *compactionRoom) ended(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	written := r.written
-	r.written = 0
+	if err != nil || !r.scheduler.overlapsRush() { // a large compaction beside a rush goes on with its count
+		r.written = 0
+	}
 	if err == nil && r.short && r.need == 0 {
 		r.short = false
 		r.log.Info("compactions have room again")

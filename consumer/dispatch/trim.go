@@ -89,4 +89,6 @@ func (s *source) confirmTrim(ctx context.Context, wait bool) {
 }
 
 // dependsOnTrims reports whether the answer to a call is worth a short wait for the confirmation of a trim.
-func dependsOnTrims(c call) bool { return c.receives() || c.Verb == Unpark || c.Verb == UnparkAll }
+func dependsOnTrims(c call) bool {
+	return c.receives() || c.Verb == Unpark || c.Verb == UnparkAll || c.Verb == Hasten || c.Verb == HastenAll
+}

@@ -73,8 +73,8 @@ func (q *Queue) trimmed(of ...Phase) (items []*Item) {
 	return items
 }
 
-// Trim tells a queue that its stream begins with first. Entries that have failed until they were trimmed are
-// parked, so that they stop only their keys. It reports whether it has found parked entries to be gone.
+// Trim tells a queue that its stream begins with first. Entries that have failed or were postponed until they were
+// trimmed are parked, so that they stop only their keys. It reports whether it has found parked entries to be gone.
 func (q *Queue) Trim(first replication.EntryID) (found bool) {
 	if q.Position()+1 >= first {
 		return false
@@ -82,7 +82,7 @@ func (q *Queue) Trim(first replication.EntryID) (found bool) {
 	found = q.keepsParkedBelow(first)
 	q.kept = max(q.kept, first)
 	for _, it := range q.trimmed(Ready, Delayed) {
-		if it.Attempts > 0 || it.Phase == Delayed || it.Error != "" { // Unpark resets the attempts, but keeps the error
+		if it.Attempts > 0 || it.Phase == Delayed || it.putOffTo != 0 || it.Error != "" { // Unpark resets the attempts, but keeps the error
 			q.Park(it, cmp.Or(it.Error, "trimmed before it was done"))
 			found = true
 		}

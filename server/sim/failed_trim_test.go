@@ -137,3 +137,21 @@ func TestAckDoesNotWaitForTrim(t *testing.T) {
 		}
 	})
 }
+
+// A postponed job becomes due before the dispatcher has confirmed its trim. It must be parked like a delayed one, and
+// the consumer must not be lost.
+func TestPostponedJobIsTrimmed(t *testing.T) {
+	withCrew(t, localTrip, func(c *crew) {
+		c.fill(3, 3)
+		c.settle(0, dispatch.Settlement{Verb: dispatch.Postpone, Receipts: c.receive(0, time.Second), Delay: 5 * time.Second})
+		c.elapse(time.Second)
+		_, err := c.nodes[0].engine.Trim(c.Context(), engine.TrimRequest{Stream: c.desc.ID, Config: c.desc.Config, First: 3})
+		c.check(err)
+		c.elapse(10 * time.Second)
+		for want := replication.EntryID(3); want <= 4; want++ {
+			if got := c.receive(0, time.Second); len(got) != 1 || got[0].Entry != want {
+				c.Errorf("a worker gets %v, want entry %d", got, want)
+			}
+		}
+	})
+}

@@ -13,6 +13,8 @@ func failedTrimMutants() []mutant {
 			old: "s.trims.collect(wait))", new: "s.heard)"},
 		{name: "an ACK waits for its confirmation", dir: dispatch, file: "trim.go", test: inSim("TestAckDoesNotWaitForTrim"),
 			old: "s.trims.collect(wait))", new: "s.trims.collect(true))"},
+		{name: "the wait for a confirmation loses a postponed job", dir: "consumer/queue", file: "control.go",
+			test: inSim("TestPostponedJobIsTrimmed"), old: " || it.putOffTo != 0", new: ""},
 		{name: "SKIP TRIMMED gives up its jobs", dir: dispatch, file: "control.go", test: jobs, old: latest, new: known},
 		{name: "a consumer begins after it", dir: "consumer", file: "service.go", test: inSim("TestConsumerBeginsBeforeFailedTrim"),
 			old: latest, new: known},

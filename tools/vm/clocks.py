@@ -31,11 +31,15 @@ def clock(m: Machine, name: str) -> None:
     if not step(m, "early"):
         raise Failure("a node that has just started has not taken the new time")
     m.until("health names the stream", lambda: '"early"' in problems(m).get("dated_ahead", ""))
+    restore = f"walle restore --dsn {m.address(SINGLE)} /run/{name} --stream early --as restored --until"
     said = m.sh(f"""moment=$(date --rfc-3339=seconds)
         walle backup --dsn {m.address(SINGLE)} /run/{name}
-        walle restore --dsn {m.address(SINGLE)} /run/{name} --stream early --as restored --until "$moment" """)
-    if '"early" has entries that are dated in the future' not in said:
-        raise Failure(f"a restore to a time does not name the stream: {said}")
+        {restore} "$moment" || echo "exit code $?" """)
+    if "has entries that are dated in the future" not in said or not said.endswith("exit code 1"):
+        raise Failure(f"a restore to a time is not refused: {said}")
+    m.sh(f"{restore} 3")  # as the error advises
+    if (ids := m.sql(SINGLE, "SELECT entry_id FROM restored")) != [(1,), (2,), (3,)]:
+        raise Failure(f"a restore to an entry has {ids}")
     m.sh(f"sleep {HOLD}")
     if step(m, "late"):
         raise Failure("entries are dated a year ahead")

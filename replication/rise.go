@@ -24,7 +24,7 @@ func (w *Writer) riseLater(now Time) {
 func (w *Writer) rise(now Time, out *Output) {
 	moves := w.newer.Number > w.cfg.Config.Number
 	if !w.cfg.Quiet || w.phase == Releasing || moves || !w.opened() || w.round.awaitsOwner {
-		if w.pace > 0 && w.round.attempt > 0 { // the other claim's next Prepare may be on its way, and cost a second rise
+		if w.round.attempt > 0 { // the other claim may have tried further terms since, which would cost a second rise
 			w.round.seen = max(w.round.seen, w.term) + futileRounds
 		}
 		w.prepare(now, out)

@@ -21,6 +21,8 @@ func foundMutants() []mutant {
 			test: outlasts, old: forgets, new: "w.commit, w.base = 0, mark{}"},
 		{name: "a writer that has released takes the new members from its successor", file: "writer.go", rests: progress,
 			test: test{"replication", "TestConversations/members/release_in_move"}, old: " || w.gaveBack", new: ""},
+		{name: "a writer rises to the term of its rival's next try", file: "rise.go", rests: progress,
+			test: test{"replication", "TestConversations/claim/rise_above_retry"}, old: "if w.round.attempt > 0 {", new: "if false {"},
 		{name: "a trim waits until its gap is filled", file: "replica.go", rests: progress,
 			test: test{"replication", "TestConversations/gap/trim_into_gap"}, old: "r.askForBase(now, out)", new: ""},
 		{name: "a read falls back on bounds that a recovery has erased", dir: "engine", file: "bounds_cache.go", rests: reads,

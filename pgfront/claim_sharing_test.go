@@ -43,6 +43,25 @@ func TestSharedSessionRenews(t *testing.T) {
 	})
 }
 
+// TestSharedSessionAfterRename fails if a writer in a shared session reaches another writer's stream, which has taken
+// over its name while both leases were expired.
+func TestSharedSessionAfterRename(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 3)
+		shared, operator := s.connect(0), s.connect(1)
+		exec(t, shared, "SET walle_client.shares_session = on")
+		for _, name := range []string{"a", "b"} {
+			exec(t, shared, "CREATE STREAM "+name, "CLAIM STREAM "+name+" WITH (renew = 'client')")
+		}
+		<-time.After(time.Minute)
+		exec(t, operator, "ALTER STREAM a RENAME TO c", "ALTER STREAM b RENAME TO a")
+		for _, sql := range []string{"RENEW STREAM a", "INSERT INTO a (data) VALUES ('x')"} {
+			_, err := shared.Exec(t.Context(), sql)
+			wantError(t, sql, err, "55000")
+		}
+	})
+}
+
 // TestSharedSessionRenewsSlowly fails if slow members make each claim of a shared session take a round trip of its own,
 // in that session or by its token.
 func TestSharedSessionRenewsSlowly(t *testing.T) {

@@ -19,7 +19,8 @@ type waiting struct {
 
 // waiter receives the outcome of a request.
 type waiter struct {
-	out  state.Outcome
+	out  state.Outcome      // zero if the node has missed it: an Err there would say that the fold has refused the entry
+	err  error              // that of out, or one with ErrOutcomeMissed
 	done context.CancelFunc // ends the context that add returned
 }
 
@@ -43,7 +44,7 @@ func (w *waiting) deliver(req state.RequestID, out state.Outcome) {
 	defer w.mu.Unlock()
 	if waiter := w.on[req]; waiter != nil {
 		delete(w.on, req)
-		waiter.out = out
+		waiter.out, waiter.err = out, out.Err
 		waiter.done()
 	}
 }
@@ -56,7 +57,7 @@ func (w *waiting) abandon() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, waiter := range w.on {
-		waiter.out.Err = &engine.Error{Op: "append", Stream: replication.SystemStream, Kind: engine.KindUnknown,
+		waiter.err = &engine.Error{Op: "append", Stream: replication.SystemStream, Kind: engine.KindUnknown,
 			Err: ErrOutcomeMissed, Hint: hintUnknown}
 		waiter.done()
 	}

@@ -87,15 +87,7 @@ func TestMissedOutcome(t *testing.T) {
 			(&client{world: w, random: w.chance(forHealing), patient: true}).use(w.hosts[2], "a")
 		})
 		time.Sleep(roundTrip * 5 / 4) // it has looked the name up, and its change is under way
-		mend := cutOff(w.hosts[2])
-		createSome(t, sessions[0], "s")
-		s := sessions[0].catalog.Snapshot() // the members would first wait for n3 to tell what it has saved
-		trim := engine.TrimRequest{Stream: replication.SystemStream, Config: s.System(), First: s.Version() - 1}
-		if _, err := sessions[0].engine.Trim(t.Context(), trim); err != nil {
-			t.Error(err)
-		}
-		forgetWrites(w.hosts[:2])
-		mend()
+		leaveN3Behind(t, sessions[0])
 		<-used
 		if !slices.ContainsFunc(w.history.statements, func(s *statement) bool { return errors.Is(s.err, catalog.ErrOutcomeMissed) }) {
 			t.Errorf("no outcome was missed: %v", w.history.statements)
@@ -104,4 +96,40 @@ func TestMissedOutcome(t *testing.T) {
 			t.Errorf("the node does not work again: %v", w.history.statements)
 		}
 	})
+}
+
+// Nor may such a node say that another transaction has overtaken its own, which would mean that nothing has changed.
+func TestMissedOutcomeOfDraft(t *testing.T) {
+	with := calm(3, equal)
+	with.shared, with.save, with.keep = true, 1, 1
+	stageScene(t, with, func(s *scene) {
+		s.elapse(time.Second)
+		draft, committed := catalog.NewDraft(s.on(3).catalog), make(chan error, 1)
+		_, _, err := draft.Statements.CreateStream(s.Context(), tableRequest("a"))
+		s.must(err)
+		before := s.tail(1, replication.SystemStream)
+		go func() {
+			_, err := draft.Commit(s.Context(), draft.Changes())
+			committed <- err
+		}()
+		s.await("the entry has arrived", func() bool { return s.tail(1, replication.SystemStream) > before })
+		leaveN3Behind(s.T, s.on(1))
+		err = <-committed
+		if _, created := s.world.newest().Stream("a"); !created || engine.KindOf(err) != engine.KindUnknown || catalog.IsOvertaken(err) {
+			s.Errorf("the table exists: %t; the commit returns %#v", created, err)
+		}
+	})
+}
+
+// leaveN3Behind cuts n3 off until the catalog's log is trimmed beyond what it has seen.
+func leaveN3Behind(t *testing.T, n1 *session) {
+	w := n1.process.host.world
+	defer cutOff(w.hosts[2])()
+	createSome(t, n1, "s")
+	s := n1.catalog.Snapshot() // the members would first wait for n3 to tell what it has saved
+	trim := engine.TrimRequest{Stream: replication.SystemStream, Config: s.System(), First: s.Version() - 1}
+	if _, err := n1.engine.Trim(t.Context(), trim); err != nil {
+		t.Error(err)
+	}
+	forgetWrites(w.hosts[:2])
 }

@@ -38,6 +38,8 @@ func draftMutants() []mutant {
 			old: "t.read[rel.Desc().OID] = true", new: "_ = rel"},
 		{name: "a draft with rows is repeated", dir: "pgfront/session", file: "draft.go", rests: atomic, test: scripts,
 			old: "t.draft.statements = nil\n\treturn explainOvertaken", new: "return explainOvertaken"},
+		{name: "a draft whose outcome is missed counts as overtaken", dir: "catalog", file: "waiting.go", rests: atomic,
+			test: inSim("TestMissedOutcomeOfDraft"), old: "\t\twaiter.done()\n\t}\n\tw.on = nil", new: "waiter.out.Err = waiter.err\nwaiter.done()\n}\nw.on = nil"},
 		{name: "a draft's drop is repeated", dir: "pgfront/session", file: "draft.go", rests: atomic, test: scripts,
 			old: " && d.Changes().MeansSame(d.session.node.cfg.Catalog.Snapshot())", new: ""},
 	}

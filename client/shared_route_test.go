@@ -29,6 +29,27 @@ func TestSlowMove(t *testing.T) {
 	}
 }
 
+// TestSessionIsDeclaredShared fails if the node does not know that many writers use a session. It would then let a claim
+// follow a rename, and renew each lease with a round trip of its own.
+func TestSessionIsDeclaredShared(t *testing.T) {
+	c, err := New("")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	pool := newClaimPool(c, defaultLease)
+	defer pool.close()
+	conn, err := pool.connect(t.Context(), "s")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.close()
+	shown, err := conn.query("SHOW walle_client.shares_session")
+	if err != nil || string(shown.row[0]) != "on" {
+		t.Errorf("shares_session is %q: %v", shown.row, err)
+	}
+}
+
 // TestRoute fails if a claim that has stalled a session, or has lost two, joins the next shared one, or if one failed
 // session gives all its claims sessions of their own.
 func TestRoute(t *testing.T) {

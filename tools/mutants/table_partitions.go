@@ -31,6 +31,8 @@ func partitionMutants() []mutant {
 			test: client("RevokedReplica"), old: "case known.Stream == 0:", new: "case true:"},
 		{name: "replicas: a shared claim follows a rename", dir: "pgfront/claiming", file: "set.go", rests: ownLog,
 			test: test{"pgfront", "^TestSharedSessionAfterRename$"}, old: "if renamed && c.sharing != nil {", new: "if false {"},
+		{name: "replicas: a shared session passes for a single writer's", dir: dir, file: "shared_pool.go", rests: ownLog,
+			test: client("SessionIsDeclaredShared"), old: "shares_session = on", new: "shares_session = off"},
 		{name: "replicas: a stalled stream keeps its shared session", dir: dir, file: "shared_route.go", rests: "progress",
 			test: client("Route"), old: "case seat.blamed.Load(), ", new: "case "},
 		{name: "replicas: a slow fetch counts as a slow state", dir: dir, file: "partition_fetch.go", rests: "leaders are even",

@@ -44,6 +44,7 @@ const CASES: [url: string, variables: Record<string, string>, want: RegExp, ssl?
   [`${secure}sslnegotiation=direct`, user, /PGSSLROOTCERT/],
   [`${secure}ssl=true`, trusting, /^TLS$/],
   [`${withPassword}sslrootcert=certs/ca.crt`, { ...user, PGSSLKEY: "locked.key" }, /routines.*sslcert=&sslkey=/],
+  [`${secure}sslpassword=secret`, { ...trusting, PGSSLKEY: "locked.key" }, /^TLS$/],
   [`${withPassword}sslrootcert=certs/ca.crt&sslcert=&sslkey=`, { ...user, PGSSLKEY: "locked.key" }, /^TLS$/],
   [`${secure}sslmode=no-verify&sslmode=verify-full`, user, /PGSSLROOTCERT/],
   [`${misnamed}sslrootcert=certs/ca.crt`, { ...user, PGSSLMODE: "verify-ca" }, /does not match/],

@@ -27,12 +27,17 @@ func (r *Replica) writerTimeout() time.Duration {
 	return pollAfter
 }
 
-// summarize tells another replica what is known to be committed here.
+// summarize tells another replica what was known to be committed here when it asked. Beside a busy writer, the commit
+// rises during every read of its entry, and trims wait for those reads (testdata/gap/summary_beside_writer).
 func (r *Replica) summarize(env Envelope, out *Output) {
-	if r.commit == 0 || r.commit < r.state.History.Forgotten(r.state.First) || r.marks.ref != 0 {
+	commit := r.commit
+	if justRead := r.marks.known.ID; justRead >= r.state.First {
+		commit = justRead
+	}
+	if commit == 0 || commit < r.state.History.Forgotten(r.state.First) || r.marks.ref != 0 {
 		return // nothing to tell, or another disk read is under way; the other replica will ask again
 	}
-	if c, ok := r.markAt(r.commit, env, out); ok {
+	if c, ok := r.markAt(commit, env, out); ok {
 		r.answer(env, r.summary(c), out)
 	}
 }

@@ -206,6 +206,9 @@ func (r *Replica) fetched(now Time, env Envelope, m Fetched, out *Output) {
 		r.backfillFailed(now)
 	case m.Answer == Have && r.closes(r.state.Gaps[i], m):
 		b.failed, b.overdue = 0, Fetch{}
+		if !expected { // the member that was asked last now has a useless chunk to send first (testdata/gap/late_donor)
+			b.next = max(slices.Index(r.donors(), env.From), 0)
+		}
 		b.writing++
 		r.closeGap(i, m, out)
 	default:

@@ -220,7 +220,7 @@ func (r *Replica) Step(now Time, in Input, out *Output) {
 
 // Deadline is when the replica next wants a Tick.
 func (r *Replica) Deadline() Time {
-	d := min(r.saveAt, r.backfillDue(), r.measureDue(), r.line.deadline())
+	d := min(r.saveAt, r.backfillDue(), r.measureDue(), r.trim.baseDue(), r.line.deadline())
 	if r.openPrepare != nil && r.synced >= r.promisedSeq {
 		d = min(d, r.answerAt)
 	}

@@ -12,6 +12,10 @@ import (
 // riseDelay is how long a serving writer leaves a minority to another claim before it takes that minority back.
 const riseDelay = claimHoldOff + 100*time.Millisecond
 
+// skippedTerms is how many terms a contested rise skips. The other claim may have tried further terms since its last
+// one was seen, which would cost a second rise (testdata/claim/rise_above_retry).
+const skippedTerms = 4
+
 // riseLater waits before rising, so that the other claim can succeed or die.
 func (w *Writer) riseLater(now Time) {
 	w.round.attempt++
@@ -21,11 +25,17 @@ func (w *Writer) riseLater(now Time) {
 // rise begins the round, unless a Quiet writer has to wait for its owner's next request. A new term brings a new
 // lease, and only the owner may ask for a lease: otherwise each failed claim of a standby would keep a hung leader in
 // place (testdata/lease/quiet_rise). Besides, just after a renewal the lease has the most time left for the rise.
+//
+// A writer that has given its lease back never rises: it would outbid its successor (testdata/lease/rise_after_release).
 func (w *Writer) rise(now Time, out *Output) {
+	if w.gaveBack {
+		w.round.at = Never
+		return
+	}
 	moves := w.newer.Number > w.cfg.Config.Number
 	if !w.cfg.Quiet || w.phase == Releasing || moves || !w.opened() || w.round.awaitsOwner {
-		if w.round.attempt > 0 { // the other claim may have tried further terms since, which would cost a second rise
-			w.round.seen = max(w.round.seen, w.term) + futileRounds
+		if w.round.attempt > 0 {
+			w.round.seen = max(w.round.seen, w.term) + skippedTerms
 		}
 		w.prepare(now, out)
 		return

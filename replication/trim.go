@@ -1,6 +1,9 @@
 package replication
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // trimming drops a committed prefix. A request may go beyond what this replica knows to be
 // committed; the replica then follows it step by step.
@@ -11,7 +14,9 @@ type trimming struct {
 	seq     uint64     // number of the last trim's write
 	waiting []Envelope // Trims to answer when that write is durable
 	retryAt Time       // earliest time to try again, after a failed read
-	askAt   Time       // earliest time for the next askForBase
+
+	askAt    Time          // when to repeat askForBase
+	askPause time.Duration // the pause before askAt; 0 while no base is needed
 }
 
 // trimTo handles a Trim. It answers at once if there is nothing to drop, else when the trim is
@@ -127,12 +132,28 @@ func (r *Replica) trimAt(k mark, out *Output) {
 	r.write(Write{State: r.stateCopy(), Below: r.state.First, Intact: intact}, Envelope{}, out)
 }
 
+// firstBasePause is short, because the first question usually finds the other members still busy with the same trim.
+const firstBasePause = 5 * time.Millisecond
+
+// baseDue is when askForBase has to repeat its question. After the first few it needs no timer, since the writer and
+// the readers that wait for the trim repeat their requests.
+func (t *trimming) baseDue() Time {
+	if t.askPause == 0 || t.askPause == backfillPause {
+		return Never
+	}
+	return t.askAt
+}
+
 // askForBase asks the other members where their logs begin, if a trim ends within a gap, where this replica lacks the
 // chain. Back-fill may take hours to get there, or wait for room, and default reads wait until a majority has the trim
-// (testdata/gap/trim_into_gap). It needs no timer: the writer and those readers repeat their requests.
+// (testdata/gap/trim_into_gap).
 func (r *Replica) askForBase(now Time, out *Output) {
-	if now >= r.trim.askAt && r.splitsGap(min(r.trim.wanted, r.commit+1)) {
-		r.trim.askAt = now.Add(backfillPause)
+	switch t := &r.trim; {
+	case !r.splitsGap(min(t.wanted, r.commit+1)):
+		t.askAt, t.askPause = 0, 0
+	case now >= t.askAt:
+		t.askPause = min(max(2*t.askPause, firstBasePause), backfillPause)
+		t.askAt = now.Add(t.askPause)
 		r.askOthers(Summarize{}, out)
 	}
 }

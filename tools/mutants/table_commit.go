@@ -36,7 +36,7 @@ func commitMutants() []mutant {
 		{name: "a log is caught up without its new history", file: "catchup.go", rests: "I2",
 			old: "r.state.History = m.History\n", new: "\n"},
 		{name: "a summary says more than is committed", file: "catchup.go", rests: "I5", quick: true,
-			old: "r.markAt(r.commit, env, out); ok {", new: "r.markAt(r.tail.ID, env, out); ok {"},
+			old: "r.markAt(commit, env, out); ok {", new: "r.markAt(r.tail.ID, env, out); ok {"},
 		{name: "an older summary undoes a newer one", file: "catchup.go", rests: "I5",
 			test: test{"replication", "TestConversations/history/summary_older_than_base"},
 			old:  "case c.ID <= r.settled():", new: "case c.ID <= r.commit:"},

@@ -12,6 +12,8 @@ func foundMutants() []mutant {
 		forgets         = "w.commit, w.base, w.first = 0, mark{}, 1"
 	)
 	outlasts := test{"replication", "TestConversations/members/claim_outlasts_loss"}
+	onFullDisk := test{"replication", "TestConversations/gap/trim_on_full_disk"}
+	afterRelease := test{"replication", "TestConversations/lease/rise_after_release"}
 	return []mutant{
 		{name: "a waiting claim keeps a commit that a recovery has lost", file: "membership.go", rests: "I5",
 			test: outlasts, old: forgets, new: "w.base, w.first = mark{}, 1"},
@@ -25,6 +27,18 @@ func foundMutants() []mutant {
 			test: test{"replication", "TestConversations/claim/rise_above_retry"}, old: "if w.round.attempt > 0 {", new: "if false {"},
 		{name: "a trim waits until its gap is filled", file: "replica.go", rests: progress,
 			test: test{"replication", "TestConversations/gap/trim_into_gap"}, old: "r.askForBase(now, out)", new: ""},
+		{name: "a trim's base is asked for again only at the next request", file: "replica.go", rests: progress,
+			test: onFullDisk, old: "r.trim.baseDue(), ", new: ""},
+		{name: "a replica takes a base beyond the trim that was asked for", file: "trim.go", rests: "I5",
+			test: onFullDisk, old: "first <= min(r.trim.wanted, r.commit+1) && ", new: ""},
+		{name: "a summary chases the commit of a busy writer", file: "catchup.go", rests: progress,
+			test: test{"replication", "TestConversations/gap/summary_beside_writer"}, old: "commit = justRead", new: ""},
+		{name: "back-fill waits behind a useless chunk", file: "gap.go", rests: progress,
+			test: test{"replication", "TestConversations/gap/late_donor"}, old: "if !expected { //", new: "if false { //"},
+		{name: "a writer that has released outbids its successor", file: "rise.go", rests: progress,
+			test: afterRelease, old: "if w.gaveBack {", new: "if false {"},
+		{name: "a release waits for a replica that has promised a later term", file: "writer.go", rests: progress,
+			test: afterRelease, old: " || p.refused == RefusedTerm }", new: " }"},
 		{name: "a read falls back on bounds that a recovery has erased", dir: "engine", file: "bounds_cache.go", rests: reads,
 			test: inSim("TestReadDuringRecovery/asking"), old: "!still {", new: "!still && false {"},
 		{name: "a claim from before a recovery spares a read its question", dir: "engine", file: "bounds_cache.go", rests: reads,

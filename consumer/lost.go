@@ -30,10 +30,7 @@ func (s Service) LostByTrim(
 			if p, ok := s.Catalog.KnownProgress(ctx, d); ok && p.Entry+1 >= end {
 				next[i] = p.Entry + 1
 			} else if p, err := s.Catalog.ProgressOf(ctx, d); err == nil {
-				next[i] = p.Entry + 1
-				if next[i] < first { // workers go on without a parked entry
-					next[i] = max(next[i], p.Needed)
-				}
+				next[i] = max(p.Entry+1, p.Needed) // workers go on without the entries that they have tried
 			}
 			return nil
 		})

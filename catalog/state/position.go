@@ -110,7 +110,8 @@ type Progress struct {
 	Rewound bool      // the stream was recovered after that entry, so its Backlog may count lost entries
 }
 
-// IsLost reports whether a consumer cannot go on in a stream that begins with first. Workers do without parked entries.
+// IsLost reports whether a consumer cannot go on in a stream that begins with first. Workers do without the entries that
+// they have tried.
 func (p Progress) IsLost(first replication.EntryID) bool { return max(p.Entry+1, p.Needed) < first }
 
 // LastAck returns when an entry was last acknowledged; zero if none was since the Start. The log of workers also records

@@ -118,7 +118,7 @@ type Backlog struct {
 
 	// Extended says that the record has the format of Version8. Otherwise the fields below are zero.
 	Extended bool
-	// Needed is the first entry that has yet to be read for a worker. If that is trimmed, the consumer is lost.
+	// Needed is the first entry that waits for its first attempt. If that is trimmed, the consumer is lost.
 	Needed    replication.EntryID
 	Finished  int   // how many of the stream's ids are known to need no delivery
 	Blocked   int   // entries behind a parked one of their key

@@ -142,6 +142,7 @@ func (s *Service) debtOf(ctx context.Context, id replication.StreamID) (debt, er
 	}
 	now := s.Engine.TimeOfDay(time.Now())
 	q.Now.Wall = now.UnixMicro()
+	q.Trim(bounds.First) // as the dispatcher's next round will
 	owed := q.OwedItem(now.Sub(p.AckedAt))
 	if owed == 0 && !q.Full() {
 		owed, err = entryReader{s.Engine, stream, log.Consumer.Workers}.firstOwed(ctx, q, bounds)

@@ -21,8 +21,10 @@ func (q *Queue) among(p Phase, ids []replication.EntryID) []replication.EntryID 
 func (q *Queue) Unpark(ids []replication.EntryID) []replication.EntryID {
 	ids = slices.DeleteFunc(q.among(Parked, ids), func(id replication.EntryID) bool { return id < q.kept })
 	for _, id := range ids {
-		q.items[id].Attempts = 0
-		q.move(q.items[id], Ready, 0)
+		it := q.items[id]
+		it.Attempts = 0
+		q.setError(it, cmp.Or(it.Error, "parked without an error")) // only that tells it from an untried one
+		q.move(it, Ready, 0)
 	}
 	return ids
 }
@@ -73,7 +75,7 @@ func (q *Queue) trimmed(of ...Phase) (items []*Item) {
 	return items
 }
 
-// Trim tells a queue that its stream begins with first. Entries that have failed or were postponed until they were
+// Trim tells a queue that its stream begins with first. Entries that have failed or were delayed until they were
 // trimmed are parked, so that they stop only their keys. It reports whether it has found parked entries to be gone.
 func (q *Queue) Trim(first replication.EntryID) (found bool) {
 	if q.Position()+1 >= first {
@@ -82,7 +84,7 @@ func (q *Queue) Trim(first replication.EntryID) (found bool) {
 	found = q.keepsParkedBelow(first)
 	q.kept = max(q.kept, first)
 	for _, it := range q.trimmed(Ready, Delayed) {
-		if it.Attempts > 0 || it.Phase == Delayed || it.putOffTo != 0 || it.Error != "" { // Unpark resets the attempts, but keeps the error
+		if !it.isUntried() {
 			q.Park(it, cmp.Or(it.Error, "trimmed before it was done"))
 			found = true
 		}
@@ -90,10 +92,10 @@ func (q *Queue) Trim(first replication.EntryID) (found bool) {
 	return found
 }
 
-// IsAffectedByTrim reports whether a stream that begins with first lacks an entry that is Needed, or a parked one that
+// IsAffectedByTrim reports whether a stream that begins with first lacks an entry that waits, or a parked one that
 // Trim has not found yet.
 func (q *Queue) IsAffectedByTrim(first replication.EntryID) bool {
-	return q.Needed() < first || q.keepsParkedBelow(first)
+	return min(q.Needed(), q.first(Ready, Delayed)) < first || q.keepsParkedBelow(first)
 }
 
 func (q *Queue) keepsParkedBelow(first replication.EntryID) (found bool) {

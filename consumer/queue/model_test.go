@@ -138,7 +138,9 @@ func (m *model) append() {
 // fill does what a dispatcher does. A survey ends in a later step than the one in which it begins.
 func (m *model) fill(wanted int) {
 	q := m.q
+	recorded := q.Needed()
 	q.Trim(m.first)
+	m.check(q.Needed() == recorded, "a trim has moved the needed entry from %d to %d", recorded, q.Needed())
 	if q.Needed() < m.first {
 		q.SkipTrimmed()
 		m.check(q.Needed() >= m.first, "it still needs entry %d", q.Needed())

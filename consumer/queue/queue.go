@@ -106,6 +106,7 @@ type Queue struct {
 	// These follow from the items.
 	byKey     map[string]*Item // empty unless ordered
 	byPhase   [phases]byID[*Item]
+	untried   idSet         // those that are isUntried
 	timers    sorted[*Item] // those that are InFlight or Delayed, by due
 	bytes     int
 	followers int
@@ -136,7 +137,7 @@ func New(options state.Workers, position replication.EntryID, limits Limits) *Qu
 		Flow: options.Flow, agenda: newAgenda(limits), line: newLine(),
 		timers: btree.NewBTreeGOptions(sooner, btree.Options{NoLocks: true}),
 	}
-	q.cancelled.ids = new(btree.Set[replication.EntryID])
+	q.cancelled.ids, q.untried = new(btree.Set[replication.EntryID]), new(btree.Set[replication.EntryID])
 	for p := range q.byPhase {
 		q.byPhase[p] = new(btree.Map[replication.EntryID, *Item])
 	}
@@ -165,9 +166,13 @@ func (q *Queue) Position() replication.EntryID {
 	return min(q.first(Ready, InFlight, Delayed, Parked, Seeking), q.agenda.first()) - 1
 }
 
-// Needed returns the first entry that has yet to be read for a worker. If that is trimmed, the consumer is lost.
+// Needed returns the first entry that waits for its first attempt. If that is trimmed, the consumer is lost. It leaves out
+// those that Trim would park, because holds and warnings go by the last record, and no round may have seen the trim yet.
 func (q *Queue) Needed() replication.EntryID {
-	needed := min(q.first(Ready, Delayed), q.agenda.first())
+	needed := min(q.cursor+1, q.agenda.first())
+	if id, ok := q.untried.Min(); ok {
+		needed = min(needed, id)
+	}
 	for it := range q.Items(Seeking) {
 		if it.ID >= needed {
 			break
@@ -228,6 +233,11 @@ func (it *Item) size() int { return len(it.key) + max(0, len(it.Error)-errorShor
 
 func (it *Item) isReadyAgain() bool { return it.Phase == Ready && it.Attempts+it.timeouts > 0 }
 
+// isUntried reports whether an Item is Ready, and has never failed or been parked or delayed.
+func (it *Item) isUntried() bool {
+	return it.Phase == Ready && it.Attempts == 0 && it.putOffTo == 0 && it.Error == ""
+}
+
 func (it *Item) timed() bool { return it.Phase == InFlight || it.Phase == Delayed }
 
 func (q *Queue) index(it *Item) {
@@ -235,6 +245,9 @@ func (q *Queue) index(it *Item) {
 	q.behind[it.Phase] += it.behind
 	if it.isReadyAgain() {
 		q.readyAgain++
+	}
+	if it.isUntried() {
+		q.untried.Insert(it.ID)
 	}
 	if q.ordered && it.Phase == Ready {
 		q.line.join(it)
@@ -249,6 +262,9 @@ func (q *Queue) unindex(it *Item) {
 	q.behind[it.Phase] -= it.behind
 	if it.isReadyAgain() {
 		q.readyAgain--
+	}
+	if it.Phase == Ready {
+		q.untried.Delete(it.ID)
 	}
 	if q.ordered && it.Phase == Ready {
 		q.line.leave(it)

@@ -289,13 +289,15 @@ func TestReleaseDuringSurvey(t *testing.T) {
 
 // A trim must park an entry that has had an attempt, even after RETRY … PARKED, and not make the consumer lost.
 func TestTrimAfterUnpark(t *testing.T) {
-	q := scheduled(0, 0)
-	q.Receive(Worker{Token: 1}, 1)
-	q.Park(q.items[1], "failed")
-	q.Unpark(q.IDs(Parked))
-	q.Trim(2)
-	if q.Needed() != 2 || q.Count(Parked) != 1 {
-		t.Errorf("it needs entry %d, and has %d parked", q.Needed(), q.Count(Parked))
+	for _, why := range []string{"failed", ""} {
+		q := scheduled(0, 0)
+		q.Receive(Worker{Token: 1}, 1)
+		q.Park(q.items[1], why)
+		q.Unpark(q.IDs(Parked))
+		q.Trim(2)
+		if q.Needed() != 2 || q.Count(Parked) != 1 {
+			t.Errorf("with the error %q it needs entry %d, and has %d parked", why, q.Needed(), q.Count(Parked))
+		}
 	}
 }
 

@@ -11,6 +11,8 @@ func workerMutants() []mutant {
 			test: inQueue, old: "if it.hasSeveral() {", new: "if it.partial {"},
 		{name: "workers' position passes a parked entry", dir: queue, file: "queue.go", rests: "W1",
 			old: "q.first(Ready, InFlight, Delayed, Parked, Seeking)", new: "q.first(Ready, InFlight, Delayed, Seeking)"},
+		{name: "workers lose their hold with the trim of a job that was tried", dir: queue, file: "queue.go", rests: "holds",
+			test: inSim("TestHoldOutlastsTrimOfTriedJob"), old: "min(q.cursor+1, q.agenda.first())", new: "min(q.first(Ready, Delayed), q.agenda.first())"},
 		{name: "workers skip the ids that a recovery issues again", dir: queue, file: "rebuild.go", rests: "W1",
 			test: inQueue, old: "q.cursor = min(q.cursor, surviving)", new: ""},
 		{name: "workers get the next entry of a key that is delayed", dir: queue, file: "intake.go", rests: "W2",

@@ -21,7 +21,8 @@ type compactionRoom struct {
 	owed      atomic.Uint64 // node.Space.Owed of the last check; compactions must leave it free
 
 	mu      sync.Mutex // guards below; taken with Pebble's mutex held
-	written uint64     // by compactions since the last one ended
+	running int        // unlike the scheduler's, it includes those that Pebble starts without asking
+	written uint64     // by the running compactions together, or somewhat more
 	need    uint64     // free bytes with which a compaction that has failed may fit; 0 if none waits
 	short   bool       // a compaction has found no room, and none has succeeded since the next release
 }
@@ -39,13 +40,22 @@ func (r *compactionRoom) take(n, free uint64) bool {
 	return free >= n+r.spare(r.written)+r.owed.Load()
 }
 
+// began records the start of a compaction.
+func (r *compactionRoom) began() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.running++
+}
+
 // ended records the result of a compaction.
 func (r *compactionRoom) ended(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	written := r.written
-	if err != nil || !r.scheduler.overlapsRush() { // a large compaction beside a rush goes on with its count
+	if r.running--; r.running == 0 {
 		r.written = 0
+	} else { // the count may be that of the other one. It is kept as far as spare depends on it
+		r.written = min(r.written, r.reserve/2)
 	}
 	if err == nil && r.short && r.need == 0 {
 		r.short = false

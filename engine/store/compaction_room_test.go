@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/walle-log/walle/replication"
@@ -26,19 +27,56 @@ func TestCompactionLeavesRoom(t *testing.T) {
 	}
 }
 
+// A large compaction must give up while half of the free space is left, whatever ends beside it.
+func TestCountOfLargeCompaction(t *testing.T) {
+	const reserve, step = 1 << 30, 1 << 20
+	for _, other := range []error{nil, pebble.ErrCancelledCompaction, syscall.ENOSPC} {
+		r := &compactionRoom{reserve: reserve, log: slog.New(slog.DiscardHandler), scheduler: new(scheduler)}
+		r.began()
+		free := uint64(reserve / 2)
+		for ; r.take(step, free); free -= step {
+			r.began()
+			r.ended(other)
+		}
+		if free < reserve/4 {
+			t.Errorf("beside compactions that end with %v, %d MiB are left", other, free>>20)
+		}
+	}
+}
+
+// After compactions have overlapped for long, one that fails must not wait for as much room as all have written.
+func TestCountOfOverlappingCompactions(t *testing.T) {
+	const reserve = 1 << 30
+	r := &compactionRoom{reserve: reserve, log: slog.New(slog.DiscardHandler), scheduler: new(scheduler)}
+	r.began()
+	for range 100 {
+		r.began()
+		r.take(reserve, 100*reserve)
+		r.ended(nil)
+	}
+	r.ended(syscall.ENOSPC)
+	if !r.grown(2 * reserve) {
+		t.Errorf("it waits for %d MiB", r.need>>20)
+	}
+}
+
 // A lack of room and its end must be logged once each, however many compactions fail or succeed.
 func TestLackOfRoomIsLoggedOnce(t *testing.T) {
 	var log strings.Builder
 	r := compactionRoom{reserve: 6400, log: slog.New(slog.NewTextHandler(&log, nil)), scheduler: new(scheduler)}
+	compact := func(result error) {
+		r.began()
+		r.ended(result)
+	}
 	for range 3 {
 		r.release()
-		r.ended(syscall.ENOSPC)
+		compact(syscall.ENOSPC)
 		r.yield()
-		r.ended(nil) // a smaller one
+		compact(nil) // a smaller one
 	}
 	r.release()
-	r.ended(nil)
-	r.ended(nil)
+	compact(nil)
+	compact(nil)
 	if lines := strings.Count(log.String(), "\n"); lines != 2 {
 		t.Errorf("%d lines in the log:\n%s", lines, &log)
 	}

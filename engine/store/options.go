@@ -258,6 +258,7 @@ func (l logger) backgroundError(err error) {
 func (l logger) events() *pebble.EventListener {
 	return &pebble.EventListener{
 		BackgroundError: l.backgroundError,
+		CompactionBegin: func(pebble.CompactionInfo) { l.room.began() },
 		CompactionEnd: func(i pebble.CompactionInfo) {
 			l.room.ended(i.Err)
 			if i.Err != nil && !isFull(i.Err) && !errors.Is(i.Err, pebble.ErrCancelledCompaction) {
@@ -269,8 +270,11 @@ func (l logger) events() *pebble.EventListener {
 			l.pageCache.flushBegins(l.pace.filled.Load())
 			l.pace.flushBegins()
 		},
-		FlushEnd:             func(pebble.FlushInfo) { l.stalls.flushed.Store(true) },
-		BlobFileRewriteBegin: l.separation.rewriteBegins,
+		FlushEnd: func(pebble.FlushInfo) { l.stalls.flushed.Store(true) },
+		BlobFileRewriteBegin: func(i pebble.BlobFileRewriteInfo) {
+			l.room.began()
+			l.separation.rewriteBegins(i)
+		},
 		BlobFileRewriteEnd: func(i pebble.BlobFileRewriteInfo) {
 			l.room.ended(i.Err)
 			l.separation.rewriteEnded(i)

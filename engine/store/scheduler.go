@@ -70,13 +70,6 @@ func (s *scheduler) waive(waived bool) {
 	s.grantInLocked(0)
 }
 
-// overlapsRush reports whether two compactions run, one of which may be a rush.
-func (s *scheduler) overlapsRush() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.waived.Load() && s.running > 1
-}
-
 // idle reports whether no compaction runs, although one could.
 func (s *scheduler) idle() bool {
 	s.mu.Lock()

@@ -98,17 +98,3 @@ func TestDamagePausesCompactions(t *testing.T) {
 		t.Errorf("the compaction ends with %v, and the pause is %v", err, s.scheduler.pause)
 	}
 }
-
-// A large compaction must give up while half of the free space is left, even if rushes end beside it.
-func TestRushKeepsCountOfLargeCompaction(t *testing.T) {
-	const reserve, step = 1 << 30, 1 << 20
-	r := &compactionRoom{reserve: reserve, scheduler: &scheduler{running: 2}}
-	r.scheduler.waive(true)
-	free := uint64(reserve / 2)
-	for ; r.take(step, free); free -= step {
-		r.ended(nil)
-	}
-	if free < reserve/4 {
-		t.Errorf("%d MiB are left", free>>20)
-	}
-}

@@ -21,6 +21,7 @@ type waiting struct {
 type waiter struct {
 	out  state.Outcome      // zero if the node has missed it: an Err there would say that the fold has refused the entry
 	err  error              // that of out, or one with ErrOutcomeMissed
+	held bool               // the outcome has arrived, and waits for a snapshot that shows its change
 	done context.CancelFunc // ends the context that add returned
 }
 
@@ -37,15 +38,30 @@ func (w *waiting) add(ctx context.Context, req state.RequestID) (*waiter, contex
 	return w.on[req], ctx
 }
 
-// deliver passes an outcome to its waiter, if there is one. The fold's goroutine calls it
-// for every entry.
-func (w *waiting) deliver(req state.RequestID, out state.Outcome) {
+// deliver passes an outcome to its waiter, if there is one. The fold's goroutine calls it for every entry. Unless the
+// node's snapshot shows that entry, the waiter goes on only at release: it would take an older snapshot for one in which
+// its change is no longer pending.
+func (w *waiting) deliver(req state.RequestID, out state.Outcome, shown bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if waiter := w.on[req]; waiter != nil {
-		delete(w.on, req)
-		waiter.out, waiter.err = out, out.Err
-		waiter.done()
+		waiter.out, waiter.err, waiter.held = out, out.Err, !shown
+		if shown {
+			delete(w.on, req)
+			waiter.done()
+		}
+	}
+}
+
+// release ends the waits whose outcomes arrived while the node was catching up.
+func (w *waiting) release() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for req, waiter := range w.on {
+		if waiter.held {
+			delete(w.on, req)
+			waiter.done()
+		}
 	}
 }
 
@@ -57,6 +73,7 @@ func (w *waiting) abandon() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, waiter := range w.on {
+		waiter.out = state.Outcome{}
 		waiter.err = &engine.Error{Op: "append", Stream: replication.SystemStream, Kind: engine.KindUnknown,
 			Err: ErrOutcomeMissed, Hint: hintUnknown}
 		waiter.done()

@@ -121,6 +121,41 @@ func TestMissedOutcomeOfDraft(t *testing.T) {
 	})
 }
 
+// While such a node catches up, it shows an old snapshot. Its changes must not return before they are visible, since
+// their callers look there for what is still pending.
+func TestOutcomeWhileCatchingUp(t *testing.T) {
+	with := calm(3, equal)
+	with.shared, with.save, with.keep = true, 1, 1
+	stageScene(t, with, func(s *scene) {
+		createSome(s.T, s.on(1), "r") // n1 writes the catalog
+		s.elapse(time.Second)
+		n3 := s.on(3).catalog
+		propose := func(d time.Duration) error {
+			_, err := n3.Propose(s.Context(), "alter", &state.ArchiveChanged{Action: state.SetDeleteAfter, DeleteAfter: d})
+			return err
+		}
+		before, missed := s.tail(1, replication.SystemStream), make(chan error, 1)
+		go func() { missed <- propose(time.Hour) }()
+		s.await("the entry has arrived", func() bool { return s.tail(1, replication.SystemStream) > before })
+		mend := cutOff(s.host(3))
+		leaveN3Behind(s.T, s.on(1))
+		s.elapse(2 * time.Second)
+		createSome(s.T, s.on(1), "t") // n1 writes the catalog again
+		mend()
+		if err := <-missed; !errors.Is(err, catalog.ErrOutcomeMissed) { // this marks the start of the catch-up
+			s.Fatalf("the first change ends with %v", err)
+		}
+		s.world.net.mute(replication.Status{}) // the catch-up gets no answer to its first question
+		shown := make(chan bool, 1)
+		go func() { shown <- propose(2*time.Hour) == nil && n3.Snapshot().Archive().DeleteAfter == 2*time.Hour }()
+		s.await("the change is committed", func() bool { return s.on(1).catalog.Snapshot().Archive().DeleteAfter == 2*time.Hour })
+		s.world.net.mute()
+		if !<-shown {
+			s.Error("the second change fails, or returns before n3 shows it")
+		}
+	})
+}
+
 // leaveN3Behind cuts n3 off until the catalog's log is trimmed beyond what it has seen.
 func leaveN3Behind(t *testing.T, n1 *session) {
 	w := n1.process.host.world

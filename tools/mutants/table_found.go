@@ -39,6 +39,8 @@ func foundMutants() []mutant {
 			test: afterRelease, old: "if w.gaveBack {", new: "if false {"},
 		{name: "a release waits for a replica that has promised a later term", file: "writer.go", rests: progress,
 			test: afterRelease, old: " || p.refused == RefusedTerm }", new: " }"},
+		{name: "a change returns before a node that catches up shows it", dir: "catalog", file: "follow.go", rests: "a name means one stream",
+			test: inSim("TestOutcomeWhileCatchingUp"), old: "deliver(req, out, u.hosting)", new: "deliver(req, out, true)"},
 		{name: "a read falls back on bounds that a recovery has erased", dir: "engine", file: "bounds_cache.go", rests: reads,
 			test: inSim("TestReadDuringRecovery/asking"), old: "!still {", new: "!still && false {"},
 		{name: "a claim from before a recovery spares a read its question", dir: "engine", file: "bounds_cache.go", rests: reads,

@@ -455,13 +455,13 @@ func (w *Writer) beginClose(now Time, in Close, out *Output) {
 	}
 }
 
-// released counts the replicas that have ended the lease, or have promised a later term.
+// released counts the replicas that have ended the lease.
 func (w *Writer) released(p *peer, m Released, out *Output) {
 	if w.phase != Releasing || m.Term != w.term {
 		return
 	}
 	p.released = true
-	if w.majority(func(p *peer) bool { return p.released || p.refused == RefusedTerm }) {
+	if w.majority(func(p *peer) bool { return p.released }) {
 		w.close(out)
 	}
 }

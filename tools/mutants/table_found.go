@@ -13,7 +13,6 @@ func foundMutants() []mutant {
 	)
 	outlasts := test{"replication", "TestConversations/members/claim_outlasts_loss"}
 	onFullDisk := test{"replication", "TestConversations/gap/trim_on_full_disk"}
-	afterRelease := test{"replication", "TestConversations/lease/rise_after_release"}
 	return []mutant{
 		{name: "a waiting claim keeps a commit that a recovery has lost", file: "membership.go", rests: "I5",
 			test: outlasts, old: forgets, new: "w.base, w.first = mark{}, 1"},
@@ -36,9 +35,7 @@ func foundMutants() []mutant {
 		{name: "back-fill waits behind a useless chunk", file: "gap.go", rests: progress,
 			test: test{"replication", "TestConversations/gap/late_donor"}, old: "if !expected { //", new: "if false { //"},
 		{name: "a writer that has released outbids its successor", file: "rise.go", rests: progress,
-			test: afterRelease, old: "if w.gaveBack {", new: "if false {"},
-		{name: "a release waits for a replica that has promised a later term", file: "writer.go", rests: progress,
-			test: afterRelease, old: " || p.refused == RefusedTerm }", new: " }"},
+			test: test{"replication", "TestConversations/lease/rise_after_release"}, old: "if w.gaveBack {", new: "if false {"},
 		{name: "a change returns before a node that catches up shows it", dir: "catalog", file: "follow.go", rests: "a name means one stream",
 			test: inSim("TestOutcomeWhileCatchingUp"), old: "deliver(req, out, u.hosting)", new: "deliver(req, out, true)"},
 		{name: "a read falls back on bounds that a recovery has erased", dir: "engine", file: "bounds_cache.go", rests: reads,

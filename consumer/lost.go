@@ -13,36 +13,44 @@ import (
 // askedAtOnce is how many consumers are asked for their positions at the same time.
 const askedAtOnce = 16
 
-// LostByTrim returns the consumers of a stream that need one of the entries from first up to, but not including, end.
-// unknown are those that may, because their positions could not be read before ctx ended.
-func (s Service) LostByTrim(
-	ctx context.Context, stream replication.StreamID, first, end replication.EntryID,
-) (lost, unknown []state.Desc) {
+// Victims are the consumers that had not finished all the entries that a trim has removed.
+type Victims struct {
+	Lost []state.Desc
+	// Unfinished are those whose workers go on for now, because they have had each of these entries, or an earlier one
+	// of its key.
+	Unfinished []state.Desc
+	Unknown    []state.Desc // their positions could not be read in time
+}
+
+// VictimsOfTrim is for a trim that has removed the entries from first up to, but not including, end.
+func (s Service) VictimsOfTrim(ctx context.Context, stream replication.StreamID, first, end replication.EntryID) (v Victims) {
 	snapshot := s.Catalog.Snapshot()
 	suspects := slices.DeleteFunc(slices.Collect(snapshot.ConsumersOf(stream)), func(d state.Desc) bool {
 		return snapshot.StartOf(d.Consumer)+1 >= end
 	})
-	next := make([]replication.EntryID, len(suspects)) // 0 if it is not known
+	progress := make([]*state.Progress, len(suspects)) // nil if it is not known
 	var asking errgroup.Group
 	asking.SetLimit(askedAtOnce)
 	for i, d := range suspects {
 		asking.Go(func() error {
 			if p, ok := s.Catalog.KnownProgress(ctx, d); ok && p.Entry+1 >= end {
-				next[i] = p.Entry + 1
+				progress[i] = &p
 			} else if p, err := s.Catalog.ProgressOf(ctx, d); err == nil {
-				next[i] = max(p.Entry+1, p.Needed) // workers go on without the entries that they have tried
+				progress[i] = &p
 			}
 			return nil
 		})
 	}
 	_ = asking.Wait() // none fails
 	for i, d := range suspects {
-		switch {
-		case next[i] == 0:
-			unknown = append(unknown, d)
-		case first <= next[i] && next[i] < end:
-			lost = append(lost, d)
+		switch p := progress[i]; {
+		case p == nil:
+			v.Unknown = append(v.Unknown, d)
+		case p.IsLost(end) && !p.IsLost(first):
+			v.Lost = append(v.Lost, d)
+		case first <= p.Entry+1 && p.Entry+1 < end:
+			v.Unfinished = append(v.Unfinished, d)
 		}
 	}
-	return lost, unknown
+	return v
 }

@@ -23,7 +23,7 @@ const (
 	consumersNamed = 10
 )
 
-// WarnLostConsumers names the consumers that a trim has made lost, whose readers will get an error. The trim has removed
+// WarnLostConsumers names the consumers that a trim has made lost, or may make lost later. The trim has removed
 // the entries from first up to, but not including, end.
 func WarnLostConsumers(ctx context.Context, s Session, stream state.Desc, first, end replication.EntryID) {
 	if first >= end {
@@ -31,15 +31,22 @@ func WarnLostConsumers(ctx context.Context, s Session, stream state.Desc, first,
 	}
 	ctx, cancel := context.WithTimeout(ctx, warningTimeout)
 	defer cancel()
-	lost, unknown := s.Cluster().Consumers().LostByTrim(ctx, stream.ID, first, end)
-	if lost != nil {
+	victims := s.Cluster().Consumers().VictimsOfTrim(ctx, stream.ID, first, end)
+	if lost := victims.Lost; lost != nil {
 		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "%s of stream \"%s\" %s lost",
 			plural.Count(len(lost), "consumer", "consumers"), stream.Name, plural.Form(len(lost), "is", "are")).
 			WithDetail("The trim has removed entries that were not acknowledged by %s.", listConsumers(lost)).
 			WithHint("To go on without these entries, use ALTER CONSUMER … RESTART, or with workers SKIP CONSUMER … TRIMMED.").
 			WithFact("lost_consumers", len(lost)))
 	}
-	if unknown != nil {
+	if unfinished := victims.Unfinished; unfinished != nil {
+		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "the trim has removed unfinished entries of %s of stream \"%s\"",
+			plural.Count(len(unfinished), "consumer", "consumers"), stream.Name).
+			WithDetail("In %s, entries that have failed are parked. One that has had no attempt makes the consumer lost when its turn comes.",
+				listConsumers(unfinished)).
+			WithHint("To give these entries up, use SKIP CONSUMER … TRIMMED."))
+	}
+	if unknown := victims.Unknown; unknown != nil {
 		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "%s of stream \"%s\" may be lost",
 			plural.Count(len(unknown), "consumer", "consumers"), stream.Name).
 			WithDetail("No position could be read in time for %s.", listConsumers(unknown)).

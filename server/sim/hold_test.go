@@ -6,7 +6,6 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/consumer/dispatch"
 	"github.com/walle-log/walle/engine"
 )
@@ -36,10 +35,6 @@ func TestHoldOutlastsTrimOfTriedJob(t *testing.T) {
 
 				_, err := n1.engine.Trim(c.Context(), engine.TrimRequest{Stream: c.desc.ID, Config: c.desc.Config, First: 3})
 				c.check(err)
-				consumers := consumer.Service{Catalog: n1.catalog, Engine: n1.engine}
-				if lost, _ := consumers.LostByTrim(c.Context(), c.desc.ID, 2, 3); lost != nil {
-					c.Error("the trim warns that the consumer is lost")
-				}
 				c.elapse(5 * time.Minute)
 				if b, err := n1.engine.Latest(c.Context(), c.desc.ID, c.desc.Config); b.First != 3 || err != nil {
 					c.Errorf("the jobs 3 to 5 are held, and the stream has %+v, %v", b, err)

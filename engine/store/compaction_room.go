@@ -52,7 +52,8 @@ func (r *compactionRoom) ended(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	written := r.written
-	if r.running--; r.running == 0 {
+	r.running--
+	if r.running == 0 {
 		r.written = 0
 	} else { // the count may be that of the other one. It is kept as far as spare depends on it
 		r.written = min(r.written, r.reserve/2)

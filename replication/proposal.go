@@ -50,7 +50,8 @@ func (w *Writer) propose(now Time, in Propose, out *Output) {
 	w.dirty = true
 }
 
-// Stuck reports whether the entries in flight have stood still for so long that the writer refuses new groups.
+// Stuck reports whether the entries in flight have stood still for so long that the writer refuses new groups, unless
+// they wait only for slow disks.
 func (w *Writer) Stuck(now Time) bool {
 	return len(w.queue.waiting) > 0 && now > w.Advanced().Add(w.pace.Stretch(quorumTimeout))
 }
@@ -79,7 +80,7 @@ func (w *Writer) refuses(now Time, in Propose) Cause {
 		return CauseNoSpace
 	case in.TooLarge && w.needsOwnDisk():
 		return CauseNoSpace
-	case stuck, !w.cfg.Quiet && now > w.validUntil:
+	case stuck && now > w.storingAt.Add(quorumTimeout), !w.cfg.Quiet && now > w.validUntil:
 		return CauseNoQuorum
 	}
 	return CauseNone
@@ -101,7 +102,8 @@ func (w *Writer) advance(now Time, out *Output) {
 		w.renewed(now)
 	}
 	if w.validUntil > before && len(w.queue.waiting) > 0 && now < w.committedAt.Add(storeTimeout) {
-		w.worked(now) // the entries wait only for disks
+		w.storingAt = now
+		w.worked(now)
 	}
 	c := Reached(w.cfg.Config, func(n NodeID) (EntryID, bool) { p := w.peer(n); return p.flush, p.following })
 	if c+1 < w.start {

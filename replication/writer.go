@@ -130,6 +130,9 @@ type Writer struct {
 	committedAt Time
 	// movedAt is when entries last moved without a commit: see underway.go.
 	movedAt Time
+	// storingAt is when a majority last renewed the lease while entries waited for its disks, which did not count as hung
+	// yet. To refuse appends then would send the owner to another node, which takes more syncs (testdata/append/slow_disks).
+	storingAt Time
 	// commitDelay is how long a commit waits for the next append to carry it. It waits only if piggyback is set, which
 	// says that the last append came in time to carry the commit before it. See notice.go.
 	commitDelay time.Duration

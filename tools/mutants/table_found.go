@@ -38,6 +38,8 @@ func foundMutants() []mutant {
 			test: test{"replication", "TestConversations/lease/rise_after_release"}, old: "if w.gaveBack {", new: "if false {"},
 		{name: "a change returns before a node that catches up shows it", dir: "catalog", file: "follow.go", rests: "a name means one stream",
 			test: inSim("TestOutcomeWhileCatchingUp"), old: "deliver(req, out, u.hosting)", new: "deliver(req, out, true)"},
+		{name: "slow disks count as a lost majority", file: "proposal.go", rests: progress,
+			test: test{"replication", "TestConversations/append/slow_disks"}, old: "w.storingAt = now", new: ""},
 		{name: "a read falls back on bounds that a recovery has erased", dir: "engine", file: "bounds_cache.go", rests: reads,
 			test: inSim("TestReadDuringRecovery/asking"), old: "!still {", new: "!still && false {"},
 		{name: "a claim from before a recovery spares a read its question", dir: "engine", file: "bounds_cache.go", rests: reads,

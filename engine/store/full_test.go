@@ -113,14 +113,16 @@ func TestCompactionsResumeWithRoom(t *testing.T) {
 func TestTrimsGoOnWithoutCompactions(t *testing.T) {
 	withCrowded(t, true, func(t *testing.T, c *crowded) {
 		c.leave(crowdedReserve / 4)
+		var deepest int32 // a compaction may happen to fit near the end
 		for first := replication.EntryID(2); first <= crowdedEntries; first++ {
 			for _, id := range []replication.StreamID{1, crowdedStreams} {
 				writeSoon(t, c.Store, replication.Write{Stream: id, Below: first})
 			}
 			c.watch(time.Millisecond)
+			deepest = max(deepest, c.Metrics().Levels[0].Sublevels)
 		}
-		if depth := c.Metrics().Levels[0].Sublevels; depth < crowdedEntries {
-			t.Errorf("the compactions had room: level 0 has %d sublevels", depth)
+		if deepest < crowdedEntries {
+			t.Errorf("the compactions had room: level 0 had at most %d sublevels", deepest)
 		}
 	})
 }

@@ -458,7 +458,7 @@ func (w *Writer) beginClose(now Time, in Close, out *Output) {
 	}
 }
 
-// released counts the replicas that have ended the lease.
+// released counts the replicas that have ended the lease, or that answer its Release with a later term.
 func (w *Writer) released(p *peer, m Released, out *Output) {
 	if w.phase != Releasing || m.Term != w.term {
 		return

@@ -173,7 +173,7 @@ func (w *window) await(ctx context.Context, f *inFlight, over <-chan struct{}) {
 // fitsLocked reports whether f may begin a group.
 func (w *window) fitsLocked(f *inFlight) bool {
 	held := w.held
-	if !f.stuck { // a stuck writer would refuse the group, so its callers go on waiting
+	if !f.stuck { // stuck writers get no room at the expense of the others
 		held -= w.stuck
 	}
 	return f.held < w.limit-max(held, w.yielded) || (f.next > 0 && f.held+f.next <= w.limit/ownShare)

@@ -62,7 +62,7 @@ func (w *Writer) refuses(now Time, in Propose) Cause {
 	for _, d := range in.Payloads {
 		size += len(d)
 	}
-	stuck := w.Stuck(now)
+	stuck := w.Stuck(now) && now > w.storingAt.Add(quorumTimeout)
 	switch {
 	case w.phase == Fenced:
 		return CauseFenced
@@ -80,7 +80,7 @@ func (w *Writer) refuses(now Time, in Propose) Cause {
 		return CauseNoSpace
 	case in.TooLarge && w.needsOwnDisk():
 		return CauseNoSpace
-	case stuck && now > w.storingAt.Add(quorumTimeout), !w.cfg.Quiet && now > w.validUntil:
+	case stuck, !w.cfg.Quiet && now > w.validUntil:
 		return CauseNoQuorum
 	}
 	return CauseNone

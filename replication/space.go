@@ -57,14 +57,20 @@ func (w *Writer) withheld(p *peer) bool {
 	return p.full && max(p.next, w.window.base.ID+1) >= w.start && !w.noSpace()
 }
 
-// silentTries is how many questions in a row, over 1.5 s, a replica may leave unanswered before
-// the writer assumes that it has no room.
-const silentTries = 5
+const (
+	// silentTries is after how many questions in a row, which take silentAfter, a replica has to answer. After hungTries,
+	// which take just over storeTimeout, it also has to have stored something.
+	silentTries, hungTries = 5, 9
+	silentAfter            = 1500 * time.Millisecond
+)
 
-// noSpace reports whether some disk is full and fewer than a majority of the replicas answer
-// and have room.
-func (w *Writer) noSpace() bool {
-	return w.full() > 0 && !w.majority(func(p *peer) bool { return !p.full && p.tries < silentTries })
+// noSpace reports whether some disk is full and fewer than a majority of the replicas take entries.
+func (w *Writer) noSpace() bool { return w.full() > 0 && !w.majority((*peer).takesEntries) }
+
+// takesEntries reports whether p has room, and is neither silent nor hung. It may be slow (testdata/space/full_and_slow).
+func (p *peer) takesEntries() bool {
+	answers := p.sentAt < p.leaseFrom.Add(silentAfter)
+	return !p.full && (p.tries < silentTries || answers && p.tries < hungTries)
 }
 
 // needsOwnDisk reports whether the replicas on other nodes that have room are no majority.

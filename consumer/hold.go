@@ -28,8 +28,8 @@ func (s Service) Holders(stream replication.StreamID) []state.Desc {
 	return slices.DeleteFunc(all, func(d state.Desc) bool { return !d.Consumer.Hold })
 }
 
-// HoldsBelow returns the holds that need an entry below end, the earliest first. A consumer that is lost holds nothing,
-// but see state.Snapshot.NextNeeded.
+// HoldsBelow returns the holds that need an entry below end, the earliest first. A lost reader holds nothing: see
+// state.Snapshot.NextNeeded.
 //
 // first is the first entry that the stream keeps. The caller has read it before the positions are read. Otherwise a
 // consumer could advance, another node could trim up to there, and the consumer would look lost.

@@ -7,16 +7,19 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// NextNeeded returns the next entry that a consumer needs, in a stream that begins with first. A recovery can move a
-// position back to entries that were already acknowledged and trimmed. The consumer then looks lost, although it has
-// missed nothing, and it needs all remaining entries. This case cannot be told from a real loss by TRIM, so it is
-// assumed after any recovery.
+// NextNeeded returns the next entry that a consumer needs, in a stream that begins with first. That is below first only
+// for a lost reader, which holds nothing. These need the remaining entries even if they are lost:
+//
+//   - Workers, because one trimmed job does not make the others worthless.
+//   - Any consumer after a recovery, which can move a position back to entries that were acknowledged and trimmed. It
+//     has then missed nothing, but that cannot be told from a real loss by TRIM.
 func (s *Snapshot) NextNeeded(p Progress, first replication.EntryID) replication.EntryID {
 	if p.Log.Consumer != nil && p.Log.Consumer.Unconfirmed {
 		return first
 	}
 	next := p.Entry + 1
-	if !p.IsLost(first) || p.Log.Config.Recovered != 0 || p.Stream.Config.Recovered != 0 || s.system.Recovered != 0 {
+	recovered := p.Log.Config.Recovered != 0 || p.Stream.Config.Recovered != 0 || s.system.Recovered != 0
+	if !p.IsLost(first) || p.Log.HasWorkers() || recovered {
 		return max(next, first)
 	}
 	return next

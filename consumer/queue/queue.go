@@ -167,7 +167,7 @@ func (q *Queue) Position() replication.EntryID {
 }
 
 // Needed returns the first entry that waits for its first attempt. If that is trimmed, the consumer is lost. It leaves out
-// those that Trim would park, because holds and warnings go by the last record, and no round may have seen the trim yet.
+// those that Trim would park, because states and warnings go by the last record, and no round may have seen the trim yet.
 func (q *Queue) Needed() replication.EntryID {
 	needed := min(q.cursor+1, q.agenda.first())
 	if id, ok := q.untried.Min(); ok {

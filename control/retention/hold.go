@@ -41,7 +41,7 @@ func (h holders) among(others holders) bool {
 }
 
 // firstHeld returns the first entry of d that one of its holders needs, or the first of its group, but at most limit.
-// It returns 0 if that is the first entry kept, or with an error. A consumer that is lost holds nothing, but see
+// It returns 0 if that is the first entry kept, or with an error. A lost reader holds nothing: see
 // state.Snapshot.NextNeeded.
 func (t *Trimmer) firstHeld(ctx context.Context, d state.Desc, h holders, limit replication.EntryID) (replication.EntryID, error) {
 	// Read the first entry before the positions. Otherwise a consumer could advance after its position was read, and

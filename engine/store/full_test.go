@@ -112,17 +112,19 @@ func TestCompactionsResumeWithRoom(t *testing.T) {
 // Each trim on a full disk adds to level 0. Writes must not wait for the compactions that have no room to clear it.
 func TestTrimsGoOnWithoutCompactions(t *testing.T) {
 	withCrowded(t, true, func(t *testing.T, c *crowded) {
-		c.leave(crowdedReserve / 4)
-		var deepest int32 // a compaction may happen to fit near the end
+		c.leave(crowdedReserve / 12) // too little even for a compaction that takes only a part of level 0
 		for first := replication.EntryID(2); first <= crowdedEntries; first++ {
+			began := time.Now()
 			for _, id := range []replication.StreamID{1, crowdedStreams} {
 				writeSoon(t, c.Store, replication.Write{Stream: id, Below: first})
 			}
+			if waited := time.Since(began); waited > 0 {
+				t.Errorf("the trims to entry %d have waited for %v of simulated time", first, waited)
+			}
 			c.watch(time.Millisecond)
-			deepest = max(deepest, c.Metrics().Levels[0].Sublevels)
 		}
-		if deepest < crowdedEntries {
-			t.Errorf("the compactions had room: level 0 had at most %d sublevels", deepest)
+		if depth := c.Metrics().Levels[0].Sublevels; depth < crowdedEntries {
+			t.Errorf("the compactions had room: level 0 has %d sublevels", depth)
 		}
 	})
 }

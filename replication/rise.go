@@ -9,17 +9,21 @@ import (
 // a claim that did not succeed. The log and the terms of its entries stay. The lease is this writer's own, so it need not
 // be waited for, but it cannot be renewed until the new term has begun.
 
-// riseDelay is how long a serving writer leaves a minority to another claim before it takes that minority back.
+// riseDelay is how long a serving writer leaves a minority to another claim before it takes that minority back, if its
+// lease is long enough.
 const riseDelay = claimHoldOff + 100*time.Millisecond
 
 // skippedTerms is how many terms a contested rise skips. The other claim may have tried further terms since its last
 // one was seen, which would cost a second rise (testdata/claim/rise_above_retry).
 const skippedTerms = 4
 
-// riseLater waits before rising, so that the other claim can succeed or die.
+// riseLater waits before rising, so that the other claim can succeed or die. Meanwhile the writer may have a bare
+// majority, so it waits at most an eighth of its lease: if a further member fails, the rest of the lease has to last
+// for the rise (testdata/lease/rise_in_time).
 func (w *Writer) riseLater(now Time) {
 	w.round.attempt++
-	w.round.step, w.round.at = stepBackOff, now.Add(riseDelay+w.jitter(riseDelay))
+	delay := min(riseDelay, w.cfg.Lease/16)
+	w.round.step, w.round.at = stepBackOff, now.Add(delay+w.jitter(delay))
 }
 
 // rise begins the round, unless a Quiet writer has to wait for its owner's next request. A new term brings a new

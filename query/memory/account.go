@@ -38,6 +38,7 @@ type Account struct {
 func (r *Role) NewAccount() *Account {
 	a := &Account{role: r, loans: make(map[*Loan]struct{}), spares: make(map[droppable]int64)}
 	r.node.accounts.Store(a, nil)
+	r.node.sessions.Add(1)
 	return a
 }
 
@@ -110,7 +111,9 @@ func (a *Account) repayIf(ends func(*Loan) bool) {
 
 // Close ends the count. Later charges have no effect.
 func (a *Account) Close() {
-	a.role.node.accounts.Delete(a)
+	if _, open := a.role.node.accounts.LoadAndDelete(a); open {
+		a.role.node.sessions.Add(-1)
+	}
 	a.RepayAll()
 	a.dropSpares()
 	a.mu.Lock()

@@ -111,6 +111,9 @@ func (l *lender) overdrawLocked(n *Loan, bytes int64) bool {
 	case role.keepsMuch() && (n.Purpose != Message || !role.quota().Superuser):
 		bound -= l.node.quarter()
 	}
+	if n.Purpose == Message {
+		bound -= l.node.unfilledSockets()
+	}
 	return l.overdrawUpToLocked(bound, n, bytes)
 }
 

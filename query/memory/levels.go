@@ -18,3 +18,10 @@ func (l *Limit) margin() int64 { return l.Bytes / 16 }
 
 // little is how much a role may keep without ever counting as the cause of a shortage.
 func (l *Limit) little() int64 { return max(allowance, l.Bytes/64) }
+
+// unfilledSockets is how much more the kernel takes if all clients send large messages that have to wait. Nothing can
+// refuse that memory, so the first messages of such a burst must leave room for it.
+func (l *Limit) unfilledSockets() int64 {
+	const receiveBuffer = 128 << 10 // Linux's default
+	return max(0, l.sessions.Load()*receiveBuffer-l.sockets.Load())
+}

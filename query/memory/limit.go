@@ -26,6 +26,7 @@ type Limit struct {
 	lender   *lender
 	idle     idleStatements
 	accounts sync.Map     // of open *Account
+	sessions atomic.Int64 // how many those are
 	sockets  atomic.Int64 // bytes that the kernel holds
 	spared   atomic.Int64 // bytes of all Spares
 	counted  atomic.Int64 // by all Roles together

@@ -245,3 +245,21 @@ func TestEmptyCopyBuffersCount(t *testing.T) {
 		}
 	})
 }
+
+// The first messages of a burst must not take the room that the sockets of the waiting ones are about to fill.
+func TestMessagesLeaveRoomForSockets(t *testing.T) {
+	inBank(t, func(t *testing.T, b *bank) {
+		b.heap.Store(0)
+		var loans []*Loan
+		for range 400 { // their sockets can hold 50 MiB
+			loans = append(loans, loan(b.hog, Message))
+		}
+		granted := 0
+		for loans[granted].Try(mib) {
+			granted++
+		}
+		if granted != 20+50 {
+			t.Errorf("%d MiB are lent, want the floor and the 50 MiB that the sockets leave", granted)
+		}
+	})
+}

@@ -22,7 +22,7 @@ const skippedTerms = 4
 // for the rise (testdata/lease/rise_in_time).
 func (w *Writer) riseLater(now Time) {
 	w.round.attempt++
-	delay := min(riseDelay, w.cfg.Lease/16)
+	delay := min(riseDelay, max(w.cfg.Lease/16, time.Millisecond))
 	w.round.step, w.round.at = stepBackOff, now.Add(delay+w.jitter(delay))
 }
 

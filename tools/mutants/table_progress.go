@@ -29,7 +29,7 @@ func progressMutants() []mutant {
 		{name: "a writer that lost a minority does not rise", file: "rise.go", rests: "progress", hunter: scripts,
 			old: "w.round.step, w.round.at = stepBackOff, now.Add(delay+w.jitter(delay))", new: "w.round.step, w.round.at = stepBackOff, Never-0*Time(delay)"},
 		{name: "a writer with a short lease rises as late as others", file: "rise.go", rests: "progress", hunter: scripts,
-			old: "delay := min(riseDelay, w.cfg.Lease/16)", new: "delay := riseDelay"},
+			old: "delay := min(riseDelay, max(w.cfg.Lease/16, time.Millisecond))", new: "delay := riseDelay"},
 		{name: "a round whose term is taken waits for the dead", file: "claim.go", rests: "progress", hunter: scripts,
 			old: "if w.peers[i].refused == RefusedTerm {", new: "if i < 0 {"},
 		{name: "a straggler is asked politely for ever", file: "claim.go", rests: "progress", hunter: scripts,

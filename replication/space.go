@@ -69,7 +69,7 @@ func (w *Writer) noSpace() bool { return w.full() > 0 && !w.majority((*peer).tak
 
 // takesEntries reports whether p has room, and is neither silent nor hung. It may be slow (testdata/space/full_and_slow).
 func (p *peer) takesEntries() bool {
-	answers := p.sentAt < p.leaseFrom.Add(silentAfter)
+	answers := p.following && p.sentAt < p.leaseFrom.Add(silentAfter)
 	return !p.full && (p.tries < silentTries || answers && p.tries < hungTries)
 }
 

@@ -9,20 +9,24 @@ import (
 // a claim that did not succeed. The log and the terms of its entries stay. The lease is this writer's own, so it need not
 // be waited for, but it cannot be renewed until the new term has begun.
 
-// riseDelay is how long a serving writer leaves a minority to another claim before it takes that minority back, if its
-// lease is long enough.
+// riseDelay is how long a serving writer leaves a minority to another claim before it takes that minority back.
 const riseDelay = claimHoldOff + 100*time.Millisecond
 
 // skippedTerms is how many terms a contested rise skips. The other claim may have tried further terms since its last
 // one was seen, which would cost a second rise (testdata/claim/rise_above_retry).
 const skippedTerms = 4
 
-// riseLater waits before rising, so that the other claim can succeed or die. Meanwhile the writer may have a bare
-// majority, so it waits at most an eighth of its lease: if a further member fails, the rest of the lease has to last
-// for the rise (testdata/lease/rise_in_time).
+// riseLater waits before rising, so that the other claim can succeed or die.
+//
+// The first rise waits at most an eighth of the lease. It usually follows a split vote, which leaves a bare majority: if
+// a further member fails, the rest of the lease has to last for the rise (testdata/lease/rise_in_time). Later ones take
+// their time, or they could outbid a slow claim with force for ever (testdata/lease/second_rise).
 func (w *Writer) riseLater(now Time) {
 	w.round.attempt++
-	delay := min(riseDelay, max(w.cfg.Lease/16, time.Millisecond))
+	delay := riseDelay
+	if !w.hasRisen {
+		delay = min(delay, max(w.cfg.Lease/16, time.Millisecond))
+	}
 	w.round.step, w.round.at = stepBackOff, now.Add(delay+w.jitter(delay))
 }
 
@@ -39,7 +43,7 @@ func (w *Writer) rise(now Time, out *Output) {
 	moves := w.newer.Number > w.cfg.Config.Number
 	if !w.cfg.Quiet || w.phase == Releasing || moves || !w.opened() || w.round.awaitsOwner {
 		if w.round.attempt > 0 {
-			w.round.seen = max(w.round.seen, w.term) + skippedTerms
+			w.round.seen, w.hasRisen = max(w.round.seen, w.term)+skippedTerms, true
 		}
 		w.prepare(now, out)
 		return

@@ -133,6 +133,8 @@ type Writer struct {
 	// storingAt is when a majority last renewed the lease while entries waited for its disks, which did not count as hung
 	// yet. To refuse appends then would send the owner to another node, which takes more syncs (testdata/append/slow_disks).
 	storingAt Time
+	// hasRisen says that the writer has begun to outbid another claim before: see riseLater.
+	hasRisen bool
 	// commitDelay is how long a commit waits for the next append to carry it. It waits only if piggyback is set, which
 	// says that the last append came in time to carry the commit before it. See notice.go.
 	commitDelay time.Duration

@@ -111,19 +111,25 @@ func (l *lender) overdrawLocked(n *Loan, bytes int64) bool {
 	case role.keepsMuch() && (n.Purpose != Message || !role.quota().Superuser):
 		bound -= l.node.quarter()
 	}
-	if n.Purpose == Message {
+	if n.Purpose == Message && l.latelyPromised() > l.node.margin() { // a burst
 		bound -= l.node.unfilledSockets()
 	}
 	return l.overdrawUpToLocked(bound, n, bytes)
 }
 
 func (l *lender) overdrawUpToLocked(bound int64, n *Loan, bytes int64) bool {
-	now, more := l.period(), max(0, bytes-n.Bytes())
-	if l.node.taken()+l.promised[now]+l.promised[now-1]+more > bound {
+	more := max(0, bytes-n.Bytes())
+	if l.node.taken()+l.latelyPromised()+more > bound {
 		return false
 	}
 	l.setLocked(n, n.Bytes()+more, n.overdraft+more)
 	return true
+}
+
+// latelyPromised sums the overdrafts that may not show on the heap yet.
+func (l *lender) latelyPromised() int64 {
+	now := l.period()
+	return l.promised[now] + l.promised[now-1]
 }
 
 func (l *lender) period() int64 { return int64(time.Since(l.created) / period) }

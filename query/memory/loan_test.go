@@ -263,3 +263,15 @@ func TestMessagesLeaveRoomForSockets(t *testing.T) {
 		}
 	})
 }
+
+// Idle sessions are no burst. If they counted as one, a slow client that has the floor would hold up all others.
+func TestMessageBesideIdleSessions(t *testing.T) {
+	inBank(t, func(t *testing.T, b *bank) {
+		b.heap.Store(0)
+		for range 2000 {
+			b.other.NewAccount()
+		}
+		wantWait(t, loan(b.hog, Message), 20*mib, nil, 0)
+		wantWait(t, loan(b.other, Message), 30*mib, nil, 0)
+	})
+}

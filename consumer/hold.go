@@ -19,6 +19,7 @@ const holdTimeout = 5 * time.Second
 type Hold struct {
 	Consumer state.Desc
 	From     replication.EntryID // the first entry that it needs
+	Lost     bool                // it cannot acknowledge them before a person has accepted a gap
 	Unknown  bool                // its position could not be read, so it may need all entries
 }
 
@@ -57,5 +58,5 @@ func (s Service) holdOf(ctx context.Context, d state.Desc, first replication.Ent
 	if err != nil {
 		return Hold{Consumer: d, From: first, Unknown: true}
 	}
-	return Hold{Consumer: d, From: s.Catalog.Snapshot().NextNeeded(p, first)}
+	return Hold{Consumer: d, From: s.Catalog.Snapshot().NextNeeded(p, first), Lost: p.IsLost(first)}
 }

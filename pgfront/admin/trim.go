@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/replication"
@@ -35,22 +36,26 @@ func CheckTrim(ctx context.Context, s Session, stream state.Desc, end replicatio
 			WithHint("If no program needs the whole history of a key, first run ALTER STREAM %s SET (expiring_keys = true).",
 				quote.Name(stream.Name))
 	}
-	held, from := errHeld(ctx, s, stream, first, end)
+	const orForce = "To delete them anyway, add FORCE to the statement."
+	held, earliest := errHeld(ctx, s, stream, first, end)
 	switch {
 	case held == nil:
 		return nil
-	case from > first:
-		return held.WithHint("TRIM STREAM %s TO %d keeps them. To delete them anyway, add FORCE to the statement.", quote.Name(stream.Name), from)
+	case earliest.From > first:
+		return held.WithHint("TRIM STREAM %s TO %d keeps them. "+orForce, quote.Name(stream.Name), earliest.From)
+	case earliest.Lost:
+		return held.WithHint("A consumer is lost. Let it continue with ALTER CONSUMER … RESTART, or with workers " +
+			"SKIP CONSUMER … TRIMMED, and trim when they are acknowledged. " + orForce)
 	}
-	return held.WithHint("Trim when they are acknowledged. To delete them anyway, add FORCE to the statement.")
+	return held.WithHint("Trim when they are acknowledged. " + orForce)
 }
 
-// errHeld returns an error without a hint if a hold needs an entry below end, and the first such entry. first is the
+// errHeld returns an error without a hint if a hold needs an entry below end, and the earliest such hold. first is the
 // first entry that the stream keeps.
-func errHeld(ctx context.Context, s Session, stream state.Desc, first, end replication.EntryID) (*pgerror.Error, replication.EntryID) {
+func errHeld(ctx context.Context, s Session, stream state.Desc, first, end replication.EntryID) (*pgerror.Error, consumer.Hold) {
 	holds := s.Cluster().Consumers().HoldsBelow(ctx, stream.ID, first, end)
 	if len(holds) == 0 {
-		return nil, 0
+		return nil, consumer.Hold{}
 	}
 	var behind, unknown []state.Desc
 	for _, h := range holds {
@@ -67,5 +72,5 @@ func errHeld(ctx context.Context, s Session, stream state.Desc, first, end repli
 	} else {
 		err = err.WithDetail("They are not acknowledged by %s, with hold = true.", listConsumers(behind))
 	}
-	return err.WithFact("held_from", from), from
+	return err.WithFact("held_from", from), holds[0]
 }

@@ -31,7 +31,8 @@ func (j *job) newExpiry() expiry {
 		x.cutoff = time.Now().UnixMicro() - 1000*j.RetentionMS
 	}
 	for _, o := range j.Consumers {
-		if o.Hold && o.Entry >= j.Base.ID && !j.forOldEntries {
+		isLostReader := o.Entry < j.Base.ID && o.Workers == workers{}
+		if o.Hold && !isLostReader && !j.forOldEntries {
 			x.held = min(x.held, o.Entry+1)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/walle-log/walle/archive/place"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/server"
 )
 
@@ -109,4 +110,17 @@ func TestRemovedRetention(t *testing.T) {
 	wantSays(t, held.fails(RestoreCommand(), first), "whose retention was removed")
 	held.exec("CREATE STREAM s WITH (retention = '1d')", "ALTER STREAM s RESET (retention)")
 	held.want("SELECT removed_retentions FROM walle.backup_catalog", "{}")
+}
+
+// A restore must not warn that the retention deletes the jobs that lost workers hold.
+func TestExpiryBesideLostConsumer(t *testing.T) {
+	for kind, want := range map[workers]int{{}: 1, {MaxAttempts: 5}: 0} {
+		var j job
+		j.Base.ID, j.RetentionMS, j.Consumers = 9, 1, []consumer{{Hold: true, Entry: 3, Workers: kind}}
+		x := j.newExpiry()
+		x.add(&replication.Entry{ID: 10})
+		if x.old != want {
+			t.Errorf("with the workers %+v, %d entries expire, want %d", kind, x.old, want)
+		}
+	}
 }

@@ -39,10 +39,27 @@ type lender struct {
 
 	mu        sync.Mutex // guards what follows, and all loans
 	desks     [purposes]desk
-	promised  map[int64]int64 // overdrafts by their period
-	copying   int64           // bytes of all loans for Copy
-	reviewing bool            // review is going to run
+	promised  promises // all overdrafts
+	messages  promises // those for Message
+	copying   int64    // bytes of all loans for Copy
+	reviewing bool     // review is going to run
 }
+
+// promises has the bytes of overdrafts by their period.
+type promises map[int64]int64
+
+func (p promises) add(period, bytes int64) {
+	if bytes == 0 {
+		return
+	}
+	p[period] += bytes
+	if p[period] == 0 {
+		delete(p, period)
+	}
+}
+
+// recent sums those that may not show on the heap yet.
+func (p promises) recent(now int64) int64 { return p[now] + p[now-1] }
 
 // desk has the loans of one purpose.
 type desk struct {
@@ -60,7 +77,7 @@ type line struct {
 }
 
 func newLender(node *Limit, transit int64) *lender {
-	return &lender{node: node, created: time.Now(), promised: make(map[int64]int64), desks: [purposes]desk{
+	return &lender{node: node, created: time.Now(), promised: promises{}, messages: promises{}, desks: [purposes]desk{
 		Copy: {floor: transit / 2}, Message: {floor: transit}, Read: {floor: transit / 2}, Serve: {floor: transit / 4}, Ahead: {floor: transit / 4},
 		Work: {floor: max(node.quarter(), leastWorkspaces*WorkspaceBytes)}, Spill: {floor: leastWorkspaces * WorkspaceBytes},
 	}}
@@ -111,7 +128,7 @@ func (l *lender) overdrawLocked(n *Loan, bytes int64) bool {
 	case role.keepsMuch() && (n.Purpose != Message || !role.quota().Superuser):
 		bound -= l.node.quarter()
 	}
-	if n.Purpose == Message && l.latelyPromised() > l.node.margin() { // a burst
+	if l.isInBurst(n) {
 		bound -= l.node.unfilledSockets()
 	}
 	return l.overdrawUpToLocked(bound, n, bytes)
@@ -119,17 +136,24 @@ func (l *lender) overdrawLocked(n *Loan, bytes int64) bool {
 
 func (l *lender) overdrawUpToLocked(bound int64, n *Loan, bytes int64) bool {
 	more := max(0, bytes-n.Bytes())
-	if l.node.taken()+l.latelyPromised()+more > bound {
+	if l.node.taken()+l.promised.recent(l.period())+more > bound {
 		return false
 	}
 	l.setLocked(n, n.Bytes()+more, n.overdraft+more)
 	return true
 }
 
-// latelyPromised sums the overdrafts that may not show on the heap yet.
-func (l *lender) latelyPromised() int64 {
-	now := l.period()
-	return l.promised[now] + l.promised[now-1]
+// isInBurst reports whether many other messages have just begun.
+func (l *lender) isInBurst(n *Loan) bool {
+	return n.Purpose == Message && l.messages.recent(l.period())-n.overdraft > l.node.margin()
+}
+
+// promiseLocked enters the overdraft of a loan in the promises, or with negative bytes takes it out.
+func (l *lender) promiseLocked(n *Loan, bytes int64) {
+	l.promised.add(n.period, bytes)
+	if n.Purpose == Message {
+		l.messages.add(n.period, bytes)
+	}
 }
 
 func (l *lender) period() int64 { return int64(time.Since(l.created) / period) }
@@ -157,16 +181,11 @@ func (l *lender) setLocked(n *Loan, bytes, overdraft int64) {
 	more := bytes - n.Bytes()
 	n.Account.note(n.held(bytes) - n.held(n.Bytes()))
 	l.desks[n.Purpose].lent += more - (overdraft - n.overdraft)
-	if n.overdraft > 0 {
-		l.promised[n.period] -= n.overdraft
-		if l.promised[n.period] == 0 {
-			delete(l.promised, n.period)
-		}
-	}
+	l.promiseLocked(n, -n.overdraft)
 	if overdraft > 0 {
 		n.period = l.period()
-		l.promised[n.period] += overdraft
 	}
+	l.promiseLocked(n, overdraft)
 	n.overdraft = overdraft
 	n.bytes.Store(bytes)
 	n.Account.borrowed[n.Purpose].Add(more)

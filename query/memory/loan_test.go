@@ -29,7 +29,7 @@ func inBank(t *testing.T, test func(*testing.T, *bank)) {
 			a.(*Account).Close()
 		}
 		for _, d := range b.lender.desks {
-			if d.lent != 0 || len(d.lines)+len(b.lender.promised) != 0 || b.counted.Load() != 0 {
+			if d.lent != 0 || len(d.lines)+len(b.lender.promised)+len(b.lender.messages) != 0 || b.counted.Load() != 0 {
 				t.Errorf("closed accounts leave %+v, %v and %d bytes", d, b.lender.promised, b.counted.Load())
 			}
 		}
@@ -272,6 +272,10 @@ func TestMessageBesideIdleSessions(t *testing.T) {
 			b.other.NewAccount()
 		}
 		wantWait(t, loan(b.hog, Message), 20*mib, nil, 0)
-		wantWait(t, loan(b.other, Message), 30*mib, nil, 0)
+		wantWait(t, loan(b.hog, Read), 10*mib, nil, 0)
+		wantWait(t, loan(b.hog, Read), 20*mib, nil, 0) // nor are the overdrafts of readers
+		n := loan(b.other, Message)
+		wantWait(t, n, 15*mib, nil, 0)
+		wantWait(t, n, 30*mib, nil, 0) // nor is a message that grows
 	})
 }

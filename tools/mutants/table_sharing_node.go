@@ -23,7 +23,7 @@ func loanMutants() []mutant {
 	workspaces, idle := test{"pgfront", "^TestWorkspace"}, test{"pgfront", "^TestIdle.*Spill$"}
 	return []mutant{
 		{name: "loans: all readers find the same room", dir: dir, file: "lender.go",
-			rests: bounded, test: loans, old: "return l.promised[now] + ", new: "return "},
+			rests: bounded, test: loans, old: "return p[now] + ", new: "return "},
 		{name: "loans: an idle cursor keeps the floor", dir: dir, file: "lender.go",
 			rests: "a wait names what ends it", test: loans, old: "l.clearFloorLocked(Read)", new: ""},
 		{name: "loans: a spill needs no workspace", dir: "query", file: "run.go",

@@ -44,8 +44,12 @@ func CheckTrim(ctx context.Context, s Session, stream state.Desc, end replicatio
 	case earliest.From > first:
 		return held.WithHint("TRIM STREAM %s TO %d keeps them. "+orForce, quote.Name(stream.Name), earliest.From)
 	case earliest.Lost:
-		return held.WithHint("A consumer is lost. Let it continue with ALTER CONSUMER … RESTART, or with workers " +
-			"SKIP CONSUMER … TRIMMED, and trim when they are acknowledged. " + orForce)
+		resume := "ALTER CONSUMER %s RESTART"
+		if earliest.Consumer.HasWorkers() {
+			resume = "SKIP CONSUMER %s TRIMMED"
+		}
+		return held.WithHint("The consumer is lost. Run "+resume+", and trim when the entries are acknowledged. "+orForce,
+			quote.Name(earliest.Consumer.Name))
 	}
 	return held.WithHint("Trim when they are acknowledged. " + orForce)
 }

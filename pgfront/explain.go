@@ -25,6 +25,13 @@ type explainPlan struct {
 	options explainOptions
 	inner   statement.Plan // *statement.Select or *insert.Plan
 	execute *executePlan   // for the arguments of EXECUTE, else nil
+	spent   bool           // ANALYZE has put its instruments into inner, which cannot run again
+}
+
+// isSpent reports whether a plan has to be replaced before its statement runs again.
+func isSpent(p statement.Plan) bool {
+	e, ok := p.(*explainPlan)
+	return ok && e.spent
 }
 
 // explainOptions are those of EXPLAIN (…) that change its answer.
@@ -175,6 +182,7 @@ func (e *explainPlan) Run(ctx context.Context, args []query.Value) (*session.Res
 
 func (e *explainPlan) query(ctx context.Context, p *query.Prepared, args []query.Value) (*query.ExplainNode, error) {
 	if e.options.analyze {
+		e.spent = true
 		return p.Analyze(ctx, args)
 	}
 	return p.Explain(ctx, args)

@@ -71,7 +71,7 @@ func (s *conversation) refresh(p *prepared, checkAtStart bool) error {
 	}
 	snapshot := s.Catalog()
 	p.names.Reset(snapshot)
-	if p.path != s.View().Path() || snapshot.Edition() != p.from && p.names.Outdates(p.deps) {
+	if p.path != s.View().Path() || isSpent(p.plan) || snapshot.Edition() != p.from && p.names.Outdates(p.deps) {
 		return s.replan(p, p.params(), hashFields(p.columns()))
 	}
 	p.from = snapshot.Edition()

@@ -35,6 +35,22 @@ func explained(t testing.TB, conn *pgx.Conn, label, sql string) (sum int) {
 	return sum
 }
 
+// TestPreparedExplainAnalyze fails if a statement that a driver has prepared measures another plan when it runs again.
+func TestPreparedExplainAnalyze(t *testing.T) {
+	t.Parallel()
+	conn := connect(t, cluster(t, 1).DSN(1))
+	mustExec(t, conn, "CREATE STREAM e (n int) WITH (writers = 'any')", "INSERT INTO e SELECT generate_series(1, 2000)",
+		"CREATE INDEX ON e (n)", "PREPARE one AS SELECT n FROM e WHERE n = 7")
+	awaitIndexes(t, conn)
+	for run := range 3 {
+		for _, sql := range []string{"SELECT n FROM e WHERE n = 7", "EXECUTE one"} {
+			if read := explained(t, conn, "Entries Read", sql); read > 100 {
+				t.Errorf("run %d of %s reads %d entries", run+1, sql, read)
+			}
+		}
+	}
+}
+
 // indexedQueries have the most entries that each may read of 20,000. A summary covers 256.
 var indexedQueries = map[string]int{
 	"SELECT n FROM e WHERE id = 'r77'":                                                       1,

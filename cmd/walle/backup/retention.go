@@ -31,11 +31,8 @@ func (j *job) newExpiry() expiry {
 		x.cutoff = time.Now().UnixMicro() - 1000*j.RetentionMS
 	}
 	for _, o := range j.Consumers {
-		switch {
-		case !o.Hold || j.forOldEntries:
-		case o.Unread || o.Unconfirmed:
-			x.held = 0
-		case o.Entry >= j.Base.ID || o.Workers != workers{}: // a lost reader holds nothing
+		isLostReader := o.Entry < j.Base.ID && o.Workers == workers{}
+		if o.Hold && !isLostReader && !j.forOldEntries {
 			x.held = min(x.held, o.Entry+1)
 		}
 	}

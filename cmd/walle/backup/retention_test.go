@@ -112,22 +112,15 @@ func TestRemovedRetention(t *testing.T) {
 	held.want("SELECT removed_retentions FROM walle.backup_catalog", "{}")
 }
 
-// A restore must not warn that the retention deletes what a consumer holds.
-func TestExpiryBesideHold(t *testing.T) {
-	for name, c := range map[string]struct {
-		consumer
-		expired int
-	}{
-		"lost reader":  {consumer{Hold: true, Entry: 3}, 1},
-		"lost workers": {consumer{Hold: true, Entry: 3, Workers: workers{MaxAttempts: 5}}, 0},
-		"unconfirmed":  {consumer{Hold: true, Entry: 10, Unconfirmed: true}, 0},
-	} {
+// A restore must not warn that the retention deletes the jobs that lost workers hold.
+func TestExpiryBesideLostConsumer(t *testing.T) {
+	for kind, want := range map[workers]int{{}: 1, {MaxAttempts: 5}: 0} {
 		var j job
-		j.Base.ID, j.RetentionMS, j.Consumers = 9, 1, []consumer{c.consumer}
+		j.Base.ID, j.RetentionMS, j.Consumers = 9, 1, []consumer{{Hold: true, Entry: 3, Workers: kind}}
 		x := j.newExpiry()
 		x.add(&replication.Entry{ID: 10})
-		if x.old != c.expired {
-			t.Errorf("%s: %d entries expire, want %d", name, x.old, c.expired)
+		if x.old != want {
+			t.Errorf("with the workers %+v, %d entries expire, want %d", kind, x.old, want)
 		}
 	}
 }

@@ -145,7 +145,12 @@ func (l *lender) overdrawUpToLocked(bound int64, n *Loan, bytes int64) bool {
 
 // isInBurst reports whether many other messages have just begun.
 func (l *lender) isInBurst(n *Loan) bool {
-	return n.Purpose == Message && l.messages.recent(l.period())-n.overdraft > l.node.margin()
+	now := l.period()
+	others := l.messages.recent(now)
+	if n.period >= now-1 {
+		others -= n.overdraft
+	}
+	return n.Purpose == Message && others > l.node.margin()
 }
 
 // promiseLocked enters the overdraft of a loan in the promises, or with negative bytes takes it out.

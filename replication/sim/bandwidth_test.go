@@ -87,7 +87,8 @@ func TestSlowAppend(t *testing.T) {
 	s := newSlowScene(t)
 	writer := s.lead(0)
 	s.appendLarge(writer, 1)
-	s.await("half of it is sent", largeTime, func() bool { return s.now > instant(largeTime/2) })
+	// By then it has taken longer than a writer would wait for slow disks.
+	s.await("most of it is sent", largeTime, func() bool { return s.now > instant(largeTime*3/4) })
 	if w := writer.writer; w.Period() != 0 || w.ValidUntil() < writer.host.now() {
 		t.Error("the lease has lapsed")
 	}

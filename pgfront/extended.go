@@ -402,7 +402,8 @@ func (s *conversation) run(ctx context.Context, p *portal) error {
 	if err := p.prepared.kind.admit(ctx, s.Session, p.prepared.stmt); err != nil {
 		return err
 	}
-	if hadDraft && !s.Tx().HasDraft() { // admit has committed it, so its tables have other ids than in the plan
+	committed := hadDraft && !s.Tx().HasDraft() // by admit, so its tables have other ids than in the plan
+	if committed || isSpent(p.prepared.plan) {  // another portal may have run the plan since Bind
 		if err := s.refresh(p.prepared, false); err != nil {
 			return err
 		}

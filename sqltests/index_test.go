@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/walle-log/walle/tools/longtest"
 )
@@ -40,14 +41,31 @@ func TestPreparedExplainAnalyze(t *testing.T) {
 	t.Parallel()
 	conn := connect(t, cluster(t, 1).DSN(1))
 	mustExec(t, conn, "CREATE STREAM e (n int) WITH (writers = 'any')", "INSERT INTO e SELECT generate_series(1, 2000)",
-		"CREATE INDEX ON e (n)", "PREPARE one AS SELECT n FROM e WHERE n = 7")
+		"CREATE INDEX ON e (n)")
 	awaitIndexes(t, conn)
-	for run := range 3 {
-		for _, sql := range []string{"SELECT n FROM e WHERE n = 7", "EXECUTE one"} {
-			if read := explained(t, conn, "Entries Read", sql); read > 100 {
-				t.Errorf("run %d of %s reads %d entries", run+1, sql, read)
+	client := conn.PgConn().Frontend()
+	for _, m := range []pgproto3.FrontendMessage{
+		&pgproto3.Parse{Query: "EXPLAIN ANALYZE SELECT n FROM e WHERE n = 7"},
+		&pgproto3.Bind{}, &pgproto3.Execute{}, &pgproto3.Bind{}, &pgproto3.Execute{},
+		&pgproto3.Bind{DestinationPortal: "a"}, &pgproto3.Bind{DestinationPortal: "b"},
+		&pgproto3.Execute{Portal: "a"}, &pgproto3.Execute{Portal: "b"}, &pgproto3.Sync{},
+	} {
+		client.Send(m)
+	}
+	err := client.Flush()
+	var reads []string
+	for ready := false; !ready && err == nil; {
+		var m pgproto3.BackendMessage
+		m, err = client.Receive()
+		_, ready = m.(*pgproto3.ReadyForQuery)
+		if row, ok := m.(*pgproto3.DataRow); ok {
+			if _, count, ok := strings.Cut(string(row.Values[0]), "Entries Read: "); ok {
+				reads = append(reads, count)
 			}
 		}
+	}
+	if want := []string{"1", "1", "1", "1"}; err != nil || !slices.Equal(reads, want) {
+		t.Errorf("the runs read %v entries, want %v: %v", reads, want, err)
 	}
 }
 

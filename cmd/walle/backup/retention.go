@@ -19,6 +19,7 @@ import (
 type expiry struct {
 	cutoff int64 // an entry before this AppendedAt is too old; 0 without that limit
 	held   replication.EntryID
+	waits  bool // an unconfirmed consumer holds all entries for now
 
 	old   int   // entries that are too old, and not held
 	bytes int64 // of all entries, before compression
@@ -35,6 +36,7 @@ func (j *job) newExpiry() expiry {
 		if o.Hold && !isLostReader && !j.forOldEntries {
 			x.held = min(x.held, o.Entry+1)
 		}
+		x.waits = x.waits || o.Hold && (o.Unread || o.Unconfirmed)
 	}
 	return x
 }
@@ -55,6 +57,14 @@ func (j *job) loss() string {
 		return "any restored entries beyond retention_bytes"
 	}
 	return ""
+}
+
+// when says when the limits delete what loss names.
+func (x *expiry) when() string {
+	if x.waits && x.old > 0 {
+		return "once its consumers are confirmed"
+	}
+	return "within minutes"
 }
 
 // limitsWait reports whether the limits are set after the restore: when consumers with a hold exist, and it is known
@@ -101,8 +111,8 @@ func (r *restore) retain(ctx context.Context, j *job, existed bool) (err error) 
 			j.as, loss, statement))
 		return nil
 	case loss != "":
-		r.bar.Line(fmt.Sprintf("WARNING: stream %q: its retention deletes %s within minutes. "+
-			"To keep them, drop it and restore it with --no-retention", j.as, loss))
+		r.bar.Line(fmt.Sprintf("WARNING: stream %q: its retention deletes %s %s. "+
+			"To keep them, drop it and restore it with --no-retention", j.as, loss, j.expiry.when()))
 	}
 	if j.limitsWait() {
 		_, err = r.cluster.Exec(ctx, statement)

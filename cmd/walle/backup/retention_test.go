@@ -124,3 +124,14 @@ func TestExpiryBesideLostConsumer(t *testing.T) {
 		}
 	}
 }
+
+// An unconfirmed hold only delays the retention, so the warning must stay, and say when the entries go.
+func TestExpiryBesideUnconfirmedConsumer(t *testing.T) {
+	var j job
+	j.RetentionMS, j.Consumers = 1, []consumer{{Hold: true, Entry: 10, Unconfirmed: true}}
+	j.expiry = j.newExpiry()
+	j.expiry.add(&replication.Entry{ID: 10})
+	if got, want := j.loss()+" "+j.expiry.when(), "1 of the restored entries once its consumers are confirmed"; got != want {
+		t.Errorf("the retention deletes %s, want %s", got, want)
+	}
+}

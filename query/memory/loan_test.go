@@ -279,3 +279,21 @@ func TestMessageBesideIdleSessions(t *testing.T) {
 		wantWait(t, n, 30*mib, nil, 0) // nor is a message that grows
 	})
 }
+
+// A message that has been arriving for long must notice a burst of others, however large its own overdraft is.
+func TestOldMessageNoticesBurst(t *testing.T) {
+	inBank(t, func(t *testing.T, b *bank) {
+		b.heap.Store(0)
+		for range 2000 {
+			b.other.NewAccount()
+		}
+		wantWait(t, loan(b.hog, Message), 20*mib, nil, 0)
+		old := loan(b.hog, Message)
+		wantWait(t, old, 30*mib, nil, 0)
+		<-time.After(3 * period)
+		wantWait(t, loan(b.hog, Message), 10*mib, nil, 0)
+		if old.Try(40 * mib) {
+			t.Error("it has taken the room of the sockets")
+		}
+	})
+}

@@ -181,6 +181,9 @@ func (n *Net) serveCall(s grpc.ServerStream) error {
 		_ = s.SetHeader(n.handshakeFor(p.ID).header()) // it fails only if headers were sent before
 		return s.SendMsg(new(answer))
 	}
+	if r.method == referralMethod {
+		return sendReply(s, encode(&answer{n.refer(s.Context(), r.body)}))
+	}
 	ctx, stop := n.untilClose(s.Context())
 	defer stop()
 	body, err := n.handlers.Call(ctx, p.ID, r.method, r.body)

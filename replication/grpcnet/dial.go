@@ -13,8 +13,8 @@ import (
 
 // A peer's name may be stale: after the peer has moved, the name leads nowhere for a while, or to the node that now
 // has the old address. So a connection is used only after the peer has accepted a handshake on it, and gRPC may never
-// dial that connection again by itself. While the peer is connected, the remote address of its live lane is tried
-// too:
+// dial that connection again by itself. The remote address of the peer's live lane is tried too, or if that is down,
+// the address that another node has for it (referral.go):
 //
 //	name   ├─ dial ─ handshake ─┤
 //	lane   ├─── head start ───────┼─ dial ─ handshake ─┤     at once if the name has failed
@@ -55,43 +55,58 @@ func (c *connection) Close() {
 	c.ClientConn.Close()
 }
 
-// connect returns a new connection on which the peer has accepted a handshake. The connection outlasts ctx.
-func (p *peer) connect(ctx context.Context, window int32) (conn *connection, err error) {
+// connect returns a new connection on which the peer has accepted a handshake. The connection outlasts ctx. locate
+// returns an IP address to try besides a name, or "".
+func (p *peer) connect(ctx context.Context, window int32, locate func(context.Context) string) (conn *connection, err error) {
 	timeout := p.net.cfg.OpenTimeout
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("%w for %v while connecting", errSilent, timeout))
 	defer cancel()
 	p.mu.Lock()
-	address, laneEnd := p.address, p.laneEnd
+	address, isLinked := p.address, p.laneEnd != ""
 	p.mu.Unlock()
-	if fallback := withHost(address.addr, laneEnd); fallback != "" && hasName(address.addr) {
-		conn, err = p.connectEither(ctx, address.addr, fallback, window)
+	if hasName(address.addr) {
+		conn, err = p.connectEither(ctx, address.addr, locate, window)
 	} else {
 		conn, err = p.connectAt(ctx, address.addr, window)
-		if address.source != "" && errors.As(err, new(*net.DNSError)) {
-			conn, err = p.connectAt(ctx, address.source, window)
-		}
+	}
+	if !isLinked && address.source != "" && errors.As(err, new(*net.DNSError)) {
+		conn, err = p.connectAt(ctx, address.source, window)
 	}
 	failure, failed := errors.AsType[net.Error](err)
 	p.absent.Store(failed && !failure.Timeout() || errors.As(err, new(*WrongNodeError)))
 	return conn, err
 }
 
-// connectEither connects by name, or at fallback if the name fails or is slow. The error is that of the name.
-func (p *peer) connectEither(ctx context.Context, name, fallback string, window int32) (*connection, error) {
+func (p *peer) headStart() time.Duration {
+	return nameHeadStart + connectTrips*time.Duration(p.distance.Load())
+}
+
+// connectEither connects by name, or where locate says for as long as the name is slow, and once if it fails. The error
+// is that of the name.
+func (p *peer) connectEither(ctx context.Context, name string, locate func(context.Context) string, window int32) (*connection, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	nameFailed, second := make(chan struct{}), make(chan *connection, 1)
+	nameFailure, nameFailed := context.WithCancel(context.Background())
+	defer nameFailed()
+	second := make(chan *connection, 1)
+	var fallback string // second's goroutine owns it
 	go func() {
 		defer close(second)
-		select {
-		case <-time.After(nameHeadStart + connectTrips*time.Duration(p.distance.Load())):
-		case <-nameFailed:
-		case <-ctx.Done():
-			return
-		}
-		if conn, err := p.connectAt(ctx, fallback, window); err == nil {
-			second <- conn
-			cancel()
+		for last := false; !last; last = nameFailure.Err() != nil {
+			select {
+			case <-time.After(p.headStart()):
+			case <-nameFailure.Done():
+			case <-ctx.Done():
+				return
+			}
+			if fallback = withHost(name, locate(ctx)); fallback == "" {
+				continue
+			}
+			if conn, err := p.connectAt(ctx, fallback, window); err == nil {
+				second <- conn
+				cancel()
+				return
+			}
 		}
 	}()
 	conn, err := p.connectAt(ctx, name, window)
@@ -102,7 +117,7 @@ func (p *peer) connectEither(ctx context.Context, name, fallback string, window 
 		}
 		return conn, nil
 	}
-	close(nameFailed)
+	nameFailed()
 	if conn = <-second; conn == nil {
 		return nil, err
 	}

@@ -176,6 +176,37 @@ func TestStaleName(t *testing.T) {
 	}
 }
 
+// TestBothNamesStale fails if two nodes that have both moved cannot connect, although a third one has a lane to each.
+func TestBothNamesStale(t *testing.T) {
+	for _, secure := range []bool{false, true} {
+		for _, to := range []string{nowhere, noAddress} {
+			t.Run(to, func(t *testing.T) {
+				t.Parallel()
+				var files *certs.Directory
+				if secure {
+					ca := certstest.New(t)
+					ca.Add(certs.Node, "n")
+					files = ca.Open("n")
+				}
+				stale := new(names)
+				stale.leadsTo.Store(to)
+				start := func(self Peer) *host {
+					return listen(t, Config{Self: self, Certificates: files, Network: stale, OpenTimeout: time.Hour}, "127.0.0.1:0", Handlers{Call: echo})
+				}
+				a, b := start(Peer{ID: 1, Name: "a", Addr: "a:0"}), start(Peer{ID: 2, Name: "b", Addr: "b:0"})
+				third := listen(t, Config{Self: Peer{ID: 3, Name: "third"}, Certificates: files, Network: stale}, "127.0.0.1:0", Handlers{})
+				for _, h := range []*host{a, b, third} {
+					h.SetPeers([]Peer{a.Self(), b.Self(), third.asPeer()})
+				}
+				eventually(t, "a and b are connected", func() bool { return a.Connected(2) && b.Connected(1) })
+				if got, err := a.Call(t.Context(), 2, "echo", []byte("call")); string(got) != "call" {
+					t.Errorf("the call returned %q: %v", got, err)
+				}
+			})
+		}
+	}
+}
+
 // TestLostConnection fails if a connection is dialled again without a handshake, after the name has become wrong.
 func TestLostConnection(t *testing.T) {
 	m := newMoved(t, false, false)

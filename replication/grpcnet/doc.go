@@ -14,7 +14,8 @@
 // The node with the smaller id dials. If a lane stays down, the other one dials too: it may
 // have moved. A new stream replaces the one before, so there is one of each. Calls, scans and
 // pipes each have another connection, which the calling node dials when it needs it (kept.go).
-// A connected peer is reached even while its name leads elsewhere (dial.go).
+// A connected peer is reached even while its name leads elsewhere (dial.go), and so is one that a
+// third node is connected to (referral.go).
 //
 //	Send -> queue (bounded) -> writer goroutine -> frame -> stream -> reader -> Deliver
 //

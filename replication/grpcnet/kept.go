@@ -92,7 +92,7 @@ func (p *peer) dialKept(ctx context.Context, c *keptConn, use purpose) {
 	tried := sync.OnceFunc(func() { close(c.tried) })
 	delay := backoff.Delay{Min: p.net.cfg.RetryMin, Max: p.net.cfg.RetryMax}
 	for {
-		conn, err := p.connect(ctx, use.window())
+		conn, err := p.connect(ctx, use.window(), p.locateOwn)
 		p.mu.Lock()
 		if p.kept[use] == c {
 			c.conn, c.err = conn, err

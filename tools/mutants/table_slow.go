@@ -43,6 +43,8 @@ func slowMutants() []mutant {
 			test: test{grpcnet, "TestCallsToReturnedPeer"}, old: "\t\tl.peer.linked(other.ip)\n", new: ""},
 		{name: "a connected peer is dialled only by its name", dir: grpcnet, file: "kept.go", rests: progress,
 			test: test{grpcnet, "TestStaleName"}, old: "p.laneEnd = remote", new: "_ = remote"},
+		{name: "two nodes with stale names do not find each other", dir: grpcnet, file: "lane.go", rests: progress,
+			test: test{grpcnet, "TestBothNamesStale"}, old: "locate = l.peer.locate\n", new: "\n"},
 		{name: "a connection to the wrong node is kept", dir: grpcnet, file: "dial.go", rests: progress,
 			test: test{grpcnet, "TestStaleName"}, old: "err = p.confirm(ctx, conn, addr); err == nil", new: "err == nil"},
 	}

@@ -53,15 +53,17 @@ func (j *job) loss() string {
 	switch {
 	case j.expiry.old > 0:
 		return fmt.Sprintf("%d of the restored entries", j.expiry.old)
-	case j.RetentionBytes > 0 && j.expiry.bytes > j.RetentionBytes:
+	case j.isTooLarge():
 		return "any restored entries beyond retention_bytes"
 	}
 	return ""
 }
 
-// when says when the limits delete what loss names.
-func (x *expiry) when() string {
-	if x.waits && x.old > 0 {
+func (j *job) isTooLarge() bool { return j.RetentionBytes > 0 && j.expiry.bytes > j.RetentionBytes }
+
+// lossTime says when the limits begin to delete. retention_bytes ignores holds.
+func (j *job) lossTime() string {
+	if j.expiry.waits && !j.isTooLarge() {
 		return "once its consumers are confirmed"
 	}
 	return "within minutes"
@@ -112,7 +114,7 @@ func (r *restore) retain(ctx context.Context, j *job, existed bool) (err error) 
 		return nil
 	case loss != "":
 		r.bar.Line(fmt.Sprintf("WARNING: stream %q: its retention deletes %s %s. "+
-			"To keep them, drop it and restore it with --no-retention", j.as, loss, j.expiry.when()))
+			"To keep them, drop it and restore it with --no-retention", j.as, loss, j.lossTime()))
 	}
 	if j.limitsWait() {
 		_, err = r.cluster.Exec(ctx, statement)

@@ -131,7 +131,11 @@ func TestExpiryBesideUnconfirmedConsumer(t *testing.T) {
 	j.RetentionMS, j.Consumers = 1, []consumer{{Hold: true, Entry: 10, Unconfirmed: true}}
 	j.expiry = j.newExpiry()
 	j.expiry.add(&replication.Entry{ID: 10})
-	if got, want := j.loss()+" "+j.expiry.when(), "1 of the restored entries once its consumers are confirmed"; got != want {
+	if got, want := j.loss()+" "+j.lossTime(), "1 of the restored entries once its consumers are confirmed"; got != want {
 		t.Errorf("the retention deletes %s, want %s", got, want)
+	}
+	j.RetentionBytes = 1
+	if got := j.lossTime(); got != "within minutes" {
+		t.Errorf("retention_bytes deletes %s", got)
 	}
 }

@@ -62,15 +62,12 @@ func (p *peer) connect(ctx context.Context, window int32, locate func(context.Co
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("%w for %v while connecting", errSilent, timeout))
 	defer cancel()
 	p.mu.Lock()
-	address, isLinked := p.address, p.laneEnd != ""
+	address := p.address
 	p.mu.Unlock()
 	if hasName(address.addr) {
-		conn, err = p.connectEither(ctx, address.addr, locate, window)
+		conn, err = p.connectEither(ctx, address, locate, window)
 	} else {
 		conn, err = p.connectAt(ctx, address.addr, window)
-	}
-	if !isLinked && address.source != "" && errors.As(err, new(*net.DNSError)) {
-		conn, err = p.connectAt(ctx, address.source, window)
 	}
 	failure, failed := errors.AsType[net.Error](err)
 	p.absent.Store(failed && !failure.Timeout() || errors.As(err, new(*WrongNodeError)))
@@ -83,7 +80,7 @@ func (p *peer) headStart() time.Duration {
 
 // connectEither connects by name, or where locate says for as long as the name is slow, and once if it fails. The error
 // is that of the name.
-func (p *peer) connectEither(ctx context.Context, name string, locate func(context.Context) string, window int32) (*connection, error) {
+func (p *peer) connectEither(ctx context.Context, to address, locate func(context.Context) string, window int32) (*connection, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	nameFailure, nameFailed := context.WithCancel(context.Background())
@@ -99,7 +96,7 @@ func (p *peer) connectEither(ctx context.Context, name string, locate func(conte
 			case <-ctx.Done():
 				return
 			}
-			if fallback = withHost(name, locate(ctx)); fallback == "" {
+			if fallback = withHost(to.addr, locate(ctx)); fallback == "" {
 				continue
 			}
 			if conn, err := p.connectAt(ctx, fallback, window); err == nil {
@@ -109,7 +106,10 @@ func (p *peer) connectEither(ctx context.Context, name string, locate func(conte
 			}
 		}
 	}()
-	conn, err := p.connectAt(ctx, name, window)
+	conn, err := p.connectAt(ctx, to.addr, window)
+	if to.source != "" && errors.As(err, new(*net.DNSError)) {
+		conn, err = p.connectAt(ctx, to.source, window)
+	}
 	if err == nil {
 		cancel()
 		if surplus := <-second; surplus != nil {
@@ -121,8 +121,8 @@ func (p *peer) connectEither(ctx context.Context, name string, locate func(conte
 	if conn = <-second; conn == nil {
 		return nil, err
 	}
-	p.net.log.Info("a peer is not reached by its name, but at the address of its connection",
-		"peer", p.Name, "id", p.ID, "addr", name, "reached", fallback)
+	p.net.log.Info("a peer is not reached by its name, but at another address",
+		"peer", p.Name, "id", p.ID, "addr", to.addr, "reached", fallback)
 	return conn, nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -22,6 +23,9 @@ const (
 	noAddress = "no address" // the name server does not know the name
 )
 
+// lossyIP leads nowhere, too.
+const lossyIP = "127.0.0.9"
+
 // names is a network on loopback in which a test says where the name "peer" leads, whatever the port.
 type names struct {
 	tcp
@@ -33,7 +37,9 @@ type names struct {
 }
 
 func (n *names) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	if hasName(addr) {
+	if strings.HasPrefix(addr, lossyIP) {
+		addr = nowhere
+	} else if hasName(addr) {
 		addr = n.leadsTo.Load().(string)
 	} else {
 		n.numeric.Add(1)
@@ -205,6 +211,19 @@ func TestBothNamesStale(t *testing.T) {
 			})
 		}
 	}
+}
+
+// TestUselessReferral fails if a referral that leads nowhere keeps a node from dialling the address from which a peer
+// with an unknown name has connected.
+func TestUselessReferral(t *testing.T) {
+	m := newMoved(t, false, false)
+	m.names.leadsTo.Store(noAddress)
+	m.connect(t)
+	conn, err := m.caller.peer(1).connect(t.Context(), askWindow, func(context.Context) string { return lossyIP })
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn.Close()
 }
 
 // TestLostConnection fails if a connection is dialled again without a handshake, after the name has become wrong.

@@ -13,7 +13,7 @@ import (
 // other. But a third node may be connected to both. It refers one to the IP address of the other:
 //
 //	request  | the node that is wanted 8
-//	answer   | the IP address at the other end of the live lane to that node, as text; empty if that lane is down
+//	answer   | the IP address at the other end of the live lane to that node, as text; empty if that lane is silent
 //
 // A referral is only an address to try, since the handshake decides who has answered there.
 
@@ -26,7 +26,7 @@ func (n *Net) refer(ctx context.Context, request []byte) []byte {
 		return nil
 	}
 	p := n.peer(replication.NodeID(binary.BigEndian.Uint64(request)))
-	if p == nil {
+	if p == nil || !n.Responsive(p.ID) {
 		return nil
 	}
 	return []byte(p.locateOwn(ctx))

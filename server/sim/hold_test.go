@@ -10,10 +10,11 @@ import (
 	"github.com/walle-log/walle/engine"
 )
 
-// A trim takes one job that has been tried, while no worker calls. The consumer is not lost, so its hold must keep the
-// later jobs from the retention.
-func TestHoldOutlastsTrimOfTriedJob(t *testing.T) {
+// A trim takes one job while no worker calls. The consumer is lost only if that job was never tried, and in any case its
+// hold must keep the later jobs from the retention.
+func TestHoldOutlastsTrimOfJob(t *testing.T) {
 	for name, outcome := range map[string]dispatch.Settlement{
+		"untried":   {},
 		"parked":    {Verb: dispatch.Park},
 		"due again": {Verb: dispatch.Retry, Delay: time.Second},
 		"delayed":   {Verb: dispatch.Retry, Delay: time.Hour},
@@ -28,8 +29,11 @@ func TestHoldOutlastsTrimOfTriedJob(t *testing.T) {
 				}
 				alter(catalog.AlterRequest{Name: crewName, Consumer: true, Hold: state.On})
 				c.fill(4, 4)
-				outcome.Receipts = c.receive(0, time.Second)
-				c.settle(0, outcome)
+				isTried := name != "untried"
+				if isTried {
+					outcome.Receipts = c.receive(0, time.Second)
+					c.settle(0, outcome)
+				}
 				alter(catalog.AlterRequest{Name: "s", Options: state.Options{Retention: state.Retention{Age: time.Second}}})
 				c.elapse(20 * time.Second)
 
@@ -38,6 +42,10 @@ func TestHoldOutlastsTrimOfTriedJob(t *testing.T) {
 				c.elapse(5 * time.Minute)
 				if b, err := n1.engine.Latest(c.Context(), c.desc.ID, c.desc.Config); b.First != 3 || err != nil {
 					c.Errorf("the jobs 3 to 5 are held, and the stream has %+v, %v", b, err)
+				}
+				workers, _ := n1.catalog.Snapshot().Consumer(crewName)
+				if p, err := n1.catalog.ProgressOf(c.Context(), workers); p.IsLost(3) == isTried || err != nil {
+					c.Errorf("the consumer is lost: %v, %v", p.IsLost(3), err)
 				}
 			})
 		})

@@ -108,17 +108,20 @@ func (e *Engine) refresh(ctx context.Context, id replication.StreamID, config re
 	if fresh {
 		return nil
 	}
-	_, err := e.askMajority(ctx, id, config, complete)
+	_, _, err := e.askMajority(ctx, id, config, complete)
 	return err
 }
 
-// askMajority is refresh, however fresh this node's knowledge is. complete is that of freshness.
-func (e *Engine) askMajority(ctx context.Context, id replication.StreamID, config replication.Configuration, complete bool) (answered bool, err error) {
+// askMajority is refresh, however fresh this node's knowledge is. complete is that of freshness. If a majority has
+// answered, point is that of ReadPoint.
+func (e *Engine) askMajority(
+	ctx context.Context, id replication.StreamID, config replication.Configuration, complete bool,
+) (point replication.EntryID, answered bool, err error) {
 	links, asked := e.cfg.Links(), e.cfg.Clock.Now()
 	known, _ := e.Tiers.Local(id)
 	limited, cancel := progress.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
-	_, err = e.ReadPoint(limited, id, config)
+	point, err = e.ReadPoint(limited, id, config)
 	if still, _ := e.freshness(id, config); !still { // a recovery has made this node forget what it knew
 		complete = false
 	}
@@ -128,12 +131,12 @@ func (e *Engine) askMajority(ctx context.Context, id replication.StreamID, confi
 	case complete && KindOf(err) == KindNoQuorum:
 		e.markFresh(id, 0, links, e.cfg.Clock.Now().Add(retryAfter), false)
 	case limited.Err() != nil && ctx.Err() == nil:
-		return false, &Error{Op: "read", Stream: id, Kind: KindNoQuorum, Err: err,
+		return 0, false, &Error{Op: "read", Stream: id, Kind: KindNoQuorum, Err: err,
 			Detail: "It is not known yet whether the last entries were acknowledged. That is decided when the lease of their writer expires."}
 	default:
-		return false, err
+		return 0, false, err
 	}
-	return err == nil, nil
+	return point, err == nil, nil
 }
 
 // freshness reports whether this node's knowledge of a stream was complete at some moment

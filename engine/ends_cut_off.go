@@ -44,7 +44,7 @@ func (s *Ends) finishAsking(t Target) {
 	}
 	e.renewals.Go(func() {
 		defer s.finishing.Delete(t.Stream)
-		if answered, err := e.askMajority(e.closing, t.Stream, t.Config, true); err == nil && !answered {
+		if _, answered, err := e.askMajority(e.closing, t.Stream, t.Config, true); err == nil && !answered {
 			s.watchCutOff(t)
 		}
 	})

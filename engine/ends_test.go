@@ -1,0 +1,40 @@
+package engine_test
+
+import (
+	"context"
+	"testing"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/enginetest"
+	"github.com/walle-log/walle/replication"
+)
+
+// lateCatalog hears of a change only when it is asked to confirm a stream.
+type lateCatalog struct {
+	engine.Directory // its other methods are not called
+	change           func() error
+}
+
+func (lateCatalog) IsNear(replication.NodeID) bool                        { return true }
+func (lateCatalog) Version() replication.EntryID                          { return 0 }
+func (lateCatalog) IsDropped(replication.StreamID) bool                   { return false }
+func (c lateCatalog) Confirm(context.Context, replication.StreamID) error { return c.change() }
+
+// A node forgets all it knows of a stream that is dropped. A read that has found the end just before must not then
+// take the stream for empty.
+func TestDropDuringSlowSearch(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		f.mustAppend(f.claim(0, engine.Wait, long), 3)
+		f.Lose(func(e replication.Envelope) bool { _, asks := e.Msg.(replication.AskEnd); return asks })
+		reader, dropped := f.Nodes[2].Engine, false
+		reader.Ends.Use(lateCatalog{change: func() error {
+			dropped = true
+			return reader.Replicas.Delete(stream)
+		}})
+		end, err := reader.Ends.Find(t.Context(), engine.Fresh, engine.Target{Stream: stream, Config: f.config})
+		if !dropped || err != nil || end.Commit != 3 {
+			t.Errorf("dropped: %v; the stream ends at %d, want 3: %v", dropped, end.Commit, err)
+		}
+	})
+}

@@ -78,8 +78,8 @@ func (p *peer) headStart() time.Duration {
 	return nameHeadStart + connectTrips*time.Duration(p.distance.Load())
 }
 
-// connectEither connects by name, or where locate says for as long as the name is slow, and once if it fails. The error
-// is that of the name.
+// connectEither connects by name, or where locate says for as long as the name is slow, and once if it fails. A name
+// that does not resolve is replaced with the source address. The error is that of the name, or of its replacement.
 func (p *peer) connectEither(ctx context.Context, to address, locate func(context.Context) string, window int32) (*connection, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

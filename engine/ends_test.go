@@ -38,3 +38,24 @@ func TestDropDuringSlowSearch(t *testing.T) {
 		}
 	})
 }
+
+// The same on the writer's node, which must not settle for the commit of a member that has not heard of the last one.
+func TestDropDuringSearchOfWriter(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		c, writer := f.claim(0, engine.Wait, long), f.Nodes[0]
+		c.NoteInformed()
+		f.Lose(func(e replication.Envelope) bool {
+			m, ok := e.Msg.(replication.Append)
+			return ok && m.Commit == 3 && e.To != writer.Peer.ID
+		})
+		f.mustAppend(c, 3)
+		search := writer.Engine.Ends.Ask(engine.Fresh, engine.Target{Stream: stream, Config: f.config})[0]
+		if err := writer.Engine.Replicas.Delete(stream); err != nil {
+			t.Fatal(err)
+		}
+		if end, err := search.Await(t.Context()); err != nil || end.Commit != 3 {
+			t.Errorf("the stream ends at %d, want 3: %v", end.Commit, err)
+		}
+	})
+}

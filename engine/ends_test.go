@@ -50,6 +50,7 @@ func TestDropDuringSearchOfWriter(t *testing.T) {
 			return ok && m.Commit == 3 && e.To != writer.Peer.ID
 		})
 		f.mustAppend(c, 3)
+		f.Lose(func(e replication.Envelope) bool { return e.To != writer.Peer.ID }) // nor may they find it out
 		search := writer.Engine.Ends.Ask(engine.Fresh, engine.Target{Stream: stream, Config: f.config})[0]
 		if err := writer.Engine.Replicas.Delete(stream); err != nil {
 			t.Fatal(err)

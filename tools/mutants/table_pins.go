@@ -72,6 +72,8 @@ func pinMutants() []mutant {
 			test: test{"pgfront", "^TestLateMajorityTellsOfColumns$"}, old: "return point, q.confirmDefinition(ctx)", new: "return point, nil"},
 		{name: "pins: a stream that is dropped during a search looks empty", dir: "engine", file: "ends.go", rests: existed,
 			test: test{"engine", "^TestDropDuringSlowSearch$"}, old: "max(point, known.Commit)", new: "max(0*point, known.Commit)"},
+		{name: "pins: a drop shortens the end on the writer's node", dir: "engine", file: "ends.go", rests: existed,
+			test: test{"engine", "^TestDropDuringSearchOfWriter$"}, old: "commit = max(commit, q.own.Commit)", new: ""},
 		{name: "pins: an outdated plan runs", dir: "pgfront", file: "plan_outdated.go", rests: existed,
 			test: test{"pgfront", "^TestLaggingNodeFindsColumns$"}, old: "return nil, session.ErrOutdated", new: "return sn, err"},
 		{name: "pins: RETURNING * trusts an old catalog", dir: "pgfront", file: "plan_outdated.go", rests: existed,

@@ -44,6 +44,9 @@ func (v *visit) evict(ctx context.Context) error {
 	}
 	first, err := v.readBack(ctx, due)
 	if first > 0 {
+		if err := v.repairRecord(ctx); err != nil { // without the record, no restore would find the entries
+			return err
+		}
 		err = cmp.Or(v.cfg.Engine.Tiers.Evict(ctx, engine.TrimRequest{Stream: st.ID, Config: st.Config, First: first}), err)
 		v.worked = true
 	} else if damage, ok := errors.AsType[*archive.DamageError](err); ok {

@@ -180,3 +180,35 @@ func TestDelayRaisedDuringSweep(t *testing.T) {
 		}
 	})
 }
+
+// The original of a clone may delete a stream's record with its objects. The clone archives its entries again, and must
+// not evict them without a record, or no restore would find them.
+func TestRecordIsRepairedBeforeEviction(t *testing.T) {
+	run(t, 1, func(t *testing.T, f *fixture) {
+		spoil := func(folder string) { // that holds up the eviction
+			f.store.BeforePut(func(name string, data []byte) {
+				if strings.Contains(name, folder) {
+					data[0]++
+				}
+			})
+		}
+		spoil("/records/")
+		f.append(10)
+		f.keepLocal(time.Millisecond)
+		f.Await("the object", func() bool { return f.desc().Extent().Last.ID == 10 })
+		f.settle()
+		f.hide("/entries/")
+		f.hide("/records/")
+		spoil("/entries/")
+		f.Await("the record", func() bool { a := f.desc().Archived; return a.Recorded == a.Revision })
+		f.awaitLocal(1)
+		spoil("nothing")
+		f.hide("/entries/")
+		f.hide("/records/")
+		f.awaitLocal(11)
+		if records := f.store.Names("/records/"); len(records) != 1 {
+			t.Errorf("the entries are evicted, and the records are %q", records)
+		}
+		f.wantFrom(1)
+	})
+}

@@ -31,15 +31,24 @@ func (v *visit) scrub(ctx context.Context) error {
 		v.cfg.Archive.NoteUnreadable(st.ID, sample, err)
 	}
 	v.noteDamage(err)
+	if v.mayWrite(st) != nil {
+		return nil
+	}
+	return errors.Join(v.repairRecord(ctx), v.repeatTrim(ctx))
+}
+
+// repairRecord writes the stream's record again if it is gone.
+func (v *visit) repairRecord(ctx context.Context) error {
+	st := v.stream
 	records, err := st.Folder.Records(ctx)
-	if err != nil || v.mayWrite(st) != nil {
+	if err != nil {
 		return err
 	}
 	own := records.On(v.cfg.Archive.Ownership.Access(st.Location).Line)
 	if r, ok, _ := own.Newest(ctx); !ok || r.Revision < st.Archived.Recorded || own.Dropped() {
 		_, _, err = v.putRecord(ctx)
 	}
-	return errors.Join(err, v.repeatTrim(ctx))
+	return err
 }
 
 // scrubPages limits the pages whose objects one scrub lists. Uploads wait meanwhile.

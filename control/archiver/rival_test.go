@@ -231,6 +231,37 @@ func TestRepairAfterDispute(t *testing.T) {
 	})
 }
 
+// At a location that has forked, a repaired object counts only if a later one or a record proves it. So without the
+// record, a repair has to close the whole hole, however many objects that takes.
+func TestLongHoleAfterFork(t *testing.T) {
+	run(t, 1, func(t *testing.T, f *fixture) {
+		f.evict(10)
+		f.forkAsRival()
+		f.adoptByForce()
+		f.store.BeforePut(func(name string, data []byte) { // that holds up the eviction
+			if strings.Contains(name, "/records/") {
+				data[0]++
+			}
+		})
+		kept := f.objects()
+		f.keepLocal(state.NoLimit)
+		f.append(120)
+		f.keepLocal(time.Millisecond)
+		f.Await("the objects", func() bool { return f.desc().Extent().Last.ID == 130 })
+		f.restart(func() {
+			for _, name := range f.objects() {
+				if !slices.Contains(kept, name) {
+					f.damage(name, damages["deleted"])
+				}
+			}
+			f.hide("/records/")
+			f.store.BeforePut(func(string, []byte) {})
+		})
+		f.awaitLocal(131)
+		f.wantFrom(1)
+	})
+}
+
 // A recovered catalog that has missed a dispute learns of it from the records.
 func TestRecoveredCatalogFindsDispute(t *testing.T) {
 	run(t, 3, func(t *testing.T, f *fixture) {

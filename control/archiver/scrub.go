@@ -123,10 +123,15 @@ func (v *visit) repair(ctx context.Context, m object.Manifest, damage *archive.D
 		prev = m[i-1].Sum
 	}
 	entries := object.Span{First: max(damage.First, v.alsoLocal().First), Last: damage.Last}
-	names, _, err := v.write(ctx, entries, entries.Last, prev, bySize)
-	if err == nil {
-		m, _, err = v.cfg.Archive.Relist(ctx, st, entries)
+	var names []object.Name
+	for rest := entries; rest.First <= rest.Last; { // all of them: after a fork, an object counts only if a later one proves it
+		written, last, err := v.write(ctx, rest, rest.Last, prev, bySize)
+		if err != nil {
+			return errors.Join(damage, err)
+		}
+		names, prev, rest.First = append(names, written...), written[len(written)-1].Sum, last.ID+1
 	}
+	m, _, err := v.cfg.Archive.Relist(ctx, st, entries)
 	if err != nil || !slices.Contains(m, names[0]) {
 		return errors.Join(damage, err)
 	}

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 	"time"
@@ -16,7 +17,8 @@ import (
 // entries. Bounds waits for the replica here, which may be the last to have them, unless its
 // disk is stalled or full.
 func (e *Engine) Bounds(ctx context.Context, id replication.StreamID, config replication.Configuration) (Bounds, error) {
-	if last := e.acknowledged(id); last > 0 {
+	last := e.acknowledged(id)
+	if last > 0 {
 		forgotten := func() bool { return e.acknowledged(id) < last } // a recovery may have lost the entry
 		if _, err := e.awaitCommitted(ctx, id, config, last, forgotten); err != nil {
 			return Bounds{}, err
@@ -29,7 +31,16 @@ func (e *Engine) Bounds(ctx context.Context, id replication.StreamID, config rep
 		point, err = e.ReadPoint(ctx, id, config)
 		b.Commit = max(b.Commit, point)
 	}
-	return b, err
+	return b, cmp.Or(err, e.refuseShortened(id, b.Commit, last))
+}
+
+// refuseShortened returns an error if a commit lacks an acknowledged entry because the stream was dropped during the read.
+// This node has then forgotten what it knew, and has asked a member that is behind.
+func (e *Engine) refuseShortened(id replication.StreamID, commit, acknowledged replication.EntryID) error {
+	if commit < acknowledged && e.Ends.catalog().IsDropped(id) {
+		return noStream("read", id)
+	}
+	return nil
 }
 
 // Latest is like Bounds, but includes every append and trim that was acknowledged anywhere before the call.

@@ -124,7 +124,8 @@ func (v *visit) repair(ctx context.Context, m object.Manifest, damage *archive.D
 	}
 	entries := object.Span{First: max(damage.First, v.alsoLocal().First), Last: damage.Last}
 	var names []object.Name
-	for rest := entries; rest.First <= rest.Last; { // all of them: after a fork, an object counts only if a later one proves it
+	// After a fork, an object counts only if a later one proves it, so all are written. Otherwise the uploads get a turn.
+	for rest := entries; names == nil || st.Contested && rest.First <= rest.Last && v.mayWrite(st) == nil; {
 		written, last, err := v.write(ctx, rest, rest.Last, prev, bySize)
 		if err != nil {
 			return errors.Join(damage, err)

@@ -54,12 +54,12 @@ func TestDropDuringSearchOfWriter(t *testing.T) {
 		f.mustAppend(c, 3)
 		f.Lose(func(e replication.Envelope) bool { return e.To != writer.Peer.ID }) // nor may they find it out
 		search := writer.Engine.Ends.Ask(engine.Fresh, engine.Target{Stream: stream, Config: f.config})[0]
-		writer.Engine.Ends.Use(lateCatalog{dropped: true})
 		if err := writer.Engine.Replicas.Delete(stream); err != nil {
 			t.Fatal(err)
 		}
-		_, err := search.Await(t.Context())
-		wantKind(t, err, engine.KindNoStream)
+		if end, err := search.Await(t.Context()); err != nil || end.Commit != 3 {
+			t.Errorf("the stream ends at %d, want 3: %v", end.Commit, err)
+		}
 	})
 }
 

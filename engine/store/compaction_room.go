@@ -23,6 +23,7 @@ type compactionRoom struct {
 	mu      sync.Mutex // guards below; taken with Pebble's mutex held
 	running int        // unlike the scheduler's, it includes those that Pebble starts without asking
 	written uint64     // by the running compactions together, or somewhat more
+	refused uint64     // their largest write that did not fit
 	need    uint64     // free bytes with which a compaction that has failed may fit; 0 if none waits
 	short   bool       // a compaction has found no room, and none has succeeded since the next release
 }
@@ -32,12 +33,24 @@ func (r *compactionRoom) spare(written uint64) uint64 {
 	return min(max(written, r.reserve/64), r.reserve/2)
 }
 
-// take counts n more bytes of output, and reports whether they fit on a disk with so many free bytes.
+// take reports whether n more bytes of output fit on a disk with so many free bytes, and counts them if so. Bytes that
+// do not fit must not count against a small compaction that runs at the same time.
 func (r *compactionRoom) take(n, free uint64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if free < n+r.spare(r.written+n)+r.owed.Load() {
+		r.refused = max(r.refused, n)
+		return false
+	}
 	r.written += n
-	return free >= n+r.spare(r.written)+r.owed.Load()
+	return true
+}
+
+// count counts n more bytes of output that cannot be refused.
+func (r *compactionRoom) count(n uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.written += n
 }
 
 // began records the start of a compaction.
@@ -51,10 +64,10 @@ func (r *compactionRoom) began() {
 func (r *compactionRoom) ended(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	written := r.written
+	wanted := r.written + r.refused
 	r.running--
 	if r.running == 0 {
-		r.written = 0
+		r.written, r.refused = 0, 0
 	} else { // the count may be that of the other one. It is kept as far as spare depends on it
 		r.written = min(r.written, r.reserve/2)
 	}
@@ -71,7 +84,7 @@ func (r *compactionRoom) ended(err error) {
 	}
 	r.scheduler.failed()
 	if r.reserve > 0 {
-		if need := (written + r.spare(written)) * 9 / 8; r.need == 0 || need < r.need {
+		if need := (wanted + r.spare(wanted)) * 9 / 8; r.need == 0 || need < r.need {
 			r.need = need
 		}
 		r.scheduler.hold(true)

@@ -44,6 +44,22 @@ func TestCountOfLargeCompaction(t *testing.T) {
 	}
 }
 
+// A write that does not fit must leave the room to a small compaction, and be tried again only with room for it.
+func TestRefusedWriteTakesNoRoom(t *testing.T) {
+	const reserve, free = 1 << 30, 100 << 20
+	r := &compactionRoom{reserve: reserve, log: slog.New(slog.DiscardHandler), scheduler: new(scheduler)}
+	r.began()
+	r.began()
+	if large, small := r.take(free, free), r.take(1<<10, free); large || !small {
+		t.Errorf("the large write fits: %v, the small one: %v", large, small)
+	}
+	r.ended(nil)
+	r.ended(syscall.ENOSPC)
+	if r.grown(2*free) || !r.grown(3*free) {
+		t.Errorf("it waits for %d MiB", r.need>>20)
+	}
+}
+
 // After compactions have overlapped for long, one that fails must not wait for as much room as all have written.
 func TestCountOfOverlappingCompactions(t *testing.T) {
 	const reserve = 1 << 30

@@ -258,7 +258,7 @@ const pebbleBuffer = 4 << 10
 
 func (f *outputFile) Write(p []byte) (n int, err error) {
 	if len(p) <= pebbleBuffer && strings.HasSuffix(f.name, blobSuffix) {
-		f.fs.room.take(uint64(len(p)), 0)
+		f.fs.room.count(uint64(len(p)))
 		return f.failstopFile.Write(p)
 	}
 	f.fs.change("write", f.name, func() error {

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -22,6 +23,8 @@ type compactor struct {
 	cancel  context.CancelFunc
 	runs    sync.WaitGroup
 	rushing atomic.Bool
+	// withdraw cancels the compaction of the first span, and waits until it has left Pebble's queue.
+	withdraw atomic.Pointer[func()]
 
 	mu    sync.Mutex
 	spans []pebble.KeyRange // the first one is being compacted
@@ -50,7 +53,13 @@ func (c *compactor) add(span pebble.KeyRange) {
 // rush has a small span compacted at once, although larger compactions wait for room. Pebble may start one of those
 // beside it. If that one fails before the span's has begun, the span waits for the next call. The caller must be a user
 // of the store.
+//
+// Pebble starts manual compactions in order, and only after its own. If one of its own has no room, a span that shares
+// its tables never starts, and would block the rush. So a call that finds the last rush still waiting puts that span off.
 func (c *compactor) rush(span pebble.KeyRange) {
+	if withdraw := c.withdraw.Load(); withdraw != nil && c.rushing.Load() {
+		c.room.scheduler.ifPebbleIsFirst(*withdraw)
+	}
 	c.room.scheduler.waive(true)
 	if c.rushing.Swap(true) {
 		return
@@ -79,11 +88,11 @@ func (c *compactor) stop() {
 func (c *compactor) run(span pebble.KeyRange) {
 	delay := backoff.Delay{Min: time.Second, Max: time.Minute}
 	for more := true; more && c.failure.first() == nil; {
-		err := c.db.Compact(c.ctx, span.Start, span.End, false)
+		err := c.compact(span)
 		switch {
 		case err == nil:
 			delay.Reset()
-		case isFull(err) && c.room.reserve > 0:
+		case isFull(err) && c.room.reserve > 0, errors.Is(err, context.Canceled):
 			c.putOff()
 			c.room.yield()
 			return
@@ -92,6 +101,16 @@ func (c *compactor) run(span pebble.KeyRange) {
 		}
 		span, more = c.next(err != nil)
 	}
+}
+
+// compact compacts a span. It returns context.Canceled if the span was withdrawn, or the store closed.
+func (c *compactor) compact(span pebble.KeyRange) error {
+	ctx, cancel := context.WithCancel(c.ctx)
+	defer cancel()
+	ended := make(chan struct{})
+	defer close(ended)
+	c.withdraw.Store(new(func() { cancel(); <-ended }))
+	return c.db.Compact(ctx, span.Start, span.End, false)
 }
 
 // putOff sets all spans aside after the first has found no room, and makes that one the last. The others would mostly

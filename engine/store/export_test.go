@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/walle-log/walle/engine/store/format"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -41,6 +42,18 @@ func (s *Store) FlushMemtables() error { return s.flush() }
 // Compact compacts all tables of entries.
 func (s *Store) Compact() error {
 	return s.db.Compact(context.Background(), allEntries.Start, allEntries.End, false)
+}
+
+// SmallTables returns the number of tables in level 0 that have states, commits or the node's records.
+func (s *Store) SmallTables() (n int) {
+	for _, sublevel := range s.db.DebugCurrentVersion().L0SublevelFiles {
+		for t := range sublevel.All() {
+			if t.Smallest().UserKey[0] < format.EntrySpace {
+				n++
+			}
+		}
+	}
+	return n
 }
 
 // ReadForCache returns the bytes that speak for keeping the next flush in the page cache.

@@ -72,25 +72,37 @@ func TestTrimsInsidePacksOnFullDisk(t *testing.T) {
 	})
 }
 
-// While a large compaction waits for room, the small tables that each checkpoint leaves must not fill the disk.
+// While a large compaction waits for room, the small tables that each checkpoint leaves must not fill the disk. With a
+// deep level 0, Pebble has a large compaction of its own, and the store's waits behind that one.
 func TestCheckpointsOnFullDisk(t *testing.T) {
-	withCrowded(t, true, func(t *testing.T, c *crowded) {
-		c.leave(crowdedReserve / 16)
-		writeSoon(t, c.Store, replication.Write{Stream: 1, Below: 2})
-		writeSoon(t, c.Store, replication.Write{Stream: crowdedStreams, Below: 2})
-		for range 140 {
-			c.watch(time.Millisecond)
-			writeSoon(t, c.Store, replication.Write{Stream: 2, State: inTerms(1)})
-			check(t, c.Flush())
-		}
-		c.watch(time.Millisecond)
-		if tables := c.Metrics().Levels[0].TablesCount; tables > 50 || !c.Space().Cramped {
-			t.Errorf("level 0 has %d tables, with %+v", tables, c.Space())
-		}
-		if lost := c.unreadable(t, c.Store, 2); lost > 0 {
-			t.Errorf("%d entries are lost", lost)
-		}
-	})
+	for name, depth := range map[string]int32{"shallow": 0, "deep": 28} {
+		t.Run(name, func(t *testing.T) {
+			withCrowded(t, true, func(t *testing.T, c *crowded) {
+				c.leave(crowdedReserve / 16)
+				for below := replication.EntryID(2); below == 2 || c.Metrics().Levels[0].Sublevels < depth; below++ {
+					writeSoon(t, c.Store, replication.Write{Stream: 1, Below: below})
+					writeSoon(t, c.Store, replication.Write{Stream: crowdedStreams, Below: below})
+					check(t, c.Flush())
+					synctest.Wait()
+				}
+				for round := range 140 {
+					c.watch(time.Millisecond)
+					writeSoon(t, c.Store, replication.Write{Stream: 2, State: inTerms(1)})
+					check(t, c.Flush())
+					synctest.Wait()
+					if tables := c.SmallTables(); round >= 20 && tables > 40 {
+						t.Fatalf("after %d checkpoints, level 0 has %d small tables", round+1, tables)
+					}
+				}
+				if tables := c.Metrics().Levels[0].TablesCount; tables > 50+int64(depth)/2 || !c.Space().Cramped {
+					t.Errorf("level 0 has %d tables, with %+v", tables, c.Space())
+				}
+				if lost := c.unreadable(t, c.Store, 2); lost > 0 {
+					t.Errorf("%d entries are lost", lost)
+				}
+			})
+		})
+	}
 }
 
 // Nor when trims have made level 0 so deep that Pebble puts the large compaction before all others. It must not repeat

@@ -14,7 +14,7 @@ import (
 //
 // Pebble asks with TrySchedule. Once it has been refused it waits until grant calls it back.
 type scheduler struct {
-	granting sync.Mutex  // held by grant, which takes Pebble's mutex
+	granting sync.Mutex  // held while Pebble is asked for a compaction, which takes Pebble's mutex
 	waived   atomic.Bool // neither the hold nor the pause counts: see compactor.rush. It changes with mu held
 
 	mu      sync.Mutex             // guards below; taken with Pebble's mutex held
@@ -75,6 +75,23 @@ func (s *scheduler) idle() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.running == 0 && s.freeLocked()
+}
+
+// ifPebbleIsFirst calls cancel if the next compaction is one that Pebble puts before all manual ones. Only then is it
+// safe to cancel a manual one: Pebble (v2.1.7) remembers its next compaction, and panics if that has been cancelled.
+// It chooses anew only when grant asks, so cancel must wait until the manual one has left Pebble's queue.
+func (s *scheduler) ifPebbleIsFirst(cancel func()) {
+	s.granting.Lock()
+	defer s.granting.Unlock()
+	s.mu.Lock()
+	db := s.db
+	s.mu.Unlock()
+	if db == nil {
+		return
+	}
+	if waiting, next := db.GetWaitingCompaction(); waiting && next.Score > 0 {
+		cancel()
+	}
 }
 
 // grant starts the compactions that wait, as far as they may run.

@@ -91,8 +91,8 @@ func (r *compactionRoom) ended(err error) {
 	}
 }
 
-// yield lets other compactions run. The compactor calls it after a manual compaction has found no room. Pebble does
-// not repeat manual compactions, so there is no reason to hold the others.
+// yield lets other compactions run, after the compactor has put off its own. Pebble does not repeat manual compactions,
+// and if one of Pebble's has no room either, its failure begins a new hold.
 func (r *compactionRoom) yield() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

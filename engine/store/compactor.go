@@ -28,7 +28,7 @@ type compactor struct {
 
 	mu    sync.Mutex
 	spans []pebble.KeyRange // the first one is being compacted
-	later []pebble.KeyRange // these have found no room, and wait for retry
+	later []pebble.KeyRange // these have been put off, and wait for retry
 }
 
 func newCompactor(db *pebble.DB, failure *failure, room *compactionRoom) *compactor {
@@ -55,7 +55,8 @@ func (c *compactor) add(span pebble.KeyRange) {
 // of the store.
 //
 // Pebble starts manual compactions in order, and only after its own. If one of its own has no room, a span that shares
-// its tables never starts, and would block the rush. So a call that finds the last rush still waiting puts that span off.
+// its tables never starts, and would block the rush. So if the last rush still waits and Pebble's own compaction is next,
+// all spans are put off.
 func (c *compactor) rush(span pebble.KeyRange) {
 	if withdraw := c.withdraw.Load(); withdraw != nil && c.rushing.Load() {
 		c.room.scheduler.ifPebbleIsFirst(*withdraw)
@@ -113,8 +114,8 @@ func (c *compactor) compact(span pebble.KeyRange) error {
 	return c.db.Compact(ctx, span.Start, span.End, false)
 }
 
-// putOff sets all spans aside after the first has found no room, and makes that one the last. The others would mostly
-// fail too, since they share its tables in level 0.
+// putOff sets all spans aside after the first has found no room or was withdrawn, and makes that one the last. The
+// others would mostly fare no better, since they share its tables in level 0.
 func (c *compactor) putOff() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -70,6 +70,13 @@ func (s *scheduler) waive(waived bool) {
 	s.grantInLocked(0)
 }
 
+// paused reports whether compactions pause after a failure.
+func (s *scheduler) paused() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Now().Before(s.until)
+}
+
 // idle reports whether no compaction runs, although one could.
 func (s *scheduler) idle() bool {
 	s.mu.Lock()
@@ -79,7 +86,8 @@ func (s *scheduler) idle() bool {
 
 // ifPebbleIsFirst calls cancel if the next compaction is one that Pebble puts before all manual ones. Only then is it
 // safe to cancel a manual one: Pebble (v2.1.7) remembers its next compaction, and panics if that has been cancelled.
-// It chooses anew only when grant asks, so cancel must wait until the manual one has left Pebble's queue.
+// While a compaction waits, Pebble chooses anew only when it is asked with granting held. So cancel must not return
+// before the manual one has left Pebble's queue.
 func (s *scheduler) ifPebbleIsFirst(cancel func()) {
 	s.granting.Lock()
 	defer s.granting.Unlock()

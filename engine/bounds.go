@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"context"
 	"sync/atomic"
 	"time"
@@ -25,22 +24,13 @@ func (e *Engine) Bounds(ctx context.Context, id replication.StreamID, config rep
 		}
 	}
 	b, err := e.bounds(ctx, id, config)
-	if err == nil && b.First > 1 && b.First > b.Commit {
-		// Every entry known here has been trimmed. Only a majority can tell that the stream is empty.
+	if err == nil && (b.First > 1 && b.First > b.Commit || b.Commit < last) {
+		// Only a majority can tell that the stream is empty, or that an entry is lost which this node has just forgotten.
 		var point replication.EntryID
 		point, err = e.ReadPoint(ctx, id, config)
 		b.Commit = max(b.Commit, point)
 	}
-	return b, cmp.Or(err, e.refuseShortened(id, b.Commit, last))
-}
-
-// refuseShortened returns an error if a commit lacks an acknowledged entry because the stream was dropped during the read.
-// This node has then forgotten what it knew, and has asked a member that is behind.
-func (e *Engine) refuseShortened(id replication.StreamID, commit, acknowledged replication.EntryID) error {
-	if commit < acknowledged && e.Ends.catalog().IsDropped(id) {
-		return noStream("read", id)
-	}
-	return nil
+	return b, err
 }
 
 // Latest is like Bounds, but includes every append and trim that was acknowledged anywhere before the call.

@@ -2,8 +2,8 @@ package engine_test
 
 import (
 	"context"
+	"sync"
 	"testing"
-	"time"
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
@@ -14,12 +14,11 @@ import (
 type lateCatalog struct {
 	engine.Directory // its other methods are not called
 	change           func() error
-	dropped          bool
 }
 
 func (lateCatalog) IsNear(replication.NodeID) bool                        { return true }
 func (lateCatalog) Version() replication.EntryID                          { return 0 }
-func (c lateCatalog) IsDropped(replication.StreamID) bool                 { return c.dropped }
+func (lateCatalog) IsDropped(replication.StreamID) bool                   { return false }
 func (c lateCatalog) Confirm(context.Context, replication.StreamID) error { return c.change() }
 
 // A node forgets all it knows of a stream that is dropped. A read that has found the end just before must not then
@@ -41,38 +40,70 @@ func TestDropDuringSlowSearch(t *testing.T) {
 	})
 }
 
-// The writer's node must not settle for the commit of a member that has not heard of the last one.
-func TestDropDuringSearchOfWriter(t *testing.T) {
-	enginetest.Run(t, func(t *testing.T) {
-		f := newFixture(t, 3)
-		c, writer := f.claim(0, engine.Wait, long), f.Nodes[0]
-		c.NoteInformed()
-		f.Lose(func(e replication.Envelope) bool {
-			m, ok := e.Msg.(replication.Append)
-			return ok && m.Commit == 3 && e.To != writer.Peer.ID
-		})
-		f.mustAppend(c, 3)
-		f.Lose(func(e replication.Envelope) bool { return e.To != writer.Peer.ID }) // nor may they find it out
-		search := writer.Engine.Ends.Ask(engine.Fresh, engine.Target{Stream: stream, Config: f.config})[0]
-		if err := writer.Engine.Replicas.Delete(stream); err != nil {
-			t.Fatal(err)
-		}
-		if end, err := search.Await(t.Context()); err != nil || end.Commit != 3 {
-			t.Errorf("the stream ends at %d, want 3: %v", end.Commit, err)
-		}
+// appendUnannounced appends three entries on the first node, and hides the last commit from the others.
+func (f *fixture) appendUnannounced() {
+	c := f.claim(0, engine.Wait, long)
+	c.NoteInformed()
+	f.Lose(func(e replication.Envelope) bool {
+		m, ok := e.Msg.(replication.Append)
+		return ok && m.Commit == 3 && e.To != f.Nodes[0].Peer.ID
 	})
+	f.mustAppend(c, 3)
 }
 
-// Nor must a Recent read that waits for an append of its own node.
+// The writer's node forgets its last commit too, as it does in a recovery, and perhaps before the catalog shows why.
+// It must then neither settle for a member that is behind, nor confirm that commit without a majority.
+func TestDropDuringSearchOfWriter(t *testing.T) {
+	for name, cutOff := range map[string]bool{"connected": false, "cut off": true} {
+		t.Run(name, func(t *testing.T) {
+			enginetest.Run(t, func(t *testing.T) {
+				f := newFixture(t, 3)
+				f.appendUnannounced()
+				if cutOff {
+					f.Lose(func(replication.Envelope) bool { return true })
+				}
+				writer := f.Nodes[0].Engine
+				search := writer.Ends.Ask(engine.Fresh, engine.Target{Stream: stream, Config: f.config})[0]
+				if err := writer.Replicas.Delete(stream); err != nil {
+					t.Fatal(err)
+				}
+				if end, err := search.Await(t.Context()); cutOff {
+					wantKind(t, err, engine.KindNoQuorum)
+				} else if err != nil || end.Commit != 3 {
+					t.Errorf("the stream ends at %d, want 3: %v", end.Commit, err)
+				}
+			})
+		})
+	}
+}
+
+// emptyArchive calls resolved whenever a read has found the end of a stream.
+type emptyArchive struct {
+	engine.Archive // its other methods are not called
+	resolved       func()
+}
+
+func (a emptyArchive) Resolve(_ context.Context, _ replication.StreamID, local replication.EntryID) (engine.Archived, error) {
+	a.resolved()
+	return engine.Archived{First: local}, nil
+}
+
+// Nor must a Recent read miss an append of its own node, if the drop comes just after the node has learned of it.
 func TestDropDuringRecentRead(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		f := newFixture(t, 4, 0, 1, 2)
-		f.mustAppend(f.claim(0, engine.Wait, long), 2)
+		f.appendUnannounced()
 		reader := f.Nodes[3].Engine
 		reader.Acknowledge(stream, 0, 3)
-		reader.Ends.Use(lateCatalog{dropped: true})
-		time.AfterFunc(moment, func() { _ = reader.Replicas.Delete(stream) })
-		_, err := reader.Bounds(t.Context(), stream, f.config)
-		wantKind(t, err, engine.KindNoStream)
+		reader.PassOver(f.Nodes[1].Peer.ID) // so that it learns the commit from the first node, and they stay behind
+		reader.PassOver(f.Nodes[2].Peer.ID)
+		reader.Tiers.Use(emptyArchive{resolved: sync.OnceFunc(func() {
+			f.Nodes[0].Stop()
+			f.Lose(nil)
+			_ = reader.Replicas.Delete(stream)
+		})})
+		if b, err := reader.Bounds(t.Context(), stream, f.config); err != nil || b.Commit != 3 {
+			t.Errorf("the stream ends at %d, want 3: %v", b.Commit, err)
+		}
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -238,27 +239,56 @@ func TestLongHoleAfterFork(t *testing.T) {
 		f.evict(10)
 		f.forkAsRival()
 		f.adoptByForce()
-		f.store.BeforePut(func(name string, data []byte) { // that holds up the eviction
-			if strings.Contains(name, "/records/") {
-				data[0]++
-			}
-		})
-		kept := f.objects()
-		f.keepLocal(state.NoLimit)
-		f.append(120)
-		f.keepLocal(time.Millisecond)
-		f.Await("the objects", func() bool { return f.desc().Extent().Last.ID == 130 })
+		lost := f.archiveWithoutEviction(120)
 		f.restart(func() {
-			for _, name := range f.objects() {
-				if !slices.Contains(kept, name) {
-					f.damage(name, damages["deleted"])
-				}
+			for _, name := range lost {
+				f.damage(name, damages["deleted"])
 			}
 			f.hide("/records/")
 			f.store.BeforePut(func(string, []byte) {})
 		})
 		f.awaitLocal(131)
 		f.wantFrom(1)
+	})
+}
+
+// archiveWithoutEviction appends n entries, and returns their objects. It spoils each record that is written, which holds up the eviction.
+func (f *fixture) archiveWithoutEviction(n int) []string {
+	f.store.BeforePut(func(name string, data []byte) {
+		if strings.Contains(name, "/records/") {
+			data[0]++
+		}
+	})
+	older := f.objects()
+	f.keepLocal(state.NoLimit)
+	f.append(n)
+	f.keepLocal(time.Millisecond)
+	f.Await("the objects", func() bool { return int(f.desc().Extent().Last.ID) == len(f.texts) })
+	return slices.DeleteFunc(f.objects(), func(name string) bool { return slices.Contains(older, name) })
+}
+
+// Without a fork, the repair of a long hole must not hold up the uploads of new entries.
+func TestUploadsGoOnDuringLongRepair(t *testing.T) {
+	run(t, 1, func(t *testing.T, f *fixture) {
+		lost := f.archiveWithoutEviction(120)
+		var repairs, repairsBeforeUpload atomic.Int32
+		f.restart(func() {
+			for _, name := range lost {
+				f.damage(name, damages["deleted"])
+			}
+			f.store.BeforePut(func(name string, _ []byte) {
+				if !slices.Contains(lost, name) && strings.Contains(name, "/entries/") {
+					repairsBeforeUpload.CompareAndSwap(0, repairs.Load())
+				} else if slices.Contains(lost, name) && repairs.Add(1) == 1 {
+					f.append(30)
+				}
+			})
+		})
+		f.awaitLocal(151)
+		f.wantFrom(1)
+		if n := int(repairsBeforeUpload.Load()); n == 0 || n >= len(lost) {
+			t.Errorf("the first upload came after %d of %d repairs", n, len(lost))
+		}
 	})
 }
 

@@ -124,7 +124,8 @@ func (v *visit) repair(ctx context.Context, m object.Manifest, damage *archive.D
 	}
 	entries := object.Span{First: max(damage.First, v.alsoLocal().First), Last: damage.Last}
 	var names []object.Name
-	// After a fork, an object counts only if a later one proves it, so all are written. Otherwise the uploads get a turn.
+	// After a fork, an object counts only if a later one proves it, so the repair goes on for as long as it may write.
+	// Otherwise the uploads get a turn.
 	for rest := entries; names == nil || st.Contested && rest.First <= rest.Last && v.mayWrite(st) == nil; {
 		written, last, err := v.write(ctx, rest, rest.Last, prev, bySize)
 		if err != nil {

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // compactionRoom decides how much of the disk a compaction may fill, and when one that did not fit is tried again.
@@ -26,6 +27,7 @@ type compactionRoom struct {
 	refused uint64     // their largest write that did not fit
 	need    uint64     // free bytes with which a compaction that has failed may fit; 0 if none waits
 	short   bool       // a compaction has found no room, and none has succeeded since the next release
+	until   time.Time  // the end of the pause after that compaction. Only a rush can succeed before then
 }
 
 // spare returns how many bytes a compaction must leave free when it has written so many.
@@ -82,7 +84,7 @@ func (r *compactionRoom) ended(err error) {
 		r.short = true
 		r.log.Warn("compactions wait for room on the disk", "error", err.Error())
 	}
-	r.scheduler.failed()
+	r.until = r.scheduler.failed()
 	if r.reserve > 0 {
 		if need := (wanted + r.spare(wanted)) * 9 / 8; r.need == 0 || need < r.need {
 			r.need = need
@@ -126,5 +128,5 @@ func (r *compactionRoom) release() {
 func (r *compactionRoom) lacking() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.short
+	return r.short || time.Now().Before(r.until)
 }

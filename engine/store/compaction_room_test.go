@@ -121,24 +121,22 @@ func TestWritesWaitForCompactions(t *testing.T) {
 	})
 }
 
-// But they must not wait while compactions pause after a failure.
-func TestWritesGoOnDuringPause(t *testing.T) {
+// A small compaction that succeeds in the pause after a large one says nothing about the room for that one. Writes
+// would wait for the large one until the pause is over.
+func TestRoomLacksUntilPauseEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := mustOpen(t, vfs.NewMem())
-		defer mustClose(t, s)
-		for id := range replication.EntryID(maxSublevels + 1) {
-			s.scheduler.failed()
-			entries := []replication.Entry{{ID: 1 + id}}
-			if _, err := s.Apply([]replication.Write{{Stream: 1, Entries: entries}, {Stream: 2, Entries: entries}}, false); err != nil {
-				t.Fatal(err)
-			}
-			s.closePacks(t)
-			if err := s.flush(); err != nil {
-				t.Fatal(err)
-			}
+		r := compactionRoom{reserve: 6400, log: slog.New(slog.DiscardHandler), scheduler: new(scheduler)}
+		r.began()
+		r.ended(syscall.ENOSPC)
+		r.release()
+		r.began()
+		r.ended(nil)
+		if !r.lacking() {
+			t.Error("there is room during the pause")
 		}
-		if depth := s.Metrics().Levels[0].Sublevels; s.Stalled() > 0 || depth <= maxSublevels {
-			t.Errorf("writes have waited for %v, and level 0 has %d sublevels", s.Stalled(), depth)
+		time.Sleep(minFailurePause)
+		if r.lacking() {
+			t.Error("there is no room after the pause")
 		}
 	})
 }

@@ -43,7 +43,7 @@ func (l level0) admit() {
 	s := l.store
 	mustWait := func() bool {
 		return l.compactIfDeep() >= maxSublevels &&
-			!s.room.lacking() && !s.scheduler.paused() && !s.damaged.due.Load() && s.failure.first() == nil
+			!s.room.lacking() && !s.damaged.due.Load() && s.failure.first() == nil
 	}
 	if !s.stalls.flushed.Swap(false) {
 		return

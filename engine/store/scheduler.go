@@ -32,8 +32,8 @@ const (
 	maxFailurePause = 30 * time.Second
 )
 
-// failed begins a pause.
-func (s *scheduler) failed() {
+// failed begins a pause, and returns its end.
+func (s *scheduler) failed() time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.waived.Store(false)
@@ -42,6 +42,7 @@ func (s *scheduler) failed() {
 	}
 	s.pause = min(max(2*s.pause, minFailurePause), maxFailurePause)
 	s.until = time.Now().Add(s.pause)
+	return s.until
 }
 
 // resume ends a pause whose cause is gone.
@@ -68,13 +69,6 @@ func (s *scheduler) waive(waived bool) {
 	defer s.mu.Unlock()
 	s.waived.Store(waived)
 	s.grantInLocked(0)
-}
-
-// paused reports whether compactions pause after a failure.
-func (s *scheduler) paused() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return time.Now().Before(s.until)
 }
 
 // idle reports whether no compaction runs, although one could.

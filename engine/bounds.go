@@ -24,12 +24,16 @@ func (e *Engine) Bounds(ctx context.Context, id replication.StreamID, config rep
 		}
 	}
 	b, err := e.bounds(ctx, id, config)
-	if err == nil && (b.First > 1 && b.First > b.Commit || b.Commit < last) {
-		// Only a majority can tell that the stream is empty, or that an entry is lost which this node has just forgotten.
-		var point replication.EntryID
-		point, err = e.ReadPoint(ctx, id, config)
-		b.Commit = max(b.Commit, point)
+	allTrimmed, forgotten := b.First > 1 && b.First > b.Commit, b.Commit < last
+	switch {
+	case err != nil || !allTrimmed && !forgotten:
+		return b, err
+	case forgotten && e.Ends.catalog().IsDropped(id):
+		return b, noStream("read", id)
 	}
+	// Only a majority can tell whether the stream is empty, or whether the entry that this node has forgotten still exists.
+	point, err := e.ReadPoint(ctx, id, config)
+	b.Commit = max(b.Commit, point)
 	return b, err
 }
 

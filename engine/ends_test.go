@@ -3,6 +3,7 @@ package engine_test
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/walle-log/walle/engine"
@@ -14,11 +15,12 @@ import (
 type lateCatalog struct {
 	engine.Directory // its other methods are not called
 	change           func() error
+	far, dropped     bool
 }
 
-func (lateCatalog) IsNear(replication.NodeID) bool                        { return true }
+func (c lateCatalog) IsNear(replication.NodeID) bool                      { return !c.far }
 func (lateCatalog) Version() replication.EntryID                          { return 0 }
-func (lateCatalog) IsDropped(replication.StreamID) bool                   { return false }
+func (c lateCatalog) IsDropped(replication.StreamID) bool                 { return c.dropped }
 func (c lateCatalog) Confirm(context.Context, replication.StreamID) error { return c.change() }
 
 // A node forgets all it knows of a stream that is dropped. A read that has found the end just before must not then
@@ -54,23 +56,34 @@ func (f *fixture) appendUnannounced() {
 // The writer's node forgets its last commit too, as it does in a recovery, and perhaps before the catalog shows why.
 // It must then neither settle for a member that is behind, nor confirm that commit without a majority.
 func TestDropDuringSearchOfWriter(t *testing.T) {
-	for name, cutOff := range map[string]bool{"connected": false, "cut off": true} {
+	for name, test := range map[string]struct {
+		level  engine.Consistency
+		cutOff bool
+	}{
+		"fresh": {level: engine.Fresh}, "nearby": {level: engine.Nearby}, "cut off": {level: engine.Fresh, cutOff: true},
+	} {
 		t.Run(name, func(t *testing.T) {
 			enginetest.Run(t, func(t *testing.T) {
 				f := newFixture(t, 3)
 				f.appendUnannounced()
-				if cutOff {
-					f.Lose(func(replication.Envelope) bool { return true })
-				}
-				writer := f.Nodes[0].Engine
-				search := writer.Ends.Ask(engine.Fresh, engine.Target{Stream: stream, Config: f.config})[0]
-				if err := writer.Replicas.Delete(stream); err != nil {
+				writer := f.Nodes[0]
+				writer.Engine.Ends.Use(lateCatalog{far: true, change: func() error { return nil }})
+				var asked atomic.Bool // until then the members cannot find the commit by themselves
+				f.Lose(func(e replication.Envelope) bool {
+					switch e.Msg.(type) {
+					case replication.AskEnd, replication.Probe:
+						asked.CompareAndSwap(false, e.From == writer.Peer.ID)
+					}
+					return test.cutOff || !asked.Load()
+				})
+				search := writer.Engine.Ends.Ask(test.level, engine.Target{Stream: stream, Config: f.config})[0]
+				if err := writer.Engine.Replicas.Delete(stream); err != nil {
 					t.Fatal(err)
 				}
-				if end, err := search.Await(t.Context()); cutOff {
+				if end, err := search.Await(t.Context()); test.cutOff {
 					wantKind(t, err, engine.KindNoQuorum)
-				} else if err != nil || end.Commit != 3 {
-					t.Errorf("the stream ends at %d, want 3: %v", end.Commit, err)
+				} else if err != nil || end.Commit != 3 || !asked.Load() {
+					t.Errorf("asked: %v; the stream ends at %d, want 3: %v", asked.Load(), end.Commit, err)
 				}
 			})
 		})
@@ -88,22 +101,30 @@ func (a emptyArchive) Resolve(_ context.Context, _ replication.StreamID, local r
 	return engine.Archived{First: local}, nil
 }
 
-// Nor must a Recent read miss an append of its own node, if the drop comes just after the node has learned of it.
+// A Recent read must not miss an append of its own node, if a drop comes just after the node has learned of that append.
+// If the catalog shows the drop, the read must say so.
 func TestDropDuringRecentRead(t *testing.T) {
-	enginetest.Run(t, func(t *testing.T) {
-		f := newFixture(t, 4, 0, 1, 2)
-		f.appendUnannounced()
-		reader := f.Nodes[3].Engine
-		reader.Acknowledge(stream, 0, 3)
-		reader.PassOver(f.Nodes[1].Peer.ID) // so that it learns the commit from the first node, and they stay behind
-		reader.PassOver(f.Nodes[2].Peer.ID)
-		reader.Tiers.Use(emptyArchive{resolved: sync.OnceFunc(func() {
-			f.Nodes[0].Stop()
-			f.Lose(nil)
-			_ = reader.Replicas.Delete(stream)
-		})})
-		if b, err := reader.Bounds(t.Context(), stream, f.config); err != nil || b.Commit != 3 {
-			t.Errorf("the stream ends at %d, want 3: %v", b.Commit, err)
-		}
-	})
+	for name, shown := range map[string]bool{"shown": true, "not shown": false} {
+		t.Run(name, func(t *testing.T) {
+			enginetest.Run(t, func(t *testing.T) {
+				f := newFixture(t, 4, 0, 1, 2)
+				f.appendUnannounced()
+				reader := f.Nodes[3].Engine
+				reader.Acknowledge(stream, 0, 3)
+				reader.PassOver(f.Nodes[1].Peer.ID) // so that it learns the commit from the first node, and they stay behind
+				reader.PassOver(f.Nodes[2].Peer.ID)
+				reader.Ends.Use(lateCatalog{dropped: shown})
+				reader.Tiers.Use(emptyArchive{resolved: sync.OnceFunc(func() {
+					f.Nodes[0].Stop()
+					f.Lose(nil)
+					_ = reader.Replicas.Delete(stream)
+				})})
+				if b, err := reader.Bounds(t.Context(), stream, f.config); shown {
+					wantKind(t, err, engine.KindNoStream)
+				} else if err != nil || b.Commit != 3 {
+					t.Errorf("the stream ends at %d, want 3: %v", b.Commit, err)
+				}
+			})
+		})
+	}
 }

@@ -75,7 +75,7 @@ func pinMutants() []mutant {
 		{name: "pins: a drop shortens the end on the writer's node", dir: "engine", file: "ends.go", rests: existed,
 			test: test{"engine", "^TestDropDuringSearchOfWriter$"}, old: "err == nil && commit < q.own.Commit", new: "false"},
 		{name: "pins: a drop shortens a recent read", dir: "engine", file: "bounds.go", rests: existed,
-			test: test{"engine", "^TestDropDuringRecentRead$"}, old: " || b.Commit < last", new: ""},
+			test: test{"engine", "^TestDropDuringRecentRead$"}, old: "!allTrimmed && !forgotten", new: "!allTrimmed"},
 		{name: "pins: an outdated plan runs", dir: "pgfront", file: "plan_outdated.go", rests: existed,
 			test: test{"pgfront", "^TestLaggingNodeFindsColumns$"}, old: "return nil, session.ErrOutdated", new: "return sn, err"},
 		{name: "pins: RETURNING * trusts an old catalog", dir: "pgfront", file: "plan_outdated.go", rests: existed,

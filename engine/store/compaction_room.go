@@ -27,7 +27,7 @@ type compactionRoom struct {
 	refused uint64     // their largest write that did not fit
 	need    uint64     // free bytes with which a compaction that has failed may fit; 0 if none waits
 	short   bool       // a compaction has found no room, and none has succeeded since the next release
-	until   time.Time  // the end of the pause after that compaction. Only a rush can succeed before then
+	until   time.Time  // the end of the pause after that compaction
 }
 
 // spare returns how many bytes a compaction must leave free when it has written so many.

@@ -121,6 +121,35 @@ func TestWritesWaitForCompactions(t *testing.T) {
 	})
 }
 
+// That holds while compactions fail for another reason than room, but it must not keep the store from closing.
+func TestCloseEndsWaitForCompactions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := mustOpen(t, vfs.NewMem())
+		write := func(id replication.EntryID) error {
+			s.scheduler.failed()
+			entries := []replication.Entry{{ID: id}}
+			_, err := s.Apply([]replication.Write{{Stream: 1, Entries: entries}, {Stream: 2, Entries: entries}}, false)
+			return err
+		}
+		for id := range replication.EntryID(maxSublevels) {
+			if err := write(1 + id); err != nil {
+				t.Fatal(err)
+			}
+			s.closePacks(t)
+			if err := s.flush(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		written := make(chan error, 1)
+		go func() { written <- write(1 + maxSublevels) }()
+		time.Sleep(time.Second)
+		mustClose(t, s)
+		if err, waited := <-written, s.Stalled(); err != nil || waited < time.Second || waited > 2*time.Second {
+			t.Errorf("the write has waited for %v of simulated time, want a second: %v", waited, err)
+		}
+	})
+}
+
 // A small compaction that succeeds in the pause after a large one says nothing about the room for that one. Writes
 // would wait for the large one until the pause is over.
 func TestRoomLacksUntilPauseEnds(t *testing.T) {

@@ -37,13 +37,13 @@ const (
 )
 
 // admit holds a write back while level 0 is too deep. It asks for a compaction, and waits until that compaction has
-// finished or cannot be expected to succeed. Pebble's own limit would also wait for compactions that have no room,
+// finished, lacks room or has met damage. Pebble's own limit would also wait for compactions that have no room,
 // and so block the very trim or drop that would free space.
 func (l level0) admit() {
 	s := l.store
 	mustWait := func() bool {
 		return l.compactIfDeep() >= maxSublevels &&
-			!s.room.lacking() && !s.damaged.due.Load() && s.failure.first() == nil
+			!s.room.lacking() && !s.damaged.due.Load() && s.failure.first() == nil && !s.users.closing()
 	}
 	if !s.stalls.flushed.Swap(false) {
 		return

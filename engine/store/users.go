@@ -29,6 +29,13 @@ func (u *users) leave() {
 	}
 }
 
+// closing reports whether close has been called.
+func (u *users) closing() bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.closed
+}
+
 // close refuses new users, and returns when the last one has left.
 func (u *users) close() error {
 	u.mu.Lock()

@@ -57,17 +57,21 @@ func (f *fixture) appendUnannounced() {
 // It must then neither settle for a member that is behind, nor confirm that commit without a majority.
 func TestDropDuringSearchOfWriter(t *testing.T) {
 	for name, test := range map[string]struct {
-		level  engine.Consistency
-		cutOff bool
+		level         engine.Consistency
+		cutOff, shown bool
 	}{
-		"fresh": {level: engine.Fresh}, "nearby": {level: engine.Nearby}, "cut off": {level: engine.Fresh, cutOff: true},
+		"fresh":         {level: engine.Fresh},
+		"nearby":        {level: engine.Nearby},
+		"cut off":       {level: engine.Fresh, cutOff: true},
+		"fresh, shown":  {level: engine.Fresh, cutOff: true, shown: true},
+		"nearby, shown": {level: engine.Nearby, cutOff: true, shown: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			enginetest.Run(t, func(t *testing.T) {
 				f := newFixture(t, 3)
 				f.appendUnannounced()
 				writer := f.Nodes[0]
-				writer.Engine.Ends.Use(lateCatalog{far: true, change: func() error { return nil }})
+				writer.Engine.Ends.Use(lateCatalog{far: true, dropped: test.shown, change: func() error { return nil }})
 				var asked atomic.Bool // until then the members cannot find the commit by themselves
 				f.Lose(func(e replication.Envelope) bool {
 					switch e.Msg.(type) {
@@ -80,9 +84,12 @@ func TestDropDuringSearchOfWriter(t *testing.T) {
 				if err := writer.Engine.Replicas.Delete(stream); err != nil {
 					t.Fatal(err)
 				}
-				if end, err := search.Await(t.Context()); test.cutOff {
+				switch end, err := search.Await(t.Context()); {
+				case test.shown:
+					wantKind(t, err, engine.KindNoStream)
+				case test.cutOff:
 					wantKind(t, err, engine.KindNoQuorum)
-				} else if err != nil || end.Commit != 3 || !asked.Load() {
+				case err != nil || end.Commit != 3 || !asked.Load():
 					t.Errorf("asked: %v; the stream ends at %d, want 3: %v", asked.Load(), end.Commit, err)
 				}
 			})

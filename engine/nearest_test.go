@@ -20,10 +20,11 @@ type regional struct {
 	writer       *engine.Claim
 	near         replication.NodeID
 
-	callsHang, scansHang atomic.Bool  // those to the near member
+	callsHang, scansHang atomic.Bool  // those to the near member, and to the silent one
 	trickles             atomic.Bool  // the near member tells of one more commit with each answer
 	retreat              atomic.Int64 // 1 makes it as far away as the others
 	farScans             atomic.Int64
+	silent               atomic.Value // the first member whose scan has hung: the near one, or any after its retreat
 }
 
 const nearMember, reader = 2, 3
@@ -46,7 +47,11 @@ func newRegional(t *testing.T) *regional {
 func (r *regional) Scan(ctx context.Context, to replication.NodeID, req node.ScanRequest) (node.Scanner, error) {
 	if to != r.near {
 		r.farScans.Add(1)
-	} else if r.scansHang.Load() {
+	}
+	if r.scansHang.Load() {
+		r.silent.CompareAndSwap(nil, to)
+	}
+	if r.scansHang.Load() && r.silent.Load() == to {
 		<-ctx.Done()
 	}
 	return r.Peers.Scan(ctx, to, req)

@@ -6,7 +6,7 @@ import (
 )
 
 // release is the version of this source. Between two releases it ends in -dev.
-const release = "v0.11.0"
+const release = "v0.12.0-dev"
 
 // version returns the version that Go has derived from a tag. Without one, it returns release, with the commit's time
 // and hash if they are known. The time comes first, so that a package manager takes a later commit for an upgrade.

@@ -58,7 +58,7 @@ const (
 	// NewestFormat is the newest cluster version that this program supports. From 11 on, the format is the cluster version
 	// that the node has reached. So a release can refuse newer data without opening the database, which would replay
 	// and rewrite the journal.
-	NewestFormat = 13
+	NewestFormat = 14
 )
 
 const stampTitle = "WALLE data directory, format "

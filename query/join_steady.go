@@ -30,7 +30,8 @@ type steadyJoin struct {
 const joinedLookup = 128
 
 // markSteady finds the topmost join of a step, if that joins the previous step's rows with a scan. A lower join is left
-// alone, since the joins above it may narrow its scan.
+// alone, since the joins above it may narrow its scan. So is a scan below ORDER BY … LIMIT: it leaves out the rows that
+// the sort of one step cannot need, and another step may need them.
 func (n *recursiveNode) markSteady() {
 	p := n.step
 	for _, isStep := p.(step); isStep && len(p.children()) == 1; _, isStep = p.(step) {
@@ -44,7 +45,7 @@ func (n *recursiveNode) markSteady() {
 	inputs := []planNode{leftSide: join.left, rightSide: join.right}
 	for side, input := range inputs {
 		scan, ok := input.(*scanNode)
-		if !ok || join.preserves(side) || scan.readsOuter() || slices.ContainsFunc(scan.filter, readsOuter) {
+		if !ok || scan.sorted != nil || join.preserves(side) || scan.readsOuter() || slices.ContainsFunc(scan.filter, readsOuter) {
 			continue
 		}
 		keyVaries := slices.ContainsFunc(join.keys, func(k joinKey) bool { return readsOuter(k.left) || readsOuter(k.right) })

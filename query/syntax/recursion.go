@@ -107,14 +107,22 @@ func (r *references) query(stmt *pg_query.SelectStmt) {
 	}
 	r.within(left, func() { r.query(stmt.Larg) })
 	r.within(right, func() { r.query(stmt.Rarg) })
-	before := r.count
 	for _, n := range stmt.FromClause {
 		r.message(n.ProtoReflect())
 	}
-	if r.count > before && r.err == nil {
-		r.aggregates(append(slices.Clone(stmt.TargetList), stmt.HavingClause))
+	if r.err == nil && slices.ContainsFunc(stmt.FromClause, r.isReadBy) {
+		r.aggregates(slices.Concat(stmt.TargetList, stmt.SortClause, []*pg_query.Node{stmt.HavingClause}))
 	}
 	r.fields(stmt.ProtoReflect(), "with_clause", "larg", "rarg", "from_clause")
+}
+
+// isReadBy reports whether an item of FROM reads the WITH query directly, and not through a subquery.
+func (r *references) isReadBy(item *pg_query.Node) bool {
+	if j := item.GetJoinExpr(); j != nil {
+		return r.isReadBy(j.Larg) || r.isReadBy(j.Rarg)
+	}
+	v := item.GetRangeVar()
+	return v != nil && v.Schemaname == "" && v.Relname == r.name
 }
 
 // aggregates refuses those over the rows of one step.

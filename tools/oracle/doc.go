@@ -16,8 +16,9 @@
 //	go run ./tools/oracle -walle ./walle -migrations -n 300
 //	                                            transactions of DDL, rows and savepoints: answers, catalogs and rows
 //	go run ./tools/oracle -walle ./walle -plans [-released ./walle-0.6]
-//	                                            nested, correlated and volatile queries, each also without the planner's
-//	                                            steps and with a small work_mem; errors and warnings beside that release's
+//	                                            nested, correlated, volatile and long recursive queries, each also without
+//	                                            the planner's steps and with a small work_mem;
+//	                                            errors and warnings beside that release's
 //	go run ./tools/oracle -walle ./walle -indexes
 //	                                            random indexes on random streams, also beside a writer; the plain plan takes
 //	                                            the place of PostgreSQL

@@ -20,6 +20,8 @@ type fixtureStream struct {
 }
 
 const (
+	indexedStream = "indexed" // it has an index on each column
+
 	keyed  = " with (key = 'k')"
 	shared = " with (key = 'k', writers = 'any', expiring_keys)"
 )
@@ -27,11 +29,15 @@ const (
 var fixtureStreams = []fixtureStream{
 	{"a", "", 6, 6, 1}, {"b", keyed, 12, 7, 1}, {"c", shared, 9, 5, 1}, {"large", keyed, 700, 500, 1},
 	{"trimmed_a", "", 9, 9, 4}, {"trimmed_b", keyed, 12, 7, 5}, {"trimmed_c", shared, 12, 5, 6},
+	{indexedStream, "", 900, 150, 1},
 }
 
 // statements create and fill the stream. Each INSERT gives its rows one time.
 func (s fixtureStream) statements(rng *rand.Rand) []string {
 	list := []string{"create stream " + s.name + " (k int8, x int8)" + s.options}
+	if s.name == indexedStream {
+		list = append(list, "create index on indexed (k)", "create index on indexed (x)")
+	}
 	if s.options != shared {
 		list = append(list, "claim stream "+s.name)
 	}
@@ -95,10 +101,12 @@ func copyFixture(ctx context.Context, node, pg *postgres) error {
 		}
 		create := fmt.Sprintf("create temp table %s as select * from json_to_recordset('%s') "+
 			"as r(entry_id int8, appended_at timestamptz, k int8, x int8); analyze %[1]s", s.name, rows[0][0])
+		if s.rows > 100 {
+			create += fmt.Sprintf("; create index on %s (entry_id); create index on %[1]s (k); create index on %[1]s (x)", s.name)
+		}
 		if _, err := pg.conn.Exec(ctx, create).ReadAll(); err != nil {
 			return err
 		}
 	}
-	_, err := pg.conn.Exec(ctx, "create index on large (entry_id); create index on large (k); create index on large (x)").ReadAll()
-	return err
+	return nil
 }

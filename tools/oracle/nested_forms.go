@@ -109,6 +109,39 @@ var forms = map[string][]string{
 	},
 	"pair": {"s.{id} = r.{id}", "s.{id} = r.{id} and s.{id} {op} r.{id}", "s.{id} = r.{id} + 1 and s.x % 3 = 0"},
 
+	// Several shortcuts begin only after a plan has repeated a part often enough: a recursion keeps the table that it joins
+	// with, and a subquery hashes or sorts its stream. These runs are long enough, and put one shortcut into another.
+	"long run": {
+		"with recursive r(n, v) as ({walk}) select count(*), sum(n * v) from r",
+		"with recursive r(n, v) as ({walk}) select count(*), sum(n * v) from r",
+		"select count(*), sum(n * {found}) from (select entry_id as n, k % 150 as v from large) r",
+		"select g, (with recursive r(n, v) as ({walk}) select sum(n * v) + g from r where v > g) from generate_series(1, 3) g",
+	},
+	"walk": {"select 0::int8, {n}::int8 {union|union all} ({walk step})"},
+	"walk step": {
+		"select n + 1, {next} from {walk join} order by {s.entry_id|s.k|s.x|s.appended_at|2}{direction}, s.entry_id, 2 {first}",
+		"select n + 1, {next} from {walk join} order by s.entry_id{direction}, 2 {first}",
+		"select distinct on (n) n + 1, {next} from {walk join} order by n, s.{id}{direction}, s.entry_id, 2",
+		"select n + 1, {min|max}(v) from (select n, {next} as v from {walk join}) p group by n",
+		"select n + 1, v from (select n, {next} as v, rank() over (order by s.entry_id{direction}) from {walk join}) p where rank = 1",
+		"select n + 1, (coalesce({found}, 0) + n) % 150 from r where n < 120",
+	},
+	"walk join": {
+		"r {join|join|left join} {walked} s on s.{id} = r.v where n < 120{walk filter}",
+		"{walked} s {join|right join} r on s.{id} = r.v where n < 120{walk filter}",
+	},
+	"walked":      {"indexed", "indexed", "indexed", "large", "(select * from indexed where x % 5 > 0)"},
+	"walk filter": {"", "", "", " and s.entry_id % 7 <> n % 7", " and s.x <> 3", " and (n % 9 = 0 or {found} is not null)"},
+	"next":        {"(coalesce(s.{id}, 0) + n) % 150", "(coalesce(s.{id}, 0) + n) % 150", "(coalesce({found}, 0) + n) % 150"},
+	"first":       {"limit 1", "limit 1", "limit 2", "limit 1 offset 1"},
+	"found": {
+		"(select {min|max|count}(t.{id}) from {indexed|large} t where t.{id} = r.v)",
+		"(select t.entry_id from {indexed|large} t where t.{id} = r.v order by t.{id}{direction}, 1 limit 1)",
+		"(select t.x from {indexed|large} t where t.x {<|<=|>|>=} r.v order by 1{direction} limit 1)",
+		"(select t.entry_id from indexed t join large u on u.k = t.x where t.k = r.v order by {t|u}.entry_id{direction}, 1 limit 1)",
+		"(exists (select from {indexed|large} t where t.{id} = r.v and t.entry_id > r.n))::int",
+	},
+
 	// tick counts its calls within the statement, so one call more or less changes all later values.
 	"tick": {"set_config('application_name', (current_setting('application_name')::int + 1)::text, true)::int"},
 	"single draw": {

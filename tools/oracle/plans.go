@@ -72,6 +72,8 @@ func (p *panel) statement(rng *rand.Rand) *node {
 	case roll < 8:
 		s.depth = 2
 		return queryNode("volatile", s.part("counting"))
+	case roll >= 85 && roll < 90:
+		return queryNode("long runs", s.part("long run"))
 	case roll >= 90:
 		return queryNode("outer joins", s.part("chain"))
 	case roll < 30:

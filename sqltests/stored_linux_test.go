@@ -26,7 +26,14 @@ import (
 const storedDir = "testdata/stored"
 
 // storedReleases lists the releases, oldest first. The first has no backups.
-var storedReleases = []string{"0.1", "0.2", "0.3", "0.4", "0.5", "0.6", "0.7", "0.8", "0.9", "0.10"}
+var storedReleases = []string{"0.1", "0.2", "0.3", "0.4", "0.5", "0.6", "0.7", "0.8", "0.9", "0.10", "0.11"}
+
+// scriptsUpTo returns the releases whose scripts have made the data of storedReleases[i]. The scripts of 0.10 store what
+// later releases refuse to create.
+func scriptsUpTo(i int) []string {
+	earlier := slices.DeleteFunc(slices.Clone(storedReleases[:i]), func(release string) bool { return release == "0.10" })
+	return append(earlier, storedReleases[i])
+}
 
 var storeRelease = flag.String("store-release", "", "write the zip file of this `release`, with its program as -bin")
 
@@ -45,7 +52,7 @@ func TestStoredData(t *testing.T) {
 			n.start()
 			n.runCommand("verify")
 			n.runScript("last.check")
-			for _, earlier := range storedReleases[:i+1] {
+			for _, earlier := range scriptsUpTo(i) {
 				n.runScript(earlier + ".check")
 			}
 			if i > 0 {
@@ -72,7 +79,7 @@ func TestStoreRelease(t *testing.T) {
 	n := newStoredNode(t)
 	noError(t, os.Mkdir(filepath.Join(n.dir, "archive"), 0o755))
 	n.start()
-	for _, earlier := range storedReleases[:i+1] {
+	for _, earlier := range scriptsUpTo(i) {
 		n.runScript(earlier + ".write")
 	}
 	if i > 0 {

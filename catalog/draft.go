@@ -85,11 +85,8 @@ func (d *Draft) Add(ctx context.Context, ch state.Change) (state.Outcome, error)
 	} else if out.Err != nil {
 		return out, out.Err
 	}
-	err := d.catalog.Versions.Requires(ctx, view.Draft().Needs(), "A transaction with several changes of tables or their privileges")
-	if err == nil {
-		d.view = view
-	}
-	return out, err
+	d.view = view
+	return out, nil
 }
 
 // create is Statements.create.
@@ -175,9 +172,6 @@ func (d *Draft) Commit(ctx context.Context, changes *state.Draft) (Committed, er
 	} else if err != nil {
 		return Committed{}, err
 	}
-	if out.Tables == nil { // an entry from before Version13
-		out.Tables = []state.Outcome{out}
-	}
 	done, unheard := Committed{Tables: make(map[replication.StreamID]state.Desc)}, make([]error, len(tables))
 	forTables(tables, func(i int, t state.DraftTable) {
 		if (t.LosesName() || t.IsRedefined()) && out.Tables[i].Pending == nil {
@@ -211,7 +205,7 @@ func (d *Draft) entryOf(ctx context.Context, changes *state.Draft) (state.Change
 	for _, t := range changes.Tables() {
 		var err error
 		if t.IsRedefined() {
-			err = st.checkFormat(ctx, t.After.Schema)
+			err = checkSchema(t.After.Schema)
 		} else if t.Before == nil || t.After == nil {
 			err = st.awaitRemaining(ctx)
 		}
@@ -223,7 +217,7 @@ func (d *Draft) entryOf(ctx context.Context, changes *state.Draft) (state.Change
 		return nil, err
 	}
 	version := c.Snapshot().ClusterVersion()
-	entry := changes.Entry(version)
+	entry := changes.Entry()
 	if size := len(state.EncodeChange(version, 0, entry)); size > rpc.MaxChange {
 		return nil, state.Invalid(fmt.Sprintf("The changes of the transaction have %d bytes.", size), "Make them in several transactions.")
 	}

@@ -55,7 +55,7 @@ func (c *Catalog) vouchForAbsent(ctx context.Context, s *state.Snapshot) {
 	older := s.OlderThan(state.VersionOldest)
 	running := slices.DeleteFunc(slices.Clone(older), func(n replication.NodeID) bool { return !c.cfg.Runs(ctx, n) })
 	if len(running) > 0 {
-		c.cfg.Logger.Warn("this node serves once these nodes stop, or run release 0.10 or later without --max-cluster-version",
+		c.cfg.Logger.Warn("this node serves once these nodes stop, or run release 0.11 or later without --max-cluster-version",
 			"nodes", s.NodeNames(running), "cluster_version", s.ClusterVersion())
 		return
 	}

@@ -56,7 +56,7 @@ func (ps *Partitions) describe(name string, i *instance) Instance {
 type details struct {
 	Version string           `json:"version,omitempty"`
 	Leads   []stream         `json:"leads,omitempty"`
-	Lags    map[stream]int64 `json:"lags"` // those that are not zero; never nil, which 0.10 takes for unknown
+	Lags    map[stream]int64 `json:"lags"` // those that are not zero
 	needs
 	checkpointReport
 }

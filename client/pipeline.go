@@ -247,7 +247,6 @@ func (p *pipeline) receiveAll() error {
 				o.receipt.Version = bigint(msg.Values[2])
 			}
 		case *pgproto3.NoticeResponse:
-			o.uncompared = o.uncompared || isUncompared(msg.DataTypeName)
 			if msg.Severity != "DEBUG" { // with those, a node checks that its client is still connected
 				p.client.log().Warn("walle: "+msg.Message, "stream", string(p.stream), "detail", msg.Detail, "hint", msg.Hint)
 			}

@@ -131,13 +131,3 @@ func TestDraftKeepsCounterOfDroppedTable(t *testing.T) {
 		eventually(t, conn, "{1,2} 1", "SELECT array_agg(id ORDER BY id)::text || ' ' || (SELECT id FROM u) FROM t")
 	})
 }
-
-// During an upgrade, a transaction that no entry can express must not get 40001, which its program would repeat for ever.
-func TestDraftDropsRoleBeforeVersion13(t *testing.T) {
-	enginetest.Run(t, func(t *testing.T) {
-		conn := serveVersion(t, 1, state.Version12).connect(0)
-		exec(t, conn, "CREATE TABLE t (n int)", "CREATE ROLE r; GRANT SELECT ON t TO r")
-		refused(t, conn, "REVOKE ALL ON t FROM r; DROP ROLE r", "0A000")
-		exec(t, conn, "REVOKE ALL ON t FROM r", "DROP ROLE r")
-	})
-}

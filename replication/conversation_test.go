@@ -250,11 +250,11 @@ func (s *stage) command(t *testing.T, d *datadriven.TestData) {
 				Stream: 7, Config: s.config.Number, From: 2, To: n.id, Claim: ClaimID{Node: 2, Nonce: 99}, Msg: Trim{First: EntryID(to)},
 			})
 		}
-	case "keep-terms": // keep-terms n=1 [alone]: all replicas may shorten their histories
+	case "keep-terms": // keep-terms n=1: all replicas may shorten their histories
 		var keep int
 		d.ScanArgs(t, "n", &keep)
 		for _, id := range s.ids() {
-			s.stepNode(s.nodes[id], KeepTerms{N: keep, Alone: d.HasArg("alone")})
+			s.stepNode(s.nodes[id], KeepTerms{N: keep})
 		}
 	case "terms": // terms w n=3: so many writers in turn claim on n1, append an entry and release
 		var n int

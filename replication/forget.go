@@ -19,10 +19,7 @@ import "slices"
 
 // KeepTerms lets a Replica forget all but the last N terms of its history, once that has twice as many. Until it gets this
 // input, it forgets only the terms of trimmed entries.
-type KeepTerms struct {
-	N     int
-	Alone bool // the storage's format has State.Alone; otherwise a replica that needs it forgets nothing
-}
+type KeepTerms struct{ N int }
 
 func (KeepTerms) input() {}
 
@@ -83,7 +80,7 @@ func (f *forgetting) heard(from NodeID, m Status) {
 // entries. So h counts only if the log has reached its last term (testdata/history/sole_behind).
 func (r *Replica) noteAlone(h History) {
 	reached := h[len(h)-1].Start <= r.tail.ID+1
-	if reached && r.state.Alone == nil && r.state.Config.needsAlone() && r.forgetting.keep.Alone {
+	if reached && r.state.Alone == nil && r.state.Config.needsAlone() {
 		r.state.Alone = h
 	}
 }

@@ -18,9 +18,7 @@ import (
 // A request that is aside is not taken. When it resumes, it passes all checks again, like one that has just arrived.
 // That is why Settle need not wait for it: its fence will stop it.
 //
-// The sequencer tells the sender about a request that it sets aside, so the sender expects that answer out of order. A
-// node of release 0.10 whose catalog is far behind does not say which session a request belongs to. Its whole pipe then counts as one session,
-// so its answers stay in order.
+// The sequencer tells the sender about a request that it sets aside, so the sender expects that answer out of order.
 
 // aside has the requests that wait for the archive, for another transaction block (marks.go), or behind such a
 // request. Only the sequencer's goroutine uses it. The senders' limits bound it.
@@ -115,7 +113,7 @@ func (q *sequencer) setAside(j *job) error {
 		}
 	}
 	q.versions.fetchUnknown(j)
-	if d.ticket != 0 || j.sessionNumber == 0 {
+	if d.ticket != 0 {
 		return nil
 	}
 	j.inlet.tickets++

@@ -21,7 +21,7 @@ import (
 // timeout would repeatedly end the pipe that it shares with all other sessions of its node.
 const grace = time.Second
 
-// expired reports whether it is too late to take j. Older nodes send no deadlines.
+// expired reports whether it is too late to take j.
 func (j *job) expired() bool {
 	return !j.deadline.IsZero() && time.Since(j.deadline) > grace && !j.inlet.sequencer.transfer.excuses(j.deadline)
 }

@@ -48,7 +48,7 @@ func TestJoinSkipsStranger(t *testing.T) {
 // An old cluster must not be asked to admit a node that it cannot work with, and no new cluster may have an old founder.
 func TestOldNodeIsNotJoined(t *testing.T) {
 	old, cluster := formed("n1", 11), listenAs(t, 11)
-	old.version = "v0.9.0"
+	old.version = "v0.10.0"
 	cluster.Serve(grpcnet.Handlers{Hello: func(ctx context.Context, h grpcnet.Hello) (grpcnet.Hello, error) {
 		if h.Join {
 			t.Error("the node has asked to join")
@@ -61,7 +61,7 @@ func TestOldNodeIsNotJoined(t *testing.T) {
 	_, errMeet := f.meet(t.Context(), net)
 	_, errAsked := new(server).serveHello(t.Context(), grpcnet.Hello{Node: grpcnet.Peer{Name: "n1"}, Version: old.version, Join: true})
 	for _, err := range []error{errJoin, errMeet, errAsked} {
-		if err == nil || !strings.Contains(err.Error(), "node n1 runs release v0.9.0") {
+		if err == nil || !strings.Contains(err.Error(), "node n1 runs release v0.10.0") {
 			t.Errorf("the error is %v", err)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/walle-log/walle/replication/grpcnet"
 )
 
-// There is no rolling upgrade from release 0.9 or earlier. An operator who tries one has to be stopped at the first
+// There is no rolling upgrade from release 0.10 or earlier. An operator who tries one has to be stopped at the first
 // node, while the old program can still open its directory. So a node's first start with this program asks the peers
 // for their release. Later starts do not, or an old node that was started by mistake would keep the others down. The
 // network refuses such a node.
@@ -79,6 +79,6 @@ func checkRelease(h grpcnet.Hello) error {
 	if !grpcnet.IsTooOld(h.Version) {
 		return nil
 	}
-	return fmt.Errorf("node %s runs release %s, and there is no rolling upgrade from 0.9 or earlier. "+
+	return fmt.Errorf("node %s runs release %s, and there is no rolling upgrade from 0.10 or earlier. "+
 		"Stop all nodes that run it, and then start them with the new program: see docs/operations/upgrade.md", h.Node.Name, h.Version)
 }

@@ -73,7 +73,7 @@ func TestStoredCluster(t *testing.T) {
 			}
 			n3.start()
 			for _, n := range c.nodes {
-				n.awaitRows("SELECT min(cluster_version) >= 12 FROM walle.nodes", "t")
+				n.awaitRows("SELECT min(cluster_version) >= 13 FROM walle.nodes", "t")
 			}
 			n1.awaitRows("SELECT stream FROM walle.changes")
 			members := c.nodes

@@ -24,8 +24,7 @@ type Draft struct {
 
 	lastNew replication.StreamID // the provisional id that was given last
 	changes int                  // that Try has applied
-	last    Change
-	bytes   int // of the entries of those changes
+	bytes   int                  // of the entries of those changes
 }
 
 // DraftTable is a table that a Draft changes.
@@ -151,7 +150,7 @@ func (s *Snapshot) Try(ch Change, by rights.OID) (*Snapshot, Outcome) {
 	if s.draft != nil {
 		*d = *s.draft
 	}
-	d.tables, d.changes, d.last = slices.Clone(d.tables), d.changes+1, ch
+	d.tables, d.changes = slices.Clone(d.tables), d.changes+1
 	d.bytes += len(EncodeChange(s.cluster, 0, ch))
 	f, e := s.fork(d), &replication.Entry{ID: s.version}
 	if redefined, ok := ch.(*ColumnsRedefined); ok { // a later date would hide the changes that the rows have missed
@@ -332,19 +331,8 @@ func (d *Draft) WithSchema(id replication.StreamID, schema *Schema) *Draft {
 	return &next
 }
 
-// Needs returns the cluster version from which one entry can express the draft.
-func (d *Draft) Needs() ClusterVersion {
-	if d.ChangesRights() && len(d.rights.change.Dropped) > 0 && len(d.rights.access) > 0 {
-		return Version13 // RightsChanged refuses to drop a role whose grants it takes away itself
-	}
-	if len(d.Tables()) == 0 || d.changes == 1 {
-		return Version12
-	}
-	return Version13
-}
-
-// Entry returns the change that commits a draft which is not empty, in a cluster whose version is at least Needs.
-func (d *Draft) Entry(v ClusterVersion) Change {
+// Entry returns the change that commits a draft which is not empty.
+func (d *Draft) Entry() *TablesChanged {
 	all := d.netEffect()
 	for i, t := range d.tables {
 		if c := &all.Tables[i]; c.Created != nil && c.Created.Schema != nil {
@@ -353,16 +341,7 @@ func (d *Draft) Entry(v ClusterVersion) Change {
 			c.Schema = c.Schema.undated(t.Before.Schema)
 		}
 	}
-	switch {
-	case v >= Version13:
-		return all
-	case len(all.Tables) == 0:
-		return all.Rights
-	case all.Tables[0].Schema != nil:
-		before := d.tables[0].Before
-		return &ColumnsRedefined{ID: before.ID, Named: before.Name, From: before.Schema.checksum(), To: all.Tables[0].Schema}
-	}
-	return d.last
+	return all
 }
 
 // undated returns a copy of s without the dates that it has got since old. It is the inverse of dated.

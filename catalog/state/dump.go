@@ -56,7 +56,7 @@ type StreamDump struct {
 
 	Abandoned LostRanges `json:",omitempty"`
 
-	// RemovedRetention is saved from Version13 on. Release 0.10 would refuse a Dump with it, so RemovedRetentions has it.
+	// A whole Dump leaves RemovedRetention out: walle backup takes it from RemovedRetentions.
 	RemovedRetention Retention `json:",omitzero"`
 
 	// DumpStream leaves the counter out. A whole Dump has only its Counted, so that release 0.8 can still make backups.
@@ -92,18 +92,11 @@ func (s *Snapshot) Dump(began time.Time) *Dump {
 func (s *Snapshot) RemovedRetentions() map[replication.StreamID]Retention {
 	all := make(map[replication.StreamID]Retention)
 	for d := range s.Streams() {
-		if removed := s.savedRemoval(&d); removed != (Retention{}) {
+		if removed := d.RemovedRetention(); removed != (Retention{}) {
 			all[d.ID] = removed
 		}
 	}
 	return all
-}
-
-func (s *Snapshot) savedRemoval(d *Desc) Retention {
-	if s.cluster < Version13 {
-		return Retention{}
-	}
-	return d.RemovedRetention()
 }
 
 // DumpStream returns what a backup keeps of a stream.
@@ -120,7 +113,7 @@ func (s *Snapshot) DumpStream(d *Desc) StreamDump {
 		Metrics: d.Metrics == On, RowRetries: d.RowRetries == On, FormerColumns: d.FormerColumns,
 		LocalRetentionMS: d.Local.Age.Milliseconds(), LocalBytes: d.Local.Bytes, Archived: !d.Extent().Empty(),
 		Indexes: d.Indexes.Created(), Abandoned: d.Lost(), Independent: d.Independent == On, ExpiringKeys: d.ExpiringKeys == On,
-		RemovedRetention: s.savedRemoval(d),
+		RemovedRetention: d.RemovedRetention(),
 	}
 }
 

@@ -50,7 +50,7 @@ const (
 //	load               | verb | entry | snapshot |
 //	the others         | verb | entries | entry … |
 //
-// A call ends with | session | first | recovered |. Release 0.10 leaves that out while its catalog is far behind.
+// A call ends with | session | first | recovered |.
 type call struct {
 	Settlement
 	worker queue.Worker
@@ -127,10 +127,8 @@ func (c *call) decode(b []byte) error {
 	default:
 		d.Fail(errors.New("unknown verb"))
 	}
-	if d.More() {
-		c.worker.Session = uint32(d.Uvarint())
-		c.first, c.at.Recovered = replication.EntryID(d.Uvarint()), replication.ConfigNumber(d.Uvarint())
-	}
+	c.worker.Session = uint32(d.Uvarint())
+	c.first, c.at.Recovered = replication.EntryID(d.Uvarint()), replication.ConfigNumber(d.Uvarint())
 	return d.Finish()
 }
 

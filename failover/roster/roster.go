@@ -21,9 +21,6 @@ const (
 	// Stale is the age from which a report no longer counts.
 	Stale = 10 * time.Second
 
-	// Revision is in each report. Release 0.10 sends no Request to a server without it.
-	Revision = 1
-
 	recent = 2000 // entries that Servers reads
 )
 
@@ -58,7 +55,6 @@ type Server struct {
 	Lag      int64        `json:"lag_bytes"` // WAL in the stream that it has not replayed
 	Warnings []string     `json:"warnings,omitempty"`
 
-	Revision int               `json:"revision"`
 	Process  string            `json:"process,omitempty"` // random each time the supervisor starts to listen
 	Started  time.Time         `json:"started,omitzero"`  // when PostgreSQL was last started
 	Priority int               `json:"priority"`

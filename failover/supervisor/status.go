@@ -58,7 +58,7 @@ func newStatus(cfg Config) *status {
 		cfg: cfg, changed: make(chan struct{}, 1), switches: make(chan roster.Switch, 1),
 		requests: make(chan roster.Request), answers: make(chan roster.Answer, 64), others: roster.Reports{},
 		self: roster.Server{
-			Name: cfg.Name, Role: roster.Starting, Revision: roster.Revision, Priority: cfg.Priority,
+			Name: cfg.Name, Role: roster.Starting, Priority: cfg.Priority,
 			Periods: new(cfg.periods()),
 		},
 	}

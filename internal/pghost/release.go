@@ -9,9 +9,9 @@ import (
 )
 
 // ErrOldNode says that a node lacks statements and columns on which the commands and the client rely.
-var ErrOldNode = errors.New("this program needs WALLE 0.10 or later")
+var ErrOldNode = errors.New("this program needs WALLE 0.11 or later")
 
-var oldRelease = regexp.MustCompile(`\(WALLE (v0\.\d\..*)\)`)
+var oldRelease = regexp.MustCompile(`\(WALLE (v0\.(?:\d|10)\..*)\)`)
 
 // CheckRelease returns ErrOldNode if the node of a session is too old.
 func CheckRelease(conn *pgconn.PgConn) error {

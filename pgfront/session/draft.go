@@ -86,8 +86,7 @@ func needsDraft(s *Session, stmt sql.Statement) bool {
 		return true
 	}
 	indexes, _ := stmt.(*sql.DropIndex)
-	hasParts := len(names) > 1 || (indexes != nil && len(indexes.Indexes) > 1)
-	return hasParts && known.ClusterVersion() >= state.Version13
+	return len(names) > 1 || (indexes != nil && len(indexes.Indexes) > 1)
 }
 
 // takenNames returns the tables that a statement drops or renames.

@@ -129,7 +129,7 @@ func (n *Net) ask(ctx context.Context, to replication.NodeID, method string, req
 	if err != nil {
 		return nil, notSent(err)
 	}
-	return open(metadata.AppendToOutgoingContext(n.withHandshake(ctx, to), replyPartsKey, "1"), conn, method, req)
+	return open(n.withHandshake(ctx, to), conn, method, req)
 }
 
 func open(ctx context.Context, conn grpc.ClientConnInterface, method string, req layout) (grpc.ClientStream, error) {

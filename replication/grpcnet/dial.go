@@ -186,7 +186,7 @@ func (p *peer) confirm(ctx context.Context, conn *connection, addr string) error
 	_ = s.SendMsg(&request{method: noMethod}) // if it fails, RecvMsg returns the reason
 	if err = s.RecvMsg(new(answer)); err == nil {
 		md, _ := s.Header() // it has come before the answer
-		return p.net.checkFarRelease(ctx, conn, md)
+		return p.net.checkFarRelease(p.Name, md)
 	}
 	err = streamError(err)
 	if other, bad := readHandshake(s.Trailer()); bad == nil && other.wire == wireVersion && other.from != p.ID {

@@ -17,7 +17,7 @@ import (
 //
 // A referral is only an address to try, since the handshake decides who has answered there.
 
-// referralMethod is answered by the Net itself. Release 0.10 refuses it.
+// referralMethod is answered by the Net itself.
 const referralMethod = "grpcnet/refer"
 
 // refer answers referralMethod.

@@ -2,7 +2,6 @@ package grpcnet
 
 import (
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"strings"
@@ -16,7 +15,7 @@ import (
 func TestIsTooOld(t *testing.T) {
 	for version, want := range map[string]bool{
 		"v0.8.0": true, "v0.9.0": true, "v0.9.0-dev+20270101.0123456789ab": true, "devel": true, "unknown": true, "0123456789ab+": true,
-		"v0.10.0": false, "v0.11.0-dev": false, "v1.0.0": false, "v10.9.0": false,
+		"v0.10.0": true, "v0.11.0-dev": false, "v1.0.0": false, "v10.9.0": false,
 	} {
 		if IsTooOld(version) != want {
 			t.Errorf("%s: want %v", version, want)
@@ -62,38 +61,27 @@ func TestUnfitReleaseIsRefused(t *testing.T) {
 }
 
 // The releases up to 0.10 accept every handshake, and answer calls without one. Not even the first request may reach
-// one that is too old.
+// such a node.
 func TestFirstRequestToOlderRelease(t *testing.T) {
-	for version, fits := range map[string]bool{"v0.9.0": false, "v0.10.0": true} {
-		a := newHost(t, 1, Handlers{})
-		a.SetPeers([]Peer{{ID: 2, Name: "b", Addr: serveAsRelease(t, version)}})
-		body, err := a.Call(t.Context(), 2, "anything", nil)
-		if fits {
-			if string(body) != "anything" || err != nil {
-				t.Errorf("%s answers %q, %v", version, body, err)
-			}
-			continue
-		}
-		_, errScan := a.Scan(t.Context(), 2, node.ScanRequest{})
-		_, errPipe := a.Pipe(t.Context(), 2)
-		for _, err := range []error{err, errScan, errPipe} {
-			if err == nil || !strings.Contains(err.Error(), `node "b" runs release v0.9.0, which cannot work with`) {
-				t.Errorf("towards %s: %v", version, err)
-			}
+	a := newHost(t, 1, Handlers{})
+	a.SetPeers([]Peer{{ID: 2, Name: "b", Addr: serveAsOldRelease(t)}})
+	_, errCall := a.Call(t.Context(), 2, "anything", nil)
+	_, errScan := a.Scan(t.Context(), 2, node.ScanRequest{})
+	_, errPipe := a.Pipe(t.Context(), 2)
+	for _, err := range []error{errCall, errScan, errPipe} {
+		if err == nil || !strings.Contains(err.Error(), `node "b" runs release 0.10 or earlier, which cannot work with`) {
+			t.Errorf("the error is %v", err)
 		}
 	}
 }
 
-// serveAsRelease returns the address of a node that answers Hello, and each call with the name of its method.
-func serveAsRelease(t *testing.T, version string) string {
+// serveAsOldRelease returns the address of a node that answers each call with the name of its method.
+func serveAsOldRelease(t *testing.T) string {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	server := grpc.NewServer(grpc.ForceServerCodecV2(new(frameCodec)), grpc.UnknownServiceHandler(func(_ any, s grpc.ServerStream) error {
-		if method, _ := grpc.MethodFromServerStream(s); method == methodHello {
-			return s.SendMsg(&hello{fmt.Appendf(nil, `{"Node": {"Name": "b"}, "Version": %q}`, version)})
-		}
 		var r request
 		if err := s.RecvMsg(&r); err != nil {
 			return err

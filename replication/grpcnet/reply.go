@@ -18,9 +18,7 @@ import (
 //
 //	an empty message | ReplyPart bytes | … | ReplyPart bytes | fewer bytes
 //
-// No reply is empty. Release 0.10 sends parts only if the caller's headers have replyPartsKey.
-
-const replyPartsKey = "walle-reply-parts"
+// No reply is empty.
 
 // ReplyPart is how many bytes of a reply arrive between two reports of progress to the caller's context.
 const ReplyPart = 64 << 10

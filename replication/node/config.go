@@ -26,8 +26,6 @@ type Config struct {
 	RepairRate int
 	// KeptTerms is how many terms of a stream's history must stay: see replication.KeepTerms.
 	KeptTerms int
-	// StoresAlone reports whether the storage's format has replication.State.Alone. Nil if it has not.
-	StoresAlone func() bool
 	// Nearness returns how near the other nodes are. It must not block. Nil, or a result of nil, prefers none.
 	Nearness func() replication.Nearness
 	// Pace returns how slow the nodes are. It is called for every step of a machine. Nil is the usual speed.

@@ -203,8 +203,7 @@ func (s *shard) refuse(e *replication.Envelope, why replication.Reason) {
 // deliver steps a machine with a message.
 func (s *shard) deliver(m *slot, e *replication.Envelope) {
 	if _, begins := e.Msg.(replication.Begin); begins {
-		c := &s.node.config
-		s.stepMachine(m, replication.KeepTerms{N: c.KeptTerms, Alone: c.StoresAlone != nil && c.StoresAlone()})
+		s.stepMachine(m, replication.KeepTerms{N: s.node.config.KeptTerms})
 	}
 	if m.replica != nil && s.now >= m.replica.nearnessAt {
 		s.tellNearness(m.replica)

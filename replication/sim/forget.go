@@ -297,9 +297,9 @@ func (h *host) aimAtHistory(env replication.Envelope) bool {
 	switch keep := int(h.world.options.Seed % 3); {
 	case !ok || h.replica == nil:
 	case f != nil:
-		h.stepReplica(replication.KeepTerms{N: f.kept(m.History), Alone: true})
+		h.stepReplica(replication.KeepTerms{N: f.kept(m.History)})
 	case keep > 0:
-		h.stepReplica(replication.KeepTerms{N: keep, Alone: h.world.options.Seed%5 > 0})
+		h.stepReplica(replication.KeepTerms{N: keep})
 	}
 	return h.replica != nil
 }

@@ -293,7 +293,7 @@ func TestDraftIsJudgedByTheFold(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withMigrators(t, true, func(s *scene, both []*migrator) {
-				entry, c := both[0].draft.Changes().Entry(state.VersionNewest), s.on(3).catalog
+				entry, c := both[0].draft.Changes().Entry(), s.on(3).catalog
 				s.must(overtake(s.Context(), c.Statements))
 				before := both[0].effects(c.Snapshot(), true)
 				if out, _ := c.Propose(s.Context(), "change", entry); out.Err == nil {

@@ -319,9 +319,6 @@ func (r *restore) inheritance(ctx context.Context, j *job) ([]string, error) {
 	r.inheritCounter(ctx, j, &inherited)
 	hasCounter := j.Schema != nil && j.Schema.Counter != nil
 	hasRemoval := j.RemovedRetention != state.Retention{}
-	if hasRemoval && r.cluster.isRelease010() {
-		return nil, errors.New("its retention was removed, which release 0.10 cannot restore. Upgrade the cluster, and restore again")
-	}
 	if err != nil || (len(inherited.FormerColumns)+len(j.Indexes)+len(awaited) == 0 && !hasCounter && !hasRemoval) {
 		return nil, err
 	}

@@ -81,11 +81,6 @@ func (j *job) mayBeRefused() bool {
 	return (state.Desc{Schema: j.Schema, Options: j.Options()}).CutsHistories() || (j.Schema == nil && !j.Shared)
 }
 
-// isRelease010 reports whether the node is of that release. It refuses no limits, and lacks the option restored.
-func (c *cluster) isRelease010() bool {
-	return strings.Contains(c.PgConn().ParameterStatus("server_version"), "(WALLE v0.10.")
-}
-
 // retain gives a stream the limits that had to wait. Only the run that has made the stream does so, or that ends its
 // erasure. Later it may have other entries, and an operator may have chosen to keep them.
 func (r *restore) retain(ctx context.Context, j *job, existed bool) (err error) {
@@ -93,7 +88,7 @@ func (r *restore) retain(ctx context.Context, j *job, existed bool) (err error) 
 	if limits == nil || r.noRetention {
 		return nil
 	}
-	if j.mayBeRefused() && !r.cluster.isRelease010() {
+	if j.mayBeRefused() {
 		limits = append(limits, "restored = true")
 	}
 	statement := fmt.Sprintf("ALTER STREAM %s SET (%s)", qualified(j.as), strings.Join(limits, ", "))

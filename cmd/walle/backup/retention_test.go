@@ -7,7 +7,6 @@ import (
 	"github.com/walle-log/walle/archive/place"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
-	"github.com/walle-log/walle/server"
 )
 
 // TestRestoreFrom fails if entries that --list shows cannot be restored, or are left out in silence.
@@ -95,9 +94,7 @@ func TestRemovedRetention(t *testing.T) {
 	n := startNode(t)
 	n.exec("CREATE STREAM removed WITH (retention = '1d', retention_bytes = '1GB')", "CREATE STREAM never",
 		"ALTER STREAM removed RESET (retention)")
-	n.want("SELECT dump ~ 'Removed' FROM walle.backup_catalog", "f") // release 0.10 would refuse it
-	first := t.TempDir()
-	for _, dir := range []string{first, t.TempDir()} {
+	for _, dir := range []string{t.TempDir(), t.TempDir()} {
 		n.backup(dir)
 		n = startNode(t)
 		n.restore(dir)
@@ -105,11 +102,6 @@ func TestRemovedRetention(t *testing.T) {
 	n.exec("CREATE OR ALTER STREAM removed WITH (retention = '1d', retention_bytes = '2GB')",
 		"CREATE OR ALTER STREAM never WITH (retention = '1d')")
 	n.want("SELECT name, retention_ms IS NULL, retention_bytes > 1500000000 FROM walle.streams ORDER BY 1", "never f , removed t t")
-
-	held := startNodeWith(t, server.Config{Data: t.TempDir(), MaxClusterVersion: state.Version12})
-	wantSays(t, held.fails(RestoreCommand(), first), "whose retention was removed")
-	held.exec("CREATE STREAM s WITH (retention = '1d')", "ALTER STREAM s RESET (retention)")
-	held.want("SELECT removed_retentions FROM walle.backup_catalog", "{}")
 }
 
 // A restore must not warn that the retention deletes the jobs that lost workers hold.

@@ -144,14 +144,9 @@ func terminate(conn net.Conn) {
 	_ = conn.Close()
 }
 
-// drop drops a stream of this run. A session that has not ended cleanly leaves a lease, which only FORCE waits for. The
-// first try lacks that word, because release 0.10 does not know it.
+// drop drops a stream of this run. A session that has not ended cleanly leaves a lease, which only FORCE waits for.
 func (s *site) drop(ctx context.Context, conn *pgx.Conn, name string) error {
-	statement := "DROP STREAM IF EXISTS " + name + " CASCADE"
-	_, err := conn.Exec(ctx, statement)
-	if client.Code(err) == "55006" {
-		_, err = conn.Exec(ctx, statement+" FORCE")
-	}
+	_, err := conn.Exec(ctx, "DROP STREAM IF EXISTS "+name+" CASCADE FORCE")
 	return err
 }
 

@@ -69,9 +69,6 @@ type sqlSession struct {
 	claimant appender.Claimant
 	form     form
 	copying  *errgroup.Group // the rest of the staged batch. It has the connection until it ends
-	// comparing is set while a statement compares data, and trimmed if it has met trimmed entries. Nodes before 0.11 say
-	// that in their only warning.
-	comparing, trimmed bool
 }
 
 // newSQLSession does not connect yet.
@@ -81,13 +78,6 @@ func newSQLSession(cfg *pgx.ConnConfig, stream string, say func(string)) *sqlSes
 	s.Transient = []string{codeTermRisen, codeFieldCount, codeExtraValue, codeShortValue} // the last three: a column has changed
 	s.Warn = func(err error) { say(fmt.Sprintf("%v. The load continues with another session", err)) }
 	s.Config.RuntimeParams["read_consistency"] = "linearizable"
-	s.Config.OnNotice = func(conn *pgconn.PgConn, n *pgconn.Notice) {
-		if s.comparing && n.Severity == "WARNING" {
-			s.trimmed = true
-		} else {
-			cfg.OnNotice(conn, n)
-		}
-	}
 	return s
 }
 
@@ -153,35 +143,22 @@ func (s *sqlSession) commit(ctx context.Context) error {
 
 // compare sends the lines again, which needs only the right INSERT. Nothing is appended, since the entries exist.
 func (s *sqlSession) compare(ctx context.Context, first int64, lines [][]byte) (comparison, error) {
-	s.comparing = true
-	defer func() { s.comparing = false }()
-	var send func(first int64, lines [][]byte) error
-	send = func(first int64, lines [][]byte) error {
-		s.trimmed = false
+	for {
 		err := s.form.repeat(ctx, s.Conn, first, lines)
-		kept, ok := firstKept(err)
-		if !ok {
-			return err
+		kept, isTrimmed := firstKept(err)
+		switch skip := kept - first; {
+		case isTrimmed && skip >= int64(len(lines)):
+			return allTrimmed, nil
+		case isTrimmed:
+			first, lines = kept, lines[skip:]
+		case client.Code(err) == codeOtherData:
+			return different, nil
+		case err != nil:
+			return different, err
+		default:
+			return equal, nil
 		}
-		if skip := kept - first; skip < int64(len(lines)) {
-			return send(kept, lines[skip:])
-		}
-		s.trimmed = true
-		return nil
 	}
-	err := send(first, lines)
-	if last := len(lines) - 1; err == nil && s.trimmed && last > 0 {
-		err = send(first+int64(last), lines[last:])
-	}
-	switch {
-	case client.Code(err) == codeOtherData:
-		return different, nil
-	case err != nil:
-		return different, err
-	case s.trimmed:
-		return allTrimmed, nil
-	}
-	return equal, nil
 }
 
 // firstKept returns the stream's first entry if err says that a row cannot be compared with a trimmed one.

@@ -115,12 +115,6 @@ func (p *Plan) restoreStream(ctx context.Context) error {
 	if err != nil {
 		return pgerror.Newf(pgerrcode.InvalidTableDefinition, "the columns cannot be restored: %v", err)
 	}
-	if p.inheritance.RemovedRetention != (state.Retention{}) {
-		err := s.Config().Catalog.Versions.Requires(ctx, state.Version13, "Restoring a stream whose retention was removed")
-		if err != nil {
-			return failure.Ended(ctx, err)
-		}
-	}
 	restore, err := s.Config().Catalog.Statements.BeginRestore(ctx, req, access)
 	if err != nil {
 		return failure.Ended(ctx, err)

@@ -45,10 +45,6 @@ func excuse(faults []Fault) string {
 	return ""
 }
 
-// PromisesFreshReads reports whether a default read has to see all that was acknowledged or read before, and its streams at
-// one time. It has to during any fault, unless its node may be of an older release.
-func (r *Run) PromisesFreshReads() bool { return r.Old == "" }
-
 // faultLog remembers when faults were in effect. It is safe for concurrent use.
 type faultLog struct {
 	mu     sync.Mutex

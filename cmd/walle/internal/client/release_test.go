@@ -36,7 +36,7 @@ func serveRelease(t *testing.T, release string) string {
 
 // The commands and the Go client must name the release of a node that is too old, and must accept all later ones.
 func TestOldNode(t *testing.T) {
-	for release, old := range map[string]bool{"v0.1.0": true, "v0.9.0-dev+1.a": true, "v0.10.0": false, "v1.0.1": false} {
+	for release, old := range map[string]bool{"v0.1.0": true, "v0.9.0-dev+1.a": true, "v0.10.0": true, "v0.11.0": false, "v1.0.1": false} {
 		dsn := serveRelease(t, release)
 		cfg, err := Flags{DSN: dsn}.Config(nil)
 		if err != nil {

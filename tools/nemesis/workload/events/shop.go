@@ -149,7 +149,6 @@ func (s *Shop) report(ctx context.Context, conn *pgx.Conn) error {
 		way := ways[i]
 		sent, paid := s.run.Now(), s.paid.Load()
 		seen, err := s.look(ctx, conn, way)
-		warned := rig.Warned(conn)
 		if rig.Code(err) == "40001" { // the shop trims, or the clocks differ
 			s.run.Refused("report", err)
 			continue
@@ -157,12 +156,10 @@ func (s *Shop) report(ctx context.Context, conn *pgx.Conn) error {
 		if err != nil {
 			return err
 		}
-		if seen.lacks(paid) && s.run.PromisesFreshReads() {
+		if seen.lacks(paid) {
 			s.run.Fail("%v misses order %d or its payment: orders %v, and payments up to %d", way, paid, seen.orders, seen.payment)
 		}
-		if warned && !s.run.PromisesFreshReads() {
-			s.run.Count("reports with an excuse", 1)
-		} else if !seen.hasExisted() {
+		if !seen.hasExisted() {
 			s.run.Fail("%v shows %s: orders %v, and payments up to %d", way, neverExisted, seen.orders, seen.payment)
 		}
 		s.reporting.Succeeded(sent)

@@ -200,7 +200,7 @@ func (p *program) insert(ctx context.Context, conn *pgx.Conn, first int64, group
 		p.stream.Complain("%s: a single INSERT has failed like a transaction: %v", p.who, err)
 	case first != 0 && (code == "23505" || code == "22023"):
 		return nil, errAbsent{err}
-	case first != 0 && code == "WA003", first != 0 && err == nil && len(places) == 0 && rig.Warned(conn): // as before 0.11
+	case first != 0 && code == "WA003":
 		return nil, errTrimmed
 	case first != 0 && err == nil && len(places) == 0:
 		return nil, errThere

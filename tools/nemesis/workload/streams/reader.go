@@ -105,9 +105,8 @@ func (r *reader) advance(ctx context.Context, conn *pgx.Conn, c *cursor, lineari
 		}
 		return err
 	}
-	view.Recent = linearizable
-	if !linearizable && r.run.PromisesFreshReads() {
-		view.Recent = true
+	view.Recent = true
+	if !linearizable {
 		r.run.Count("default reads that must be fresh", 1)
 	}
 	c.stream.View(view)

@@ -15,8 +15,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// TestFormats fails if the bytes of an existing cluster version change, so that a release could not read them, or if
-// they are not read back. testdata/formats has a checksum for each format and version.
+// TestFormats fails if the bytes of a released cluster version change, so that a release could not read them, or if
+// they are not read back. testdata/formats has a checksum for each format and released version. The last of
+// those is VersionOldest; a later version is only read back, since it may still change.
 func TestFormats(t *testing.T) {
 	want, err := os.ReadFile("testdata/formats")
 	if err != nil {
@@ -33,7 +34,9 @@ func TestFormats(t *testing.T) {
 				}
 				all = append(all, written...)
 			}
-			line += fmt.Sprintf(" %08x", uint32(xxhash.Sum64(all)))
+			if as <= VersionOldest {
+				line += fmt.Sprintf(" %08x", uint32(xxhash.Sum64(all)))
+			}
 		}
 		if !strings.Contains(string(want), line+"\n") {
 			t.Errorf("not in testdata/formats: %s", line)

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/archive/place"
-	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -214,32 +214,35 @@ func TestRevokeInsert(t *testing.T) {
 
 // TestRevokeCopy: a COPY that goes on for long ends, too.
 func TestRevokeCopy(t *testing.T) {
-	t.Parallel()
-	p := servePeople(t, 1, "anna")
-	boss, anna := p.as("walle", 0), p.as("anna", 0)
-	exec(t, boss, "CREATE STREAM s", "GRANT INSERT ON s TO anna")
-	exec(t, anna, "CLAIM STREAM s")
-	input, rows := io.Pipe()
-	ended := make(chan error, 1)
-	go func() {
-		_, err := anna.PgConn().CopyFrom(context.Background(), input, "COPY s FROM STDIN")
-		input.CloseWithError(io.ErrClosedPipe)
-		ended <- err
-	}()
-	line := []byte(strings.Repeat("x", 100<<10) + "\n")
-	for range 20 {
-		if _, err := rows.Write(line); err != nil {
-			t.Fatal(err)
+	enginetest.Run(t, func(t *testing.T) {
+		p := servePeople(t, 1, "anna")
+		boss, anna := p.as("walle", 0), p.as("anna", 0)
+		exec(t, boss, "CREATE STREAM s", "GRANT INSERT ON s TO anna")
+		exec(t, anna, "CLAIM STREAM s")
+		input, rows := io.Pipe()
+		ended := make(chan error, 1)
+		go func() {
+			_, err := anna.PgConn().CopyFrom(context.Background(), input, "COPY s FROM STDIN")
+			input.CloseWithError(io.ErrClosedPipe)
+			ended <- err
+		}()
+		line := []byte(strings.Repeat("x", 100<<10) + "\n")
+		for range 20 {
+			if _, err := rows.Write(line); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	exec(t, boss, "REVOKE INSERT ON s FROM anna")
-	for {
-		if _, err := rows.Write(line); err != nil {
-			break
+		// The rows may all be in the socket's buffers, and a COPY that begins after the REVOKE does not find the stream.
+		p.started(boss, "COPY")
+		exec(t, boss, "REVOKE INSERT ON s FROM anna")
+		for {
+			if _, err := rows.Write(line); err != nil {
+				break
+			}
 		}
-	}
-	wantError(t, "COPY", <-ended, "42501")
-	eventually(t, boss, "0", "SELECT count(*)::text FROM s")
+		wantError(t, "COPY", <-ended, "42501")
+		eventually(t, boss, "0", "SELECT count(*)::text FROM s")
+	})
 }
 
 // TestDropRole: a role that is dropped has no sessions any more.

@@ -48,6 +48,7 @@ type StreamDump struct {
 	RowRetries     bool               `json:",omitempty"`
 	Independent    bool               `json:",omitempty"`
 	ExpiringKeys   bool               `json:",omitempty"`
+	Service        string             `json:",omitempty"`
 	FormerColumns  []FormerColumn     `json:",omitempty"`
 
 	LocalRetentionMS int64 `json:",omitempty"`
@@ -113,7 +114,7 @@ func (s *Snapshot) DumpStream(d *Desc) StreamDump {
 		Metrics: d.Metrics == On, RowRetries: d.RowRetries == On, FormerColumns: d.FormerColumns,
 		LocalRetentionMS: d.Local.Age.Milliseconds(), LocalBytes: d.Local.Bytes, Archived: !d.Extent().Empty(),
 		Indexes: d.Indexes.Created(), Abandoned: d.Lost(), Independent: d.Independent == On, ExpiringKeys: d.ExpiringKeys == On,
-		RemovedRetention: d.RemovedRetention(),
+		RemovedRetention: d.RemovedRetention(), Service: d.Service,
 	}
 }
 
@@ -125,6 +126,6 @@ func (d StreamDump) Options() Options {
 		Retention: Retention{Age: duration(d.RetentionMS), Bytes: d.RetentionBytes},
 		Local:     Retention{Age: duration(d.LocalRetentionMS), Bytes: d.LocalBytes},
 		Metrics:   SwitchTo(d.Metrics), RowRetries: SwitchTo(d.RowRetries),
-		Independent: SwitchTo(d.Independent), ExpiringKeys: SwitchTo(d.ExpiringKeys),
+		Independent: SwitchTo(d.Independent), ExpiringKeys: SwitchTo(d.ExpiringKeys), Service: d.Service,
 	}
 }

@@ -389,7 +389,7 @@ func (f *Fold) alter(e *replication.Entry, c *StreamAltered) Outcome {
 
 // checkAltered returns an error if a stream cannot be changed as c says.
 func (f *Fold) checkAltered(d *Desc, c *StreamAltered) error {
-	if err := cmp.Or(f.now.checkArchived(c.Options, d.Consumer), d.Schema.CheckOptions(c.Options)); err != nil {
+	if err := cmp.Or(f.now.checkArchived(c.Options, d.Consumer), d.Schema.CheckOptions(c.Options), d.checkService(c.Options, d.Shared)); err != nil {
 		return err
 	}
 	if c.Name != "" && c.Name != d.Name {

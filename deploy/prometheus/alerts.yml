@@ -248,7 +248,7 @@ groups:
           summary: The disk of {{ $labels.instance }} is nearly full, or will be within four hours.
           description: >-
             Find the largest streams by bytes in walle.replicas. Give them a retention, TRIM them, or enlarge the
-            disk.
+            disk. Leave a service's log to the service, which trims it after a snapshot (docs/operations/disk-full.md).
 
       - alert: WalleQuotaNearlyUsed
         expr: max by (job, role) (walle_role_stored_bytes / walle_role_max_stored_bytes) > 0.9
@@ -257,7 +257,7 @@ groups:
         annotations:
           summary: Role {{ $labels.role }} stores over 90% of its max_stored_bytes, at which its appends fail.
           description: >-
-            Set a retention, trim a stream, drop an index, or raise the quota (docs/sql/roles.md).
+            Set a retention, trim a stream that is no service's log, drop an index, or raise the quota (docs/sql/roles.md).
 
       - alert: WalleDamage
         expr: |

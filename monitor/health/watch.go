@@ -21,7 +21,7 @@ type chores map[Problem][]replication.StreamID
 // choreProblems are the problems that chores can have.
 var choreProblems = []Problem{
 	ConsumerLost, ConsumerUnconfirmed, ConsumerHolds, ConsumerParked, ConsumerFull, RestoreUnfinished, MoveStuck, VoidCopies,
-	DatedAhead, RegionEmpty, StateExpires, IndexUnwritable,
+	DatedAhead, RegionEmpty, StateExpires, IndexUnwritable, ServiceUndeclared,
 }
 
 func (c chores) add(p Problem, id replication.StreamID) { c[p] = append(c[p], id) }

@@ -9,8 +9,12 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// StateExpires is the note that a retention may trim the only snapshot or base backup of a service.
-const StateExpires Problem = "state_expires"
+const (
+	// StateExpires is the note that a retention may trim the only snapshot or base backup of a service.
+	StateExpires Problem = "state_expires"
+	// ServiceUndeclared is the note that a stream seems to hold a service's state, and lacks the option service.
+	ServiceUndeclared Problem = "service_undeclared"
+)
 
 const (
 	// sampleEntries is how many entries settle what a stream holds. Random bytes pass for a state once in 40 entries.
@@ -21,8 +25,8 @@ const (
 	postgresMagic = "WPG1"
 )
 
-// stateWatch finds the streams of client.Replicate and of walle postgres that have a retention. The catalog does not know
-// which program writes a stream, so it reads the last entries of each candidate, usually once.
+// stateWatch finds the streams of client.Replicate and of walle postgres that lack the option service. The catalog does not
+// know which program writes such a stream, so the watch reads the last entries of each candidate, usually once.
 type stateWatch struct {
 	engine  *engine.Engine
 	samples map[replication.StreamID]stateSample
@@ -37,8 +41,10 @@ type stateSample struct {
 
 func (w *stateWatch) look(ctx context.Context, snapshot *state.Snapshot, self replication.NodeID, found chores) {
 	samples, reads := make(map[replication.StreamID]stateSample), 0
+	declarable := snapshot.ClusterVersion() >= state.Version14
 	for d := range snapshot.Held(self) {
-		if d.Retention == (state.Retention{}) || d.Schema != nil || d.Shared || d.Consumer != nil {
+		expires := d.Retention != state.Retention{}
+		if !MayHoldState(&d) || (!expires && !declarable) {
 			continue
 		}
 		s := w.samples[d.ID]
@@ -48,12 +54,20 @@ func (w *stateWatch) look(ctx context.Context, snapshot *state.Snapshot, self re
 				reads++
 			}
 		}
-		if s.isState {
+		switch {
+		case s.isState && expires:
 			found.add(StateExpires, d.ID)
+		case s.likely:
+			found.add(ServiceUndeclared, d.ID)
 		}
 		samples[d.ID] = s
 	}
 	w.samples = samples
+}
+
+// MayHoldState reports whether only its entries can tell if a stream is a service's.
+func MayHoldState(d *state.Desc) bool {
+	return d.Service == "" && d.Schema == nil && !d.Shared && d.Consumer == nil
 }
 
 // HoldsState reports whether the last entries of a range look like those of client.Replicate or walle postgres. It is

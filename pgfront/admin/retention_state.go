@@ -9,28 +9,58 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/monitor/health"
 	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/replication"
 )
 
-// checkKeepsState refuses a new limit on a stream of client.Replicate or of walle postgres. These programs trim up to their
-// last snapshot or base backup, which a retention would delete. The catalog does not know who writes a stream, so its last
-// entries decide. If they cannot be read, the limit is accepted, and walle.health notes it later.
+// client.Replicate and walle postgres trim their streams up to their last snapshot or base backup, which a retention or
+// somebody else's trim could delete. Unless such a stream has the option service, only its last entries tell what it is.
+// That is a weak protection: if the entries are too few, or cannot be read, the statement is accepted.
+
+const detailHoldsState = "Its entries look like those of Replicate or walle postgres, which trim their streams themselves."
+
+// checkKeepsState refuses a new limit on a stream that looks like a service's.
 func checkKeepsState(ctx context.Context, s Session, name string, limits state.Retention) error {
-	if limits.Age <= 0 && limits.Bytes <= 0 {
+	if !hasLimit(limits) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, expiryTimeout)
 	defer cancel()
 	d, _, err := s.Cluster().Catalog.Stream(ctx, name)
-	if err != nil || s.MustOwn(d) != nil || d.Schema != nil || d.Shared { // the change reports an error
+	if err != nil || s.MustOwn(d) != nil || !health.MayHoldState(&d) { // for the first two, the change reports an error
 		return nil
 	}
-	e := s.Cluster().Engine
-	b, err := e.Bounds(ctx, d.ID, d.Config)
-	if err != nil || b.First > b.Commit ||
-		!health.HoldsState(ctx, e, engine.ReadRequest{Stream: d.ID, Config: d.Config, From: b.First, To: b.Commit}) {
+	if _, holds := firstOfState(ctx, s.Cluster().Engine, d); !holds {
 		return nil
 	}
 	return pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState, "a retention could delete the only snapshot or base backup in stream \"%s\"", name).
-		WithDetail("Its entries look like those of Replicate or walle postgres, which trim their streams themselves.").
+		WithDetail(detailHoldsState).
 		WithHint("For walle postgres, use --keep. If another program writes the stream, use ALTER STREAM … SET (…) FORCE.")
+}
+
+// checkTrimKeepsState refuses a trim of the entries below end, if the stream looks like a service's and has no writer. A
+// leader trims from another session than that of its claim, so while there is a writer the trim may be its own. A running
+// leader also replaces a snapshot that was trimmed.
+func checkTrimKeepsState(ctx context.Context, s Session, d state.Desc, end replication.EntryID) error {
+	if s.Service() != "" || !health.MayHoldState(&d) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, expiryTimeout)
+	defer cancel()
+	e := s.Cluster().Engine
+	if _, led := e.Status.CurrentWriter(ctx, d.ID, d.Config); led {
+		return nil
+	}
+	if first, holds := firstOfState(ctx, e, d); !holds || end <= first {
+		return nil
+	}
+	return pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState, "a trim could delete the only snapshot or base backup in stream \"%s\"", d.Name).
+		WithDetail(detailHoldsState + " It has no writer now.").
+		WithHint(hintFreeSpace + " If another program writes the stream, add FORCE to the statement.")
+}
+
+// firstOfState returns the first entry of a stream, and whether its last entries look like a service's.
+func firstOfState(ctx context.Context, e *engine.Engine, d state.Desc) (first replication.EntryID, holds bool) {
+	b, err := e.Bounds(ctx, d.ID, d.Config)
+	return b.First, err == nil && b.First <= b.Commit &&
+		health.HoldsState(ctx, e, engine.ReadRequest{Stream: d.ID, Config: d.Config, From: b.First, To: b.Commit})
 }

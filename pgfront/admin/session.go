@@ -33,6 +33,8 @@ type Session interface {
 	// User and Database are the names with which the client has connected.
 	User() string
 	Database() string
+	// Service is the setting by which the client says that it is part of a service, or "".
+	Service() string
 	// Role is the role in whose name the session acts, and SessionUser the one without SET ROLE.
 	Role() rights.OID
 	SessionUser() rights.OID

@@ -31,6 +31,7 @@ var streamOptions = map[string]streamOption{
 
 	"independent":   option(flagOption, false, ofStreams, func(a *alteration, v bool) { a.Independent = state.SwitchTo(v) }),
 	"expiring_keys": option(flagOption, false, ofStreams, func(a *alteration, v bool) { a.ExpiringKeys = state.SwitchTo(v) }),
+	"service":       option(serviceOption, state.NoService, ofStreams, func(a *alteration, v string) { a.Service = v }),
 
 	"retention":       option(ageOption, state.NoLimit, ofStreams, func(a *alteration, v time.Duration) { a.Retention.Age = v }),
 	"retention_bytes": option(bytesOption, state.NoLimit, ofStreams, func(a *alteration, v int64) { a.Retention.Bytes = v }),

@@ -120,5 +120,6 @@ func readCreation(ctx context.Context, s Session, req *state.CreateRequest, stmt
 		err = cmp.Or(checkKeyNotNull(s, req.Schema, stmt.Columns), readCounter(req, stmt.Columns), readChecks(s, req, stmt.Checks))
 	}
 	return cmp.Or(err, rowcodec.Check(req.Schema), CheckLease(req.Lease, req.MaxLease),
-		checkRetries(req.RowRetries, req.Schema), checkExpiringKeys(req.ExpiringKeys, req.Schema))
+		checkRetries(req.RowRetries, req.Schema), checkExpiringKeys(req.ExpiringKeys, req.Schema),
+		checkServiceRetention(state.Desc{Name: req.Name}, req.Options))
 }

@@ -99,7 +99,7 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 // checkSetOptions returns an error if new options do not fit the others of a stream or a consumer.
 func checkSetOptions(d state.Desc, a alteration) error {
 	return cmp.Or(CheckLease(a.Lease, cmp.Or(a.MaxLease, d.MaxLease)), checkRetries(a.RowRetries, d.Schema),
-		checkExpiringKeys(a.ExpiringKeys, d.Schema))
+		checkExpiringKeys(a.ExpiringKeys, d.Schema), checkServiceRetention(d, a.Options))
 }
 
 // reportOptions tells the client what follows from the options that it has changed.

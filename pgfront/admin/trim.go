@@ -13,9 +13,18 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// CheckTrim returns an error if a trim of the entries below end would let versions be issued again, or if it would
-// delete entries that a hold needs. force overrides only the holds.
+// CheckTrim returns an error if a trim of the entries below end could destroy the state of a service, would let versions
+// be issued again, or would delete entries that a hold needs. force overrides only the holds, and the guess that a stream
+// without the option service has a state.
 func CheckTrim(ctx context.Context, s Session, stream state.Desc, end replication.EntryID, force bool) error {
+	if err := checkTrimmer(s, stream); err != nil {
+		return err
+	}
+	if !force {
+		if err := checkTrimKeepsState(ctx, s, stream, end); err != nil {
+			return err
+		}
+	}
 	keepsVersions := stream.Schema.HasHistories() && stream.ExpiringKeys != state.On
 	mayBeHeld := !force && len(s.Cluster().Consumers().Holders(stream.ID)) > 0
 	if !keepsVersions && !mayBeHeld {

@@ -67,6 +67,7 @@ var options = []option{
 	{"local_retention", alterable, func(s subject) string { return durationText(s.Local.Age, "-1") }},
 	{"local_bytes", alterable, func(s subject) string { return SizeLiteral(s.Local.Bytes) }},
 	{"independent", alterable, func(s subject) string { return strconv.FormatBool(s.Independent == state.On) }},
+	{"service", alterable, func(s subject) string { return either(s.Service == "", unset, quote.Literal(s.Service)) }},
 
 	{"readers", fixed, func(s subject) string { return either(s.hasWorkers(), "'any'", "'one'") }},
 	{"ordered", fixed, func(s subject) string { return strconv.FormatBool(s.workers().Ordered) }},

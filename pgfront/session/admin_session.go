@@ -8,6 +8,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/admin"
 	"github.com/walle-log/walle/pgfront/keycheck"
+	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/memory"
@@ -22,6 +23,7 @@ type adminSession struct{ *Session }
 func (s adminSession) Notice(severity string, e *pgerror.Error) { s.out.Notice(severity, e) }
 func (s adminSession) Explain(err error) *pgerror.Error         { return s.node.Explain(err) }
 func (s adminSession) User() string                             { return s.user }
+func (s adminSession) Service() string                          { return s.settings.Get(settings.Service) }
 func (s adminSession) Role() rights.OID                         { return s.access.Role() }
 func (s adminSession) SessionUser() rights.OID                  { return s.access.SessionUser }
 func (s adminSession) Sees(d *state.Desc) bool                  { return s.access.Sees(d) }

@@ -110,7 +110,7 @@ var (
 		column("recovery_points", datum.Int8ArrayOID), text("key_constraint"),
 		bigint("local_retention_ms"), bigint("local_bytes"), bigint("first_local_entry_id"), bigint("last_archived_entry_id"),
 		bigint("archived_bytes"), bigint("first_archived_entry_id"), text("retries"), column("independent", datum.BoolOID),
-		column("expiring_keys", datum.BoolOID))
+		column("expiring_keys", datum.BoolOID), text("service"))
 	writersDesc = relation.SystemDesc("writers", firstOID+4,
 		text("stream"), bigint("term"), text("writer"), text("node"), bigint("lease_ms"), bigint("remaining_ms"),
 		column("since", datum.TimestamptzOID), column("standbys", datum.TextArrayOID), column("standby_nodes", datum.TextArrayOID))
@@ -187,7 +187,7 @@ func (w *schema) listStreams(ctx context.Context, l listing) ([][]query.Value, e
 			number(l.snapshot.Factor(d)), datum.Null, limit(d.MaxLease.Milliseconds()), key,
 			datum.Bool(d.Metrics == state.On), writersOf(d), datum.Null, recoveryPoints(d), constraint,
 			limit(d.Local.Age.Milliseconds()), limit(d.Local.Bytes), datum.Null, lastArchived, archivedBytes, firstArchived,
-			retriesOf(d), datum.Bool(d.Independent == state.On), datum.Bool(d.ExpiringKeys == state.On),
+			retriesOf(d), datum.Bool(d.Independent == state.On), datum.Bool(d.ExpiringKeys == state.On), textOrNull(d.Service),
 		}
 	}
 	const first, tail, copies, sequencer, firstLocal = 5, 6, 12, 17, 22

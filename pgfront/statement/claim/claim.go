@@ -1,6 +1,7 @@
 package claim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/access"
+	"github.com/walle-log/walle/pgfront/admin"
 	"github.com/walle-log/walle/pgfront/claiming"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/failure"
@@ -153,7 +155,8 @@ func claimNamed(ctx context.Context, s *session.Session, stmt *sql.ClaimStream, 
 		return nil, err
 	}
 	permit := s.Access().PermitToClaim(&desc, o.Lease)
-	if err := permit.Check(); err != nil { // it was taken back while the claim waited
+	// While the claim waited, the privilege may have been taken back, or the stream given to a service.
+	if err := cmp.Or(permit.Check(), admin.CheckClaimant(ctx, s.Admin(), desc)); err != nil {
 		got.Abandon(ctx)
 		return nil, err
 	}
@@ -174,6 +177,9 @@ func claimNamed(ctx context.Context, s *session.Session, stmt *sql.ClaimStream, 
 // claimOnce claims the stream that a name means now.
 func claimOnce(ctx context.Context, s *session.Session, desc state.Desc, mode engine.Mode, o claiming.Options, elected func()) (*engine.Claim, error) {
 	if err := s.Access().MayClaim(&desc); err != nil {
+		return nil, err
+	}
+	if err := admin.CheckClaimant(ctx, s.Admin(), desc); err != nil {
 		return nil, err
 	}
 	if s.Node().IsDrained() {

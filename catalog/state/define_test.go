@@ -67,3 +67,26 @@ func TestDefineRemembersLiftedLimits(t *testing.T) {
 		t.Errorf("the former limits are %+v", d.FormerRetention)
 	}
 }
+
+// Only a change of a limit may replace its former value, or an unrelated ALTER would hide an older definition.
+func TestDefineRemembersFormerLimit(t *testing.T) {
+	l, id, _ := withIndependent(t)
+	l.fold.raiseTo(Version14)
+	for _, step := range []struct{ change, former Retention }{
+		{Retention{Age: 90}, Retention{Age: NoLimit}},
+		{Retention{Age: 30}, Retention{Age: 90}},
+		{Retention{}, Retention{Age: 90}},
+		{Retention{Age: 30, Bytes: 5}, Retention{Age: 90, Bytes: NoLimit}},
+		{Retention{Age: NoLimit}, Retention{Age: 30, Bytes: NoLimit}},
+		{Retention{Age: 30}, Retention{Age: 30, Bytes: NoLimit}},
+	} {
+		l.add(&StreamAltered{ID: id, Options: Options{Retention: step.change}})
+		saved, err := decodeFold(l.fold.Encode())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if d, _ := saved.now.StreamByID(id); d.FormerRetention != step.former {
+			t.Errorf("after %+v, the former limits are %+v", step.change, d.FormerRetention)
+		}
+	}
+}

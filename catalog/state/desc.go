@@ -44,8 +44,9 @@ type Desc struct {
 	Counted       Counted        // zero unless its Schema has a Counter
 	Awaited       []string       // as in Inheritance, without the consumers that have been created since
 
-	// FormerRetention has the last limits that the stream had before its latest ALTER, from Version9 on. It tells a limit that was
-	// removed from one that was never set, so that CREATE OR ALTER does not bring it back.
+	// FormerRetention has the value of each limit before its latest change: NoLimit if the stream had none, and zero if the
+	// limit has never changed. CREATE OR ALTER recognizes an older definition by it. From Version9 to Version13, each
+	// ALTER of the stream copied the present limits here.
 	FormerRetention Retention
 
 	// Redefined is the version of its last change that was marked as pending (pending_change.go); 0 if none was.

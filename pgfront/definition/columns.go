@@ -27,13 +27,13 @@ func (c *comparison) compareColumns() {
 	c.compareFurtherKeys()
 	c.compareCounter()
 	var positions []int
-	for _, def := range c.stated.Columns {
+	for n, def := range c.stated.Columns {
 		wants := stated.Columns[stated.Index(def.Name)]
 		if i := present.Index(def.Name); i >= 0 {
 			c.compareColumn(def, wants, i)
 			positions = append(positions, i)
-		} else if c.compareMissing(def, wants) {
-			positions = append(positions, len(present.Columns))
+		} else {
+			c.compareMissing(def, wants, c.stated.Columns[n+1:])
 		}
 	}
 	if !slices.IsSorted(positions) {
@@ -68,10 +68,12 @@ func (c *comparison) compareKey() {
 		return
 	}
 	name := stated.Columns[stated.Key-1].Name
-	isUnique, _ := c.findUnique(name)
-	switch key, keyed := present.KeyIndex(); {
-	case stated.IsUnique() && isUnique: // ALTER TABLE may have added it
-	case !keyed || key != c.snapshot.ColumnKnownAs(c.desc, name):
+	key, keyed := present.KeyIndex()
+	switch isKey := keyed && key == c.snapshot.ColumnKnownAs(c.desc, name); {
+	case stated.IsUnique() && present.IsTable() && !isKey: // ALTER TABLE can add it
+		c.compareUnique(stated.KeyName, stated.Unique, []string{name})
+	case stated.IsUnique() && c.hasUnique(name):
+	case !isKey:
 		c.note(Impossible, columnFact(name, "is not its key"), reason)
 	case stated.IsUnique() && !present.IsUnique():
 		c.note(Impossible, columnFact(name, "is not unique"), reason)
@@ -89,8 +91,9 @@ func (c *comparison) isFormerColumn(name string) bool {
 		(slices.ContainsFunc(c.desc.Schema.Columns, isNamed) || c.snapshot.ColumnKnownAs(c.desc, name) >= 0)
 }
 
-// compareMissing handles a stated column that the stream lacks, and reports whether it is to be added.
-func (c *comparison) compareMissing(def sql.ColumnDef, wants state.Column) bool {
+// compareMissing handles a stated column that the stream lacks. The statement has the columns later behind it.
+func (c *comparison) compareMissing(def sql.ColumnDef, wants state.Column, later []sql.ColumnDef) {
+	existing := slices.IndexFunc(later, func(def sql.ColumnDef) bool { return c.desc.Schema.Index(def.Name) >= 0 })
 	diff := c.columnChange(def, sql.AddColumn, "is missing", "ADD COLUMN "+columnText(wants))
 	isConstant := sql.IsConstant(def.Default) // ADD COLUMN has a value for it, even if that depends on the time zone
 	needsValues := wants.NotNull && wants.Default == nil && !(isConstant && wants.Current().IsComputed())
@@ -107,9 +110,13 @@ func (c *comparison) compareMissing(def sql.ColumnDef, wants state.Column) bool 
 	case needsValues:
 		diff.Verdict, diff.Alter = Impossible, ""
 		diff.Reason = "A new column that is NOT NULL needs a DEFAULT, for the existing entries."
+	case existing >= 0:
+		diff.Verdict, diff.Fact = Impossible, columnFact(def.Name, "is new, and comes before "+quote.Delimited(later[existing].Name))
+		diff.Reason = "Columns are added at the end. An INSERT or a COPY without a list of columns would mix up their values."
+		// The ALTER alone would only hide the difference, so it must not get into a script.
+		diff.Instead, diff.Alter = "State the new column last, where "+diff.Alter+" would put it.", ""
 	}
 	c.found = append(c.found, diff)
-	return diff.Verdict == Applied
 }
 
 func (c *comparison) compareColumn(def sql.ColumnDef, wants state.Column, index int) {
@@ -127,7 +134,7 @@ func (c *comparison) compareColumn(def sql.ColumnDef, wants state.Column, index 
 	case !wants.NotNull && has.NotNull && index+1 != c.desc.Schema.Key && !slices.Contains(c.desc.Schema.PrimaryColumns(), index+1):
 		diff := c.columnChange(def, sql.DropNotNull, "is NOT NULL", "DROP NOT NULL")
 		if !def.Nullable {
-			diff.Verdict, diff.Reason = Kept, "Allowing nulls cannot be undone, so the column has to be stated with NULL."
+			diff.Verdict, diff.Reason = Kept, "A later version of the program may rely on it. To allow nulls, state the column with NULL."
 		}
 		c.found = append(c.found, diff)
 	}
@@ -157,17 +164,32 @@ func (c *comparison) compareType(def sql.ColumnDef, wants state.Column, has *sta
 	to := datum.OID(wants.Type)
 	diff := c.columnChange(def, sql.SetType, fmt.Sprintf("has type %s, not %s", typeText(*has), typeText(wants)), "TYPE "+typeText(wants))
 	widens, narrows := rowcodec.Widens(has, to, wants.Typmod), rowcodec.Widens(&wants, datum.OID(has.Type), has.Typmod)
+	isStated := func(was state.Definition) bool { return was.Type == wants.Type && was.Typmod == wants.Typmod }
 	switch {
 	case widens && narrows && to != datum.TextOID: // two programs would change it back and forth
 		diff.Verdict, diff.Reason = Kept, "Both types have the same values."
 	case widens:
 		_ = rowcodec.Widen(has, to, wants.Typmod) // the action fails in the same way
+	case narrows && slices.ContainsFunc(has.Former, isStated):
+		diff.Verdict, diff.Alter, diff.Reason = Kept, "", "The column was widened from that type, and entries may have larger values."
 	case narrows:
-		diff.Verdict, diff.Alter, diff.Reason = Kept, "", "A column is never narrowed, because entries may have larger values."
+		diff.Verdict, diff.Alter, diff.Reason = Impossible, "", "A column is never narrowed, because entries may have larger values."
+		diff.Instead = "State the type " + typeText(*has) + ". For values of the narrower type, add another column: " +
+			c.alter("ADD COLUMN "+quote.Name(c.unusedName(def.Name))+" "+typeText(wants)) + ";"
 	default:
 		diff.Verdict, diff.Alter, diff.Reason = Impossible, "", "Entries are never rewritten, so a type can only be widened."
 	}
 	return diff
+}
+
+// unusedName returns a name for a column that takes the place of another.
+func (c *comparison) unusedName(column string) string {
+	for n := 2; ; n++ {
+		suffix := fmt.Sprint("_", n)
+		if name := datum.CutName(column, state.NameMax-len(suffix)) + suffix; c.desc.Schema.Index(name) < 0 && !c.isFormerColumn(name) {
+			return name
+		}
+	}
 }
 
 // compareDefault compares two defaults as values of the type that the column is going to have.

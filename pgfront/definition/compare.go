@@ -2,6 +2,7 @@ package definition
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -100,10 +101,10 @@ func (c *comparison) compareOptions() {
 		case o.name == "lease" && c.exceedsMaxLease():
 			diff.Verdict, diff.Reason = Kept, "That lease exceeds the present max_lease."
 			diff.Alter = c.alter("SET (" + assignment + ", max_lease = " + durationText(c.stated.Request.Lease, unset) + ")")
-		default:
-			if diff.Reason = c.lossBy(o.name); diff.Reason != "" {
-				diff.Verdict = Kept
-			}
+		case o.name == "hold" && c.desc.Consumer.Hold:
+			diff.Verdict, diff.Reason = Kept, "Without the hold, retention could remove entries that the consumer needs."
+		case o.name == "retention", o.name == "retention_bytes":
+			diff.Verdict, diff.Reason = c.judgeLimit(o)
 		}
 		c.found = append(c.found, diff)
 	}
@@ -115,30 +116,50 @@ func (c *comparison) exceedsMaxLease() bool {
 	return stated.MaxLease == 0 && c.desc.MaxLease > 0 && stated.Lease > c.desc.MaxLease
 }
 
-// lossBy says how the stated value of an option could lose entries, or returns "".
-func (c *comparison) lossBy(option string) string {
-	had, has, wants := c.desc.FormerRetention, c.desc.Retention, c.stated.Request.Retention
+// judgeLimit judges a retention or a retention_bytes that is not the present one. The catalog knows one former value of
+// each. A definition with that value may be an older one, but so may a new one that goes back to it on purpose.
+func (c *comparison) judgeLimit(o option) (_ Verdict, reason string) {
+	had, has, wants := limitOf(o, c.desc.FormerRetention), limitOf(o, c.desc.Retention), limitOf(o, c.stated.Request.Retention)
+	isFormer := had != state.Retention{} && o.value(limited(had)) == o.value(limited(wants))
+	isLonger := extent(wants) > extent(has)
+	isFirst := has == state.Retention{} && had == state.Retention{}
 	switch {
-	case option == "retention":
-		return c.lossByLimit(int64(had.Age), int64(has.Age), int64(wants.Age), state.Retention{Age: wants.Age})
-	case option == "retention_bytes":
-		return c.lossByLimit(had.Bytes, has.Bytes, wants.Bytes, state.Retention{Bytes: wants.Bytes})
-	case option == "hold" && c.desc.Consumer.Hold:
-		return "Without the hold, retention could remove entries that the consumer needs."
+	case isLonger && isFormer:
+		return Impossible, "The limit was lowered from that value. A former version of the program must not raise it again."
+	case isLonger:
+		return Applied, ""
+	case isFormer && has == state.Retention{}:
+		return Kept, "The stream's limit was removed, so all of its entries may be needed."
+	case isFormer:
+		return Kept, "The limit was raised from that value, so a later version of the program may need the entries."
+	case !isFirst:
+		return Impossible, "A lower limit could remove entries that another version of the program needs."
+	case c.stated.Expires(wants):
+		return Impossible, "The stream may have entries beyond that limit, which would be removed now."
 	}
-	return ""
+	return Applied, ""
 }
 
-func (c *comparison) lossByLimit(had, has, wants int64, limit state.Retention) string {
-	switch {
-	case wants > 0 && wants < has:
-		return "A lower limit could remove entries that a later version of the program needs."
-	case wants > 0 && has == 0 && had > 0:
-		return "The stream's limit was removed, so all of its entries may be needed."
-	case wants > 0 && has == 0 && c.stated.Expires(limit):
-		return "The stream may have entries beyond that limit, which would be removed now."
+// limitOf returns the one limit of r that an option sets.
+func limitOf(o option, r state.Retention) state.Retention {
+	if o.name == "retention" {
+		return state.Retention{Age: r.Age}
 	}
-	return ""
+	return state.Retention{Bytes: r.Bytes}
+}
+
+// limited returns a definition that has nothing but a retention.
+func limited(r state.Retention) (s subject) {
+	s.Retention = r
+	return s
+}
+
+// extent orders the results of limitOf by how much they keep.
+func extent(r state.Retention) int64 {
+	if limit := max(int64(r.Age), r.Bytes); limit > 0 {
+		return limit
+	}
+	return math.MaxInt64
 }
 
 // comparePlacement makes one difference of members, replicas and regions, because the nodes are chosen for all three.

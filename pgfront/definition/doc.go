@@ -6,12 +6,15 @@
 //	Snapshot ─┤                             └─ CREATE … IF NOT EXISTS warns of them
 //	          └─ Dump ────▶ Statements ──────── walle.definitions, for walle schema
 //
-// The rules of Compare let two versions of a program state their definitions in any order:
+// The rules of Compare let an older version of a program start beside a newer one. Drivers hide warnings, so a
+// difference that a program may rely on is Kept only if the catalog shows that the statement is the older one:
 //
 //  1. What is not stated stays.
-//  2. A difference that could lose entries, or undo a change of the other version, is Kept.
-//  3. A difference that no ALTER can remove is Impossible. So is a new key, check or NOT NULL: the program relies on it,
-//     and only ALTER tests the existing rows.
+//  2. A former type, a former shorter retention, and a column or a NOT NULL that was dropped, are Kept. So are a few
+//     differences that change no row, such as a hold that the statement would end.
+//  3. A difference that no ALTER can remove is Impossible. So is a missing key or check, and a new NOT NULL: the program
+//     relies on it, and only ALTER tests the existing rows. So is any other shorter retention, and a longer one that was
+//     lowered since.
 //
 // Start at compare.go. The statements themselves are in package admin.
 package definition

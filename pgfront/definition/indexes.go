@@ -16,7 +16,7 @@ func (d *dump) addIndexes(stream state.Desc) {
 	}
 	for _, k := range stream.Schema.ValidKeys() {
 		if k.Constraint == state.NotUnique {
-			texts = append(texts, "CREATE UNIQUE INDEX IF NOT EXISTS "+quote.Name(k.Name)+" ON "+quote.Name(stream.Name)+" "+keyColumnsText(k))
+			texts = append(texts, "CREATE UNIQUE INDEX IF NOT EXISTS "+quote.Name(k.Name)+" ON "+quote.Name(stream.Name)+" "+keyColumnsText(k.ColumnNames()))
 		}
 	}
 	slices.Sort(texts)

@@ -13,16 +13,16 @@ func constraintsOf(schema *state.Schema) []state.FurtherKey {
 	return slices.DeleteFunc(schema.ValidKeys(), func(k state.FurtherKey) bool { return k.Constraint == state.NotUnique })
 }
 
-func keyColumnsText(k state.FurtherKey) string {
-	names := k.ColumnNames()
-	for i := range names {
-		names[i] = quote.Name(names[i])
+func keyColumnsText(names []string) string {
+	quoted := make([]string, len(names))
+	for i, name := range names {
+		quoted[i] = quote.Name(name)
 	}
-	return "(" + strings.Join(names, ", ") + ")"
+	return "(" + strings.Join(quoted, ", ") + ")"
 }
 
 func constraintText(k state.FurtherKey) string {
-	return "CONSTRAINT " + quote.Name(k.Name) + " " + string(k.Constraint) + " " + keyColumnsText(k)
+	return "CONSTRAINT " + quote.Name(k.Name) + " " + string(k.Constraint) + " " + keyColumnsText(k.ColumnNames())
 }
 
 // needsNull reports whether a column has to be printed with NULL. Otherwise a table's only constraint would make it NOT NULL.
@@ -31,38 +31,54 @@ func needsNull(schema *state.Schema, column int) bool {
 	return !schema.Columns[column].NotNull && slices.ContainsFunc(constraintsOf(schema), isOnIt)
 }
 
-// findUnique reports whether the table has a valid unique key on some stated columns, and whether it has dropped one.
-func (c *comparison) findUnique(names ...string) (has, dropped bool) {
+// hasUnique reports whether the stream has a valid unique key on some stated columns.
+func (c *comparison) hasUnique(names ...string) bool {
 	var positions []int
 	for _, name := range names {
 		positions = append(positions, c.snapshot.ColumnKnownAs(c.desc, name)+1)
 	}
 	slices.Sort(positions)
 	present := c.desc.Schema
-	has = present.IsUnique() && slices.Equal(positions, []int{present.Key})
-	for _, k := range present.Keys {
-		if !k.NotValid && slices.Equal(slices.Sorted(slices.Values(k.Columns)), positions) {
-			has, dropped = has || !k.Dropped, dropped || k.Dropped
-		}
-	}
-	return has, dropped
+	isOnThem := func(k state.FurtherKey) bool { return slices.Equal(slices.Sorted(slices.Values(k.Columns)), positions) }
+	return (present.IsUnique() && slices.Equal(positions, []int{present.Key})) || slices.ContainsFunc(present.ValidKeys(), isOnThem)
 }
 
-// compareFurtherKeys matches the stated keys with the present ones by their columns. A missing one is an error, since a
-// program that overlooked a warning would run unguarded.
 func (c *comparison) compareFurtherKeys() {
 	for _, k := range c.stated.Request.Schema.FurtherKeys() {
-		switch has, dropped := c.findUnique(k.ColumnNames()...); {
-		case has:
-		case dropped:
-			c.note(Kept, "its unique key on "+keyColumnsText(k)+" was dropped", reasonFormerVersion)
-		default:
-			action := "ADD " + constraintText(k)
-			if begun, ok := c.desc.Schema.KeyNamed(k.Name); ok && begun.NotValid && begun.Constraint != state.NotUnique {
-				action = "VALIDATE CONSTRAINT " + quote.Name(k.Name)
-			}
-			c.found = append(c.found, Difference{Verdict: Impossible, Fact: "it lacks a unique key on " + keyColumnsText(k),
-				Reason: "Its rows may have duplicates.", Alter: c.alter(action)})
+		c.compareUnique(k.Name, k.Constraint, k.ColumnNames())
+	}
+}
+
+// compareUnique matches a stated key with the present ones by its columns. A missing one is an error, even if it was
+// dropped, since a program that overlooked a warning would run unguarded. name may be "".
+func (c *comparison) compareUnique(name string, constraint state.Uniqueness, columns []string) {
+	if c.hasUnique(columns...) {
+		return
+	}
+	fact := "it lacks a unique key on " + keyColumnsText(columns)
+	current := slices.Clone(columns) // ALTER knows only the present names
+	for n, column := range columns {
+		switch i := c.snapshot.ColumnKnownAs(c.desc, column); {
+		case i >= 0 && !c.desc.Schema.Columns[i].Dropped:
+			current[n] = c.desc.Schema.Columns[i].Name
+		case c.isFormerColumn(column):
+			c.note(Kept, fact, "One of the key's columns was dropped. "+reasonFormerVersion)
+			return
 		}
 	}
+	c.found = append(c.found, Difference{Verdict: Impossible, Fact: fact, Reason: "Its rows may have duplicates.",
+		Alter: c.alter(c.addKey(name, constraint, current))})
+}
+
+// addKey returns the action of ALTER that gives the table a key.
+func (c *comparison) addKey(name string, constraint state.Uniqueness, columns []string) string {
+	present := c.desc.Schema
+	other, isTaken := present.KeyNamed(name)
+	switch {
+	case isTaken && other.NotValid && other.Constraint != state.NotUnique:
+		return "VALIDATE CONSTRAINT " + quote.Name(name)
+	case isTaken, constraint == state.PrimaryKey && present.PrimaryColumns() != nil: // another key has taken its place
+		return "ADD UNIQUE " + keyColumnsText(columns)
+	}
+	return "ADD " + either(name == "", "", "CONSTRAINT "+quote.Name(name)+" ") + string(constraint) + " " + keyColumnsText(columns)
 }

@@ -43,15 +43,14 @@ func (c *comparison) compareCounter() {
 	}
 }
 
-// compareChecks matches the stated checks with the present ones by their conditions. A new one is an error, as for keys.
+// compareChecks matches the stated checks with the present ones by their conditions. A missing one is an error, as for keys.
 func (c *comparison) compareChecks() {
 	stated, present := c.stated.Request.Schema, c.desc.Schema
 	for _, check := range stated.Checks {
 		condition := rowrule.Condition(check, stated)
-		hasCheck := func(dropped bool) bool {
-			return slices.ContainsFunc(present.Checks, func(has state.Check) bool {
-				return has.Dropped == dropped && rowrule.Condition(has, present) == condition
-			})
+		isStated := func(has state.Check) bool { return !has.Dropped && rowrule.Condition(has, present) == condition }
+		if slices.ContainsFunc(present.Checks, isStated) {
+			continue
 		}
 		readsFormerColumn := slices.ContainsFunc(check.Condition, func(f state.Fragment) bool {
 			return f.Column != 0 && c.isFormerColumn(stated.NameOf(f.Column))
@@ -61,14 +60,9 @@ func (c *comparison) compareChecks() {
 			action = "DROP CONSTRAINT " + quote.Name(check.Name) + ", " + action
 		}
 		diff := Difference{Verdict: Impossible, Fact: "it lacks the check " + condition, Alter: c.alter(action),
-			Reason: "Existing rows, or other versions of the program, may violate a new check."}
-		switch {
-		case hasCheck(false):
-			continue
-		case readsFormerColumn:
+			Reason: "Existing rows, or other versions of the program, may violate that check."}
+		if readsFormerColumn {
 			diff.Verdict, diff.Alter, diff.Reason = Kept, "", "It reads a column that was dropped or renamed."
-		case hasCheck(true):
-			diff.Verdict, diff.Reason = Kept, "It was dropped. "+reasonFormerVersion
 		}
 		c.found = append(c.found, diff)
 	}

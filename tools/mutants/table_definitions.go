@@ -14,8 +14,8 @@ func definitionMutants() []mutant {
 		{name: "define: a renamed column comes back", dir: "pgfront/definition", file: "columns.go", rests: harmless,
 			test: test{"pgfront", "^TestDefineAfterRename$"}, old: "c.snapshot.ColumnKnownAs(c.desc, name) >= 0", new: "false"},
 		{name: "define: a removed limit comes back", dir: "pgfront/definition", file: "compare.go", rests: harmless,
-			test: test{"pgfront", "^TestDefineAfterLiftedLimit$"}, old: "has == 0 && had > 0", new: "false"},
+			test: test{"pgfront", "^TestDefineAfterLiftedLimit$"}, old: "return Kept, \"The stream's limit", new: "return Applied, \"The stream's limit"},
 		{name: "define: a retention is shortened", dir: "pgfront/definition", file: "compare.go", rests: harmless,
-			test: test{"pgfront", "^TestDefineAtOnce$"}, old: "wants > 0 && wants < has", new: "false"},
+			test: test{"pgfront", "^TestDefineAtOnce$"}, old: "return Kept, \"The limit was raised", new: "return Applied, \"The limit was raised"},
 	}
 }

@@ -23,6 +23,7 @@ class Statements(Scene):
 
     def test_create_or_alter(self):
         define = f"CREATE OR ALTER STREAM {self.name} (n int) WITH (retention = '90d')"
+        self.client.query(define.replace("90d", "1d"))
         result = self.client.execute(f"{define};\n-- it's a file\nCREATE OR ALTER CONSUMER {self.name} ON {self.name};")
         self.assertEqual(result, ([], []))
         self.assertIn("ADD COLUMN", str(self.client.query("EXPLAIN " + define.replace("n int", "n int, m int"))))

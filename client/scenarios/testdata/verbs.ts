@@ -145,6 +145,7 @@ void suite("verbs", { concurrency: true }, () => {
   });
 
   void test("a former definition keeps the longer retention, and says so", async () => {
+    await client.query("CREATE OR ALTER STREAM mails (id text) WITH (retention = '1d')");
     await client.query("CREATE OR ALTER STREAM mails (id text) WITH (retention = '90d')");
     const definition = "CREATE OR ALTER STREAM mails (id text, kind text) WITH (retention = '1d')";
     match(JSON.stringify(await client.query(`EXPLAIN ${definition}`)), /kind/);

@@ -83,7 +83,7 @@ interrupted or killed, run it again: it continues with the streams that are miss
 	f.BoolVar(&o.list, "list", false,
 		"only list the backups and streams in SOURCE; with --from, --until or --erase, what would be restored")
 	f.BoolVar(&o.noRetention, "no-retention", false,
-		"leave out the retention of the streams, which may trim old entries at once")
+		"leave out the retention of all streams, and not only one that would delete restored entries")
 	f.BoolVar(&o.noRoles, "no-roles", false, "leave out roles, owners and grants")
 	f.BoolVar(&o.withRoles, "roles", false, "create the missing roles even in a cluster that is in use, where they may have been dropped")
 	cmd.MarkFlagsMutuallyExclusive("roles", "no-roles")

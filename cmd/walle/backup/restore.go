@@ -291,9 +291,6 @@ func (r *restore) sendStream(ctx context.Context, j *job) error {
 // options returns those of COPY walle.restore.
 func (r *restore) options(j *job) ([]string, error) {
 	options := append([]string{"FORMAT binary", "stream " + literal(j.as)}, spell(j.request(), " ")...)
-	if !r.noRetention && !j.limitsWait() {
-		options = append(options, j.limits(" ")...)
-	}
 	if j.Schema != nil {
 		schema, err := json.Marshal(j.restoredSchema())
 		if err != nil {
@@ -315,10 +312,10 @@ func (r *restore) options(j *job) ([]string, error) {
 func (r *restore) inheritance(ctx context.Context, j *job) ([]string, error) {
 	awaited, err := r.awaited(ctx, j)
 	inherited := state.Inheritance{FormerColumns: j.formerColumns(), Indexes: j.Indexes, Awaited: awaited,
-		RemovedRetention: j.RemovedRetention}
+		RemovedRetention: j.removedLimits()}
 	r.inheritCounter(ctx, j, &inherited)
 	hasCounter := j.Schema != nil && j.Schema.Counter != nil
-	hasRemoval := j.RemovedRetention != state.Retention{}
+	hasRemoval := inherited.RemovedRetention != state.Retention{}
 	if err != nil || (len(inherited.FormerColumns)+len(j.Indexes)+len(awaited) == 0 && !hasCounter && !hasRemoval) {
 		return nil, err
 	}

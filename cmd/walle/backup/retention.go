@@ -1,9 +1,9 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -11,9 +11,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A restored stream gets the retention of its source, by which its entries may have expired since. A stream under its own
-// name is to take the source's place, so it keeps its limits, and the command says what they delete. A copy, or a stream
-// with --from or --until, is made for the sake of old entries, so it does without limits that would delete some.
+// The entries of a backup may have expired by the time of the restore, and a restore must not delete what it has brought
+// back. So a stream is made without its limits, which count as removed: CREATE OR ALTER does not set them either. The stream
+// gets them once its consumers with a hold exist, and only if they would delete no entry. The exception is the last step
+// of an erasure, where the stream takes the place of one that had those limits a moment ago.
 
 // expiry counts the restored entries that the limits of their stream would delete.
 type expiry struct {
@@ -69,10 +70,10 @@ func (j *job) lossTime() string {
 	return "within minutes"
 }
 
-// limitsWait reports whether the limits are set after the restore: when consumers with a hold exist, and it is known
-// what the limits would delete.
-func (j *job) limitsWait() bool {
-	return j.forOldEntries || j.erasure != nil || slices.ContainsFunc(j.Consumers, func(o consumer) bool { return o.Hold })
+// removedLimits returns the limits that the stream has had, and lacks when it is made.
+func (j *job) removedLimits() state.Retention {
+	limits := j.Options().Retention
+	return state.Retention{Age: cmp.Or(limits.Age, j.RemovedRetention.Age), Bytes: cmp.Or(limits.Bytes, j.RemovedRetention.Bytes)}
 }
 
 // mayBeRefused reports whether a node might refuse the limits if they were new: they cut the histories of keys, or
@@ -81,10 +82,10 @@ func (j *job) mayBeRefused() bool {
 	return (state.Desc{Schema: j.Schema, Options: j.Options()}).CutsHistories() || (j.Schema == nil && !j.Shared)
 }
 
-// retain gives a stream the limits that had to wait. Only the run that has made the stream does so, or that ends its
+// retain gives a stream its limits. Only the run that has made the stream does so, or that ends its
 // erasure. Later it may have other entries, and an operator may have chosen to keep them.
 func (r *restore) retain(ctx context.Context, j *job, existed bool) (err error) {
-	limits := j.limits(" = ")
+	limits := j.limits()
 	if limits == nil || r.noRetention {
 		return nil
 	}
@@ -93,7 +94,7 @@ func (r *restore) retain(ctx context.Context, j *job, existed bool) (err error) 
 	}
 	statement := fmt.Sprintf("ALTER STREAM %s SET (%s)", qualified(j.as), strings.Join(limits, ", "))
 	switch loss := j.loss(); {
-	case existed && j.limitsWait():
+	case existed:
 		var none bool
 		err = r.cluster.QueryRow(ctx, "SELECT retention_ms IS NULL AND retention_bytes IS NULL FROM walle.streams WHERE name = $1",
 			j.as).Scan(&none)
@@ -101,18 +102,13 @@ func (r *restore) retain(ctx context.Context, j *job, existed bool) (err error) 
 			r.bar.Line(fmt.Sprintf("WARNING: stream %q has no retention. To give it that of the backup, run %s", j.as, statement))
 		}
 		return err
-	case existed:
-		return nil
-	case loss != "" && j.forOldEntries:
+	case loss != "" && (j.forOldEntries || !j.justSwapped()):
 		r.bar.Line(fmt.Sprintf("WARNING: stream %q has no retention, because that of the backup would delete %s. To set it, run %s",
 			j.as, loss, statement))
 		return nil
 	case loss != "":
-		r.bar.Line(fmt.Sprintf("WARNING: stream %q: its retention deletes %s %s. "+
-			"To keep them, drop it and restore it with --no-retention", j.as, loss, j.lossTime()))
+		r.bar.Line(fmt.Sprintf("WARNING: stream %q: its retention deletes %s %s", j.as, loss, j.lossTime()))
 	}
-	if j.limitsWait() {
-		_, err = r.cluster.Exec(ctx, statement)
-	}
+	_, err = r.cluster.Exec(ctx, statement)
 	return err
 }

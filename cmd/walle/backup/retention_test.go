@@ -45,7 +45,7 @@ func TestRestoreFromRepeatsNoVersion(t *testing.T) {
 	n.wantStreams("s 2-3")
 }
 
-// TestRestoredRetention fails if retention deletes what a restore has brought back, and the command does not say so.
+// TestRestoredRetention fails if retention deletes what a restore has brought back.
 func TestRestoredRetention(t *testing.T) {
 	t.Parallel()
 	n, dir := startNode(t), t.TempDir()
@@ -66,12 +66,18 @@ func TestRestoredRetention(t *testing.T) {
 		t.Errorf("the consumer holds all entries:\n%s", out)
 	}
 	n.exec("DROP STREAM large")
-	wantSays(t, n.restore(dir, "--stream", "large"), "its retention deletes", "--no-retention")
-	n.want("SELECT retention_bytes FROM walle.streams WHERE name = 'large'", "100")
+	wantSays(t, n.restore(dir, "--stream", "large"), "would delete any restored entries", "retention_bytes = '100B'")
+	n.exec("DROP STREAM young")
+	n.restore(dir, "--stream", "young", "--no-retention")
+
+	// A limit that was left out counts as removed, so the program's definition neither sets it nor fails.
+	n.exec("CREATE OR ALTER STREAM large WITH (retention_bytes = '100B')", "CREATE OR ALTER STREAM young WITH (retention = '1h')")
+	n.want("SELECT name, coalesce(retention_ms, retention_bytes, 0) FROM walle.streams WHERE name !~ '2' ORDER BY 1",
+		"held 1, large 0, young 0")
 }
 
-// A restore to a time is made for the entries of that time, so the retention must not delete them.
-func TestUntilKeepsExpired(t *testing.T) {
+// Entries that have expired since the backup must stay, with --until and without it.
+func TestRestoreKeepsExpired(t *testing.T) {
 	t.Parallel()
 	n, dir := startNode(t), t.TempDir()
 	n.fill("s", 3)
@@ -82,9 +88,11 @@ func TestUntilKeepsExpired(t *testing.T) {
 	must(t, err)
 	r.Streams[0].RetentionMS = 1
 	must(t, h.write(t.Context(), h.records[0], r))
-	target := startNode(t)
-	wantSays(t, target.restore(dir, "--until", timeText(r.Began)), "would delete 3 of the restored entries")
-	target.want("SELECT first_entry_id, retention_ms IS NULL FROM walle.streams", "1 t")
+	for _, flags := range [][]string{nil, {"--until", timeText(r.Began)}} {
+		target := startNode(t)
+		wantSays(t, target.restore(dir, flags...), "would delete 3 of the restored entries")
+		target.want("SELECT first_entry_id, retention_ms IS NULL FROM walle.streams", "1 t")
+	}
 }
 
 // An old definition must not bring a removed limit back to a restored stream, also after a second backup and restore.

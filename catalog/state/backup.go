@@ -2,6 +2,7 @@ package state
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/walle-log/walle/replication"
@@ -17,7 +18,16 @@ type LastBackup struct {
 	AsOf int64
 	// MaxAge is the option max_backup_age: 0 if it is not set, or NoLimit.
 	MaxAge time.Duration
+	// Directories are the paths to which the latest backups were written, each once, and the newest last. If one of them
+	// has no backup now, its volume may be missing.
+	Directories []string
 }
+
+// Limits of LastBackup.Directories.
+const (
+	BackupDirectoriesMax = 64
+	BackupPathMax        = 1024 // bytes
+)
 
 // LastBackup returns what the cluster knows of its backups.
 func (s *Snapshot) LastBackup() LastBackup { return s.backup }
@@ -38,7 +48,8 @@ func (b LastBackup) IsOverdue(now time.Time) bool {
 
 // BackupRecorded says that a backup is complete.
 type BackupRecorded struct {
-	AsOf int64 // as in LastBackup
+	AsOf      int64  // as in LastBackup
+	Directory string // "" if the backup is elsewhere. It needs Version14
 }
 
 // recordBackup keeps the later time, because a long run may end after a short one that began later. But it replaces a
@@ -46,6 +57,10 @@ type BackupRecorded struct {
 func (f *Fold) recordBackup(e *replication.Entry, c *BackupRecorded) Outcome {
 	if last := f.now.backup.AsOf; c.AsOf > last || last > e.AppendedAt {
 		f.now.backup.AsOf = c.AsOf
+	}
+	if c.Directory != "" && f.now.cluster >= Version14 {
+		others := slices.DeleteFunc(slices.Clone(f.now.backup.Directories), func(dir string) bool { return dir == c.Directory })
+		f.now.backup.Directories = append(others[max(0, len(others)+1-BackupDirectoriesMax):], c.Directory)
 	}
 	return Outcome{}
 }

@@ -1,6 +1,8 @@
 package state
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/walle-log/walle/replication"
@@ -19,5 +21,25 @@ func TestLastBackupIsNewest(t *testing.T) {
 		if got := f.Now().LastBackup().AsOf; got != run.want {
 			t.Errorf("%+v: got %d", run, got)
 		}
+	}
+}
+
+// A directory that is still in use must outlast any number of others, and a restart.
+func TestBackupDirectories(t *testing.T) {
+	l, _, _ := withIndependent(t)
+	l.fold.raiseTo(Version14)
+	var want []string
+	for i := range BackupDirectoriesMax + 1 {
+		want = append(want, fmt.Sprint("/daily/", i))
+		for _, dir := range []string{want[i], "/mnt/backup", ""} {
+			l.fold.change(&replication.Entry{}, &BackupRecorded{Directory: dir})
+		}
+	}
+	saved, err := decodeFold(l.fold.Encode())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := saved.now.LastBackup().Directories; !slices.Equal(got, append(want[2:], "/mnt/backup")) {
+		t.Errorf("the directories are %q", got)
 	}
 }

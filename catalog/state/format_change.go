@@ -43,7 +43,13 @@ func (ch *SystemSized) format(c *coder)   { uvarint(c, &ch.Replicas) }
 func (ch *HomeSet) format(c *coder)       { c.string(&ch.Region) }
 func (*VersionRaised) format(*coder)      {}
 
-func (ch *BackupRecorded) format(c *coder)  { uvarint(c, &ch.AsOf) }
+func (ch *BackupRecorded) format(c *coder) {
+	uvarint(c, &ch.AsOf)
+	if c.as >= Version14 {
+		c.string(&ch.Directory)
+	}
+}
+
 func (ch *MaxBackupAgeSet) format(c *coder) { uvarint(c, &ch.MaxAge) }
 
 func (ch *StreamCreated) format(c *coder) {

@@ -75,6 +75,9 @@ func (c *coder) fold(f *Fold, lists *savedLists) {
 	if c.as >= Version12 {
 		uvarint(c, &s.skipped)
 	}
+	if c.as >= Version14 {
+		c.strings(&s.backup.Directories)
+	}
 }
 
 func (c *coder) nameChange(n *NameChange) {

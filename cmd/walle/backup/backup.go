@@ -30,6 +30,7 @@ type run struct {
 	keep    time.Duration // of the history, when pruning
 
 	acceptRollback string // the time of a record that the cluster need not continue
+	directory      string // the place's path, for the cluster to record; may be ""
 
 	history *history
 	folders *folders

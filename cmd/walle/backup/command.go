@@ -40,6 +40,7 @@ type backupFlags struct {
 	prune          bool
 	keep           period
 	acceptRollback string
+	startAnew      bool
 }
 
 // Command returns the command walle backup.
@@ -78,6 +79,8 @@ A backup has the password verifiers of all roles. Protect it like a data directo
 	cmd.Flags().Var(&o.keep, "keep", "how far back --prune leaves every time restorable, such as 30d, 4w or 12h; 0 keeps only this backup")
 	cmd.Flags().StringVar(&o.acceptRollback, "accept-rollback", "",
 		"go on although the cluster lacks entries of the backup; the refusal or warning shows the `token`")
+	cmd.Flags().BoolVar(&o.startAnew, "start-anew", false,
+		"go on although the directory no longer has the backups that were written there")
 	return cmd
 }
 
@@ -112,7 +115,8 @@ func (o *backupFlags) backup(cmd *cobra.Command, name, program string) error {
 		return err
 	}
 	defer c.close(ctx)
-	if err := checkMounted(ctx, c, name); err != nil {
+	directory, err := checkVolume(ctx, c, name, o.startAnew)
+	if err != nil {
 		return c.explain(err)
 	}
 	p, err := place.Open(ctx, name, place.Options{Endpoint: o.endpoint, Create: true, Notify: bar.Line})
@@ -125,7 +129,7 @@ func (o *backupFlags) backup(cmd *cobra.Command, name, program string) error {
 	}
 	defer unlock()
 	r := &run{place: p, cluster: c, bar: bar, pace: pace{limit: int64(o.rate)}, program: program,
-		prune: o.prune && hasKeep, keep: time.Duration(o.keep), acceptRollback: o.acceptRollback}
+		prune: o.prune && hasKeep, keep: time.Duration(o.keep), acceptRollback: o.acceptRollback, directory: directory}
 	err = c.Do(ctx, func() error { return r.backup(ctx) })
 	bar.Clear()
 	if ctx.Err() != nil {

@@ -4,12 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
-	"time"
+	"unicode/utf8"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/catalog/state"
 )
 
 // checkDestination keeps a bucket without its s3:// from becoming a directory on this machine.
@@ -25,43 +29,36 @@ func checkDestination(name, endpoint string) error {
 		"for the directory, %s without --endpoint", name, path)
 }
 
-// checkMounted keeps a run from starting a new history on the mount point of a missing volume. Such a directory is
-// empty, and older than the cluster's last backup. One that was just made for a new history is younger.
-func checkMounted(ctx context.Context, c *cluster, name string) error {
+// checkVolume keeps a run from beginning a new history where a volume is missing. Nothing on the disk shows that reliably,
+// so the cluster remembers its backups' directories. The result is the path to record, or "" if there is none.
+func checkVolume(ctx context.Context, c *cluster, name string, startAnew bool) (directory string, _ error) {
 	if strings.Contains(name, "://") {
-		return nil
+		return "", nil
 	}
-	dir, changed, ok := emptyAncestor(name)
-	if !ok {
-		return nil
-	}
-	var last *time.Time
-	err := c.QueryRow(ctx, "SELECT as_of FROM walle.last_backup").Scan(&last)
+	directory, err := filepath.Abs(name) // a symbolic link may lead into the missing volume, so it is not resolved
 	if err != nil {
-		return err
+		return "", err
 	}
-	if last == nil || !changed.Add(clockSkew).Before(*last) || last.After(time.Now().Add(clockSkew)) {
-		return nil
+	type columns struct {
+		AsOf, MaxAgeMs, Overdue any
+		Directories             []string // nil until the cluster has Version14
 	}
-	return fmt.Errorf("%s is empty, although the cluster was backed up at %s. If a volume belongs there, mount it. "+
-		"To begin a new backup there, first run: touch %[1]s", shown(dir), timeText(*last))
+	rows, _ := c.Query(ctx, "SELECT * FROM walle.last_backup")
+	known, err := pgx.CollectOneRow(rows, pgx.RowToStructByNameLax[columns])
+	if err != nil || known.Directories == nil || len(directory) > state.BackupPathMax || !utf8.ValidString(directory) {
+		return "", err
+	}
+	if startAnew || !slices.Contains(known.Directories, directory) || mayHaveBackup(directory) {
+		return directory, nil
+	}
+	return "", fmt.Errorf("%s has no backup, although the cluster has been backed up there. If a volume is missing, mount it. "+
+		"To begin a new backup there, run the command once with --start-anew", shown(directory))
 }
 
-// emptyAncestor returns the last directory of a path that exists, and when it has last changed. ok means that it is empty.
-func emptyAncestor(path string) (dir string, changed time.Time, ok bool) {
-	dir = filepath.Clean(path)
-	f, err := os.Open(dir)
-	if errors.Is(err, fs.ErrNotExist) && dir != filepath.Dir(dir) {
-		return emptyAncestor(filepath.Dir(dir))
-	}
-	if err != nil { // opening the destination reports it
-		return dir, changed, false
-	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return dir, changed, false
-	}
-	_, err = f.Readdirnames(1)
-	return dir, info.ModTime(), err == io.EOF
+// mayHaveBackup is true for a directory that cannot be read, since opening it reports that.
+func mayHaveBackup(directory string) bool {
+	return slices.ContainsFunc([]string{formatName, recordsPrefix}, func(name string) bool {
+		_, err := os.Stat(filepath.Join(directory, name))
+		return !errors.Is(err, fs.ErrNotExist)
+	})
 }

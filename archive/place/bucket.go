@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/md5"
 	"encoding/base64"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -17,8 +18,11 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	awsmiddleware "github.com/aws/aws-sdk-go-v2/aws/middleware"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/smithy-go/middleware"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"github.com/walle-log/walle/internal/progress"
 )
@@ -141,13 +145,26 @@ func (b *bucket) put(ctx context.Context, name string, data []byte, c condition)
 		IfMatch: c.ifMatch, IfNoneMatch: c.ifNoneMatch,
 		ContentMD5: aws.String(base64.StdEncoding.EncodeToString(sum[:])),
 	}, s3.WithAPIOptions(v4.SwapComputePayloadSHA256ForUnsignedPayloadMiddleware))
-	if err == nil && aws.ToString(out.ETag) == "" {
+	if err == nil && !isReceipt(out, sum) {
 		return b.readBack(ctx, name, data)
 	}
 	return err
 }
 
-// readBack checks a write whose answer has no ETag. The SDK takes any status 200 for a success, even a proxy's web page.
+// isReceipt reports whether the answer to an upload surely comes from the store. The SDK takes any status 200 for a
+// success, even a proxy's maintenance page, and web servers give such a page an ETag too. The ETag of S3 is the MD5 of
+// the upload, except for an object that is encrypted with a key of KMS, which the answer then says.
+func isReceipt(out *s3.PutObjectOutput, sum [md5.Size]byte) bool {
+	hasSum := strings.EqualFold(strings.Trim(aws.ToString(out.ETag), `"`), hex.EncodeToString(sum[:]))
+	return (hasSum || strings.HasPrefix(string(out.ServerSideEncryption), "aws:kms")) && !hasBody(out.ResultMetadata)
+}
+
+func hasBody(answer middleware.Metadata) bool {
+	response, ok := awsmiddleware.GetRawResponse(answer).(*smithyhttp.Response)
+	return ok && response.ContentLength > 0
+}
+
+// readBack checks a write whose answer is no receipt.
 func (b *bucket) readBack(ctx context.Context, name string, data []byte) error {
 	var d download
 	if err := b.fetch(ctx, name, &d); err != nil || !bytes.Equal(d.data.Bytes(), data) {

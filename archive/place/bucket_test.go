@@ -341,18 +341,47 @@ func TestLease(t *testing.T) {
 
 // A write must not count as done because a proxy has answered it with a page of its own.
 func TestWebPageIsNoReceipt(t *testing.T) {
-	simulate(t, "", func(t *testing.T, s *store) {
-		p := s.place(t)
-		must(t, p.Put(t.Context(), "file", []byte("old")))
-		var swallowed atomic.Bool
-		s.follow(func(w http.ResponseWriter, r *http.Request) bool {
-			return r.Method == "PUT" && !swallowed.Swap(true) && refuse(w, r, 200, "", "Down for maintenance")
+	for _, page := range []struct{ etag, body string }{{"", "<html>"}, {`"65f1a2b3-1f4"`, "<html>"}, {`"65f1a2b3-0"`, ""}} {
+		simulate(t, fmt.Sprint(page), func(t *testing.T, s *store) {
+			p := s.place(t)
+			must(t, p.Put(t.Context(), "file", []byte("old")))
+			var swallowed atomic.Bool
+			s.follow(func(w http.ResponseWriter, r *http.Request) bool {
+				if r.Method != "PUT" || swallowed.Swap(true) {
+					return false
+				}
+				io.Copy(io.Discard, r.Body)
+				w.Header().Set("ETag", page.etag)
+				io.WriteString(w, page.body)
+				return true
+			})
+			must(t, p.Put(t.Context(), "file", []byte("new")))
+			if data, err := p.Get(t.Context(), "file"); string(data) != "new" {
+				t.Fatalf("the file has %q: %v", data, err)
+			}
 		})
-		must(t, p.Put(t.Context(), "file", []byte("new")))
-		if data, err := p.Get(t.Context(), "file"); string(data) != "new" {
-			t.Fatalf("the file has %q: %v", data, err)
-		}
-	})
+	}
+}
+
+// Reading each upload back would double the traffic, also of a bucket whose keys are in KMS.
+func TestReceiptIsNotReadBack(t *testing.T) {
+	for _, encrypted := range []bool{false, true} {
+		simulate(t, fmt.Sprint(encrypted), func(t *testing.T, s *store) {
+			p := s.place(t)
+			s.follow(func(w http.ResponseWriter, r *http.Request) bool {
+				if r.Method != "PUT" {
+					t.Errorf("%s follows the upload", r.Method)
+				}
+				if encrypted {
+					io.Copy(io.Discard, r.Body)
+					w.Header().Set("ETag", `"0123456789abcdef0123456789abcdef"`)
+					w.Header().Set("X-Amz-Server-Side-Encryption", "aws:kms")
+				}
+				return encrypted
+			})
+			must(t, p.Put(t.Context(), "file", []byte("new")))
+		})
+	}
 }
 
 // A host that begins with the bucket's name may be that of the bucket, or that of the store.

@@ -88,7 +88,6 @@ func loadConfig(ctx context.Context, flag, region string) (aws.Config, error) {
 	})
 	options := []func(*config.LoadOptions) error{
 		config.WithRegion(region), config.WithHTTPClient(client), config.WithLogger(logging.Nop{}),
-		config.WithCredentialsCacheOptions(func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = time.Minute }),
 	}
 	c, err := config.LoadDefaultConfig(ctx, options...)
 	if _, missing := errors.AsType[config.SharedConfigProfileNotExistError](err); missing && needsNoProfile(flag) {

@@ -164,11 +164,11 @@ func TestCABundle(t *testing.T) {
 }
 
 // issuer stands for STS and the metadata services of instances and containers. Its keys expire so soon that they
-// are due for renewal at once, and each has a new number.
+// are due for renewal at once, while there is still time to repeat a failed renewal. Each has a new number.
 func issuer(t *testing.T) (url string) {
 	var issued atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		expires := time.Now().Add(50 * time.Second).UTC().Format(time.RFC3339)
+		expires := time.Now().Add(4 * time.Minute).UTC().Format(time.RFC3339)
 		switch {
 		case r.FormValue("WebIdentityToken") == "valid":
 			fmt.Fprintf(w, `<AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult><Credentials>

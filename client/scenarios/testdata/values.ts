@@ -1,5 +1,7 @@
 // Publishes every kind of JavaScript value to every type of column. Each is stored as the table says, or refused.
 
+/// <reference lib="esnext.temporal" />
+
 import { deepEqual, equal, ok, rejects } from "node:assert/strict";
 import { Readable } from "node:stream";
 import { inspect } from "node:util";
@@ -26,6 +28,8 @@ const texts = (text: string): Expected => ({ ...each(["text", "varchar", "bpchar
 const scalar = (text: string, asJSON?: string): Expected => ({ ...each(TYPES, text), ...texts(text), ...json(asJSON) });
 const object = (text: string): Expected => ({ ...texts(text), ...json(text) });
 const string = (text: string): [string, Expected] => [text, scalar(text, JSON.stringify(text))];
+const time = (text: string, types: Expected): Expected => ({ ...texts(text), ...json(`"${text}"`), ...types });
+const { rawJSON } = JSON as JSON & { rawJSON: (text: string) => unknown };
 
 class Secret {
   readonly #value = 1;
@@ -67,6 +71,19 @@ const TABLE: [unknown, Expected][] = [
   [new Date("1850-01-01Z"), {
     ...scalar("1850-01-01T00:00:00.000Z", '"1850-01-01T00:00:00.000Z"'), timestamp: "1850-01-01 00:53:28",
   }],
+  [Temporal.Instant.from("2027-01-09T09:00:00.000001Z"),
+    time("2027-01-09T09:00:00.000001Z", { timestamptz: "2027-01-09 09:00:00.000001Z" })],
+  [Temporal.ZonedDateTime.from("2027-01-09T09:00[Asia/Tokyo]"),
+    time("2027-01-09T09:00:00+09:00[Asia/Tokyo]", { timestamptz: "2027-01-09 00:00Z" })],
+  [Temporal.PlainDateTime.from("2027-01-09T09:00"), time("2027-01-09T09:00:00", { timestamp: "2027-01-09 09:00" })],
+  [Temporal.PlainDate.from("2027-01-09"), time("2027-01-09", each(["date", "timestamp"], "2027-01-09"))],
+  [Temporal.PlainTime.from("09:00"), time("09:00:00", { time: "09:00" })],
+  [Temporal.PlainMonthDay.from("01-09"), time("01-09", {})],
+  [Temporal.Duration.from("P1M2DT3.5S"), time("P1M2DT3.5S", { interval: "1 month 2 days 3.5 seconds" })],
+  [Temporal.Duration.from("-P1DT2H"), time("-P1DT2H", {})],
+  [{ at: Temporal.PlainDate.from("2027-01-09") }, object('{"at":"2027-01-09"}')],
+  [rawJSON("1.10"), scalar("1.10", "1.10")],
+  [{ price: rawJSON("1.10") }, object('{"price":1.10}')],
   [Buffer.from("1234"), { ...texts("1234"), ...json('{"type":"Buffer","data":[49,50,51,52]}') }],
   [bytes.subarray(1, 5), texts("1234")],
   [new DataView(bytes.buffer, 1, 4), texts("1234")],

@@ -7,7 +7,11 @@ import { Decimal } from "./decimal.js";
 // A bigint or a Decimal passes through JSON.parse as a string with this prefix.
 const MARK = randomUUID();
 
-const { rawJSON } = JSON as JSON & { rawJSON: (text: string) => unknown }; // TypeScript does not declare it
+// TypeScript does not declare these.
+export const { rawJSON, isRawJSON } = JSON as JSON & {
+  rawJSON: (text: string) => unknown;
+  isRawJSON: (value: unknown) => boolean;
+};
 
 /** Names a value in an error, without showing its contents. */
 export function kindOf(value: unknown): string {

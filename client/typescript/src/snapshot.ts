@@ -2,7 +2,8 @@
 
 import { types } from "node:util";
 import { Decimal } from "./decimal.js";
-import { isOpaque } from "./json.js";
+import { isOpaque, isRawJSON } from "./json.js";
+import { temporalKind } from "./temporal.js";
 
 /** Returns a copy that is encoded as the value would be now. What cannot be stored stays as it is, to be refused. */
 export function snapshot<T>(value: T, copies = new Map<object, unknown>()): T {
@@ -18,6 +19,7 @@ function copy(value: object, copies: Map<object, unknown>): unknown {
   }
   if (types.isDate(value)) return new Date(value.getTime());
   if (value instanceof Decimal || types.isBoxedPrimitive(value) || "toPostgres" in value) return value;
+  if (isRawJSON(value) || temporalKind(value)) return value; // they cannot change, and a copy would be a plain object
   const toJSON: unknown = "toJSON" in value && value.toJSON;
   if (!Array.isArray(value) && typeof toJSON !== "function" && isOpaque(value)) return value;
 

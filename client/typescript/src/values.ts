@@ -4,13 +4,15 @@ import { types } from "node:util";
 import pg from "pg";
 import { Decimal } from "./decimal.js";
 import { formatJSON, kindOf, parseJSON } from "./json.js";
+import { temporalKind, type TemporalValue, timeText } from "./temporal.js";
 
 export const [INT8, VARCHAR, TIMESTAMPTZ, NUMERIC] = [20, 1043, 1184, 1700];
 const [BYTEA, TEXT, JSON_TEXT, DATE, TIME, TIMESTAMP, UUID, JSONB] = [17, 25, 114, 1082, 1083, 1114, 2950, 3802];
+const INTERVAL = 1186;
 const [TEXTS, FLOATS] = [[TEXT, VARCHAR, 19, 1042], [700, 701]]; // with name and char; real and double precision
 const [TEXT_ARRAY, INT8_ARRAY, NUMERIC_ARRAY, JSON_ARRAY, JSONB_ARRAY] = [1009, 1016, 1231, 199, 3807];
 // date, timestamp, timestamptz and interval stay text. A Date has no microseconds, and would assume the local zone.
-const [TIMES, TIME_ARRAYS] = [[DATE, TIMESTAMP, TIMESTAMPTZ, 1186], [1182, 1115, 1185, 1187]];
+const [TIMES, TIME_ARRAYS] = [[DATE, TIMESTAMP, TIMESTAMPTZ, INTERVAL], [1182, 1115, 1185, 1187]];
 
 type Parser = (text: string) => unknown;
 const standardParser = pg.types.getTypeParser as (oid: number) => Parser;
@@ -38,9 +40,16 @@ export const getTypeParser = (oid: number): Parser => PARSERS[oid] ?? standardPa
 /** The types of arrays, and of their elements. Those of other arrays need no special care. */
 const ELEMENTS: Record<number, number> = {
   [TEXT_ARRAY]: TEXT, [INT8_ARRAY]: INT8, [JSON_ARRAY]: JSON_TEXT, [JSONB_ARRAY]: JSONB, 1001: BYTEA, 1003: TEXT,
-  1014: TEXT, 1015: VARCHAR, 1021: 700, 1022: 701, 1115: TIMESTAMP, 1182: DATE, 1183: TIME,
+  1014: TEXT, 1015: VARCHAR, 1021: 700, 1022: 701, 1115: TIMESTAMP, 1182: DATE, 1183: TIME, 1185: TIMESTAMPTZ,
+  1187: INTERVAL,
 };
 const OTHER = 0;
+
+/** The types that a value of Temporal fits. Any other would drop a part of it, or make up a zone. */
+const TEMPORAL_TYPES: Record<string, number[]> = {
+  Instant: [TIMESTAMPTZ], ZonedDateTime: [TIMESTAMPTZ], PlainDateTime: [TIMESTAMP], PlainDate: [DATE, TIMESTAMP],
+  PlainTime: [TIME], Duration: [INTERVAL],
+};
 
 const isBytes = (value: unknown): value is ArrayBufferLike | ArrayBufferView =>
   types.isAnyArrayBuffer(value) || ArrayBuffer.isView(value);
@@ -80,6 +89,13 @@ function encodeObject(value: object, type: number | undefined, target: string): 
   if (value instanceof Decimal) return value.text;
   if (types.isBoxedPrimitive(value)) return encode(value.valueOf(), type, target);
   if (types.isDate(value)) return Number.isNaN(value.getTime()) ? refuse(value, target) : encodeDate(value, type);
+  const kind = temporalKind(value);
+  if (kind) {
+    if (takesText) return encode((value as TemporalValue).toJSON(), type, target);
+    const text = timeText(value as TemporalValue);
+    // The node cannot read a leading sign, as in a negative duration or a year of six digits.
+    return TEMPORAL_TYPES[kind]?.includes(type) && !/^[+-]/.test(text) ? text : refuse(value, target);
+  }
   if (isBytes(value)) {
     // The node takes bytes for the binary form of the type, so an integer would store "1234" as 825373492.
     if (!takesText && !(type === UUID && value.byteLength === 16)) refuse(value, target);

@@ -44,11 +44,12 @@ func TestCopyLinesWarnings_Slow(t *testing.T) {
 	c := cluster(t, 1)
 	psql(t, c.DSN(1), []string{"CREATE STREAM s;"})
 	for text, want := range map[string]string{
-		"1,a\r2,b\r":      "WARNING:  line 1 has a carriage return",
-		"{}\n{\"a\":[1,":  "WARNING:  line 2, the last one, ends in the middle of a JSON value",
-		"{}\n\n{}\n\n":    "WARNING:  line 2 is empty",
-		"a\n\nb\n":        "COPY 3",
-		"{\r\n[12:00] up": "COPY 2",
+		"1,a\r2,b\r":       "WARNING:  line 1 has a carriage return",
+		"{}\n{\"a\":[1,":   "ERROR:  the last line ends in the middle of a JSON value",
+		"{}\n{\"a\":[1,\n": "COPY 2",
+		"{}\n\n{}\n\n":     "WARNING:  line 2 is empty",
+		"a\n\nb\n":         "COPY 3",
+		"{\r\n[12:00] up":  "COPY 2",
 	} {
 		in := filepath.Join(t.TempDir(), "in")
 		if err := os.WriteFile(in, []byte(text), 0o600); err != nil {

@@ -192,6 +192,11 @@ func TestRowsSurviveEveryCopy_Slow(t *testing.T) {
 		if _, said := c.run("\xff\xfea\x00\n\x00", "append", marked); !strings.Contains(said, "line 1: the input seems to be UTF-16") {
 			t.Errorf("UTF-16 for %s: %q", typ, said)
 		}
+		halved := c.create("v " + typ)
+		_, said := c.run("1\n{\"n\":", "append", halved)
+		if stored, _ := c.run("", "tail", halved); !strings.Contains(said, "line 2: the input ends in the middle") || stored != "1\n" {
+			t.Errorf("half a line for %s: %q, and %q is stored", typ, said, stored)
+		}
 	}
 	testAppendDoubts(c)
 }

@@ -25,8 +25,6 @@ type LinesReader struct {
 	Marker int64
 	// Return is the first line with a carriage return that ends no line, 0 if there is none.
 	Return int64
-	// CutOff is the last line if it has no ending and IsCutOffJSON, otherwise 0.
-	CutOff int64
 	// Blank is the first empty line after one that looks like a JSON object, 0 if there is none.
 	Blank int64
 
@@ -59,7 +57,8 @@ func (in *LinesReader) Row(buf []byte, last bool) ([][]byte, int, error) {
 		in.Return = in.place.Line
 	}
 	if buf[n-1] != '\n' && IsCutOffJSON(line) {
-		in.CutOff = in.place.Line
+		return nil, 0, &pgerror.Error{Code: pgerrcode.BadCopyFileFormat, Message: "the last line ends in the middle of a JSON value",
+			Detail: "The input may be cut off, or still being written.", Hint: "To append the line anyway, add a line ending."}
 	}
 	if in.Blank == 0 && in.object && len(line) == 0 {
 		in.Blank = in.place.Line

@@ -76,8 +76,7 @@ func checkUnended(line []byte, growing bool) error {
 	case growing:
 		return fmt.Errorf("%w: it has no line ending, and the file is still being written", errUnfinished)
 	case copyformat.IsCutOffJSON(line):
-		return fmt.Errorf("%w: it ends in the middle of a JSON value. To append it anyway, add a line ending",
-			errUnfinished)
+		return table.ErrCutOffJSON
 	}
 	return nil
 }

@@ -20,7 +20,10 @@ const (
 	maxValues  = 10_000 // in a batch; a row of the widest stream has fewer
 )
 
-var errTooLarge = errors.New("an entry can have at most 16 MiB")
+var (
+	errTooLarge = errors.New("an entry can have at most 16 MiB")
+	errCutOff   = errors.New("the input ends in the middle of a JSON value. To append that line anyway, add a line ending")
+)
 
 // interruptible returns the result of a read, unless ctx ends first. The read then stays until the program exits.
 func interruptible[T any](ctx context.Context, read func() (T, error)) (T, error) {
@@ -114,6 +117,9 @@ func (b *batcher) next(limit int) (lines [][]byte, err error) {
 		if err == nil && !b.begun {
 			b.begun = true
 			line, err = withoutMark(line, ended)
+		}
+		if err == nil && !ended && copyformat.IsCutOffJSON(line) {
+			err = errCutOff
 		}
 		if err != nil {
 			return lines, err

@@ -105,7 +105,7 @@ func (in *copyIn) warnHeaderOnly() {
 		"If the file has rows, it may be UTF-16. Convert it: iconv -f UTF-16LE -t UTF-8.")
 }
 
-// warnLineEnds tells the client of entries in the format lines that are probably several records, or half of one.
+// warnLineEnds tells the client of entries in the format lines that are probably several records, or none.
 func (in *copyIn) warnLineEnds(lines *copyformat.LinesReader) {
 	if lines.Return > 0 {
 		in.warn(fmt.Sprintf("line %d has a carriage return that ends no line, and stays in the entry", lines.Return),
@@ -114,10 +114,6 @@ func (in *copyIn) warnLineEnds(lines *copyformat.LinesReader) {
 	if lines.Blank > 0 {
 		in.warn(fmt.Sprintf("line %d is empty, and becomes an entry that is not JSON", lines.Blank),
 			"To leave empty lines out, pass the input through: grep .")
-	}
-	if lines.CutOff > 0 {
-		in.warn(fmt.Sprintf("line %d, the last one, ends in the middle of a JSON value", lines.CutOff),
-			"The file may be cut off, or still being written.")
 	}
 }
 

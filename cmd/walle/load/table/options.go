@@ -111,6 +111,9 @@ type Column struct {
 // ErrUnfinished means that all lines but the last were read.
 var ErrUnfinished = errors.New("the last line is incomplete")
 
+// ErrCutOffJSON is ErrUnfinished for a line that has no ending, and is only the beginning of a JSON value.
+var ErrCutOffJSON = fmt.Errorf("%w: it ends in the middle of a JSON value. To append it anyway, add a line ending", ErrUnfinished)
+
 // ErrAmbiguous is wrapped by the error for a value with two meanings, which a later value could have decided.
 var ErrAmbiguous = errors.New("ambiguous")
 

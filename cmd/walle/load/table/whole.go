@@ -4,6 +4,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/walle-log/walle/query/copyformat"
 )
 
 // wholeLines says how the format Lines is read. Its zero value is for a type that has no blank values.
@@ -37,6 +39,9 @@ func (f *file) nextVerbatim() (record, error) {
 			return record{}, err
 		}
 		value.WriteString(l.mark + l.text)
+	}
+	if l.ending == "" && copyformat.IsCutOffJSON([]byte(value.String())) {
+		return record{}, lineError(first, "%w", ErrCutOffJSON)
 	}
 	f.lines.discard(lines)
 	return f.wholeLine(first, value.String()), nil

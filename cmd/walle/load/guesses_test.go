@@ -246,6 +246,33 @@ func TestTotals(t *testing.T) {
 		{twoTexts, "a,b\nx,1\nИтого,1\n", "", "", "row of totals"},
 		{twoTexts, "a,b\nx,1\n合计,1\n", "", "", "row of totals"},
 		{twoTexts, "a,b\nTotal,France\n", "", "Total|France\n", ""},
+
+		// A label that only contains the word needs the sums.
+		{nil, "day,item,amount,currency\n2024-01-30,tea,10,EUR\n2024-01-31,cake,20,EUR\n,Total,30,EUR\n", "", "", "line 4: this may"},
+		{twoTexts, "a,b\nx,10\ny,20\nTotal sales,30\n,\n\n", "", "", "line 4: this may"},
+		{twoTexts, "a,b\nx,10\nSum of all,10\n", "", "", "line 3: this may"},
+		{twoTexts, "a;b\nx;1.000,50 €\ny;-0,25 €\nGesamtbetrag;1.000,25 €\n", "", "", "line 4: this may"},
+		{twoTexts, "a,b\nx,\"$1,200\"\ny,($50.50)\nTotal (USD),\"$1,149.50\"\n", "", "", "line 4: this may"},
+		{twoTexts, "a,b\nx,0.33\ny,0.33\nz,0.33\nTotal share,1.00\n", "", "", "line 5: this may"},
+		{nil, "id,name,n\n1,x,10\n2,y,20\n3,Total sales,30\n", "", "", "line 4: this may"},
+		{twoTexts, "a,b\nx,10\ny,20\nTotal Recall,31\n", "--totals skip", "x|10\ny|20\nTotal Recall|31\n", ""},
+		{twoTexts, "a,b\nx,0\ny,0\nTotal Recall,0\n", "", "x|0\ny|0\nTotal Recall|0\n", ""},
+		{nil, "name,n,m\nx,1,5\ny,1,6\nColgate Total,2,7\n", "", "x|1|5\ny|1|6\nColgate Total|2|7\n", "name text"},
+
+		// Sums without the word are data.
+		{twoTexts, "a,b\nx,10\ny,20\n,30\n", "--totals skip", "x|10\ny|20\n∅|30\n", ""},
+		{twoTexts, "a,b\nx,10\ny,20\nSummer,30\n", "--totals skip", "x|10\ny|20\nSummer|30\n", ""},
+
+		// In the middle of a file, so is the word without the sums.
+		{twoTexts, "a,b\nShell,5\nTotal,7\nBP,9\n", "", "Shell|5\nTotal|7\nBP|9\n", ""},
+		{twoTexts, "a,b\nTotal,7\nShell,5\nBP,9\n", "", "Total|7\nShell|5\nBP|9\n", ""},
+		{twoTexts, "a,b\nAlien,5\nTotal Recall,5\nUp,9\n", "", "Alien|5\nTotal Recall|5\nUp|9\n", ""},
+		{twoTexts, "a,b\nShell,5\nTotal,7\nBP,9\nSum,21\n", "--totals skip", "Shell|5\nTotal|7\nBP|9\n", "line 5 is a row of totals"},
+		{twoTexts, "a,b\nx,1\ny,2\nSubtotal,3\nz,4\n", "", "", "line 4: this may"},
+		{twoTexts, "a,b\nx,1\ny,2\nEast total,3\nz,4\nWest total,4\nGrand total,7\nSource: us,\n", "--totals skip",
+			"x|1\ny|2\nz|4\nSource: us|∅\n", "line 7 is a row of totals"},
+		{twoTexts, "a,b\nx,1\na,b\ny,2\nz,3\nTotal,5\nw,1\n", "", "", "line 6: this may"},
+		{twoTexts, "a,b\nTotal,3\nx,1\ny,2\n", "--totals skip", "", "line 2: this may be a row of totals, above"},
 	})
 }
 
@@ -340,4 +367,12 @@ func TestAllocationsFollowTheText(t *testing.T) {
 	if _, err := allocatedFor(strings.NewReader("a,b\n1,2" + strings.Repeat(",", 1<<18) + "\n")); err == nil {
 		t.Error("a record may have any number of fields")
 	}
+}
+
+// Half a line of JSON must not become a text either.
+func TestCutOffJSONInText(t *testing.T) {
+	wantReadings(t, []reading{
+		{oneText, "{}\n{\"n\":", "--format lines", "{}\n", "line 2: the last line is incomplete"},
+		{oneText, "{}\n{\"n\":\n", "--format lines", "{}\n{\"n\":\n", ""},
+	})
 }

@@ -8,7 +8,8 @@
 //	elements.go                     a JSON array → lines
 //	file.go, header*.go, json.go    lines → records: values with the names that the file gives them
 //	quotes.go, title.go, width.go   doubts about which lines are rows, and where their fields end
-//	totals.go, escapes.go           doubts about rows of sums, and about backslashes
+//	totals.go, amount.go            doubts about rows of sums
+//	escapes.go                      doubts about backslashes
 //	order.go                        exports that run backwards
 //	tally.go                        what has become of each line
 //	fields.go                       records → the generated columns that a load gives

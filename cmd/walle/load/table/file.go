@@ -61,6 +61,7 @@ type file struct {
 	quoting  quoting
 	escaping escaping
 	order    order
+	totals   totals
 }
 
 // open reads a source up to its first row. columns is nil if the stream is yet to be created. documents says that its
@@ -174,6 +175,9 @@ func checkText(text string) error {
 // nextDelimited returns a zero record for a row that is to be skipped.
 func (f *file) nextDelimited() (record, error) {
 	r, lines, err := f.split(0, f.Delimiter, f.cells[:0])
+	if err == io.EOF {
+		err = cmp.Or(f.totals.checkLeading(), err)
+	}
 	if err != nil {
 		return r, err
 	}
@@ -189,7 +193,7 @@ func (f *file) nextDelimited() (record, error) {
 	case filled(r.cells) == 0 && f.skipsEmpty(r):
 		f.tally.Empty++
 		return record{}, nil
-	case f.Totals != KeepTotals && isTotals(r.cells):
+	case f.Totals != KeepTotals && f.totals.judge(r, f.isAtEnd):
 		return record{}, f.skipTotals(r)
 	case len(r.cells) < f.width:
 		return r, cellError(r.line, f.header[len(r.cells)],
@@ -198,6 +202,7 @@ func (f *file) nextDelimited() (record, error) {
 	if repeats, inOrder := f.repeatsHeader(r.cells); inOrder {
 		f.say(fmt.Sprintf("line %d repeats the header, and is skipped", r.line))
 		f.tally.Repeats++
+		f.totals.beginSection()
 		return record{}, nil
 	} else if repeats {
 		return r, lineError(r.line, "this repeats the header with its fields in another order. "+

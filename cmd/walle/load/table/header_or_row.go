@@ -25,7 +25,7 @@ func (f *file) isHeader(first candidate, rest []candidate) bool {
 		case slices.Contains(values, text), isData(text) && slices.ContainsFunc(values, isData):
 			sure--
 		case 2*count(values, looksLikeName) > len(values) && !aboveData: // the values are names themselves
-		case sureName.MatchString(text), aboveData && !strings.ContainsFunc(text, unicode.IsDigit):
+		case sureName.MatchString(text), aboveData && isSurelyAbove(text, values):
 			sure++
 		case looksLikeName(text), aboveData, isWrittenUnlike(text, values), areCategories(values):
 			likely++
@@ -34,6 +34,20 @@ func (f *file) isHeader(first candidate, rest []candidate) bool {
 	mostlyLikely := likely >= 2 && 2*likely > len(first.cells) && sure == 0 && len(rows) == len(rest)
 	return sure > 0 || mostlyLikely || isAboveRowNumbers(first, rest)
 }
+
+// isSurelyAbove reports whether a text cannot be one of the numbers, dates or other data below it. A column of dates often
+// has words such as "never" or "pending", so above dates a word must also look like a name.
+func isSurelyAbove(text string, data []string) bool {
+	if strings.ContainsFunc(text, unicode.IsDigit) {
+		return false
+	}
+	return !slices.ContainsFunc(data, dateShape.MatchString) || looksLikeName(text) || dateName.MatchString(text)
+}
+
+// dateName matches the usual names of columns of dates, also within longer names.
+var dateName = regexp.MustCompile(`(?i)datum|zeit|fecha|дата|время|日期|时间|日付|日時|date$|timestamp|(^|\PL)(` +
+	`date|data|time|day|week|month|year|period|when|at|on|ts|dt|tag|monat|jour|mois|` +
+	`created|updated|modified|born|birth(day)?|dob|since|until|start|end|due|deadline|expiry|expires)($|\PL)`)
 
 func (f *file) valuesOf(rows []candidate, field int) (values []string) {
 	for _, r := range rows {

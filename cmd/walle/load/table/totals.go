@@ -2,29 +2,184 @@ package table
 
 import (
 	"fmt"
+	"io"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
 )
 
-var totalsLabel = regexp.MustCompile(`(?i)^((grand |sub-?)?total[set]?|totaal|sum|(gesamt)?summe|gesamt|итого|всего|[合总][计計]):?$`)
+// A row of totals would double each sum over the stream. But real data has the word too, in the name of a company or a
+// film. So a row counts as totals only if it has such a word, and a second sign:
+//
+//	the label                        the second sign
+//	"Total"                          one of its amounts is the sum of the rows above it
+//	"Total sales", "Colgate Total"   all of its amounts are
+//	"Total", beside only amounts     it is the last row, or the first one and the sum of all others
 
-// isTotals reports whether a record has a label such as "Total", and beside it only amounts.
-func isTotals(cells []cell) bool {
+const totalsWords = `(sub-?)?total(e?s?|t|i)|totaux|totaal|sum|(gesamt|zwischen)?summe|gesamt|итого|всего`
+
+var (
+	totalsLabel = regexp.MustCompile(`(?i)^((grand )?(` + totalsWords + `)|[合总小][计計]):?$`)
+	totalsWord  = regexp.MustCompile(`(?i)(^|\PL)(` + totalsWords + `|gesamt\pL+)($|\PL)|[合总小][计計]`)
+)
+
+// sums adds up each field over the rows of a file, apart from its rows of totals.
+type sums struct {
+	rows   int
+	fields []amount
+}
+
+func (s sums) field(i int) amount {
+	if i < len(s.fields) {
+		return s.fields[i]
+	}
+	return amount{}
+}
+
+// figure is a field that has an amount.
+type figure struct {
+	field       int
+	value, unit amount
+}
+
+// sectionsMax limits the sections of a file that are remembered, besides the first.
+const sectionsMax = 32
+
+// totals recognizes the rows of totals in a delimited file.
+type totals struct {
+	sums sums
+	// sections has the sums as they were at the beginning of the file, and at the latest rows of totals and repeated
+	// headers. A subtotal adds up the rows since one of these.
+	sections []sums
+	figures  []figure // of the current row
+
+	leading     []figure // of the first row, if that has only a label and amounts
+	leadingLine int
+}
+
+// beginSection notes that a later subtotal may begin with the next row.
+func (t *totals) beginSection() {
+	if len(t.sections) > sectionsMax {
+		t.sections = slices.Delete(t.sections, 1, 2)
+	}
+	t.sections = append(t.sections, sums{t.sums.rows, slices.Clone(t.sums.fields)})
+}
+
+// judge reports whether the next record is a row of totals, and otherwise adds it to the sums. isLast may have to wait for
+// the next line of a pipe, so it is called only for a row with a label.
+func (t *totals) judge(r record, isLast func() bool) bool {
+	if t.sections == nil {
+		t.beginSection()
+	}
+	t.figures = t.figures[:0]
+	for i, c := range r.cells {
+		if value, unit, ok := readAmount(c.text); ok {
+			t.figures = append(t.figures, figure{i, value, unit})
+		}
+	}
+	isPlain := hasOnlyLabelAndAmounts(r.cells)
+	if t.isLabelledSum(r.cells, isLast) || (isPlain && isLast()) {
+		t.beginSection()
+		return true
+	}
+	if isPlain && t.sums.rows == 0 {
+		t.leading, t.leadingLine = slices.Clone(t.figures), r.line
+	}
+	t.sums.rows++
+	for _, f := range t.figures {
+		for len(t.sums.fields) <= f.field {
+			t.sums.fields = append(t.sums.fields, amount{})
+		}
+		t.sums.fields[f.field].add(f.value)
+	}
+	return false
+}
+
+// isLabelledSum reports whether the current row has a word for totals, and adds up the rows of a section.
+func (t *totals) isLabelledSum(cells []cell, isLast func() bool) bool {
+	for _, since := range t.sections {
+		if !slices.ContainsFunc(t.figures, func(f figure) bool { return t.isTellingSum(f, since) }) {
+			continue // nearly all rows end here, before any regular expression
+		}
+		label := slices.IndexFunc(cells, func(c cell) bool { return totalsWord.MatchString(c.text) })
+		if label < 0 {
+			return false
+		}
+		// Numbers before the label, such as a year or the number of the row, are amounts only if none follows it.
+		amounts := t.figures[max(0, slices.IndexFunc(t.figures, func(f figure) bool { return f.field > label })):]
+		switch {
+		case !slices.ContainsFunc(amounts, func(f figure) bool { return t.isTellingSum(f, since) }):
+		case totalsLabel.MatchString(strings.TrimSpace(cells[label].text)): // its other amounts may be averages
+			return true
+		case slices.ContainsFunc(amounts, func(f figure) bool { return !t.isSum(f, since) }):
+		case t.sums.rows-since.rows > 1, since.rows > 0, isLast(): // the second row of a file may repeat the first by chance
+			return true
+		}
+	}
+	return false
+}
+
+// isTellingSum is isSum for an amount other than zero.
+func (t *totals) isTellingSum(f figure, since sums) bool {
+	return f.value[0] != 0 && t.isSum(f, since)
+}
+
+// isSum reports whether an amount is the sum of its field over the rows since a section began.
+func (t *totals) isSum(f figure, since sums) bool {
+	all, before := t.sums.field(f.field), since.field(f.field)
+	for i, value := range f.value {
+		tolerance := 1e-11 * math.Abs(all[i]) // for the errors of float64
+		if f.unit[i] < 1 {                    // a spreadsheet adds up digits that it does not show
+			tolerance += f.unit[i] * 0.51 * float64(min(t.sums.rows-since.rows, 10))
+		}
+		if math.Abs(all[i]-before[i]-value) <= tolerance {
+			return true
+		}
+	}
+	return false
+}
+
+// checkLeading refuses a file whose first row has turned out to be the sum of all others.
+func (t *totals) checkLeading() error {
+	isSumOfRest := func(f figure) bool {
+		first := sums{rows: 1, fields: make([]amount, f.field+1)}
+		first.fields[f.field] = f.value
+		return t.isTellingSum(f, first)
+	}
+	if t.sums.rows > 2 && slices.ContainsFunc(t.leading, isSumOfRest) {
+		return lineError(t.leadingLine, "this may be a row of totals, above the rows that it adds up. "+
+			"Remove it from the file, or add --totals keep")
+	}
+	return nil
+}
+
+// hasOnlyLabelAndAmounts reports whether a record begins with a label such as "Total", and has only amounts beside it.
+func hasOnlyLabelAndAmounts(cells []cell) bool {
 	first := slices.IndexFunc(cells, func(c cell) bool { return !isBlank(c.text) })
 	if first < 0 {
 		return false
 	}
 	label, rest := strings.TrimSpace(cells[first].text), cells[first+1:]
 	initial, _ := utf8.DecodeRuneInString(label)
-	if !strings.ContainsRune("GSTgstИиВв合总", initial) || !totalsLabel.MatchString(label) { // most rows fail the quick test
+	if !strings.ContainsRune("GSTZgstzИиВв合总小", initial) || !totalsLabel.MatchString(label) { // most rows fail the quick test
 		return false
 	}
 	return filled(rest) > 0 && !slices.ContainsFunc(rest, func(c cell) bool {
 		text := strings.TrimSpace(c.text)
 		return text != "" && (!strings.ContainsAny(text, "0123456789") || dateShape.MatchString(text))
 	})
+}
+
+// isAtEnd reports whether only empty rows are left.
+func (f *file) isAtEnd() bool {
+	for i := 0; ; i++ {
+		l, err := f.lines.peek(i)
+		if err != nil || !isBlank(strings.Trim(l.text, `" `+string(f.Delimiter))) {
+			return err == io.EOF
+		}
+	}
 }
 
 // skipTotals returns an error unless the user has said that such a row is to be skipped.

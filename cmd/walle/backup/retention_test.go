@@ -88,9 +88,9 @@ func TestRestoreKeepsExpired(t *testing.T) {
 	must(t, err)
 	r.Streams[0].RetentionMS = 1
 	must(t, h.write(t.Context(), h.records[0], r))
-	for _, flags := range [][]string{nil, {"--until", timeText(r.Began)}} {
+	for _, args := range [][]string{{dir}, {dir, "--until", timeText(r.Began)}} {
 		target := startNode(t)
-		wantSays(t, target.restore(dir, flags...), "would delete 3 of the restored entries")
+		wantSays(t, target.restore(args...), "would delete 3 of the restored entries")
 		target.want("SELECT first_entry_id, retention_ms IS NULL FROM walle.streams", "1 t")
 	}
 }

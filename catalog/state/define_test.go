@@ -90,3 +90,15 @@ func TestDefineRemembersFormerLimit(t *testing.T) {
 		}
 	}
 }
+
+// A recovery turns the limits off. Unless they count as removed, programs that state them fail, or set them again.
+func TestRecoveryRemovesLimits(t *testing.T) {
+	l := newestLog(t)
+	s := created("s")
+	s.Retention = Retention{Age: time.Hour, Bytes: 1 << 30}
+	id := l.add(s).Desc.ID
+	l.fold.recoverCluster(&ClusterRecovered{Survivor: 11, System: RecoveryGap, ComparesCopies: true})
+	if d, _ := l.fold.now.StreamByID(id); d.RemovedRetention() != s.Retention {
+		t.Errorf("the removed limits are %+v", d.RemovedRetention())
+	}
+}

@@ -84,6 +84,10 @@ func (f *Fold) recoverCluster(c *ClusterRecovered) Outcome {
 	for _, old := range f.now.byID.Values() {
 		if c.ComparesCopies {
 			d := *old
+			if f.now.cluster >= Version14 { // the limits count as removed, so that CREATE OR ALTER neither sets them nor fails
+				d.FormerRetention.Age = formerLimit(d.FormerRetention.Age, d.Retention.Age, 0)
+				d.FormerRetention.Bytes = formerLimit(d.FormerRetention.Bytes, d.Retention.Bytes, 0)
+			}
 			d.Retention = Retention{} // a change that is lost may have raised it
 			d.doubtPosition()
 			f.beginRecovery(d, remaining, true)

@@ -20,6 +20,8 @@ type Try func(ctx context.Context, d state.Desc, elected func()) (*engine.Claim,
 // the name finds the claim there, and waits until this node knows of the change (awaitWriterInformed). An
 // earlier change is seen by the second look-up. So the session never appends under a name that belongs to another
 // stream. try passes elected on to the engine, so that the second look-up costs no time.
+//
+// A claim gives way to a DROP or a RENAME that has marked the stream: see Vacancy.
 func (st *Statements) Claim(ctx context.Context, name state.Ref, mode engine.Mode, try Try) (*engine.Claim, state.Desc, error) {
 	find := st.catalog.Find
 	if mode == engine.Force { // fencing the writer of the wrong stream could not be undone
@@ -32,6 +34,10 @@ func (st *Statements) Claim(ctx context.Context, name state.Ref, mode engine.Mod
 		}
 		if d.Shared {
 			return nil, d, name.Named(state.Invalid("A shared stream cannot be claimed.", "Append to it without a claim."))
+		}
+		if d.Mark.Leaving {
+			d, ok, err = st.giveWay(ctx, d, mode)
+			continue
 		}
 		if d, err = st.awaitRestored(ctx, d); err == nil {
 			d, err = st.catalog.AwaitRecovered(ctx, d)
@@ -58,7 +64,7 @@ func (st *Statements) Claim(ctx context.Context, name state.Ref, mode engine.Mod
 		d, ok, err = again.result(ctx, claim)
 		same := err == nil && ok && d.ID == tried
 		switch {
-		case same && claim != nil && st.catalog.LeaseWait(d) == 0: // it may have been recovered while the claim waited
+		case same && claim != nil && !d.Mark.Leaving && st.catalog.LeaseWait(d) == 0: // it may have been recovered while the claim waited
 			return claim, d, nil
 		case same && claim == nil && mode == engine.NoWait:
 			return nil, d, name.Named(&engine.Error{Op: "claim", Stream: d.ID, Kind: engine.KindNoQuorum,
@@ -71,6 +77,20 @@ func (st *Statements) Claim(ctx context.Context, name state.Ref, mode engine.Mod
 		err = name.ErrorOf("claim", engine.KindNoStream)
 	}
 	return nil, state.Desc{}, name.Named(err)
+}
+
+// giveWay waits for the commit that has marked d, and returns what has the name of d afterwards.
+func (st *Statements) giveWay(ctx context.Context, d state.Desc, mode engine.Mode) (state.Desc, bool, error) {
+	if mode != engine.NoWait {
+		if err := st.catalog.Preparations.awaitUnmarked(ctx, d.ID, func() {}); err != nil {
+			return state.Desc{}, false, err
+		}
+	}
+	now, ok, err := st.catalog.FindFresh(ctx, d.Ref())
+	if err == nil && mode == engine.NoWait && now.Mark.Leaving {
+		err = &engine.Error{Op: "claim", Stream: now.ID, Kind: engine.KindHeld, Detail: "A DROP or a RENAME of it is under way."}
+	}
+	return now, ok, err
 }
 
 // lookup finds the stream that a name means while a claim begins to serve.

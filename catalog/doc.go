@@ -7,6 +7,7 @@
 //
 //	statement.go   Statements checks a request, and makes a change                   start here
 //	draft.go       Draft collects the changes of a transaction instead, and commits them as one
+//	preparation.go Preparations has the entries before that one, and abandons the commits of nodes that have failed
 //	version.go     Versions says whether all nodes support it
 //	writer.go      Propose appends the change, or sends it to the node that writes the system stream (call.go)
 //	follow.go      on every node: applies each entry, and publishes an immutable Snapshot

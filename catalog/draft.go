@@ -14,7 +14,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Draft keeps the changes of one transaction until Commit. Nothing of them leaves the session's memory before that.
+// Draft keeps the changes of one transaction until package commit takes them. Nothing of them leaves the session's memory before that.
 // state.Draft has the rules. One goroutine owns a Draft.
 type Draft struct {
 	// Statements creates, alters and drops tables and indexes, and changes rights, in the draft instead of the catalog.
@@ -63,9 +63,17 @@ func (e *OvertakenError) Error() string { return e.Cause.Error() }
 func (d *Draft) Check() error {
 	d.Snapshot()
 	if d.conflict != nil {
-		return &OvertakenError{d.conflict}
+		return overtakenBy(d.conflict)
 	}
 	return nil
+}
+
+// overtakenBy returns the error for changes that the fold refuses, although each statement has succeeded.
+func overtakenBy(refusal error) error {
+	if _, isMarked := refusal.(*state.MarkedError); isMarked || errors.Is(refusal, state.ErrAbandoned) || engine.KindOf(refusal) == engine.KindQuota {
+		return refusal
+	}
+	return &OvertakenError{refusal}
 }
 
 // Refresh is Snapshot, with every change that had been made on any node when the call began.
@@ -77,16 +85,25 @@ func (d *Draft) Refresh(ctx context.Context) (*state.Snapshot, error) {
 	return d.view, err
 }
 
-// Add applies a change to the view that Snapshot or Refresh has returned last.
+// Add applies a change to the view that Snapshot or Refresh has returned last. If another commit has marked the table, Add
+// waits for that commit, and uses a newer view.
 func (d *Draft) Add(ctx context.Context, ch state.Change) (state.Outcome, error) {
-	view, out := d.view.Try(ch, d.Role)
-	if errors.Is(out.Err, state.ErrRightsMovedOn) {
-		return out, &OvertakenError{&state.ConflictError{}}
-	} else if out.Err != nil {
-		return out, out.Err
+	for {
+		view, out := d.view.Try(ch, d.Role)
+		marked, isMarked := out.Err.(*state.MarkedError)
+		if errors.Is(out.Err, state.ErrRightsMovedOn) {
+			return out, &OvertakenError{&state.ConflictError{}}
+		} else if !isMarked {
+			d.view = view
+			return out, out.Err
+		}
+		if err := d.catalog.Preparations.AwaitUnmarked(ctx, marked.Stream); err != nil {
+			return out, err
+		}
+		if err := d.Check(); err != nil {
+			return out, err
+		}
 	}
-	d.view = view
-	return out, nil
 }
 
 // create is Statements.create.
@@ -139,7 +156,7 @@ func (d *Draft) changeRights(ctx context.Context, by rights.OID, edit func(*righ
 	return err
 }
 
-// Committed is what Commit has done.
+// Committed is what Publish has done.
 type Committed struct {
 	// Tables has the tables that exist afterwards, by the ids that they had in the draft.
 	Tables map[replication.StreamID]state.Desc
@@ -149,14 +166,14 @@ type Committed struct {
 	Lost, Redefined error
 }
 
-// Commit makes some changes in one entry, and waits until the writers of their tables respect them. They are those of
-// Changes, except that new rules need not be valid yet. After an error, nothing has changed unless it is of KindUnknown.
-func (d *Draft) Commit(ctx context.Context, changes *state.Draft) (Committed, error) {
-	c, st := d.catalog, d.catalog.Statements
+// Publish makes the changes in one entry, and waits until the writers of their tables respect them. The arguments are those
+// of state.Draft.Entry. After an error, nothing has changed unless it is of KindUnknown.
+func (d *Draft) Publish(ctx context.Context, commit state.CommitID, nameless map[replication.StreamID]replication.StreamID) (Committed, error) {
+	c, st, changes := d.catalog, d.catalog.Statements, d.Changes()
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
-	entry, err := d.entryOf(ctx, changes)
-	if err != nil {
+	entry := changes.Entry(commit, nameless)
+	if err := d.checkEntry(ctx, entry); err != nil {
 		return Committed{}, err
 	}
 	tables := changes.Tables()
@@ -168,7 +185,7 @@ func (d *Draft) Commit(ctx context.Context, changes *state.Draft) (Committed, er
 	})
 	out, err := c.Propose(ctx, "change", entry)
 	if out.Err != nil {
-		return Committed{}, &OvertakenError{out.Err}
+		return Committed{}, overtakenBy(out.Err)
 	} else if err != nil {
 		return Committed{}, err
 	}
@@ -199,10 +216,10 @@ func (d *Draft) Commit(ctx context.Context, changes *state.Draft) (Committed, er
 	return done, nil
 }
 
-// entryOf returns the entry for some changes, unless it is certain to fail.
-func (d *Draft) entryOf(ctx context.Context, changes *state.Draft) (state.Change, error) {
+// checkEntry returns an error if the entry of the draft is certain to fail.
+func (d *Draft) checkEntry(ctx context.Context, entry state.Change) error {
 	c, st := d.catalog, d.catalog.Statements
-	for _, t := range changes.Tables() {
+	for _, t := range d.Changes().Tables() {
 		var err error
 		if t.IsRedefined() {
 			err = checkSchema(t.After.Schema)
@@ -210,18 +227,21 @@ func (d *Draft) entryOf(ctx context.Context, changes *state.Draft) (state.Change
 			err = st.awaitRemaining(ctx)
 		}
 		if err != nil {
-			return nil, err
+			return err
 		}
 	}
 	if _, err := d.Refresh(ctx); err != nil { // the fold does not check the rights of the statements' roles
-		return nil, err
+		return err
 	}
-	version := c.Snapshot().ClusterVersion()
-	entry := changes.Entry()
-	if size := len(state.EncodeChange(version, 0, entry)); size > rpc.MaxChange {
-		return nil, state.Invalid(fmt.Sprintf("The changes of the transaction have %d bytes.", size), "Make them in several transactions.")
+	return c.checkSize(entry)
+}
+
+// checkSize returns an error if an entry of a commit is too large.
+func (c *Catalog) checkSize(entry state.Change) error {
+	if size := len(state.EncodeChange(c.Snapshot().ClusterVersion(), 0, entry)); size > rpc.MaxChange {
+		return state.Invalid(fmt.Sprintf("The changes of the transaction have %d bytes.", size), "Make them in several transactions.")
 	}
-	return entry, nil
+	return nil
 }
 
 // forTables calls do for all tables, many at a time.

@@ -25,6 +25,10 @@ import (
 //  2. A session on B claims the stream, finds that it still has its name, and appends.
 //  3. The drop is committed.
 //
+// Its leases are short, and the entry of the drop may be held up for any time. So package commit marks the streams in the
+// catalog, and then calls Renew. A claim that has come before the mark makes the renewal fail. A later one finds the mark
+// in its second look-up, and gives way. So no clock matters.
+//
 // One goroutine owns a Vacancy, and has to call End.
 type Vacancy struct {
 	statements *Statements
@@ -82,6 +86,44 @@ func (v *Vacancy) Clear(ctx context.Context, list []state.Desc) error {
 		}
 	}
 	return err
+}
+
+// Has reports whether Clear has dealt with d, or d needs no claim.
+func (v *Vacancy) Has(d state.Desc) bool {
+	_, cleared := v.claims[d.ID]
+	return cleared || d.Sequenced() || d.Restoring
+}
+
+// HasOutwaited reports whether Clear could not claim d, and has only waited for its leases, as force allows.
+func (v *Vacancy) HasOutwaited(d state.Desc) bool {
+	claim, cleared := v.claims[d.ID]
+	return cleared && claim == nil
+}
+
+// Renew reports whether no other claim has served in the listed streams since Clear. It forgets those for which it cannot
+// tell, so that the next Clear claims them again.
+func (v *Vacancy) Renew(ctx context.Context, list []state.Desc) bool {
+	errs := make([]error, len(list))
+	var renewing errgroup.Group
+	renewing.SetLimit(clearedAtOnce)
+	for i, d := range list {
+		if claim := v.claims[d.ID]; claim != nil {
+			renewing.Go(func() error {
+				ctx, cancel := v.statements.cfg.Engine.Patience.WithTimeout(ctx, reserveTimeout)
+				defer cancel()
+				errs[i] = claim.Renew(ctx)
+				return errs[i]
+			})
+		}
+	}
+	err := renewing.Wait()
+	for i, d := range list {
+		if claim := v.claims[d.ID]; errs[i] != nil && claim != nil {
+			claim.Drop()
+			delete(v.claims, d.ID)
+		}
+	}
+	return err == nil
 }
 
 // clear claims one stream. With force, it returns no claim for a stream that cannot be claimed, such as one whose

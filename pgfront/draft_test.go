@@ -1,6 +1,7 @@
 package pgfront_test
 
 import (
+	"fmt"
 	"sync/atomic"
 	"testing"
 
@@ -53,6 +54,35 @@ func TestDraftOnFullDisk(t *testing.T) {
 			refused(t, conn, "COMMIT", "53100")
 			refused(t, conn, "TABLE fresh", "42P01")
 		}
+		// A mark must neither need more room than a drop, nor outlast a commit that has failed for lack of it.
+		exec(t, conn, "BEGIN", "ALTER TABLE old ADD CHECK (n > 0)", "INSERT INTO old VALUES (1)")
+		refused(t, conn, "COMMIT", "53100")
+		exec(t, conn, "DROP TABLE old CASCADE", "RELEASE STREAM log", "DROP STREAM log")
+	})
+}
+
+// The rows of new tables count for the quota together, and before any of them is stored.
+func TestNewTablesBeyondQuota(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		conn := serve(t, 1).connect(0)
+		const rows = " (v text); INSERT INTO %[1]s SELECT repeat('x', 600000);"
+		exec(t, conn, "CREATE ROLE anna", "GRANT CREATE ON SCHEMA public TO anna", "ALTER ROLE anna SET max_stored_bytes = '1MB'", "SET ROLE anna")
+		a, b := fmt.Sprintf("CREATE TABLE %s"+rows, "a"), fmt.Sprintf("CREATE TABLE %s"+rows, "b")
+		refused(t, conn, a+b, "53100")
+		refused(t, conn, "TABLE a", "42P01")
+		exec(t, conn, a)
+	})
+}
+
+// During an upgrade, a commit that needs preparing must be refused, and all others must work.
+func TestDraftsBeforeVersion14(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		conn := serveVersion(t, 1, state.Version13).connect(0)
+		exec(t, conn, "CREATE TABLE t (n int); CREATE TABLE u (n int); ALTER TABLE u ADD UNIQUE (n)", "ALTER TABLE t ADD m int; INSERT INTO t VALUES (1, 2)")
+		for _, text := range []string{"CREATE TABLE v (n int); INSERT INTO v VALUES (1)", "ALTER TABLE t ADD UNIQUE (n)", "ALTER TABLE t ALTER n SET NOT NULL"} {
+			refused(t, conn, text, "0A000")
+		}
+		exec(t, conn, "CREATE STREAM s", "ALTER STREAM s RENAME TO r", "DROP STREAM r", "CREATE CONSUMER c ON t", "DROP TABLE t, u CASCADE")
 	})
 }
 

@@ -15,7 +15,9 @@ func TestTableScripts(t *testing.T) {
 }
 
 // TestDraftScripts does the same for DDL in transactions.
-func TestDraftScripts(t *testing.T) { runScripts(t, "ddl_transaction.slt", "ddl_conflict.slt") }
+func TestDraftScripts(t *testing.T) {
+	runScripts(t, "ddl_transaction.slt", "ddl_conflict.slt", "ddl_filled.slt")
+}
 
 func runScripts(t *testing.T, names ...string) {
 	t.Parallel()

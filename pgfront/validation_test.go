@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -77,7 +76,7 @@ func TestRuleRacesWithRow(t *testing.T) {
 	}
 }
 
-// A statement that times out must leave nothing, or else go on to its end.
+// A statement that times out must leave nothing, unless it is being published.
 func TestCancelledValidation(t *testing.T) {
 	for _, c := range []struct{ name, actions, rules string }{
 		{"only rules", "ADD PRIMARY KEY (n), ADD CHECK (n > 0)", "n:not-null t_n_check t_pkey"},
@@ -99,6 +98,7 @@ func TestCancelledValidation(t *testing.T) {
 						t.Fatalf("with a timeout of %d ms, ALTER gets %s", timeout, code)
 					}
 					eventually(t, observer, "", lateRules)
+					exec(t, observer, "INSERT INTO t SELECT max(n) + 1 FROM t")
 				}
 				eventually(t, observer, c.rules, lateRules)
 			})
@@ -106,32 +106,120 @@ func TestCancelledValidation(t *testing.T) {
 	}
 }
 
-// If a racing row refutes a statement that has changed more than its rules, the error must not promise that nothing stays.
-func TestValidationFailsHalfway(t *testing.T) {
+// duringTrial starts a statement on t, and returns its outcome once t has its trial rules. A check in it gives the test time.
+func duringTrial(s *served, conn *pgx.Conn, text string) <-chan string {
+	outcome := outcomeOf(conn, text)
+	for {
+		replaced := s.catalogs[0].Watch()
+		if d, _ := s.catalogs[0].Snapshot().Stream("t"); d.Mark.IsSet() {
+			return outcome
+		}
+		<-replaced
+	}
+}
+
+// If a racing row refutes a rule, the other changes of its statement must not stay. No session may see them meanwhile.
+func TestRefutedStatementLeavesNothing(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
-		s := serve(t, 3)
+		s := serve(t, 1)
 		admin, rival := s.connect(0), s.connect(0)
 		lateTable(t, admin)
-		s.nodes.Separate(roundTrip)
-		altered := outcomeOf(admin, "ALTER TABLE t ADD UNIQUE (n), ADD m int NOT NULL DEFAULT 1")
-		eventually(t, rival, "m:not-null t_n_key:building", lateRules)
-		exec(t, rival, "INSERT INTO t VALUES (7)")
-		if code := <-altered; code != "08007" {
+		altered := duringTrial(s, admin, "ALTER TABLE t ADD UNIQUE (n), ADD m int NOT NULL DEFAULT 1 CHECK (m > 0)")
+		eventually(t, rival, "", lateRules)
+		exec(t, rival, "INSERT INTO t VALUES (7)") // the key is still Building
+		if code := <-altered; code != "23505" {
 			t.Errorf("ALTER gets %q", code)
 		}
-		eventually(t, rival, "m:not-null", lateRules)
+		refused(t, rival, "SELECT m FROM t", "42703")
+		eventually(t, rival, "", lateRules)
 	})
+}
+
+// A trial rule must refuse exactly the rows of other sessions that its rule would, with the constants of the new columns.
+// A trial key must neither skip a row, nor say that it exists, since its statement may fail.
+func TestTrialRules(t *testing.T) {
+	for _, c := range []struct{ actions, refused, code, accepted string }{
+		{"ADD UNIQUE (n)", "(1)", "40001", "(2)"},
+		{"ADD UNIQUE (n)", "(1) ON CONFLICT DO NOTHING", "40001", "(2) ON CONFLICT DO NOTHING"},
+		{"ADD UNIQUE (n)", "(1) ON CONFLICT (n) DO NOTHING", "42P10", "(NULL)"},
+		{"ADD m text DEFAULT 'it''s', ADD UNIQUE (m, n)", "(1)", "40001", "(2)"},
+		{"ADD m int, ADD UNIQUE (m, n)", "", "", "(1)"},
+		{"ADD m int DEFAULT 3, ADD UNIQUE (m)", "(2)", "23514", ""},
+		{"ADD m numeric(4, 1) DEFAULT 2.96, ADD CHECK (n < m OR n = m + 2)", "(3)", "23514", "(5)"},
+		{"ADD m text[] DEFAULT '{a,b}', ADD CHECK (n <= cardinality(m))", "(3)", "23514", "(2)"},
+		{"ADD m int, ADD CHECK (m IS NOT NULL OR n < 3)", "(3)", "23514", "(2)"},
+		{"ALTER n TYPE bigint, ADD CHECK (n * 1000000000 < 5000000000)", "(5)", "23514", "(4)"},
+		{"ALTER n SET NOT NULL", "(NULL)", "23514", "(2)"},
+	} {
+		t.Run(c.actions, func(t *testing.T) {
+			enginetest.Run(t, func(t *testing.T) {
+				s := serve(t, 1)
+				admin, writer := s.connect(0), s.connect(0)
+				exec(t, admin, "CREATE TABLE t (n int)", "INSERT INTO t VALUES (1)")
+				altered := duringTrial(s, admin, "ALTER TABLE t ADD CHECK (n <> 0), "+c.actions)
+				if c.refused != "" {
+					refused(t, writer, "INSERT INTO t VALUES "+c.refused, c.code)
+				}
+				if c.accepted != "" {
+					exec(t, writer, "INSERT INTO t VALUES "+c.accepted)
+				}
+				if code := <-altered; code != "" {
+					t.Errorf("ALTER gets %s", code)
+				}
+			})
+		})
+	}
+}
+
+// A row from before a check's trial must not arrive after the check is published. One that has passed the trial may.
+func TestRowsOutlastTrial(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 1)
+		admin, older, newer := s.connect(0), s.connect(0), s.connect(0)
+		exec(t, admin, "CREATE TABLE t (n int)", "INSERT INTO t VALUES (1)")
+		exec(t, older, "BEGIN", "INSERT INTO t VALUES (-1)")
+		altered := duringTrial(s, admin, "ALTER TABLE t ADD CHECK (n > 0)")
+		exec(t, newer, "BEGIN", "INSERT INTO t VALUES (2)")
+		if code := <-altered; code != "" {
+			t.Fatalf("ALTER gets %s", code)
+		}
+		refused(t, older, "COMMIT", "40001")
+		exec(t, newer, "COMMIT")
+		eventually(t, admin, "{1,2}", "SELECT array_agg(n ORDER BY n)::text FROM t")
+	})
+}
+
+// Other DDL must wait for a validation, and then succeed. DROP … FORCE ends the validation instead.
+func TestDDLDuringTrial(t *testing.T) {
+	for _, c := range []struct{ rival, code string }{
+		{"ALTER TABLE t ADD m int", ""}, {"ALTER TABLE t DROP padding", ""}, {"CREATE INDEX ON t (n)", ""},
+		{"CREATE UNIQUE INDEX IF NOT EXISTS k ON t (padding)", ""}, {"ALTER TABLE t RENAME TO u", ""}, {"DROP TABLE t", ""},
+		{"BEGIN; ALTER TABLE t ADD m int; CREATE INDEX ON t (m); COMMIT", ""}, {"DROP TABLE t FORCE", "42P01"},
+	} {
+		t.Run(c.rival, func(t *testing.T) {
+			enginetest.Run(t, func(t *testing.T) {
+				s := serve(t, 1)
+				admin, rival := s.connect(0), s.connect(0)
+				exec(t, admin, "CREATE TABLE t (n int, padding text)", "INSERT INTO t VALUES (1)")
+				altered := duringTrial(s, admin, "ALTER TABLE t ADD CONSTRAINT k UNIQUE (n), ADD CHECK (padding <> '')")
+				exec(t, rival, c.rival)
+				if code := <-altered; code != c.code {
+					t.Errorf("ALTER gets %q", code)
+				}
+			})
+		})
+	}
 }
 
 // Whenever a row refutes the rule that replaces another, the former one must stay as it was. At no time may both be out of force.
 func TestReplacedRuleRacesWithRow(t *testing.T) {
 	const constraints = `SELECT string_agg(conname || ' ' || pg_get_constraintdef(oid), '; ') FROM pg_constraint WHERE conrelid = 't'::regclass`
-	for _, c := range []struct{ name, before, added, after, refuting, forbidden, codes string }{
+	for _, c := range []struct{ name, before, added, after, refuting, forbidden, code string }{
 		{"key", "k UNIQUE (n)", "ADD UNIQUE (m)", "t_m_key UNIQUE (m)", "0, 7", "7, 7", "23505"},
 		{"same name", "k UNIQUE (n)", "ADD CONSTRAINT k UNIQUE (m)", "k UNIQUE (m)", "0, 7", "7, 7", "23505"},
 		{"primary key", "k PRIMARY KEY (n)", "ADD PRIMARY KEY (m)", "t_pkey PRIMARY KEY (m)", "0, 7", "7, 7", "23505"},
 		{"check", "k CHECK ((n < 500))", "ADD CONSTRAINT k CHECK (m > 0)", "k CHECK ((m > 0))", "0, 0", "500, 0", "23514"},
-		{"a column too", "k UNIQUE (n)", "ADD o int DEFAULT 1, ADD CONSTRAINT k UNIQUE (m, o)", "k UNIQUE (m, o)", "0, 7", "7, 7", "23505 08007"},
+		{"a column too", "k UNIQUE (n)", "ADD o int DEFAULT 1, ADD CONSTRAINT k UNIQUE (m, o)", "k UNIQUE (m, o)", "0, 7", "7, 7", "23505"},
 	} {
 		for _, form := range []struct{ name, text string }{
 			{"alone", "ALTER TABLE t DROP CONSTRAINT k, %s"},
@@ -153,7 +241,7 @@ func TestReplacedRuleRacesWithRow(t *testing.T) {
 						switch isReplaced = alter == ""; {
 						case violation != "" && isReplaced && insert != "":
 							eventually(t, admin, c.after, constraints)
-						case violation != "" && !isReplaced && insert == "" && strings.Contains(c.codes, alter):
+						case violation != "" && !isReplaced && insert == "" && alter == c.code:
 							eventually(t, admin, c.before, constraints)
 						default:
 							t.Fatalf("after %v, ALTER gets %q, the refuting row %q, and the forbidden one %q", delay, alter, insert, violation)
@@ -165,7 +253,7 @@ func TestReplacedRuleRacesWithRow(t *testing.T) {
 	}
 }
 
-// The rules of a statement whose node has crashed must not pass for valid, and another statement must be able to finish them.
+// The rules that release 0.11 has left after a crash must not pass for valid, and another statement must be able to finish them.
 func TestInterruptedValidation(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		s := serve(t, 1)

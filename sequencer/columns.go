@@ -24,7 +24,7 @@ import (
 // accepted for that much longer.
 //
 // For a new check, this grace ends when the check becomes Fenced, because the validation must see all rows that were
-// made without the check.
+// made without the check. The fence of a trial check outlasts it, for the sake of the check that takes its place.
 //
 // The sequencer itself can test a key, NOT NULL, and a check that only refuses nulls. So these need no grace, and only
 // the rows that violate them are refused.
@@ -57,7 +57,7 @@ func (p Planned) Then(began time.Time, columns *state.Schema) Planned {
 
 // lacks reports whether the rows were made without a check that the sequencer cannot test.
 func (p Planned) lacks(c state.Check) bool {
-	if c.Since <= p.after || c.Dropped {
+	if c.Since <= p.after || (c.Dropped && !c.Fenced) {
 		return false
 	}
 	_, isNotNull := c.NotNullColumn()
@@ -69,6 +69,13 @@ func (p Planned) lacks(c state.Check) bool {
 func (p Planned) lacksKeyOf(err error, columns *state.Schema) bool {
 	conflict, ok := errors.AsType[*VersionError](err)
 	return ok && p != (Planned{}) && conflict.Further > 0 && columns.FurtherKey(conflict.Further).Since > p.after
+}
+
+// isTrialConflict reports whether err is a conflict in a trial key. Its commit may yet be abandoned, so the client must not
+// conclude that its row exists.
+func (q *sequencer) isTrialConflict(err error) bool {
+	conflict, ok := errors.AsType[*VersionError](err)
+	return ok && q.mark.IsTrialKey(conflict.Further)
 }
 
 // Misses reports whether one of the columns was redefined in the period, or a check was added.

@@ -100,7 +100,7 @@
 //	sequencer.go  takes batches, decides, appends
 //	lease.go      its claim, from the start to the handover
 //	readers.go    steady reads start one for an idle stream; caretaker.go hands that over, and streak.go counts for both
-//	expiry.go     deadlines, and AwaitDecided
+//	expiry.go     deadlines, and awaitTaken
 //	writer.go     names of writers, and their fences
 //	columns.go    rows that were made with outdated columns
 //	counter.go    the numbers of serial and identity columns; counter_kept.go keeps a block between claims,

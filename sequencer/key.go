@@ -21,6 +21,8 @@ type key struct {
 	target OnConflict // names this key
 	cache  cache
 
+	isTrial bool // no row is skipped because of it: see isTrialConflict
+
 	// The values of a further key are put together in scratch, and then share blocks of memory.
 	scratch   [64]byte
 	freeBytes []byte
@@ -36,6 +38,7 @@ func newKeys(q *sequencer) (list []*key) {
 	}
 	for _, further := range enforcedOf(q.columns) {
 		add(log{sequencer: q, further: further}, true, SkipFurther(further.Number))
+		list[len(list)-1].isTrial = q.mark.IsTrialKey(further.Number)
 	}
 	return list
 }

@@ -116,6 +116,9 @@ func (q *sequencer) review() {
 // name returns the stream's name for a batch that has arrived. It first makes sure that the lease is valid (S6), for
 // two reasons: RENAME and DROP wait for this node only during its lease, and only the lease guarantees that no other
 // claim has appended.
+//
+// While a commit has marked the table, the sequencer catches up with every sender. Otherwise a sender could hear of a
+// new key on a new column before the sequencer does, and append duplicates that no trial key refuses.
 func (q *sequencer) name(batch []job) (string, error) {
 	if period, valid := q.claim.Period(); !valid || period != q.period {
 		if err := q.confirm(); err != nil {
@@ -124,7 +127,10 @@ func (q *sequencer) name(batch []job) (string, error) {
 	}
 	version := q.service.cfg.Catalog.Snapshot().Version()
 	d, err := q.described()
-	knowsMore := func(j job) bool { return (j.Name != d.Name && j.version > version) || j.announcesFence(version) }
+	knowsMore := func(j job) bool {
+		mayHaveChanged := j.Name != d.Name || d.Mark.IsSet()
+		return (mayHaveChanged && j.version > version) || j.announcesFence(version)
+	}
 	if err == nil && slices.ContainsFunc(batch, knowsMore) {
 		ctx, cancel := context.WithTimeout(q.ctx, q.service.quorumTimeout())
 		defer cancel()
@@ -133,7 +139,7 @@ func (q *sequencer) name(batch []job) (string, error) {
 		}
 	}
 	if err == nil {
-		q.columns = d.Schema
+		q.columns, q.mark = d.Schema, d.Mark
 	}
 	return d.Name, err
 }

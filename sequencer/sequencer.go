@@ -38,6 +38,7 @@ type sequencer struct {
 	marks    marks
 	counter  *counter      // nil before the first draw
 	columns  *state.Schema // as they were when the batch had arrived
+	mark     state.Mark    // likewise
 
 	sendersVersion replication.EntryID // the newest catalog that a request has come with; see versions.compare
 
@@ -95,7 +96,7 @@ func (q *sequencer) serve() error {
 	if q.desc.HasWorkers() {
 		return q.dispatch()
 	}
-	q.columns = q.desc.Schema
+	q.columns, q.mark = q.desc.Schema, q.desc.Mark
 	q.continueLog()
 	defer q.dropAside()
 	batch, err := q.nextBatch(nil)
@@ -277,7 +278,7 @@ func (q *sequencer) decide(j *job) error {
 		if rows, err = q.versions.decide(q.ctx, j, &d.Result); err != nil {
 			return err
 		}
-		if j.Planned.lacksKeyOf(d.Err, q.columns) { // S10
+		if j.Planned.lacksKeyOf(d.Err, q.columns) || q.isTrialConflict(d.Err) { // S10
 			return q.fail(d, outdatedColumns())
 		}
 	}

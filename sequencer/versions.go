@@ -218,7 +218,7 @@ func (v *versions) assign(j *job, result *Result) (accepted [][]byte, repeated [
 func isSkipped(keys []parsed, mode OnConflict) bool {
 	anyKey := mode == SkipSame && keys[0].given == 0
 	for _, p := range keys {
-		if (mode == p.of.target || (anyKey && p.of.unique)) && p.of.current(p.latest) > 0 {
+		if (mode == p.of.target || (anyKey && p.of.unique)) && !p.of.isTrial && p.of.current(p.latest) > 0 {
 			return true
 		}
 	}

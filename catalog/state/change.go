@@ -49,6 +49,7 @@ type StreamDropped struct {
 	Named string // "" matches any name: written before VersionNames
 	// Cascade drops the stream's consumers too. Without it, the change has no effect if there are any.
 	Cascade bool
+	Commit  CommitID // that it publishes, or 0
 }
 
 // StreamAltered changes a stream's name or options. It has no effect if the stream no
@@ -63,6 +64,7 @@ type StreamAltered struct {
 	Retries Retries       // of a consumer with Workers
 	Flow    Flow          // likewise
 	Confirm bool          // such a consumer is no longer Unconfirmed
+	Commit  CommitID      // as in StreamDropped
 }
 
 // PlaceAltered changes where the replicas of a stream are. The whole change has no effect unless the
@@ -117,6 +119,9 @@ func (*NodePurged) kind() byte       { return 37 }
 func (*IDsSkipped) kind() byte       { return 38 }
 func (*NumbersReturned) kind() byte  { return 39 }
 func (*TablesChanged) kind() byte    { return 40 }
+func (*CommitPrepared) kind() byte   { return 41 }
+func (*CommitAbandoned) kind() byte  { return 42 }
+func (*TrialEnforced) kind() byte    { return 43 }
 
 // blanks has the function that makes an empty change of each kind; nil for an unknown kind.
 var blanks = [256]func() Change{
@@ -133,7 +138,8 @@ var blanks = [256]func() Change{
 	31: blank[HomeSet], 32: blank[NumbersReserved], 33: blank[CounterSet],
 	34: blank[BackupRecorded], 35: blank[MaxBackupAgeSet], 36: blank[PurgeIntervalSet],
 	37: blank[NodePurged], 38: blank[IDsSkipped], 39: blank[NumbersReturned],
-	40: blank[TablesChanged],
+	40: blank[TablesChanged], 41: blank[CommitPrepared], 42: blank[CommitAbandoned],
+	43: blank[TrialEnforced],
 }
 
 func blank[T any]() Change { return any(new(T)).(Change) }

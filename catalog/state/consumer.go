@@ -63,9 +63,14 @@ func (s *Snapshot) ConsumersOf(stream replication.StreamID) iter.Seq[Desc] {
 	}
 }
 
-// Logs yields all that has replicas, except the system stream: the streams, and then the consumers.
+// Logs yields all that has replicas, except the system stream: the nameless tables, the streams, and then the consumers.
 func (s *Snapshot) Logs() iter.Seq[Desc] {
 	return func(yield func(Desc) bool) {
+		for _, d := range s.nameless() {
+			if !yield(d) {
+				return
+			}
+		}
 		for d := range s.Streams() {
 			if !yield(d) {
 				return

@@ -69,7 +69,7 @@ func (ch *StreamDefined) format(c *coder) {
 // Stated returns the request that would create a stream or a consumer like d. Its placement is the one that statements
 // have asked for, whatever moves and repairs are under way.
 func (s *Snapshot) Stated(d Desc) CreateRequest {
-	req := CreateRequest{Name: d.Name, Options: d.Options, Regions: d.Regions, Schema: d.Schema, Shared: d.Shared,
+	req := CreateRequest{Name: d.Name, Options: d.Options, Regions: d.Regions, Schema: d.SchemaWithoutTrial(), Shared: d.Shared,
 		Consumer: d.Consumer, Replicas: max(len(d.intendedMembers()), d.Recovery.TargetReplicas)}
 	if d.Pinned {
 		standIns := Except(d.Config.Members, slices.Concat(d.intendedMembers(), s.dropped))

@@ -11,9 +11,10 @@ import (
 // SQL finds a stream by its OID, and a table by the name of its counter. Both are derived from a Desc, and several
 // streams may share a key in their indexes: a slot after a recovery or from before Version12, and a name after a rename.
 
-// SequenceName returns the name that the counter of a table with these columns has; "" if there is none.
+// SequenceName returns the name that the counter of a table with these columns has; "" if there is none,
+// or the table is nameless.
 func (s *Schema) SequenceName(table string) string {
-	if i, counts := s.CounterIndex(); counts {
+	if i, counts := s.CounterIndex(); counts && table != "" {
 		return pgname.Derive(table, s.Columns[i].Name, pgname.SequenceSuffix)
 	}
 	return ""

@@ -10,7 +10,7 @@ import (
 // Desc describes a stream. It is never changed in place.
 type Desc struct {
 	ID     replication.StreamID
-	Name   string
+	Name   string // "" while it IsNameless
 	Config replication.Configuration
 	Options
 	CreatedAt time.Time
@@ -51,6 +51,8 @@ type Desc struct {
 
 	// Redefined is the version of its last change that was marked as pending (pending_change.go); 0 if none was.
 	Redefined replication.EntryID
+
+	Mark Mark // zero unless a prepared commit is creating or changing it: see prepared.go
 }
 
 // Node describes a node of the cluster.

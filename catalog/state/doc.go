@@ -24,6 +24,7 @@
 //	index.go                 the definitions of indexes
 //	table.go, counter*.go    tables and checks; the numbers that a table's sequencer may hand out
 //	draft.go                 the changes of an open transaction; tables_changed.go has the entry that commits them
+//	prepared.go, trial.go    what a commit has in the catalog before that entry: nameless tables, marks and trial rules
 //	archive*.go              where the archive is, which entries it has, and which objects may be deleted
 //	recover*.go              the loss of a majority; survivors.go decides how a stream resumes
 //

@@ -31,10 +31,11 @@ type Draft struct {
 type DraftTable struct {
 	Before *Desc // nil if it is new
 	After  *Desc // nil if it is dropped
+	// Cascade is that of its DROP.
+	Cascade bool
 
 	by      rights.OID     // the role of its last statement
 	created *StreamCreated // if it is new
-	cascade bool           // of its DROP
 }
 
 // ID is provisional if the table is new.
@@ -140,7 +141,7 @@ func (d *Draft) IsEmpty() bool { return len(d.Tables()) == 0 && !d.ChangesRights
 // fork returns a fold that begins with s, and makes the views of a draft.
 func (s *Snapshot) fork(d *Draft) *Fold {
 	f := &Fold{now: s.copied(true)}
-	f.now.draft = d
+	f.now.draft, f.now.base = d, cmp.Or(s.base, s)
 	return f
 }
 
@@ -158,7 +159,7 @@ func (s *Snapshot) Try(ch Change, by rights.OID) (*Snapshot, Outcome) {
 			e.AppendedAt = t.Schema.ChangedAt()
 		}
 	}
-	out := f.change(e, ch)
+	out := f.changeUnlessMarked(e, ch)
 	if out.Err = cmp.Or(out.Err, f.now.checkNewCounters(&out.Desc)); out.Err != nil {
 		return s, out
 	}
@@ -191,11 +192,12 @@ func (d *Draft) noteTable(before, after *Snapshot, t DraftTable, ch Change, id r
 	case *StreamCreated:
 		t.created = ch
 	case *StreamDropped:
-		t.cascade = ch.Cascade
+		t.Cascade = ch.Cascade
 	}
 	i := d.index(id)
 	switch {
-	case i < 0:
+	case i < 0: // the view may differ from the catalog already: the drop of another table passes the names of keys on
+		t.Before, _ = after.base.byID.Get(id)
 		d.tables = append(d.tables, t)
 	case d.tables[i].Before == nil && t.After == nil:
 		d.tables = slices.Delete(d.tables, i, i+1)
@@ -296,7 +298,7 @@ func (d *Draft) checkOwners(base *Snapshot) error {
 func (d *Draft) netEffect() *TablesChanged {
 	all := &TablesChanged{Tables: make([]TableChange, len(d.tables))}
 	for i, t := range d.tables {
-		c := TableChange{ID: t.ID(), Name: t.latest().Name, Dropped: t.After == nil, Cascade: t.cascade}
+		c := TableChange{ID: t.ID(), Name: t.latest().Name, Dropped: t.After == nil, Cascade: t.Cascade}
 		if t.After != nil {
 			c.Indexes = t.After.Indexes
 		}
@@ -308,6 +310,7 @@ func (d *Draft) netEffect() *TablesChanged {
 		}
 		if t.Before == nil && d.rights != nil {
 			c.Access = &t.After.Access
+			c.BeyondQuota = t.After.Access.Owner != t.created.owner() && !d.rights.withinQuotas
 		}
 		if t.IsRedefined() {
 			c.Schema = t.After.Schema
@@ -321,21 +324,22 @@ func (d *Draft) netEffect() *TablesChanged {
 	return all
 }
 
-// WithSchema returns a draft in which a table ends with another schema. It has no view until On is called.
-func (d *Draft) WithSchema(id replication.StreamID, schema *Schema) *Draft {
-	next := *d
-	next.tables = slices.Clone(d.tables)
-	t := &next.tables[d.index(id)]
-	t.After = new(*t.After)
-	t.After.Schema = schema
-	return &next
+// Creation returns the new table as CommitPrepared asks for it.
+func (t DraftTable) Creation() StreamCreated {
+	created := *t.created
+	created.Name, created.Schema = "", t.After.Schema.undated(new(Schema))
+	return created
 }
 
-// Entry returns the change that commits a draft which is not empty.
-func (d *Draft) Entry() *TablesChanged {
+// Entry returns the change that commits a draft which is not empty. commit is 0 unless it was prepared, and nameless has
+// the ids of the tables that it has prepared, by their provisional ids.
+func (d *Draft) Entry(commit CommitID, nameless map[replication.StreamID]replication.StreamID) *TablesChanged {
 	all := d.netEffect()
+	all.Commit = commit
 	for i, t := range d.tables {
-		if c := &all.Tables[i]; c.Created != nil && c.Created.Schema != nil {
+		c := &all.Tables[i]
+		c.Nameless = nameless[t.ID()]
+		if c.Created != nil && c.Created.Schema != nil {
 			c.Created.Schema = c.Created.Schema.undated(new(Schema))
 		} else if c.Schema != nil {
 			c.Schema = c.Schema.undated(t.Before.Schema)

@@ -79,7 +79,9 @@ func (s *Snapshot) Dump(began time.Time) *Dump {
 		d.Settled = min(d.Settled, r.id-1)
 	}
 	s.byID.Scan(func(_ replication.StreamID, desc *Desc) bool {
-		if desc.Consumer == nil {
+		if desc.IsNameless() { // it may appear later
+			d.Settled = min(d.Settled, desc.ID-1)
+		} else if desc.Consumer == nil {
 			stream := s.DumpStream(desc)
 			stream.Counted, stream.RemovedRetention = desc.Counted.Last, Retention{}
 			d.Streams = append(d.Streams, stream)
@@ -110,7 +112,7 @@ func (s *Snapshot) DumpStream(d *Desc) StreamDump {
 	return StreamDump{
 		Name: d.Name, ID: d.ID, Created: d.CreatedAt, Replicas: replicas, LeaseMS: d.Lease.Milliseconds(),
 		RetentionMS: d.Retention.Age.Milliseconds(), RetentionBytes: d.Retention.Bytes, Regions: d.Regions,
-		MaxLeaseMS: d.MaxLease.Milliseconds(), Access: &access, Schema: d.Schema, Shared: d.Shared,
+		MaxLeaseMS: d.MaxLease.Milliseconds(), Access: &access, Schema: d.schemaAfterAbandon(), Shared: d.Shared,
 		Metrics: d.Metrics == On, RowRetries: d.RowRetries == On, FormerColumns: d.FormerColumns,
 		LocalRetentionMS: d.Local.Age.Milliseconds(), LocalBytes: d.Local.Bytes, Archived: !d.Extent().Empty(),
 		Indexes: d.Indexes.Created(), Abandoned: d.Lost(), Independent: d.Independent == On, ExpiringKeys: d.ExpiringKeys == On,

@@ -37,7 +37,9 @@ type Outcome struct {
 
 	Consumers []Desc          // those that were dropped with the stream
 	Pending   []PendingChange // the marks that it has set or renewed
-	Tables    []Outcome       // of TablesChanged: one for each of its tables
+	Tables    []Outcome       // of TablesChanged and CommitPrepared: one for each of its tables
+
+	Abandoned []replication.StreamID // the nameless tables that it has dropped
 }
 
 // NewFold returns the fold before the first entry: it has only the founders.
@@ -142,7 +144,7 @@ func (f *Fold) Apply(e *replication.Entry) (RequestID, Change, Outcome, error) {
 	if !f.seen.add(req) {
 		return req, c, Outcome{Repeats: true}, nil
 	}
-	return req, c, f.change(e, c), nil
+	return req, c, f.changeUnlessMarked(e, c), nil
 }
 
 // ErrDiverged means that the catalog was recovered without changes that this node knows. The node has to
@@ -166,7 +168,13 @@ func (f *Fold) change(e *replication.Entry, c Change) Outcome {
 	case *StreamDefined:
 		return f.define(e, c)
 	case *TablesChanged:
-		return f.changeTables(e, c)
+		return f.allOrNothing(func(copied *Fold) Outcome { return copied.applyTables(e, c) })
+	case *CommitPrepared:
+		return f.allOrNothing(func(copied *Fold) Outcome { return copied.prepare(e, c) })
+	case *TrialEnforced:
+		return f.enforceTrial(c)
+	case *CommitAbandoned:
+		return f.abandon(c)
 	case *ColumnsRedefined:
 		return f.redefineColumns(e, c)
 	case *ColumnsAltered:
@@ -236,6 +244,16 @@ func (f *Fold) change(e *replication.Entry, c Change) Outcome {
 	panic(fmt.Sprintf("catalog: change %T without a fold", c))
 }
 
+// allOrNothing makes changes in a copy of the catalog, which replaces the original only if all of them succeed.
+func (f *Fold) allOrNothing(change func(copied *Fold) Outcome) Outcome {
+	copied := &Fold{now: *f.Snapshot()}
+	out := change(copied)
+	if out.Err == nil {
+		f.now = copied.now
+	}
+	return out
+}
+
 func (f *Fold) announce(c *NodeAnnounced) Outcome {
 	if err := f.now.Refusal(c.Node); err != nil {
 		return Outcome{Err: err}
@@ -281,17 +299,32 @@ func (f *Fold) add(e *replication.Entry, c *StreamCreated, id replication.Stream
 	if d, ok := f.now.Find(c.ref()); ok {
 		return Outcome{Desc: d, Err: c.ref().ErrorOf("create", api.KindExists)}
 	}
+	d, err := f.describeNew(e, c, id, config)
+	if err != nil {
+		return Outcome{Err: err}
+	}
+	if c.Consumer != nil {
+		f.addConsumer(d, *c.Consumer)
+	}
+	f.revise(d)
+	f.put(d)
+	f.load(d, 1)
+	return Outcome{Desc: *d}
+}
+
+// describeNew returns the stream that add would add.
+func (f *Fold) describeNew(e *replication.Entry, c *StreamCreated, id replication.StreamID, config replication.Configuration) (*Desc, error) {
 	for _, m := range c.Members {
 		if f.now.nodeIndex(m) < 0 {
-			return Outcome{Err: &api.Error{Op: "create", Kind: api.KindInvalid, Name: c.Name,
-				Detail: fmt.Sprintf("There is no node with identity %v.", m)}}
+			return nil, &api.Error{Op: "create", Kind: api.KindInvalid, Name: c.Name,
+				Detail: fmt.Sprintf("There is no node with identity %v.", m)}
 		}
 	}
 	owner := c.owner()
 	if _, ok := f.now.rights.ByOID(owner); !ok {
-		return Outcome{Err: &api.Error{Op: "create", Kind: api.KindInvalid, Name: c.Name, Detail: "The role was dropped."}}
+		return nil, &api.Error{Op: "create", Kind: api.KindInvalid, Name: c.Name, Detail: "The role was dropped."}
 	}
-	d := &Desc{
+	return &Desc{
 		ID:        id,
 		Name:      c.Name,
 		Config:    config,
@@ -306,14 +339,7 @@ func (f *Fold) add(e *replication.Entry, c *StreamCreated, id replication.Stream
 		Schema:    c.Schema,
 		Shared:    c.Shared,
 		Counted:   c.Schema.uncounted(),
-	}
-	if c.Consumer != nil {
-		f.addConsumer(d, *c.Consumer)
-	}
-	f.revise(d)
-	f.put(d)
-	f.load(d, 1)
-	return Outcome{Desc: *d}
+	}, nil
 }
 
 func (f *Fold) drop(e *replication.Entry, c *StreamDropped) Outcome {
@@ -435,7 +461,10 @@ func (f *Fold) put(d *Desc) {
 	f.listIndexes(d)
 	f.listDerived(d)
 	d.Restoring = d.Restoring && d.mayStayAlone()
-	f.now.namespace(d.Ref()).Set(d.Name, d)
+	isNamed := !d.IsNameless()
+	if isNamed {
+		f.now.namespace(d.Ref()).Set(d.Name, d)
+	}
 	if d.Consumer != nil && d.Consumer.Stream != 0 {
 		f.now.children.Set(child{d.Consumer.Stream, d.ID})
 		for _, name := range d.Consumer.FormerNames {
@@ -449,8 +478,8 @@ func (f *Fold) put(d *Desc) {
 	list(f.now.moving, d, d.Config.Old != nil)
 	list(f.now.fewer, d, d.Config.Old == nil && (d.Recovery.TargetReplicas > 0 || d.PendingMove.Reverted))
 	_, keyed := d.Schema.KeyIndex()
-	list(f.now.keyed, d, keyed || d.Indexes != nil)
-	list(f.now.constrained, d, d.Schema != nil && (d.Schema.KeyName != "" || len(d.Schema.Checks)+len(d.Schema.Keys) > 0))
+	list(f.now.keyed, d, isNamed && (keyed || d.Indexes != nil || d.HasTrial()))
+	list(f.now.constrained, d, isNamed && d.Schema != nil && (d.Schema.KeyName != "" || len(d.Schema.Checks)+len(d.Schema.Keys) > 0))
 	list(f.now.archived, d, d.Archived != nil)
 	list(f.now.backfilling, d, d.Backfill.Open || d.IsRecovering())
 	list(f.now.recovering, d, d.IsRecovering())

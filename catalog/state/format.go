@@ -93,6 +93,7 @@ func (c *coder) desc(d *Desc) {
 	if d.Schema != nil && d.Schema.Counter != nil {
 		c.counted(&d.Counted)
 	}
+	c.commitMark(d)
 }
 
 func (c *coder) rewinds(list *[]Rewind) {

@@ -84,6 +84,7 @@ func (ch *StreamDropped) format(c *coder) {
 	if c.as >= Version6 {
 		c.bool(&ch.Cascade)
 	}
+	c.commit(&ch.Commit)
 }
 
 func (ch *StreamAltered) format(c *coder) {
@@ -108,6 +109,7 @@ func (ch *StreamAltered) format(c *coder) {
 		c.flow(&ch.Flow)
 		c.bool(&ch.Confirm)
 	}
+	c.commit(&ch.Commit)
 }
 
 func (c *coder) placeAltered(p *PlaceAltered) {

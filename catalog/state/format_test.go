@@ -88,7 +88,7 @@ func sampleFold(as ClusterVersion, seed string) *Fold {
 	s.cluster, s.rights = as, s.rights.With(&rights.Change{Roles: []rights.Role{*filled(new(rights.Role), seed)}}, 3)
 	for i, field := range []any{&s.version, &s.nodes[0].state, &s.system, &s.dropped, &s.recovery, &s.unseen, &f.chain,
 		&s.clusters, &s.restoring, &s.widest, &s.backfill, &s.nameChanges, &s.unsearched, &s.lastLost, &s.home, &s.backup,
-		&s.skipped} {
+		&s.skipped, &s.preparations} {
 		filled(field, fmt.Sprint(seed, "/", i))
 	}
 	s.purgeInterval, s.nodes[0].purged = time.Hour, purgeTimes{upTo: 5, since: 6}
@@ -118,6 +118,9 @@ func filled[T any](pointer T, seed string) T {
 	case *Index:
 		fillByKind(v, seed, random)
 		p.Continues, p.Key = false, 0 // index_test.go and keys_test.go have such parts
+	case *Mark:
+		fillByKind(v, seed, random)
+		p.Checks, p.Keys = 0, 0 // prepared_test.go has trial rules
 	case *Node:
 		fillByKind(v, seed, random)
 		p.Holds = false // in every format, it is a part of the text of Version

@@ -29,8 +29,8 @@ func oidSlot(id replication.StreamID) uint32 { return OID(id) % oidSlots }
 func (s *Snapshot) StreamByOID(oid uint32) (Desc, bool) {
 	ids, _ := s.bySlot.Get(oid % oidSlots)
 	for _, id := range ids {
-		if OID(id) == oid {
-			return s.StreamByID(id)
+		if d, _ := s.byID.Get(id); OID(id) == oid && !d.IsNameless() {
+			return *d, true
 		}
 	}
 	return Desc{}, false
@@ -52,6 +52,14 @@ func (f *Fold) newID() replication.StreamID {
 		s.skipped++
 	}
 	return s.lastID()
+}
+
+// nextID is newID for a change that makes several streams.
+func (f *Fold) nextID() replication.StreamID {
+	for f.now.Has(f.now.lastID()) {
+		f.now.skipped++
+	}
+	return f.newID()
 }
 
 func (s *Snapshot) isSlotTaken(slot uint32) bool {

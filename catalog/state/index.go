@@ -60,6 +60,11 @@ type Fragment struct {
 	Column int    `json:",omitempty"` // as Schema.NameOf counts
 }
 
+// ColumnIndex returns the index in Schema.Columns of the fragment's column; ok is false if it has no declared one.
+func (f Fragment) ColumnIndex() (i int, ok bool) {
+	return f.Column - entryColumns - 1, f.Column > entryColumns
+}
+
 // Text returns an expression as SQL, with the names that its columns have in a schema.
 func (e Expression) Text(s *Schema, quote func(name string) string) string {
 	var b strings.Builder

@@ -219,16 +219,20 @@ func (s *Schema) RewindKeys(t time.Time) {
 
 func (c *coder) keys(s *Schema) {
 	repeated(c, &s.Keys, 7, func(k *UniqueKey) {
-		c.string(&k.Name)
-		repeated(c, &k.Columns, 1, func(position *int) { uvarint(c, position) })
-		c.string((*string)(&k.Constraint))
-		c.validity(k)
-		c.bool(&k.Dropped)
-		uvarint(c, &k.Since)
-		uvarint(c, &k.Until)
+		c.key(k)
 		c.require(k.fits(s))
 	})
 	c.require(len(s.Keys) > 0)
+}
+
+func (c *coder) key(k *UniqueKey) {
+	c.string(&k.Name)
+	repeated(c, &k.Columns, 1, func(position *int) { uvarint(c, position) })
+	c.string((*string)(&k.Constraint))
+	c.validity(k)
+	c.bool(&k.Dropped)
+	uvarint(c, &k.Since)
+	uvarint(c, &k.Until)
 }
 
 // validity is a byte: 0 for a valid key, 1 for one that is NotValid, and 2 if it is also Building.

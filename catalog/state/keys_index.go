@@ -8,9 +8,12 @@ import "slices"
 // A table that is restored beside its original finds those names taken, so its indexes get others. Its keys keep theirs,
 // which programs rely on, and the indexes take them back when the original is dropped.
 
-// deriveIndexes gives d exactly one index for each further key.
+// deriveIndexes gives d exactly one index for each further key, except for trial keys and those of a nameless table.
 func (d *Desc) deriveIndexes() {
-	keys := d.Schema.FurtherKeys()
+	if d.IsNameless() {
+		return
+	}
+	keys := d.SchemaWithoutTrial().FurtherKeys()
 	d.Indexes = slices.DeleteFunc(slices.Clone(d.Indexes), func(x Index) bool {
 		return x.Key != 0 && !slices.ContainsFunc(keys, func(k FurtherKey) bool { return k.Number == x.Key })
 	})
@@ -41,9 +44,10 @@ func (f *Fold) passKeyNames(former Indexes) {
 	}
 }
 
-// ListedSchema returns the schema for a list of relations, in which each further key has the name of its index.
+// ListedSchema returns the schema for a list of relations, in which each further key has the name of its index. It has no
+// trial rules.
 func (d *Desc) ListedSchema() *Schema {
-	s := d.Schema
+	s := d.SchemaWithoutTrial()
 	for _, x := range d.Indexes {
 		if x.Key != 0 && x.Key <= len(s.Keys) && s.FurtherKey(x.Key).Name != x.Name {
 			s = s.clone()

@@ -80,6 +80,7 @@ func (f *Fold) recoverCluster(c *ClusterRecovered) Outcome {
 		f.now.unsearched = f.now.Remaining()
 		f.now.lastLost = f.now.lastID()
 	}
+	f.recoverPreparations()
 	remaining := f.now.Remaining()
 	for _, old := range f.now.byID.Values() {
 		if c.ComparesCopies {

@@ -129,7 +129,7 @@ func (s *Snapshot) Undescribed(id replication.StreamID) bool {
 // later, by another node, or never.
 func (f *Fold) describe(d, was *Desc) {
 	f.remove(d)
-	d.Schema, d.Shared, d.FormerColumns = was.Schema, was.Shared, was.FormerColumns
+	d.Schema, d.Shared, d.FormerColumns = was.schemaAfterAbandon(), was.Shared, was.FormerColumns
 	if was.Consumer != nil {
 		if _, taken := f.now.Consumer(was.Name); !taken {
 			d.Name = was.Name

@@ -75,18 +75,6 @@ func (c *Column) Rewind(t time.Time) {
 	}
 }
 
-// UndoNotNull takes back the NOT NULL that a column of s has got since old. If that was its last change, it leaves no trace.
-func (s *Schema) UndoNotNull(column int, old *Schema) {
-	c, known := &s.Columns[column], 0
-	if column < len(old.Columns) {
-		known = len(old.Columns[column].Former)
-	}
-	c.NotNull = false
-	if last := len(c.Former) - 1; last >= known && c.Former[last].alike(c.Current()) {
-		c.Former = slices.Clip(c.Former[:last])
-	}
-}
-
 // continues reports whether c is the column old, after any number of changes.
 func (c Column) continues(old Column) bool {
 	n := len(old.Former)

@@ -26,6 +26,9 @@ func (d Desc) Label() string {
 	if d.Consumer != nil {
 		return consumerLabel + d.Name
 	}
+	if d.IsNameless() {
+		return fmt.Sprintf(unknownName, d.ID)
+	}
 	return d.Name
 }
 
@@ -55,13 +58,14 @@ func (s *Snapshot) namespace(r Ref) sortedMap[string, *Desc] {
 	return s.byName
 }
 
-// DescribeAny describes a stream of which a node may keep a copy: the system stream too, or one that the catalog has lost, whose
-// name is then made of its id.
+// DescribeAny describes a stream of which a node may keep a copy: the system stream too, or one that is nameless or that the
+// catalog has lost, whose name is then made of its id.
 func (s *Snapshot) DescribeAny(id replication.StreamID) Desc {
-	if d, ok := s.Describe(id); ok {
-		return d
+	d, _ := s.Describe(id)
+	if d.Name == "" {
+		d.ID, d.Name = id, fmt.Sprintf(unknownName, id)
 	}
-	return Desc{ID: id, Name: fmt.Sprintf(unknownName, id)}
+	return d
 }
 
 const unknownName = "(stream %d)"

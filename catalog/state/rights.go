@@ -80,7 +80,7 @@ func (s rightsStreams) Find(name string) (rights.Stream, bool) {
 func (s rightsStreams) All() iter.Seq[rights.Stream] {
 	return func(yield func(rights.Stream) bool) {
 		for d := range s.Logs() {
-			if !yield(d.ForRights()) {
+			if !d.IsNameless() && !yield(d.ForRights()) {
 				return
 			}
 		}

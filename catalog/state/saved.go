@@ -77,6 +77,7 @@ func (c *coder) fold(f *Fold, lists *savedLists) {
 	}
 	if c.as >= Version14 {
 		c.strings(&s.backup.Directories)
+		repeated(c, &s.preparations, 17, c.preparation)
 	}
 }
 

@@ -62,10 +62,13 @@ type Snapshot struct {
 	archived sortedMap[replication.StreamID, *Desc] // the streams with an Archived
 	garbage  sortedMap[replication.StreamID, Garbage]
 
+	preparations []Preparation // replaced as a whole
+
 	restoring []restoring
 	rights    *rights.State // roles, and all access but that to streams
 
-	draft *Draft // nil unless it is the view of a transaction
+	draft *Draft    // nil unless it is the view of a transaction
+	base  *Snapshot // the catalog below such a view
 }
 
 // placed is a stream with a replica on a node.
@@ -111,7 +114,7 @@ func (s *Snapshot) System() replication.Configuration { return s.system }
 // Stream finds a stream by its name.
 func (s *Snapshot) Stream(name string) (Desc, bool) { return found(s.byName.Get(name)) }
 
-// StreamByID finds a stream, or the log of a consumer, by its id.
+// StreamByID finds a stream, a nameless table, or the log of a consumer, by its id.
 func (s *Snapshot) StreamByID(id replication.StreamID) (Desc, bool) { return found(s.byID.Get(id)) }
 
 func found(d *Desc, ok bool) (Desc, bool) {

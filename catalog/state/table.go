@@ -13,7 +13,7 @@ type Check struct {
 	Name      string
 	Condition Expression
 	NotValid  bool `json:",omitempty"` // older rows may violate it
-	Fenced    bool `json:",omitempty"` // the sequencer takes no more rows that were made without it
+	Fenced    bool `json:",omitempty"` // the sequencer takes no more rows that were made without it, even once it is dropped
 	Dropped   bool `json:",omitempty"`
 	// Since and Until are when it was added and dropped, in µs since 1970. The fold sets them. Since is 0 for a check of
 	// CREATE, and otherwise later than Schema.ChangedAt was before.
@@ -160,13 +160,15 @@ func (c *coder) rules(s *Schema) {
 		uvarint(c, &counter.Start)
 		c.require(1 <= counter.Column && counter.Column <= len(s.Columns))
 	})
-	repeated(c, &s.Checks, 7, func(check *Check) {
-		c.string(&check.Name)
-		c.expression(&check.Condition)
-		c.bool(&check.NotValid)
-		c.bool(&check.Fenced)
-		c.bool(&check.Dropped)
-		uvarint(c, &check.Since)
-		uvarint(c, &check.Until)
-	})
+	repeated(c, &s.Checks, 7, c.check)
+}
+
+func (c *coder) check(check *Check) {
+	c.string(&check.Name)
+	c.expression(&check.Condition)
+	c.bool(&check.NotValid)
+	c.bool(&check.Fenced)
+	c.bool(&check.Dropped)
+	uvarint(c, &check.Since)
+	uvarint(c, &check.Until)
 }

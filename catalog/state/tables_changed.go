@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -18,6 +19,7 @@ import (
 type TablesChanged struct {
 	Tables []TableChange
 	Rights *RightsChanged // nil keeps them. Its Streams are existing ones
+	Commit CommitID       // as in StreamDropped
 }
 
 // TableChange is what becomes of one table.
@@ -25,6 +27,9 @@ type TableChange struct {
 	Created *StreamCreated // nil for an existing table
 	Counted Counted        // of a new table
 	Access  *rights.Access // of a new table; nil is its owner's default
+	// These need Version14.
+	Nameless    replication.StreamID // the table that Created gives a name; 0 makes an empty one
+	BeyondQuota bool                 // a superuser has given the new table to its owner, whose max_streams does not count
 
 	ID      replication.StreamID // of an existing table. In the view of a Draft, a new one has its provisional id here
 	From    uint64               // the tableSum that the transaction has found
@@ -56,22 +61,12 @@ func (e *ConflictError) Error() string {
 func (d *Desc) tableSum() uint64 {
 	h := fnv.New64a()
 	h.Write(encode(Version13, func(c *coder) {
-		defined := StreamCreated{Name: d.Name, Schema: d.Schema, Options: Options{}.with(d.Options)}
+		defined := StreamCreated{Name: d.Name, Schema: d.SchemaWithoutTrial(), Options: Options{}.with(d.Options)}
 		defined.format(c)
 		c.indexes(&d.Indexes)
 		uvarint(c, &d.Config.Recovered)
 	}))
 	return h.Sum64()
-}
-
-// changeTables makes the changes in a copy of the catalog, which replaces the original only if all of them succeed.
-func (f *Fold) changeTables(e *replication.Entry, c *TablesChanged) Outcome {
-	trial := &Fold{now: *f.Snapshot()}
-	out := trial.applyTables(e, c)
-	if out.Err == nil {
-		f.now = trial.now
-	}
-	return out
 }
 
 // applyTables leaves f useless after an error. Names may pass from one table to another, so all tables first give theirs up.
@@ -98,7 +93,7 @@ func (f *Fold) applyTables(e *replication.Entry, c *TablesChanged) Outcome {
 	}
 	for i := range c.Tables {
 		if t := &c.Tables[i]; t.Keeps() {
-			all.Tables[i] = f.alterTable(e, former[i], t)
+			all.Tables[i] = f.alterTable(e, former[i], *t)
 		}
 		if err := all.Tables[i].Err; err != nil {
 			return Outcome{Err: err}
@@ -106,7 +101,7 @@ func (f *Fold) applyTables(e *replication.Entry, c *TablesChanged) Outcome {
 	}
 	for i := range c.Tables { // only now have the counters of renamed tables given up their names
 		if t := &c.Tables[i]; t.Created != nil {
-			all.Tables[i] = f.createTable(e, t)
+			all.Tables[i] = f.createTable(e, t, c.Commit)
 		}
 		if err := all.Tables[i].Err; err != nil {
 			return Outcome{Err: err}
@@ -116,7 +111,10 @@ func (f *Fold) applyTables(e *replication.Entry, c *TablesChanged) Outcome {
 	if c.Rights != nil && f.inUse(c.Rights.Dropped) {
 		return Outcome{Err: &ConflictError{}}
 	}
-	for _, d := range former {
+	for i, d := range former {
+		if c.Tables[i].Dropped && f.now.cluster >= Version14 { // alterTable may have taken back a name that the drop had passed on
+			d = all.Tables[i].Desc
+		}
 		f.passKeyNames(d.Indexes)
 	}
 	return all
@@ -153,7 +151,13 @@ func (f *Fold) releaseNames(e *replication.Entry, id replication.StreamID, next 
 	return d
 }
 
-func (f *Fold) alterTable(e *replication.Entry, d Desc, t *TableChange) Outcome {
+func (f *Fold) alterTable(e *replication.Entry, d Desc, t TableChange) Outcome {
+	if f.now.draft != nil { // a transaction sees no trial rules in the tables that it changes
+		d.Schema = d.SchemaWithoutTrial()
+	} else {
+		t = d.withDroppedTrial(t)
+	}
+	d.Mark = Mark{}
 	if f.now.isTaken(&d, &Desc{Name: t.Name, Indexes: t.Indexes}) {
 		return Outcome{Err: &ConflictError{Table: t.Name}}
 	}
@@ -179,23 +183,28 @@ func (f *Fold) alterTable(e *replication.Entry, d Desc, t *TableChange) Outcome 
 	return out
 }
 
-func (f *Fold) createTable(e *replication.Entry, t *TableChange) Outcome {
+func (f *Fold) createTable(e *replication.Entry, t *TableChange, commit CommitID) Outcome {
 	created := *t.Created
 	created.Schema = f.dated(e, created.Schema, created.Schema)
 	if f.now.isTaken(new(Desc), &Desc{Name: created.Name, Schema: created.Schema, Indexes: t.Indexes}) {
 		return Outcome{Err: &ConflictError{Table: created.Name}}
 	}
-	if err := cmp.Or(f.now.checkNew("create", &created).Err, f.now.checkArchived(created.Options, nil)); err != nil {
+	refusal := f.now.checkNew("create", &created).Err
+	if t.BeyondQuota && api.KindOf(refusal) == api.KindQuota {
+		refusal = nil
+	}
+	if err := cmp.Or(refusal, f.now.checkArchived(created.Options, nil)); err != nil {
 		return Outcome{Err: err}
 	}
-	id := t.ID
-	if f.now.draft == nil {
-		for f.now.Has(f.now.lastID()) { // an earlier table of this entry has it
-			f.now.skipped++
-		}
-		id = f.newID()
+	var out Outcome
+	switch config := (replication.Configuration{Number: 1, Members: created.Members}); {
+	case f.now.draft != nil:
+		out = f.add(e, &created, t.ID, config)
+	case t.Nameless != 0:
+		out = f.giveName(e, &created, t.Nameless, commit)
+	default:
+		out = f.add(e, &created, f.nextID(), config)
 	}
-	out := f.add(e, &created, id, replication.Configuration{Number: 1, Members: created.Members})
 	if out.Err != nil {
 		return out
 	}
@@ -221,6 +230,7 @@ func (s *Snapshot) isTaken(before, after *Desc) bool {
 func (ch *TablesChanged) format(c *coder) {
 	repeated(c, &ch.Tables, 4, c.tableChange)
 	optional(c, &ch.Rights, func(r *RightsChanged) { r.format(c) })
+	c.commit(&ch.Commit)
 }
 
 func (c *coder) tableChange(t *TableChange) {
@@ -228,6 +238,10 @@ func (c *coder) tableChange(t *TableChange) {
 	if t.Created != nil {
 		c.counted(&t.Counted)
 		optional(c, &t.Access, c.access)
+		if c.as >= Version14 {
+			uvarint(c, &t.Nameless)
+			c.bool(&t.BeyondQuota)
+		}
 	} else {
 		uvarint(c, &t.ID)
 		fixed64(c, &t.From)

@@ -108,7 +108,15 @@ func (k *Keeper) WouldExceed(ctx context.Context, stream replication.StreamID, b
 	s := k.Catalog.Snapshot()
 	d, _ := s.StreamByID(stream)
 	r, ok := s.Rights().ByOID(d.Access.Owner)
-	if !ok || r.MaxStoredBytes() == rights.NoLimit {
+	if !ok {
+		return e, false
+	}
+	return k.RoleWouldExceed(ctx, r, bytes)
+}
+
+// RoleWouldExceed is WouldExceed for streams that do not exist yet. r may be from the view of a transaction.
+func (k *Keeper) RoleWouldExceed(ctx context.Context, r *rights.Role, bytes int64) (e Excess, exceeds bool) {
+	if r.MaxStoredBytes() == rights.NoLimit {
 		return e, false
 	}
 	k.stored(ctx, []*rights.Role{r}, 0, func(*state.Snapshot, rights.OID) bool { return true })

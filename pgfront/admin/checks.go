@@ -51,11 +51,8 @@ func (e *columnsEdit) addCheck(def sql.CheckDef) error {
 	if err != nil {
 		return err
 	}
-	check.NotValid = true
+	check.NotValid = def.NotValid
 	e.schema.Checks = append(e.schema.Checks, check)
-	if !def.NotValid {
-		e.wanted.checks = append(e.wanted.checks, len(e.schema.Checks)-1)
-	}
 	return engine.Named(e.schema.Check(), e.stream)
 }
 
@@ -75,8 +72,11 @@ func (e *columnsEdit) changeCheck(a sql.ColumnAction) error {
 		return pgerror.Newf(pgerrcode.UndefinedObject, missing, a.Name, e.stream)
 	case a.Verb == sql.DropCheck:
 		e.schema.Checks[i].Dropped = true
-	case e.schema.Checks[i].NotValid:
-		e.wanted.checks = withIndex(e.wanted.checks, i)
+	default:
+		if column, ok := maybeNotNullOf(e.schema.Checks[i]); ok && e.schema.Table {
+			return e.setNotNull(column)
+		}
+		e.schema.Checks[i].NotValid = false
 	}
 	return nil
 }

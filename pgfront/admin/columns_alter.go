@@ -8,7 +8,9 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
+	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/commit"
 	"github.com/walle-log/walle/pgfront/rowrule"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/query/datum"
@@ -16,69 +18,92 @@ import (
 	"github.com/walle-log/walle/query/rowcodec"
 )
 
-// redefineColumns carries out an ALTER STREAM that changes columns or constraints. Its first attempt finds out whether
-// rows have to be tested, which takes too long for a change of the catalog. If the schema changes meanwhile, they are
-// tested again.
+// redefineColumns carries out an ALTER STREAM that changes columns or constraints.
 func redefineColumns(ctx context.Context, s Session, name string, actions []sql.ColumnAction) error {
-	var tested *validation
-	for {
-		untested, err := attemptRedefinition(ctx, s, name, actions, tested)
-		if tested != nil {
-			tested.close()
-		}
-		if untested == nil {
-			return err
-		}
-		tested = untested
-		if err := tested.begin(ctx); err != nil {
-			tested.close()
-			return err
-		}
+	a := columnActions{session: s, stream: name, actions: actions}
+	if draft := s.Draft(); draft != nil {
+		return a.addTo(ctx, draft, func(*rowTest) error { return nil }) // its commit tests the rows again
 	}
+	e, _, err := a.apply(ctx, s.Statements(), func(wanted commit.Rules) error {
+		if !wanted.IsEmpty() {
+			return errUnproven
+		}
+		return nil
+	})
+	if errors.Is(err, errUnproven) {
+		return a.commitAlone(ctx)
+	}
+	if err == nil {
+		e.report()
+	}
+	return err
 }
 
-var errUntested = errors.New("the rows have not been tested")
+var errUnproven = errors.New("the rows have not been tested")
 
-// attemptRedefinition either carries out the statement, or returns a validation that has to begin first. v may be nil.
-func attemptRedefinition(ctx context.Context, s Session, name string, actions []sql.ColumnAction, v *validation) (untested *validation, err error) {
-	var e columnsEdit
+// columnActions is what one statement does to the columns and constraints of a stream.
+type columnActions struct {
+	session Session
+	stream  string
+	actions []sql.ColumnAction
+}
+
+// apply changes the stream, unless accept refuses the rules that its rows have yet to be tested for.
+func (a columnActions) apply(ctx context.Context, st *catalog.Statements, accept func(commit.Rules) error) (e *columnsEdit, changed state.Desc, err error) {
 	var found state.Desc
 	guard := func(d state.Desc) error {
 		found = d
-		return s.MustOwn(d)
+		return a.session.MustOwn(d)
 	}
-	committing := ctx
-	if v != nil { // after a cancel, nothing would take the rules back
-		var cancel context.CancelFunc
-		committing, cancel = s.Uninterrupted(ctx)
-		defer cancel()
-	}
-	changed, err := s.Statements().RedefineColumns(committing, name, guard, func(schema *state.Schema) error {
-		e = columnsEdit{session: s, stream: name, canValidate: true}
-		if err := e.applyAll(ctx, schema, actions); err != nil || e.wanted.isEmpty() {
+	changed, err = st.RedefineColumns(ctx, a.stream, guard, func(schema *state.Schema) error {
+		e = &columnsEdit{session: a.session, stream: a.stream, canValidate: true}
+		if err := e.applyAll(ctx, schema, a.actions); err != nil {
 			return err
 		}
-		if v == nil || !v.isFor(found) {
-			return cmp.Or(schema.Check(), errUntested)
-		}
-		if s.Draft() != nil { // its commit validates the rules: see unvalidated
-			v.wanted.markValid(schema)
-			return nil
-		}
-		v.prepare(schema)
-		return context.Cause(ctx)
+		return cmp.Or(schema.Check(), accept(commit.Unproven(found.Schema, schema)))
 	})
-	if errors.Is(err, errUntested) {
-		return newValidation(s, found, e.schema, e.wanted), nil
+	return e, changed, judgeUnheard(explainColumns(a.stream, err))
+}
+
+// addTo makes the change in a draft, and tests the rows so far. If they pass, it calls then, which may continue that test.
+func (a columnActions) addTo(ctx context.Context, draft *commit.Draft, then func(*rowTest) error) error {
+	t := &rowTest{session: a.session}
+	defer t.close()
+	e, changed, err := a.apply(ctx, draft.Statements, func(wanted commit.Rules) error {
+		t.wanted = wanted
+		return nil
+	})
+	if err == nil && !t.wanted.IsEmpty() {
+		err = t.run(ctx, changed)
 	}
-	if err := judgeUnheard(explainColumns(name, err)); err != nil {
-		return nil, err
+	if err == nil {
+		err = then(t)
 	}
-	e.report()
-	if e.wanted.isEmpty() || s.Draft() != nil {
-		return nil, nil
+	if err == nil {
+		e.report()
 	}
-	return nil, v.finish(ctx, changed)
+	return err
+}
+
+// overtakenMax limits how often a statement begins again because others have changed its table first.
+const overtakenMax = 100
+
+// commitAlone runs a statement with new rules as a transaction of its own.
+func (a columnActions) commitAlone(ctx context.Context) error {
+	s := a.session
+	for range overtakenMax {
+		draft := commit.NewDraft(s.Cluster().Catalog)
+		draft.Role = s.Role()
+		err := a.addTo(ctx, draft, func(t *rowTest) error {
+			testLater := func(ctx context.Context, d state.Desc, _ commit.Rules) error { return t.run(ctx, d) }
+			done, err := commitDraft(ctx, s, draft, commit.NoRows{}, testLater)
+			return cmp.Or(err, done.Unconfirmed)
+		})
+		if !catalog.IsOvertaken(err) {
+			return err
+		}
+	}
+	return pgerror.Newf(pgerrcode.SerializationFailure, "relation \"%s\" has changed during the statement", a.stream).WithHint("Run it again.")
 }
 
 // columnsEdit applies the actions of one statement to a copy of a stream's columns.
@@ -86,12 +111,10 @@ type columnsEdit struct {
 	session     Session
 	stream      string
 	schema      *state.Schema
-	canValidate bool // the statement goes on to validate the wanted rules
+	canValidate bool // the statement tests the rows for the rules that it makes valid
 
-	skipped     []string // the columns of ADD IF NOT EXISTS that exist
-	wanted      rules    // that the existing rows have to satisfy
-	droppedKeys []state.FurtherKey
-	lostKeys    []state.FurtherKey // the valid ones of those, unless the action says CASCADE
+	skipped  []string           // the columns of ADD IF NOT EXISTS that exist
+	lostKeys []state.FurtherKey // the valid keys that it drops without CASCADE
 
 	notices []*pgerror.Error // for the client, once the change is made
 }
@@ -170,7 +193,7 @@ func (e *columnsEdit) add(ctx context.Context, def sql.ColumnDef) error {
 	if i := e.schema.Index(def.Name); def.IfNotExists && i >= 0 {
 		e.notices = append(e.notices, noticeColumnExists(e.stream, def.Name))
 		e.skipped = append(e.skipped, def.Name)
-		if e.canValidate && def.NotNull && e.schema.CheckIndex(notNullName(i)) >= 0 { // another statement has not finished
+		if e.canValidate && def.NotNull && e.schema.CheckIndex(notNullName(i)) >= 0 { // see not_null.go
 			return e.setNotNull(i)
 		}
 		return nil
@@ -205,7 +228,7 @@ func (e *columnsEdit) isEmptyFor(ctx context.Context, def sql.ColumnDef) (bool, 
 	}
 	d, _ := e.session.Snapshot().Stream(e.stream)
 	if state.IsProvisional(d.ID) {
-		return true, nil
+		return len(e.session.NewRows(d.ID)) == 0, nil
 	}
 	last, err := e.session.Cluster().Engine.ReadPoint(ctx, d.ID, d.Config)
 	return last == 0, d.Ref().Named(err)

@@ -166,7 +166,7 @@ func DropOwned(ctx context.Context, s Session, stmt *sql.DropOwned) error {
 	var roles []string
 	leaders := newEviction(s, false)
 	leaders.hint = dropByName
-	defer leaders.end(ctx)
+	defer leaders.End(ctx)
 	err := changeRights(ctx, s, true, func(e *rights.Edit) (err error) {
 		roles = roleNames(e, stmt.Roles)
 		if streams, err = e.DropOwned(roles); err != nil {
@@ -182,7 +182,7 @@ func DropOwned(ctx context.Context, s Session, stmt *sql.DropOwned) error {
 		if err != nil {
 			break
 		}
-		err = leaders.judge(s.Cluster().Catalog.Statements.DropExactly(ctx, stream, stmt.Cascade))
+		err = leaders.dropOwned(ctx, stream, stmt.Cascade)
 	}
 	if err != nil {
 		return err

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -12,87 +11,62 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/commit"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// eviction is the part of DROP and RENAME that concerns the leaders of other sessions. It refuses the statement while
-// a lease runs, or with FORCE waits until the lease has ended. No new lease begins until end is called.
+// eviction is a commit.Eviction with the errors that a client gets.
 type eviction struct {
+	*commit.Eviction
 	session Session
-	vacancy *catalog.Vacancy
 	force   bool
 	hint    func(state.Desc) string // how to go on although that stream or consumer is claimed
-	inDoubt bool                    // the last change may yet be committed
 }
 
 func newEviction(s Session, force bool) *eviction {
-	return &eviction{
-		session: s, vacancy: s.Cluster().Catalog.Statements.NewVacancy(force), force: force,
-		hint: func(state.Desc) string { return "add FORCE at the end of the statement" },
-	}
+	return &eviction{Eviction: commit.NewEviction(s.Cluster().Catalog, s, force), session: s, force: force, hint: addForce}
 }
 
-// victims returns what a statement takes the names from, given the stream or consumer that it names. It fails if the
-// statement is going to fail, so that FORCE fences no leader in vain.
-type victims func(state.Desc) ([]state.Desc, error)
+func addForce(state.Desc) string { return "add FORCE at the end of the statement" }
 
-// guard clears the victims of a name, and returns the guard for the catalog's change. That guard has more to do only if
-// the name has moved meanwhile. To leave it all the work would count the wait against the catalog's timeout.
-func (e *eviction) guard(ctx context.Context, name state.Ref, find victims) (catalog.Guard, error) {
-	isDrafted := e.session.Draft() != nil // then its commit clears them
-	guard := func(d state.Desc) error {
-		list, err := find(d)
-		if err != nil || isDrafted {
+// remove runs a DROP or a RENAME. In a transaction it only makes the change, and the commit evicts the leaders.
+func (e *eviction) remove(ctx context.Context, r commit.Removal) error {
+	if draft := e.session.Draft(); draft != nil {
+		return r.Publish(func(d state.Desc) error {
+			victims, err := r.Victims(d)
+			if len(victims) > 0 && err == nil {
+				draft.NoteForce(d, e.force)
+			}
 			return err
-		}
-		return e.clear(ctx, list)
+		}, 0)
 	}
-	if isDrafted {
-		return guard, nil
-	}
-	d, exists, err := e.session.Cluster().Catalog.FindFresh(ctx, name)
-	if err != nil || !exists {
-		return guard, err
-	}
-	list, err := find(d)
-	if err != nil {
-		return guard, nil // the change reports it, without revealing a hidden stream
-	}
-	return guard, e.clear(ctx, list)
+	return judgeLostName(e.session, explainOccupied(e.session, e.Remove(ctx, r), e.hint), e.force)
 }
 
 // clear returns once no other session can be the leader of any listed stream or consumer.
 func (e *eviction) clear(ctx context.Context, list []state.Desc) error {
-	list = slices.DeleteFunc(list, func(d state.Desc) bool { return e.session.Holds(ctx, d.ID) })
-	if e.force {
-		var end func()
-		ctx, end = e.session.WaitForLease(ctx)
-		defer end()
-	}
-	err := e.vacancy.Clear(ctx, list)
-	if occupied, ok := errors.AsType[*catalog.OccupiedError](err); ok {
-		return e.explain(occupied)
-	}
-	if told, ok := errors.AsType[*pgerror.Error](context.Cause(ctx)); ok && err != nil {
-		return told
-	}
-	return err
+	return explainOccupied(e.session, e.Clear(ctx, list), e.hint)
 }
 
-func (e *eviction) explain(occupied *catalog.OccupiedError) error {
+// explainOccupied turns a *catalog.OccupiedError into the error of a statement.
+func explainOccupied(s Session, err error, hint func(state.Desc) string) error {
+	occupied, ok := errors.AsType[*catalog.OccupiedError](err)
+	if !ok {
+		return err
+	}
 	d, held := occupied.Desc, occupied.Held
-	what, visible := fmt.Sprintf("%s \"%s\"", cluster.Noun(d), quote.Line(d.Name)), d.Consumer == nil || e.session.Sees(&d)
+	what, visible := fmt.Sprintf("%s \"%s\"", cluster.Noun(d), quote.Line(d.Name)), d.Consumer == nil || s.Sees(&d)
 	if !visible {
 		what = "a consumer of another role"
-		d, _ = e.session.Cluster().Catalog.Snapshot().StreamByID(d.Consumer.Stream) // for the hint
+		d, _ = s.Cluster().Catalog.Snapshot().StreamByID(d.Consumer.Stream) // for the hint
 	}
 	if held == nil {
 		return &engine.Error{Op: "claim", Stream: d.ID, Kind: engine.KindNoQuorum,
 			Detail: fmt.Sprintf("This node cannot tell whether %s is claimed. Nothing was changed.", what),
-			Hint:   fmt.Sprintf("Look at walle.replicas, and try again. If the replicas are lost, %s.", e.hint(d))}
+			Hint:   fmt.Sprintf("Look at walle.replicas, and try again. If the replicas are lost, %s.", hint(d))}
 	}
 	detail := fmt.Sprintf("Its lease runs for another %v unless it is renewed.", held.Remaining.Round(time.Millisecond))
 	if held.Node != 0 && visible {
@@ -100,28 +74,23 @@ func (e *eviction) explain(occupied *catalog.OccupiedError) error {
 		if held.Holder != "" {
 			who = fmt.Sprintf("\"%s\"", quote.Line(held.Holder))
 		}
-		node := cluster.NodeName(e.session.Cluster().Catalog.Snapshot(), held.Node)
+		node := cluster.NodeName(s.Cluster().Catalog.Snapshot(), held.Node)
 		detail = fmt.Sprintf("%s has claimed it on node %s. %s", who, node, detail)
 	}
 	return pgerror.Newf(pgerrcode.ObjectInUse, "%s is claimed", what).
 		WithDetail("%s", strings.TrimSpace(detail+" "+held.Detail)).
-		WithHint("Stop that program, and try again when its lease has ended. To fence it and wait for that, %s.", e.hint(d)).
+		WithHint("Stop that program, and try again when its lease has ended. To fence it and wait for that, %s.", hint(d)).
 		WithFact("lease_ms", held.Remaining.Milliseconds())
 }
 
-// judge takes the outcome of a change of the catalog, and returns that of the statement.
+// judgeLostName takes the outcome of a DROP or a RENAME in the catalog, and returns that of the statement.
 //
 // The sequencer of a shared stream is not evicted. If its node has not heard of the change, it may acknowledge rows that
 // the next stream with this name lacks, so only FORCE accepts that as a success.
-func (e *eviction) judge(outcome error) error {
-	e.inDoubt = engine.KindOf(outcome) == engine.KindUnknown
-	unheard, ok := errors.AsType[*catalog.UnheardError](outcome)
-	if ok && e.force {
-		noticeForced(e.session, unheard)
+func judgeLostName(s Session, outcome error, force bool) error {
+	if unheard, ok := errors.AsType[*catalog.UnheardError](outcome); ok && force {
+		noticeForced(s, unheard)
 		return nil
 	}
 	return judgeUnheard(outcome)
 }
-
-// end lets other sessions claim again.
-func (e *eviction) end(ctx context.Context) { e.vacancy.End(ctx, e.inDoubt) }

@@ -12,8 +12,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Queries rely on NOT NULL, so it has no invalid state. A statement adds CHECK (c IS NOT NULL) instead, and the entry that
-// ends the validation swaps that check for NOT NULL. If the statement is interrupted, the next one takes its check over.
+// Releases 0.10 and 0.11 stood a check in for NOT NULL while they tested the rows, and left it behind if their node crashed.
+// SET NOT NULL, DROP NOT NULL and VALIDATE CONSTRAINT remove such a check.
 
 func notNullName(column int) string { return fmt.Sprintf("walle_not_null_%d", column+1) }
 
@@ -33,14 +33,7 @@ func (e *columnsEdit) setNotNull(i int) error {
 			WithDetail("Entries of the stream may have a null in column \"%s\".", c.Name).
 			WithHint(hintOtherColumn+" Or use ADD CHECK (%s IS NOT NULL).", quote.Name(c.Name))
 	}
-	n := e.schema.CheckIndex(notNullName(i))
-	if n < 0 {
-		n = len(e.schema.Checks)
-		e.schema.Checks = append(e.schema.Checks, state.Check{Name: notNullName(i), Condition: state.NotNullCondition(i), NotValid: true, Fenced: true})
-	} else if _, ok := maybeNotNullOf(e.schema.Checks[n]); !ok {
-		return errConstraintExists(e.stream, notNullName(i))
-	}
-	e.wanted.checks = withIndex(e.wanted.checks, n)
+	e.redefineNotNull(i, true)
 	return nil
 }
 
@@ -53,31 +46,17 @@ func (e *columnsEdit) dropNotNull(i int) error {
 	case slices.Contains(e.schema.PrimaryColumns(), i+1):
 		return pgerror.Newf(pgerrcode.InvalidTableDefinition, "column \"%s\" is in a primary key", c.Name)
 	}
-	if n := e.schema.CheckIndex(notNullName(i)); n >= 0 {
-		_, e.schema.Checks[n].Dropped = maybeNotNullOf(e.schema.Checks[n])
-	}
-	redefineNotNull(c, false)
+	e.redefineNotNull(i, false)
 	return nil
 }
 
-func redefineNotNull(c *state.Column, notNull bool) {
-	d := c.Current()
-	d.NotNull = notNull
-	c.Redefine(d)
-}
-
-// maybeMakeNotNull swaps a validated check for the NOT NULL that it stands for, if any.
-func maybeMakeNotNull(schema *state.Schema, check int) {
-	if column, ok := maybeNotNullOf(schema.Checks[check]); ok && schema.Table && !schema.Checks[check].Dropped {
-		schema.Checks[check].Dropped = true
-		redefineNotNull(&schema.Columns[column], true)
+func (e *columnsEdit) redefineNotNull(i int, notNull bool) {
+	if n := e.schema.CheckIndex(notNullName(i)); n >= 0 {
+		_, e.schema.Checks[n].Dropped = maybeNotNullOf(e.schema.Checks[n])
 	}
-}
-
-// hasBecomeNotNull reports whether a dropped check was swapped for NOT NULL.
-func hasBecomeNotNull(schema *state.Schema, c state.Check) bool {
-	column, ok := maybeNotNullOf(c)
-	return ok && !c.NotValid && schema.Columns[column].NotNull
+	d := e.schema.Columns[i].Current()
+	d.NotNull = notNull
+	e.schema.Columns[i].Redefine(d)
 }
 
 func errHasNulls(d state.Desc, column int, entry replication.EntryID) error {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/commit"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/sql"
 )
@@ -27,8 +28,8 @@ func renameStream(ctx context.Context, s Session, name string, action sql.Rename
 // rename gives another name to a stream or a consumer. permitted checks the role's right to that.
 func rename(ctx context.Context, s Session, name state.Ref, action sql.RenameStream, permitted catalog.Guard) error {
 	leaders := newEviction(s, action.Force)
-	defer leaders.end(ctx)
-	guard, err := leaders.guard(ctx, name, func(d state.Desc) ([]state.Desc, error) {
+	defer leaders.End(ctx)
+	victims := func(d state.Desc) ([]state.Desc, error) {
 		if err := permitted(d); err != nil || action.To == d.Name {
 			return nil, err
 		}
@@ -36,13 +37,11 @@ func rename(ctx context.Context, s Session, name state.Ref, action sql.RenameStr
 		if _, taken := known.Find(next); taken {
 			return nil, next.ErrorOf("alter", engine.KindExists)
 		}
-		s.Draft().noteForce(d, action.Force)
 		return []state.Desc{d}, cmp.Or(state.CheckName(action.To), known.MayRename(d))
-	})
-	if err != nil {
-		return err
 	}
-	req := catalog.AlterRequest{Name: name.Name, Consumer: name.Consumer, Rename: action.To, Guard: guard}
-	_, err = s.Statements().AlterStream(ctx, req)
-	return leaders.judge(err)
+	return leaders.remove(ctx, commit.Removal{Name: name, Victims: victims, Publish: func(guard catalog.Guard, id state.CommitID) error {
+		req := catalog.AlterRequest{Name: name.Name, Consumer: name.Consumer, Rename: action.To, Guard: guard, Commit: id}
+		_, err := s.Statements().AlterStream(ctx, req)
+		return err
+	}})
 }

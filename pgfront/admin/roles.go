@@ -43,7 +43,7 @@ func changeRights(ctx context.Context, s Session, takes bool, edit func(*rights.
 		s.Notice(severity, rightsError(n))
 	}
 	if d := s.Draft(); d != nil {
-		d.takesRights = d.takesRights || takes
+		d.TakesRights = d.TakesRights || takes
 	} else if takes {
 		return judgeUnheardRights(s, unheard)
 	}

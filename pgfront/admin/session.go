@@ -6,6 +6,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/commit"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/keycheck"
 	"github.com/walle-log/walle/pgfront/sql"
@@ -16,9 +17,11 @@ import (
 
 // Session is the session that runs a statement.
 type Session interface {
+	commit.Session
+
 	Cluster() *cluster.View
 	// Draft takes the statement's changes until its transaction commits. It is nil if they take effect at once.
-	Draft() *Draft
+	Draft() *commit.Draft
 	// Statements makes changes in the Draft, or else in the catalog.
 	Statements() *catalog.Statements
 	// Snapshot is the catalog that this node knows, with the Draft.
@@ -27,8 +30,8 @@ type Session interface {
 	Notice(severity string, e *pgerror.Error)
 	// Explain returns an error as the client would get it.
 	Explain(error) *pgerror.Error
-	// Uninterrupted returns a context that only a shutdown ends, for work that must not stop halfway.
-	Uninterrupted(context.Context) (context.Context, context.CancelFunc)
+	// NewRows returns the rows that the transaction has for a table that it has created.
+	NewRows(replication.StreamID) [][]byte
 
 	// User and Database are the names with which the client has connected.
 	User() string
@@ -51,10 +54,6 @@ type Session interface {
 	MustOwn(state.Desc) error
 	// MayCreate returns the owner of a new stream, or an error if the role may not create one.
 	MayCreate() (owner rights.OID, err error)
-	// Holds reports whether the session has claimed a stream, and its lease keeps other sessions away for a while.
-	Holds(context.Context, replication.StreamID) bool
-	// WaitForLease returns the context of a wait for another session's lease, to which lock_timeout applies.
-	WaitForLease(context.Context) (_ context.Context, end func())
 	// WillDrop keeps the client from being told that it has lost its claim of a stream that it drops itself.
 	WillDrop(state.Ref)
 

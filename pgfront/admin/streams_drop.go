@@ -10,6 +10,8 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/commit"
+	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/query/pgerror"
@@ -18,7 +20,7 @@ import (
 // DropStream runs DROP STREAM.
 func DropStream(ctx context.Context, s Session, stmt *sql.DropStream) error {
 	leaders := newEviction(s, stmt.Force)
-	defer leaders.end(ctx)
+	defer leaders.End(ctx)
 	return dropStream(ctx, s, stmt, leaders)
 }
 
@@ -29,17 +31,11 @@ func dropStream(ctx context.Context, s Session, stmt *sql.DropStream, leaders *e
 	}
 	var was state.Desc
 	req := catalog.DropRequest{Ref: state.Ref{Name: name}, IfExists: stmt.IfExists, Cascade: stmt.Cascade}
-	req.Guard, err = leaders.guard(ctx, req.Ref, func(d state.Desc) ([]state.Desc, error) {
+	dropped, err := leaders.drop(ctx, req, func(d state.Desc) ([]state.Desc, error) {
 		was = d
-		s.Draft().noteForce(d, leaders.force)
-		return dropVictims(s, stmt.Cascade)(d)
+		return dropVictims(s, d, stmt.Cascade)
 	})
 	if err != nil {
-		return err
-	}
-	s.WillDrop(req.Ref)
-	dropped, err := s.Statements().Drop(ctx, req)
-	if err = leaders.judge(err); err != nil {
 		return err
 	}
 	if dropped {
@@ -53,18 +49,44 @@ func dropStream(ctx context.Context, s Session, stmt *sql.DropStream, leaders *e
 	return nil
 }
 
-// dropVictims finds the victims of a DROP: the stream or consumer itself, and with cascade a stream's consumers.
-func dropVictims(s Session, cascade bool) victims {
-	return func(d state.Desc) ([]state.Desc, error) {
-		if err := s.MustOwn(d); err != nil {
-			return nil, err
-		}
-		known := s.Snapshot()
-		if !cascade {
-			return []state.Desc{d}, known.MayDropTogether([]rights.Stream{d.ForRights()})
-		}
-		return slices.AppendSeq([]state.Desc{d}, known.ConsumersOf(d.ID)), nil
+// drop is catalog.Statements.Drop for a statement of a client. victims is as in commit.Removal.
+func (e *eviction) drop(ctx context.Context, req catalog.DropRequest, victims func(state.Desc) ([]state.Desc, error)) (dropped bool, err error) {
+	publish := func(guard catalog.Guard, id state.CommitID) (err error) {
+		e.session.WillDrop(req.Ref)
+		req.Guard, req.Commit = guard, id
+		dropped, err = e.session.Statements().Drop(ctx, req)
+		return err
 	}
+	err = e.remove(ctx, commit.Removal{Name: req.Ref, Cascade: req.Cascade, Victims: victims, Publish: publish})
+	return dropped, err
+}
+
+// dropVictims finds the victims of a DROP: the stream or consumer itself, and with cascade a stream's consumers.
+func dropVictims(s Session, d state.Desc, cascade bool) ([]state.Desc, error) {
+	if err := s.MustOwn(d); err != nil {
+		return nil, err
+	}
+	return lostWith(s.Snapshot(), d, cascade)
+}
+
+// lostWith is dropVictims for a role that may drop d.
+func lostWith(known *state.Snapshot, d state.Desc, cascade bool) ([]state.Desc, error) {
+	if !cascade {
+		return []state.Desc{d}, known.MayDropTogether([]rights.Stream{d.ForRights()})
+	}
+	return slices.AppendSeq([]state.Desc{d}, known.ConsumersOf(d.ID)), nil
+}
+
+// dropOwned drops a stream or a consumer of DROP OWNED, unless it is gone or has another name by now.
+func (e *eviction) dropOwned(ctx context.Context, owned rights.Stream, cascade bool) error {
+	req := catalog.DropRequest{Ref: state.Ref{Name: owned.Name, Consumer: owned.Consumer}, IfExists: true, Cascade: cascade}
+	_, err := e.drop(ctx, req, func(d state.Desc) ([]state.Desc, error) {
+		if d.ID != owned.ID {
+			return nil, req.ErrorOf("drop", engine.KindNoStream)
+		}
+		return lostWith(e.session.Snapshot(), d, cascade)
+	})
+	return err
 }
 
 // withConsumers describes the listed streams and consumers, and the consumers of those streams.

@@ -80,7 +80,7 @@ func DropTable(ctx context.Context, s Session, stmt *sql.DropTable) error {
 		}
 	}
 	leaders := newEviction(s, stmt.Force)
-	defer leaders.end(ctx)
+	defer leaders.End(ctx)
 	if s.Draft() == nil { // or else its commit does
 		if err := leaders.clear(ctx, consumers); err != nil {
 			return err

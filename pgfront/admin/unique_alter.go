@@ -36,7 +36,7 @@ func (e *columnsEdit) addKey(a sql.ColumnAction) error {
 	case !e.schema.Table:
 		return errKeyOfStream("adding UNIQUE or PRIMARY KEY")
 	case isKey && existing.NotValid && !a.IfNotExists:
-		return errRelationExists(name).WithDetail("That key is not valid: its statement is still running, or was interrupted.").
+		return errRelationExists(name).WithDetail("That key is not valid: the statement that has added it was interrupted.").
 			WithHint("To finish it, run %s.", validateKeyText(e.stream, existing))
 	case exists && !a.IfNotExists:
 		return errRelationExists(name)
@@ -50,19 +50,12 @@ func (e *columnsEdit) addKey(a sql.ColumnAction) error {
 	if err := declareKey(e.session, e.stream, e.schema, a.Key); err != nil {
 		return err
 	}
-	added := e.schema.FurtherKey(len(e.schema.Keys))
-	allowsNull := func(position int) bool { return !e.schema.Columns[position-1].NotNull }
-	added.NotValid = !hasTwin(added, slices.Concat(e.droppedKeys, e.schema.FurtherKeys())) ||
-		(a.Key.Primary && slices.ContainsFunc(added.Columns, allowsNull))
-	return e.validateKey(added)
+	return e.validateKey(e.schema.FurtherKey(len(e.schema.Keys)))
 }
 
-// validateKey has the rows tested for a key that is not valid.
+// validateKey counts a key as valid. The statement then tests the rows, unless commit.Unproven finds that needless.
 func (e *columnsEdit) validateKey(k state.FurtherKey) error {
-	if !k.NotValid {
-		return nil
-	}
-	e.wanted.keys = withIndex(e.wanted.keys, k.Number-1)
+	k.NotValid, k.Building = false, false
 	for i := 0; k.Constraint == state.PrimaryKey && i < len(k.Columns); i++ {
 		if err := e.setNotNull(k.Columns[i] - 1); err != nil {
 			return err
@@ -83,7 +76,7 @@ func (e *columnsEdit) changeKey(k state.FurtherKey, a sql.ColumnAction) error {
 	if a.Verb != sql.DropCheck {
 		return e.validateKey(k)
 	}
-	k.Dropped, e.droppedKeys = true, append(e.droppedKeys, k)
+	k.Dropped = true
 	if !a.Cascade && !k.NotValid {
 		e.lostKeys = append(e.lostKeys, k)
 	}

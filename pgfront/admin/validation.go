@@ -2,292 +2,178 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"slices"
-	"strings"
-	"time"
 
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/commit"
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/turn"
+	"github.com/walle-log/walle/pgfront/keycheck"
+	"github.com/walle-log/walle/pgfront/rowrule"
+	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/pgerror"
+	"github.com/walle-log/walle/query/rowcodec"
+	"github.com/walle-log/walle/replication"
 )
 
-// A new key or check counts as valid only once all rows are known to satisfy it. Nothing locks the table meanwhile:
-//
-//  1. The rows so far are tested. If one fails, nothing has changed.
-//  2. The catalog gets the rules, as NotValid. New statements apply a check, and the appends under way get time to arrive.
-//     The key of a large table is still Building: the members index it, so that the sequencer will not have to scan.
-//  3. The checks become Fenced and the keys stop Building. Once the sequencer has heard of that, it takes no row that
-//     violates them (S10). The rows since step 1 are tested.
-//  4. The rules are marked as valid. After any failure, the statement drops those that it has added instead.
-//     Only this step drops the rules that they replace: see replaced.go.
-//
-// The rules are in the catalog, so a failover of the sequencer changes nothing. If the statement's own node fails, they
-// stay NotValid until another statement validates or drops them. NOT NULL begins as a check: see not_null.go.
-//
-// A writer with a claim has no fence, so its stream gets new checks only as NOT VALID.
-
-// rules are some keys and checks of a stream, by their indexes in Schema.Keys and Schema.Checks. These lists only grow.
-type rules struct{ keys, checks []int }
-
-func (r rules) isEmpty() bool { return len(r.keys)+len(r.checks) == 0 }
-
-// withIndex adds i to a list that lacks it.
-func withIndex(list []int, i int) []int {
-	if slices.Contains(list, i) {
-		return list
-	}
-	return append(list, i)
-}
-
-// validation is those steps for one statement.
-type validation struct {
+// rowTest tests the rows of a shared stream against some rules, in bounded memory. Each run continues the one before.
+type rowTest struct {
 	session Session
-	before  state.Desc // as the statement has found it
-	desc    state.Desc // with the schema that the statement makes
-	wanted  rules      // that the rows must satisfy
-	added   rules      // those of them that the statement adds
-	rows    rowTest
+	wanted  commit.Rules
 
-	replaced replacedRules
-	isUndone bool // it has failed, and nothing of the statement stays
+	last replication.EntryID // of the runs so far
+
+	keys    *keycheck.Check // nil until a row has a key
+	endKeys func()
 }
 
-// newValidation is for a statement that gives a stream the schema after. The caller must close it.
-func newValidation(s Session, before state.Desc, after *state.Schema, wanted rules) *validation {
-	from := func(first int, list []int) []int {
-		return slices.DeleteFunc(slices.Clone(list), func(i int) bool { return i < first })
+func (t *rowTest) close() {
+	if t.keys != nil {
+		t.endKeys()
 	}
-	v := &validation{session: s, before: before, desc: before, wanted: wanted, rows: rowTest{session: s, wanted: wanted},
-		added: rules{from(len(before.Schema.Keys), wanted.keys), from(len(before.Schema.Checks), wanted.checks)}}
-	v.desc.Schema = after
-	return v
 }
 
-func (v *validation) close() { v.rows.close() }
-
-// isFor reports whether d is still the stream that the statement has found.
-func (v *validation) isFor(d state.Desc) bool {
-	return d.ID == v.before.ID && d.Config.Recovered == v.before.Config.Recovered && d.Schema.Equal(v.before.Schema)
-}
-
-// begin is step 1.
-func (v *validation) begin(ctx context.Context) error {
-	if !v.desc.Shared {
+// run tests the entries that d has gained. The schema of d must have the rules.
+func (t *rowTest) run(ctx context.Context, d state.Desc) error {
+	if !d.Shared {
 		return pgerror.Unsupported("validating a check of a stream with one writer").
 			WithDetail("Its writer may still append rows that it has made without the check.").
 			WithHint("Use ADD CHECK (…) NOT VALID, which tests the rows of later statements.")
 	}
-	if state.IsProvisional(v.desc.ID) { // its transaction adds no rule behind rows
-		return nil
+	var checks []state.Check
+	for _, i := range t.wanted.Checks {
+		checks = append(checks, d.Schema.Checks[i])
 	}
-	return v.rows.run(ctx, v.desc)
+	testChecks, err := planChecks(t.session, d, checks)
+	if err != nil {
+		return err
+	}
+	needsAll := len(t.wanted.Keys)+len(t.wanted.NotNull) > 0
+	var steps turn.Counter
+	var scratch [256]byte
+	last, err := t.scan(ctx, d, t.last, func(e *replication.Entry) error {
+		steps.Tick(ctx)
+		if needsAll && e.ID != t.last+1 {
+			return errRowsMissing(d.Name)
+		}
+		t.last = e.ID
+		for _, i := range t.wanted.NotNull {
+			if d.Schema.IsNull(e.Data, i) {
+				return errHasNulls(d, i, e.ID)
+			}
+		}
+		if err := t.noteKeys(ctx, d, e, scratch[:]); err != nil {
+			return err
+		}
+		return testChecks(ctx, e)
+	})
+	switch {
+	case err != nil:
+		return err
+	case needsAll && last > t.last:
+		return errRowsMissing(d.Name)
+	}
+	t.last = max(t.last, last)
+	return t.findDuplicate(ctx, d)
 }
 
-// unindexedBytes is the size up to which a sequencer may scan a table for a new key.
-const unindexedBytes = 256 << 10
-
-// prepare completes the schema of step 2.
-func (v *validation) prepare(schema *state.Schema) {
-	for _, i := range v.added.keys {
-		k := schema.FurtherKey(i + 1)
-		k.Building = v.rows.bytes > unindexedBytes && !hasTwin(k, v.before.Schema.FurtherKeys())
+// scan is sequencer.Service.Scan, also for a table that the transaction has created.
+func (t *rowTest) scan(ctx context.Context, d state.Desc, after replication.EntryID, visit func(*replication.Entry) error) (last replication.EntryID, _ error) {
+	if !state.IsProvisional(d.ID) {
+		return t.session.Cluster().Sequencer.Scan(ctx, d, after, visit)
 	}
-	v.replaced = keepReplaced(v.session, v.before, schema)
+	last = after
+	for _, data := range t.session.NewRows(d.ID)[after:] {
+		last++
+		if err := visit(&replication.Entry{ID: last, Data: data}); err != nil {
+			return 0, err
+		}
+	}
+	return last, nil
 }
 
-// finish is all that follows the entry of step 2, which has made the stream changed.
-func (v *validation) finish(ctx context.Context, changed state.Desc) error {
-	lasting, cancel := v.session.Uninterrupted(ctx)
-	defer cancel()
-	v.desc = changed
-	isUndoable := v.addsOnlyRules()
-	if !isUndoable { // to stop would leave a part of the statement
-		ctx = lasting
-	}
-	failure := v.validate(ctx)
-	if failure == nil || !v.session.Cluster().Catalog.Snapshot().Has(v.desc.ID) {
-		return failure
-	}
-	if isUndoable && v.added.isEmpty() && v.replaced.isEmpty() {
-		v.isUndone = true
-		return failure
-	}
-	switch err := v.change(lasting, v.takeBack); {
-	case err == nil && v.wanted.areAll(valid, v.desc.Schema):
-		return nil
-	case err != nil || !v.added.areAll(dropped, v.desc.Schema):
-		return v.errHalfDone(failure, "The statement has taken effect, but its new constraints may not be valid, and those that they replace may remain.",
-			"\\d shows them. Use VALIDATE CONSTRAINT, and drop those that you do not want.")
-	case !isUndoable:
-		return v.errHalfDone(failure, "The new constraints that needed a validation were taken back, and those that they were to replace stay, "+
-			"unless these have lost a column. The statement's other changes stay.", "Remove the cause, and change these constraints again.")
-	}
-	v.isUndone = true
-	return failure
-}
-
-// addsOnlyRules reports whether takeBack undoes all of the statement.
-func (v *validation) addsOnlyRules() bool {
-	before, rest := v.before.Schema, v.replaced.undone(*v.desc.Schema)
-	rest.Keys, rest.Checks = rest.Keys[:len(rest.Keys)-len(v.added.keys)], rest.Checks[:len(rest.Checks)-len(v.added.checks)]
-	return rest.Equal(before)
-}
-
-// appendGrace is the time in step 2. An empty table does not get it: that is most likely being set up.
-const appendGrace = 500 * time.Millisecond
-
-func (v *validation) validate(ctx context.Context) error {
-	c, schema := v.session.Cluster(), v.desc.Schema
-	isBuilding := slices.ContainsFunc(v.wanted.keys, func(i int) bool { return schema.Keys[i].Building })
-	isUnfenced := slices.ContainsFunc(v.wanted.checks, func(i int) bool { return !schema.Checks[i].Fenced })
-	if isUnfenced && v.rows.last > 0 {
-		backoff.Sleep(ctx, c.Engine.Patience.For(appendGrace))
-	}
-	if isBuilding {
-		c.Indexes.AwaitKeys(ctx, v.desc, v.rows.last)
-	}
-	if isBuilding || isUnfenced {
-		if err := v.change(ctx, v.enforce); err != nil {
+func (t *rowTest) noteKeys(ctx context.Context, d state.Desc, e *replication.Entry, scratch []byte) (err error) {
+	for _, i := range t.wanted.Keys {
+		k := d.Schema.FurtherKey(i + 1)
+		value := k.Value(e.Data, scratch)
+		if value == nil {
+			continue
+		}
+		if len(value) > state.KeyMax {
+			return pgerror.Newf(pgerrcode.ProgramLimitExceeded, "could not create unique index \"%s\"", k.Name).
+				WithDetail("The key of the row with entry_id %d has %d bytes, and the limit is %d.", e.ID, len(value), state.KeyMax).
+				WithHint("Choose columns with shorter values.")
+		}
+		if t.keys == nil {
+			if t.keys, t.endKeys, err = t.session.NewKeyCheck(ctx); err != nil {
+				return err
+			}
+		}
+		if err := t.keys.Add(state.KeyValue{Further: k.Number, Value: string(value)}, int64(e.ID), 1, 0); err != nil {
 			return err
 		}
 	}
-	if err := c.Sequencer.AwaitChecked(ctx, v.desc); err != nil {
-		return err
-	}
-	if err := v.rows.run(ctx, v.desc); err != nil {
-		return err
-	}
-	return v.change(ctx, v.markValid)
-}
-
-// change edits the stream's schema, whatever its name is by now.
-func (v *validation) change(ctx context.Context, edit func(state.Desc, *state.Schema) error) error {
-	if err := context.Cause(ctx); err != nil {
-		return err
-	}
-	catalog := v.session.Cluster().Catalog
-	found, exists := catalog.Snapshot().StreamByID(v.desc.ID)
-	if !exists {
-		return errChangedMeanwhile(v.desc.Name)
-	}
-	isSame := func(now state.Desc) error {
-		found = now
-		if now.ID != v.desc.ID || !now.Schema.Extends(v.desc.Schema) {
-			return errChangedMeanwhile(v.desc.Name)
-		}
-		return nil
-	}
-	lasting, cancel := v.session.Uninterrupted(ctx) // or a cancel would leave the outcome unknown
-	defer cancel()
-	d, err := catalog.Statements.RedefineColumns(lasting, found.Name, isSame, func(schema *state.Schema) error { return edit(found, schema) })
-	if err = judgeUnheard(err); err == nil {
-		v.desc = d
-	}
-	return err
-}
-
-// mustStand returns an error if another statement has dropped a rule, or a recovery may have replaced rows that were tested.
-func (v *validation) mustStand(now state.Desc) error {
-	if now.Config.Recovered != v.before.Config.Recovered || slices.Contains(v.wanted.standings(now.Schema), dropped) {
-		return errChangedMeanwhile(now.Name)
-	}
 	return nil
 }
 
-func (v *validation) enforce(now state.Desc, schema *state.Schema) error {
-	for _, i := range v.wanted.keys {
-		schema.Keys[i].Building = false
-	}
-	for _, i := range v.wanted.checks {
-		schema.Checks[i].Fenced = true
-	}
-	return v.mustStand(now)
-}
-
-func (v *validation) markValid(now state.Desc, schema *state.Schema) error {
-	v.wanted.markValid(schema)
-	v.replaced.drop(schema)
-	return v.mustStand(now)
-}
-
-func (r rules) markValid(schema *state.Schema) {
-	for _, i := range r.keys {
-		schema.Keys[i].NotValid, schema.Keys[i].Building = false, false
-	}
-	for _, i := range r.checks {
-		schema.Checks[i].NotValid = false
-		maybeMakeNotNull(schema, i)
-	}
-}
-
-// takeBack leaves a rule that another statement has validated, since its program relies on it.
-func (v *validation) takeBack(now state.Desc, schema *state.Schema) error {
-	if v.wanted.areAll(valid, schema) {
-		v.replaced.drop(schema)
+// findDuplicate returns the error for the first row that repeats a key.
+func (t *rowTest) findDuplicate(ctx context.Context, d state.Desc) error {
+	if t.keys == nil {
 		return nil
 	}
-	for _, i := range v.added.keys {
-		k := &schema.Keys[i]
-		k.Dropped = k.Dropped || k.NotValid
+	conflict, err := t.keys.First(ctx)
+	if conflict == nil {
+		return err
 	}
-	for _, i := range v.added.checks {
-		c := &schema.Checks[i]
-		c.Dropped = c.Dropped || c.NotValid
-	}
-	v.replaced.restore(v.session, now.Name, schema)
-	return nil
-}
-
-// standing is how far a rule has got.
-type standing uint8
-
-const (
-	dropped standing = iota
-	notValid
-	valid
-)
-
-func (r rules) standings(schema *state.Schema) (list []standing) {
-	add := func(isDropped, isNotValid bool) {
-		switch {
-		case isDropped:
-			list = append(list, dropped)
-		case isNotValid:
-			list = append(list, notValid)
-		default:
-			list = append(list, valid)
+	k, id := d.Schema.FurtherKey(conflict.Further), replication.EntryID(conflict.Row)
+	what := "A key"
+	_, _ = t.scan(ctx, d, id-1, func(e *replication.Entry) error { // only for the message
+		if e.ID == id {
+			what = rowcodec.DescribeKey(k, k.Value(e.Data, nil))
 		}
-	}
-	for _, i := range r.keys {
-		add(schema.Keys[i].Dropped, schema.Keys[i].NotValid)
-	}
-	for _, i := range r.checks {
-		c := schema.Checks[i]
-		add(c.Dropped && !hasBecomeNotNull(schema, c), c.NotValid)
-	}
-	return list
-}
-
-// areAll reports whether all rules have one standing in a schema.
-func (r rules) areAll(s standing, schema *state.Schema) bool {
-	return !slices.ContainsFunc(r.standings(schema), func(other standing) bool { return other != s })
-}
-
-// errHalfDone is the error of a statement that leaves something behind. The code of its cause would promise otherwise.
-func (v *validation) errHalfDone(cause error, stands, hint string) error {
-	told := v.session.Explain(cause)
-	why := strings.TrimSpace(fmt.Sprintf("The cause was error %s, %s. %s", told.Code, told.Message, told.Detail))
-	return pgerror.Newf(codeOf(v.session, engine.KindUnknown), "relation \"%s\" was altered only in part", v.desc.Name).
-		WithDetail("%s %s", stands, why).WithHint("%s", hint)
+		return errEnough
+	})
+	told := pgerror.Newf(codeOf(t.session, engine.KindEntryExists), "could not create unique index \"%s\"", k.Name).
+		WithDetail("%s is duplicated.", what).
+		WithHint("Rows cannot be deleted. Add a column to the key, or copy the distinct rows into another table that has it.")
+	told.Schema, told.Table, told.Constraint = "public", d.Name, k.Name
+	return told
 }
 
 // codeOf returns the SQLSTATE of an outcome, which only the session's table of kinds may give.
 func codeOf(s Session, kind engine.Kind) string { return s.Explain(&engine.Error{Kind: kind}).Code }
 
-func errChangedMeanwhile(table string) error {
-	return pgerror.Newf(pgerrcode.SerializationFailure, "relation \"%s\" has changed during the statement", table).WithHint("Run it again.")
+var errEnough = errors.New("the other entries are not needed")
+
+// planChecks returns the test of an entry against some checks of d.
+func planChecks(s Session, d state.Desc, checks []state.Check) (func(context.Context, *replication.Entry) error, error) {
+	if checks == nil {
+		return func(context.Context, *replication.Entry) error { return nil }, nil
+	}
+	schema := *d.Schema
+	schema.Checks = checks
+	planned, err := rowrule.Plan(s.Planner, nil, rowrule.Describe(d.Name, 0, &schema))
+	decoder, row := rowcodec.NewDecoder(&schema, nil), make([]query.Value, schema.Visible(len(schema.Columns)))
+	return func(ctx context.Context, e *replication.Entry) error {
+		if err := decoder.Decode(e.Data, row); err != nil {
+			return err
+		}
+		err := planned.Check(ctx, s.Codec(), row)
+		if told, ok := errors.AsType[*pgerror.Error](err); ok && told.Code == pgerrcode.CheckViolation {
+			told.Message = fmt.Sprintf("check constraint \"%s\" of relation \"%s\" is violated by some row", told.Constraint, d.Name)
+			return told.WithDetail("The row has entry_id %d.", e.ID).WithHint("With NOT VALID, a check applies only to new rows.")
+		}
+		return err
+	}, err
+}
+
+// errRowsMissing refuses a rule that the rows of a restored table could violate. A restore marks a check as NOT VALID
+// instead, which has no counterpart for a key or NOT NULL.
+func errRowsMissing(table string) error {
+	return pgerror.Unsupported("adding a unique key or NOT NULL to a table with trimmed or abandoned rows").
+		WithDetail("Table \"%s\" has rows that cannot be tested, and a restore can bring them back.", table).
+		WithHint("Create another table with the constraint, fill it with INSERT … SELECT, and move any counter past the rows with setval().")
 }

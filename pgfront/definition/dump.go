@@ -27,7 +27,7 @@ func Dump(snapshot *state.Snapshot, actor *rights.Actor, sees func(*state.Desc) 
 		if !sees(&stream) {
 			continue
 		}
-		stream.Schema = stream.ListedSchema()
+		stream.Schema, stream.Mark = stream.ListedSchema(), state.Mark{}
 		d.addLog(Statement{Stream: stream.Name}, stream)
 		d.addIndexes(stream)
 		byName := func(a, b state.Desc) int { return cmp.Compare(a.Name, b.Name) }

@@ -43,15 +43,13 @@ func (r *Registry) keyProgress(_ context.Context, q keyQuestion) keys.Progress {
 	return r.cfg.Keys.Progress(q.Stream, q.Index)
 }
 
-// AwaitKeys waits until the members of d have indexed its Building keys, at least up to an entry. An index only saves
+// AwaitKeys waits until the members of d have indexed its further keys, at least up to an entry. An index only saves
 // time, so it passes over a member that does not answer, or cannot go on.
 func (r *Registry) AwaitKeys(ctx context.Context, d state.Desc, through replication.EntryID) {
 	var waiting sync.WaitGroup
 	for _, member := range d.Config.Nodes() {
 		for _, k := range keys.FurtherOf(d.Schema) {
-			if k.Building {
-				waiting.Go(func() { r.awaitKey(ctx, member, keyQuestion{d.ID, k.Fingerprint}, through) })
-			}
+			waiting.Go(func() { r.awaitKey(ctx, member, keyQuestion{d.ID, k.Fingerprint}, through) })
 		}
 	}
 	waiting.Wait()

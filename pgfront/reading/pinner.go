@@ -80,7 +80,7 @@ func (r *Stream) meant(ctx context.Context, ask bool) (_ *Stream, err error) {
 	case now.ID != r.desc.ID && !now.Schema.Equal(r.desc.Schema):
 		return nil, ErrColumnsChanged(r.desc.Name)
 	}
-	now.Schema = r.desc.Schema // the columns of the plan: more may have been added
+	now.Schema, now.Mark = r.desc.Schema, r.desc.Mark // the columns of the plan: more may have been added
 	other := r.reader.Stream(now)
 	return other, other.Authorize()
 }

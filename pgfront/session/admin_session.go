@@ -6,6 +6,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/commit"
 	"github.com/walle-log/walle/pgfront/admin"
 	"github.com/walle-log/walle/pgfront/keycheck"
 	"github.com/walle-log/walle/pgfront/settings"
@@ -34,7 +35,7 @@ func (s adminSession) MayResetDefault(name string) error        { return s.setti
 
 func (s adminSession) Snapshot() *state.Snapshot { return s.Catalog() }
 
-func (s adminSession) Draft() *admin.Draft {
+func (s adminSession) Draft() *commit.Draft {
 	if s.tx.draft == nil {
 		return nil
 	}
@@ -89,7 +90,14 @@ func (s adminSession) Holds(ctx context.Context, id replication.StreamID) bool {
 	}
 	ctx, cancel := s.node.cfg.Engine.Patience.WithTimeout(ctx, NoWaitTimeout)
 	defer cancel()
-	return c.Valid() > c.Lease()/4 || c.Renew(ctx, nil) == nil
+	return c.Claim.Claim.Renew(ctx) == nil // the engine's, because a shared session may skip a renewal
+}
+
+func (s adminSession) NewRows(table replication.StreamID) [][]byte {
+	if g := s.tx.rowsOf(table); g != nil {
+		return g.payloads
+	}
+	return nil
 }
 
 func (s adminSession) WillDrop(name state.Ref) {

@@ -37,7 +37,7 @@ func (s *Session) BeginBulk(g *Group, stream replication.StreamID) *Bulk {
 	b := &Bulk{session: s, next: *g}
 	*g, b.next.payloads, b.next.spooled = Group{}, nil, 0
 	if now, exists := s.node.cfg.Catalog.Snapshot().StreamByID(stream); exists {
-		b.next.learnKeys(now.Schema)
+		b.next.learnKeys(&now)
 	}
 	return b
 }

@@ -28,6 +28,8 @@ type Claim struct {
 	dropping atomic.Bool   // its own session has asked to drop the stream, so that is no loss
 	permit   access.Permit // to append; the session's goroutine owns it
 
+	isAdmitted bool // as in SharedStream; the session's goroutine owns it
+
 	// These are for a consumer. The session's goroutine owns them.
 	reader   *consumer.Reader   // nil for a stream
 	delivery *consumer.Delivery // nil if the client checks by itself that it skips no entry

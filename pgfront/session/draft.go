@@ -10,6 +10,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/commit"
 	"github.com/walle-log/walle/pgfront/admin"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/query/memory"
@@ -25,7 +26,7 @@ import (
 //
 // A statement that is a whole transaction needs no draft. It changes the catalog directly, as those about streams do.
 type draft struct {
-	*admin.Draft
+	*commit.Draft
 	session *Session
 	tables  newTables
 	outcome string // for the audit trail
@@ -103,7 +104,7 @@ func takenNames(stmt sql.Statement) []sql.Name {
 }
 
 func newDraft(s *Session) *draft {
-	d := &draft{Draft: admin.NewDraft(s.node.cfg.Catalog), session: s, outcome: "rolled back"}
+	d := &draft{Draft: commit.NewDraft(s.node.cfg.Catalog), session: s, outcome: "rolled back"}
 	if s.tx.group.Empty() {
 		d.statements = []draftedStatement{}
 	}
@@ -162,7 +163,7 @@ func (d *draft) isRepeatable() bool {
 }
 
 func (d *draft) repeat(ctx context.Context) error {
-	d.RollbackTo(admin.Savepoint{View: d.session.node.cfg.Catalog.Snapshot()})
+	d.RollbackTo(commit.Savepoint{View: d.session.node.cfg.Catalog.Snapshot()})
 	for _, statement := range d.statements {
 		if err := statement(ctx, quietSession{adminSession{d.session}}); err != nil {
 			return err
@@ -213,7 +214,7 @@ func (d *draft) committedName(desc *state.Desc) string {
 
 // draftSavepoint is a state of a draft to go back to. The zero value is from before its first statement.
 type draftSavepoint struct {
-	changes admin.Savepoint
+	changes commit.Savepoint
 	rows    map[replication.StreamID]Group
 }
 

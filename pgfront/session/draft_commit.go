@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/admin"
 	"github.com/walle-log/walle/pgfront/failure"
@@ -18,78 +16,31 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// The commit of a draft:
-//
-//  1. It checks all that could refuse the rows, and tests the existing rows against the new rules.
-//  2. It writes one entry to the catalog. If another transaction has won a race, nothing has changed.
-//  3. It waits for the sequencers of the changed tables, and validates the new rules.
-//  4. It appends to the new tables, and to the existing stream last. So the row in which a migration tool records its
-//     work proves that all the rest is there.
-//
-// Only step 2 is atomic. From there on the commit ignores cancels and the loss of its client, and any failure is error 08007,
-// since all other codes promise that nothing has happened. The exception is a draft that only adds or replaces rules of one
-// table, since step 3 can take all of that back.
+// Package commit takes the steps of a draft's commit. This file gives it the transaction's rows, and tells the client what
+// stands if the last step fails. That is error 08007, since all other codes promise that nothing has happened.
 
 // commit ends the draft, and appends all rows of the transaction. It returns the outcome for the existing stream.
 func (d *draft) commit(ctx context.Context) (engine.AppendResult, error) {
-	s := d.session
-	var done *admin.Commit
+	s, rows := d.session, &draftRows{draft: d}
+	var done admin.Committed
 	err := d.repeating(ctx, func() (err error) {
 		if err := d.prepare(ctx); err != nil {
 			return err
 		}
-		if d.Changes().IsEmpty() { // a repetition has found everything done
-			done = new(admin.Commit)
-			return nil
-		}
-		done, err = d.Propose(ctx, adminSession{s})
+		done, err = admin.Commit(ctx, adminSession{s}, rows)
 		return err
 	})
 	if err != nil {
 		d.outcome = s.node.Explain(failure.Ended(ctx, err)).Code
 		return engine.AppendResult{}, failure.Ended(ctx, err)
 	}
-	d.outcome = "ok"
-	defer done.Close()
-	for id, table := range done.Tables {
-		s.view.Counters.move(id, table.ID)
+	if done.Unappended != nil || done.Unconfirmed != nil {
+		return rows.result, rows.errHalfDone(done)
 	}
-	rest := pendingAppends{session: s, groups: d.groups()}
-	rest.redirect(done)
-	s.tx.dropDraft()
-
-	lasting, cancel := s.unlimited.Uninterrupted(ctx)
-	defer cancel()
-	s.shared.outlivesClient = true
-	defer func() { s.shared.outlivesClient = false }()
-	if err := done.Validate(lasting); err != nil && done.IsUndone() {
-		s.audit.Write("transaction", "outcome", "taken back")
-		return engine.AppendResult{}, err
-	} else if err != nil {
-		return engine.AppendResult{}, rest.errHalfDone(err, "New constraints may have been taken back, or may not be valid.")
-	}
-	r, err := rest.appendAll(lasting)
-	if err = cmp.Or(err, done.Unconfirmed); err != nil {
-		return r, rest.errHalfDone(err, "")
-	}
-	return r, nil
+	return rows.result, nil
 }
 
-// groups returns those that have rows, in the order of step 4.
-func (d *draft) groups() (list []*Group) {
-	tx := &d.session.tx
-	for _, t := range d.Changes().Tables() {
-		if g := tx.rowsOf(t.ID()); g != nil && t.Before == nil {
-			list = append(list, g)
-		}
-	}
-	if !tx.group.Empty() {
-		list = append(list, &tx.group)
-	}
-	return list
-}
-
-// prepare is step 1 for the transaction's rows. It also gives the draft the counters of its new tables.
+// prepare checks the rows of the new tables, and gives the draft their counters.
 func (d *draft) prepare(ctx context.Context) error {
 	s := d.session
 	if _, err := d.Refresh(ctx); err != nil {
@@ -98,10 +49,17 @@ func (d *draft) prepare(ctx context.Context) error {
 	if err := cmp.Or(d.checkLoss(), s.checkReads(), s.out.box.AwaitAppends(ctx)); err != nil {
 		return err
 	}
-	for _, g := range d.groups() {
-		if err := d.tryRows(ctx, g); err != nil {
-			return err
+	var filled []*Group
+	for _, t := range d.Changes().Tables() {
+		if g := s.tx.rowsOf(t.ID()); g != nil && t.Before == nil {
+			if _, err := s.shared.try(ctx, g.wholeTrial()).verdict(ctx); err != nil {
+				return err
+			}
+			filled = append(filled, g)
 		}
+	}
+	if err := checkStoredSum(ctx, s.node, d.Snapshot(), filled); err != nil {
+		return err
 	}
 	for _, t := range d.Changes().Tables() {
 		c, moved := d.tables.counters[t.ID()]
@@ -122,112 +80,133 @@ func (d *draft) prepare(ctx context.Context) error {
 	return nil
 }
 
-// tryRows returns the error that the append of a group would get now.
-func (d *draft) tryRows(ctx context.Context, g *Group) error {
-	s := d.session
-	if g.shared == nil {
-		return cmp.Or(g.claim.Err(), g.claim.checkStored(&engine.AppendRequest{First: g.first}), checkDisks(ctx, s.node, g.desc()))
-	}
-	// Step 4 vouches that the rows know all rules of the table, which includes any that came between them and the ALTER.
-	if t, changed := d.Changes().Table(g.desc().ID); changed && t.Before != nil && t.Before.Schema != nil && !g.planned.Knows(t.Before.Schema) {
-		return errRowsOutdated(t.After.Name)
-	}
+// wholeTrial returns a trial that the sequencer decides like the append of g.
+func (g *Group) wholeTrial() *Group {
 	trial := g.trialUpTo(len(g.payloads))
 	trial.unchanged, trial.repeats = g.unchanged, g.repeats
-	r, err := s.shared.try(ctx, trial).verdict(ctx)
-	if err != nil || skipsAll(r) {
-		return err
-	}
-	return cmp.Or(checkStoredIn(s.node, d.Snapshot(), g.desc()), checkDisks(ctx, s.node, g.desc()))
+	return trial
 }
 
-// checkDisks returns an error if too many members of a stream take no new entries. One that does not answer may take them.
-func checkDisks(ctx context.Context, n *Node, d *state.Desc) error {
-	spaces := n.cfg.Engine.Status.Spaces(ctx, d.Config.Nodes())
-	hasRoom := func(member replication.NodeID) bool {
-		return !slices.ContainsFunc(spaces, func(s status.NodeSpace) bool { return s.Node == member && s.Full() })
+// draftRows is the commit.Rows of a transaction.
+type draftRows struct {
+	draft *draft
+
+	// Append sets these.
+	filled   int    // the rows of the new tables
+	existing string // the stream of step 4, if any
+	rows     int    // for that stream
+	result   engine.AppendResult
+}
+
+func (r *draftRows) Fills(id replication.StreamID) bool { return r.draft.session.tx.rowsOf(id) != nil }
+
+// Fill leaves the transaction's group as it is, for another attempt.
+func (r *draftRows) Fill(ctx context.Context, id replication.StreamID, nameless state.Desc) error {
+	s := r.draft.session
+	g := *s.tx.rowsOf(id)
+	t, _ := r.draft.Changes().Table(id)
+	nameless.Name = t.After.Name // for errors
+	s.redirect(&g, &nameless)
+	g.shared.name = ""
+	_, err := s.shared.submit(ctx, &g, s.shared.request(&g)).await(ctx)
+	switch {
+	case err == nil || s.node.Explain(err).Code != unknownCode(s):
+		return err
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
 	}
-	if d.Config.Majority(hasRoom) {
+	return errUndecided(&nameless)
+}
+
+// redirect addresses a group to its table as the commit has made it. The commit has checked the rights and the quota.
+func (s *Session) redirect(g *Group, table *state.Desc) {
+	to := s.shared.open(table)
+	to.name, to.writer, to.isAdmitted = table.Name, g.shared.writer, true
+	g.shared = to
+	g.planned = sequencer.PlannedAt(s.tx.statementTime, table.Schema) // or S10 would refuse the rows for having missed their own commit
+}
+
+func (r *draftRows) Try(ctx context.Context) (*state.Desc, error) {
+	d, s := r.draft, r.draft.session
+	g := &s.tx.group
+	if g.Empty() {
+		return nil, nil
+	}
+	if g.shared == nil {
+		return g.desc(), cmp.Or(g.claim.Err(), g.claim.checkStored(&engine.AppendRequest{First: g.first}))
+	}
+	trial := g.wholeTrial()
+	if t, changed := d.Changes().Table(g.desc().ID); changed && t.Before.Schema != nil {
+		// The commit vouches that the rows know all rules of the table, which includes any that came between them and the ALTER.
+		if !g.planned.Knows(t.Before.Schema) {
+			return nil, errRowsOutdated(t.After.Name)
+		}
+		marked, _ := s.node.cfg.Catalog.Snapshot().StreamByID(t.ID())
+		trial.planned = sequencer.PlannedAt(s.tx.statementTime, marked.Schema) // they have passed what its trial rules stand for
+	}
+	verdict, err := s.shared.try(ctx, trial).verdict(ctx)
+	if err != nil || skipsAll(verdict) {
+		return nil, err
+	}
+	return g.desc(), checkStoredIn(s.node, d.Snapshot(), g.desc())
+}
+
+// Append ends the draft, and ignores the loss of the client.
+func (r *draftRows) Append(ctx context.Context, tables map[replication.StreamID]state.Desc) (err error) {
+	s := r.draft.session
+	for id, table := range tables {
+		s.view.Counters.move(id, table.ID)
+		if g := s.tx.rowsOf(id); g != nil && state.IsProvisional(id) {
+			s.meter.CountGroup(g)
+			r.filled += len(g.payloads)
+		}
+	}
+	r.draft.outcome = "ok"
+	s.tx.dropDraft()
+	g := &s.tx.group
+	if g.Empty() {
 		return nil
 	}
-	return &engine.Error{Op: "append", Kind: engine.KindDiskFull, Stream: d.ID, Name: d.Name}
-}
-
-// pendingAppends is step 4.
-type pendingAppends struct {
-	session *Session
-	groups  []*Group // that have yet to be appended
-
-	appended []string // the tables that have got their rows
-	rows     int      // of those tables
-	unknown  int      // the rows of the first group, if they may have been appended
-	names    []string // of groups
-}
-
-// redirect addresses the groups to their tables as the entry has made them.
-func (p *pendingAppends) redirect(done *admin.Commit) {
-	s := p.session
-	for _, g := range p.groups {
-		if g.shared != nil {
-			table, changed := done.Tables[g.desc().ID]
-			if changed { // or S10 would refuse the rows for having missed the transaction's own changes
-				g.planned = sequencer.PlannedAt(s.tx.statementTime, table.Schema)
-			} else {
-				table = *g.desc()
-			}
-			to := s.shared.open(&table)
-			to.name, to.writer, to.permitted = table.Name, g.shared.writer, true
-			g.shared = to
-		}
-		p.names = append(p.names, quote.Delimited(g.desc().Name))
+	if g.shared == nil {
+		claim := g.claim
+		claim.isAdmitted = true
+		defer func() { claim.isAdmitted = false }()
+	} else if table, changed := tables[g.desc().ID]; changed {
+		s.redirect(g, &table)
+	} else {
+		g.shared = new(*g.shared)
+		g.shared.isAdmitted = true
 	}
-}
-
-func (p *pendingAppends) appendAll(ctx context.Context) (r engine.AppendResult, err error) {
-	s := p.session
-	for ; len(p.groups) > 0; p.groups, p.names = p.groups[1:], p.names[1:] {
-		g, rows := p.groups[0], len(p.groups[0].payloads)
-		if g == &s.tx.group {
-			r, err = s.appendNow(ctx)
-		} else {
-			s.meter.CountGroup(g)
-			_, err = s.shared.submit(ctx, g, s.shared.request(g)).await(ctx)
-		}
-		if err != nil {
-			if s.node.Explain(err).Code == p.unknownCode() {
-				p.unknown = rows
-			}
-			return r, err
-		}
-		p.appended, p.rows = append(p.appended, p.names[0]), p.rows+rows
-	}
-	return r, nil
+	s.shared.outlivesClient = true
+	defer func() { s.shared.outlivesClient = false }()
+	r.existing, r.rows = g.desc().Name, len(g.payloads)
+	r.result, err = s.appendNow(ctx)
+	return err
 }
 
 // unknownCode is 08007, which only the table of kinds may give.
-func (p *pendingAppends) unknownCode() string {
-	return p.session.node.Explain(&engine.Error{Kind: engine.KindUnknown}).Code
+func unknownCode(s *Session) string {
+	return s.node.Explain(&engine.Error{Kind: engine.KindUnknown}).Code
 }
 
-// errHalfDone says what stands after a failure in step 3 or 4.
-func (p *pendingAppends) errHalfDone(cause error, rules string) error {
-	told, missing := p.session.node.Explain(cause), p.names
-	detail := []string{"Its changes of tables, roles and privileges are committed."}
-	if rules != "" {
-		detail = append(detail, rules)
+// errHalfDone says what stands of a commit that is published.
+func (r *draftRows) errHalfDone(done admin.Committed) error {
+	s := r.draft.session
+	told, appended, unknown := s.node.Explain(cmp.Or(done.Unappended, done.Unconfirmed)), r.filled, 0
+	detail := "Its changes of tables, roles and privileges are committed, with the rows of its new tables."
+	switch {
+	case r.existing == "":
+	case done.Unappended == nil:
+		detail += fmt.Sprintf(" The rows for %s were appended.", quote.Delimited(r.existing))
+		appended += r.rows
+	case told.Code == unknownCode(s):
+		detail += fmt.Sprintf(" The rows for %s may have been appended.", quote.Delimited(r.existing))
+		unknown = r.rows
+	default:
+		detail += fmt.Sprintf(" The rows for %s were not appended.", quote.Delimited(r.existing))
 	}
-	if len(p.appended) > 0 {
-		detail = append(detail, fmt.Sprintf("The rows for %s were appended.", strings.Join(p.appended, ", ")))
-	}
-	if p.unknown > 0 {
-		detail, missing = append(detail, fmt.Sprintf("The rows for %s may have been appended.", missing[0])), missing[1:]
-	}
-	if len(missing) > 0 {
-		detail = append(detail, fmt.Sprintf("The rows for %s were not appended.", strings.Join(missing, ", ")))
-	}
-	detail = append(detail, fmt.Sprintf("The cause was error %s, %s.", told.Code, told.Message), told.Detail)
-	return pgerror.Newf(p.unknownCode(), "the transaction was committed only in part").
-		WithDetail("%s", strings.TrimSpace(strings.Join(detail, " "))).
-		WithHint("Do not repeat all of it. Look at its tables, and add the rows and constraints that are missing.").
-		WithFact("ddl_committed", true).WithFact("rows_appended", p.rows).WithFact("rows_unknown", p.unknown)
+	return pgerror.Newf(unknownCode(s), "the transaction was committed only in part").
+		WithDetail("%s", strings.TrimSpace(fmt.Sprintf("%s The cause was error %s, %s. %s", detail, told.Code, told.Message, told.Detail))).
+		WithHint("Do not repeat all of it. Add the rows that are missing.").
+		WithFact("ddl_committed", true).WithFact("rows_appended", appended).WithFact("rows_unknown", unknown)
 }

@@ -8,12 +8,14 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/commit"
 	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/memory"
 	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/query/relation"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/sequencer"
 )
 
 // newTables has what a sequencer would keep for the tables that a transaction has created, by their provisional ids. Each
@@ -107,13 +109,20 @@ func (d *draft) mustFit(planned *state.Desc) error {
 // that it has found.
 func (d *draft) checkStatement(before *state.Snapshot) error {
 	for _, t := range d.Changes().Tables() {
-		was, _ := before.StreamByID(t.ID())
-		switch {
-		case d.session.tx.rowsOf(t.ID()) == nil:
+		was := t.Before
+		if earlier, ok := before.Draft().Table(t.ID()); ok {
+			was = earlier.After
+		}
+		switch g := d.session.tx.rowsOf(t.ID()); {
+		case g == nil, was == t.After:
 		case t.After == nil:
 			return errBehindRows("drop", t.Before.Name).WithHint("Leave the INSERT out, or COMMIT first.")
+		case t.Before == nil: // the statement has tested the rows
+			g.shared, g.keyed = new(*g.shared), nil
+			g.shared.desc.Schema, g.planned = t.After.Schema, sequencer.PlannedAt(d.session.tx.statementTime, t.After.Schema)
 		case t.After.Schema == nil:
-		case len(t.After.Schema.Checks) > len(was.Schema.Checks), !hasSameKeys(was.Schema, t.After.Schema):
+		case len(t.After.Schema.Checks) > len(was.Schema.Checks), !hasSameKeys(was.Schema, t.After.Schema),
+			len(commit.Unproven(was.Schema, t.After.Schema).NotNull) > 0:
 			return errBehindRows("add a constraint to, or drop a key of,", t.After.Name).
 				WithHint("Change the constraints before the first row, or after COMMIT.")
 		default:
@@ -163,12 +172,12 @@ func (t *Transaction) noteRead(tables []relation.Relation) {
 	}
 }
 
-// checkLoss refuses a transaction whose rows may be a copy of what it drops or renames. Its commit changes the catalog
-// first, and appends afterwards, so a crash in between would lose all rows of old here:
+// checkLoss refuses a transaction whose rows may be a copy of what it drops or renames. Other sessions go on appending
+// until the commit, so the copy would lack the last rows of old here:
 //
 //	INSERT INTO new SELECT * FROM old; DROP TABLE old
 //
-// The rows of a new table may also have come through another connection. d may be nil.
+// d may be nil.
 func (d *draft) checkLoss() error {
 	if d == nil {
 		return nil
@@ -176,11 +185,11 @@ func (d *draft) checkLoss() error {
 	tx, tables := &d.session.tx, d.Changes().Tables()
 	fills := slices.ContainsFunc(tables, func(t state.DraftTable) bool { return t.Before == nil && tx.rowsOf(t.ID()) != nil })
 	for _, t := range tables {
-		mayBeCopied := fills || (!tx.group.Empty() && tx.read[StreamOID(t.ID())])
+		mayBeCopied := (fills || !tx.group.Empty()) && tx.read[StreamOID(t.ID())]
 		if mayBeCopied && (t.LosesName() || t.LosesColumn()) {
 			return pgerror.Newf(pgerrcode.ActiveSQLTransaction,
 				"cannot drop or rename table \"%s\", or a column of it, in a transaction that may copy its rows", t.Before.Name).
-				WithDetail("COMMIT changes tables before it appends rows, so a crash in between would lose the copy.").
+				WithDetail("Other sessions can append to it until COMMIT, and the copy would lack their rows.").
 				WithHint("COMMIT the rows in one transaction, and drop or rename in another.")
 		}
 	}

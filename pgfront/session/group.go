@@ -172,15 +172,15 @@ func (g *Group) openShared(to *SharedStream, began time.Time) error {
 		return errRowsOutdated(to.desc.Name)
 	}
 	g.planned = g.planned.Then(began, to.desc.Schema)
-	g.learnKeys(to.desc.Schema)
+	g.learnKeys(&to.desc)
 	return nil
 }
 
 // learnKeys gives the group of a shared stream the keys that have been added since its first row.
-func (g *Group) learnKeys(now *state.Schema) {
-	if known := g.desc().Schema; known.IsTable() && len(now.Keys) > len(known.Keys) {
+func (g *Group) learnKeys(now *state.Desc) {
+	if known := g.desc().Schema; known.IsTable() && len(now.Schema.Keys) > len(known.Keys) {
 		g.shared, g.keyed = new(*g.shared), nil
-		g.shared.desc.Schema = now
+		g.shared.desc.Schema, g.shared.desc.Mark = now.Schema, now.Mark
 	}
 }
 

@@ -31,7 +31,7 @@ func (c *Counters) dump(ctx context.Context) (rows [][]query.Value, err error) {
 	}
 	for d := range snapshot.Logs() {
 		saved := snapshot.SaveCounter(&d, math.MaxInt64)
-		if saved == (state.SavedCounter{}) || d.IsRecovering() { // a recovery marks the counter only when it ends
+		if saved == (state.SavedCounter{}) || d.IsNameless() || d.IsRecovering() { // a recovery marks the counter only when it ends
 			continue
 		}
 		counter, err := json.Marshal(saved)

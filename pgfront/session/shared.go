@@ -47,16 +47,16 @@ type SharedStreams struct {
 
 // SharedStream is a shared stream as a statement has found it.
 type SharedStream struct {
-	desc      state.Desc
-	name      string            // by which its sequencer knows it, whatever the transaction has renamed
-	permitted bool              // the permit was checked before a draft was committed, and no longer counts
-	permit    access.Permit     // to append; the session's goroutine owns it
-	last      *atomic.Int64     // its element of SharedStreams.last
-	writer    *sequencer.Writer // of shared_writer when the statement ran; the commit may come after a RESET
+	desc       state.Desc
+	name       string            // by which its sequencer knows it, whatever the transaction has renamed
+	isAdmitted bool              // the commit of a draft has checked the permit and the quota, which no longer count
+	permit     access.Permit     // to append; the session's goroutine owns it
+	last       *atomic.Int64     // its element of SharedStreams.last
+	writer     *sequencer.Writer // of shared_writer when the statement ran; the commit may come after a RESET
 }
 
 func (to *SharedStream) mayAppend() error {
-	if to.permitted {
+	if to.isAdmitted {
 		return nil
 	}
 	return to.permit.Check()
@@ -143,7 +143,7 @@ func (all *SharedStreams) start(ctx context.Context, g *Group, req sequencer.Req
 	// precedence, because it is based on newer entries and has more detail.
 	req.DryRun = req.DryRun || refusal != nil
 	req.MustCompare, req.NeedsHistories = true, needsHistories(s.node.cfg.Catalog.Snapshot(), g)
-	err := all.appendWithinQuota(ctx, &to.desc, req, func(r sequencer.Result) {
+	err := all.appendWithinQuota(ctx, to, req, func(r sequencer.Result) {
 		if refusal != nil && r.Err == nil {
 			r = sequencer.Result{AppendResult: engine.AppendResult{Err: refusal}}
 		} else if refusal != nil && engine.KindOf(r.Err) == engine.KindUnknown {

@@ -4,9 +4,13 @@ import (
 	"context"
 	"slices"
 
+	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/internal/size"
 	"github.com/walle-log/walle/pgfront/failure"
+	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/sequencer"
 )
 
@@ -27,10 +31,37 @@ func checkStoredIn(n *Node, known *state.Snapshot, d *state.Desc) error {
 	return failure.ErrStoredQuota(d.Name, excess)
 }
 
+// checkStoredSum returns an error if the rows for some new tables would together take an owner beyond its quota. known is
+// the view of their draft.
+func checkStoredSum(ctx context.Context, n *Node, known *state.Snapshot, filled []*Group) error {
+	var tables []state.Desc // the first of each owner
+	need := make(map[rights.OID]int64)
+	for _, g := range filled {
+		d, _ := known.StreamByID(g.desc().ID)
+		if need[d.Access.Owner] == 0 {
+			tables = append(tables, d)
+		}
+		need[d.Access.Owner] += int64(g.bytes + RowOverhead*len(g.payloads))
+	}
+	for _, d := range tables {
+		owner, _ := known.Rights().ByOID(d.Access.Owner)
+		excess, exceeds := n.cfg.Quotas.RoleWouldExceed(ctx, owner, need[owner.OID])
+		if exceeds && excess.Stored >= excess.Limit {
+			return failure.ErrStoredQuota(d.Name, excess)
+		} else if exceeds {
+			return pgerror.Newf(failure.CodeOf(engine.KindDiskFull), "the rows of the new tables would exceed the quota of their owner").
+				WithDetail("They take up to %s. The streams of role \"%s\" take %s, and its max_stored_bytes is %s.",
+					size.Text(need[owner.OID]), quote.Line(excess.Role), size.Text(excess.Stored), size.Text(excess.Limit)).
+				WithHint("Nothing was changed. Trim a stream, or have a superuser run ALTER ROLE %s SET max_stored_bytes.", quote.Name(excess.Role))
+		}
+	}
+	return nil
+}
+
 // checkStored leaves a lost claim, and entries that exist already, to the engine's errors.
 func (c *Claim) checkStored(req *engine.AppendRequest) error {
 	err := checkStored(c.node, c.Desc())
-	if err == nil || c.Err() != nil || (req.First != 0 && req.First < c.Next()) {
+	if err == nil || c.isAdmitted || c.Err() != nil || (req.First != 0 && req.First < c.Next()) {
 		return nil
 	}
 	return err
@@ -38,9 +69,9 @@ func (c *Claim) checkStored(req *engine.AppendRequest) error {
 
 // appendWithinQuota is sequencer.Session.Append. Beyond the quota it makes a dry run, which fails if any row is new. It
 // waits for that outcome: if the quota were raised meanwhile, the next append of a pipeline would pass the failed one (S7).
-func (all *SharedStreams) appendWithinQuota(ctx context.Context, d *state.Desc, req sequencer.Request, done func(sequencer.Result)) error {
-	refusal := checkStored(all.session.node, d)
-	if refusal == nil || req.DryRun {
+func (all *SharedStreams) appendWithinQuota(ctx context.Context, to *SharedStream, req sequencer.Request, done func(sequencer.Result)) error {
+	refusal := checkStored(all.session.node, &to.desc)
+	if refusal == nil || req.DryRun || to.isAdmitted {
 		return all.sequencer.Append(ctx, req, done)
 	}
 	req.DryRun = true

@@ -3,17 +3,21 @@ package sim
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/commit"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
 )
 
 // With -drafts, clients make most changes of names, columns, indexes and rights in transactions, which stay open for a
-// while. The net effect of each is that of the plain statement, so the same checkers judge it.
+// while. The net effect of each is that of the plain statement, so the same checkers judge it. Package commit
+// commits them, so a drop or a rename also reserves and marks its streams.
 
 // drafts reports whether the change with a number is made in a transaction. Independent streams allow none.
 func (w *world) drafts(number int) bool {
@@ -25,22 +29,27 @@ func (w *world) transact(ctx context.Context, s *session, number int, change fun
 	if !w.drafts(number) {
 		return change(s.catalog.Statements)
 	}
-	draft := catalog.NewDraft(s.catalog)
+	draft := commit.NewDraft(s.catalog)
 	draft.Role = rights.Bootstrap
 	d, err := change(draft.Statements)
 	if err == nil && !draft.Changes().IsEmpty() {
 		time.Sleep(about(w.chance(forDrafts, uint64(number)), w.weights.think))
-		var done catalog.Committed
-		if done, err = draft.Commit(ctx, draft.Changes()); err == nil {
+		var done commit.Result
+		done, err = commit.Commit{Node: s.node(), Session: s, Draft: draft, Rows: commit.NoRows{}}.Run(ctx)
+		if err == nil {
 			w.count("committed draft")
 		}
 		d, err = done.Tables[d.ID], cmp.Or(err, done.Lost, done.Redefined)
 	}
-	if catalog.IsOvertaken(err) {
+	switch {
+	case catalog.IsOvertaken(err):
 		w.count("overtaken draft")
-		return state.Desc{}, &engine.Error{Op: "change", Kind: engine.KindInvalid, Detail: err.Error()}
+	case errors.As(err, new(*catalog.OccupiedError)):
+		w.count("draft that meets a leader")
+	default:
+		return d, err
 	}
-	return d, err
+	return state.Desc{}, &engine.Error{Op: "change", Kind: engine.KindInvalid, Detail: err.Error()}
 }
 
 // byDetour gives a stream a name. In a transaction, the stream first gets another one, which no other session may ever see.
@@ -56,4 +65,23 @@ func (w *world) byDetour(ctx context.Context, s *session, number int, name strin
 		}
 		return st.AlterStream(ctx, catalog.AlterRequest{Name: detour, Rename: name})
 	})
+}
+
+func (s *session) node() commit.Node {
+	return commit.Node{Catalog: s.catalog, Engine: s.engine, Sequencer: s.process.shared()}
+}
+
+// These make a session a commit.Session.
+
+func (s *session) Uninterrupted(context.Context) (context.Context, context.CancelFunc) {
+	return context.WithCancel(s.process.serving)
+}
+
+func (s *session) WaitForLease(ctx context.Context) (context.Context, func()) { return ctx, func() {} }
+
+func (s *session) Holds(ctx context.Context, id replication.StreamID) bool {
+	ctx, cancel := s.engine.Patience.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	c := s.claims.Get(id)
+	return c != nil && c.Claim.Renew(ctx) == nil
 }

@@ -109,7 +109,7 @@ func TestMissedOutcomeOfDraft(t *testing.T) {
 		s.must(err)
 		before := s.tail(1, replication.SystemStream)
 		go func() {
-			_, err := draft.Commit(s.Context(), draft.Changes())
+			_, err := draft.Publish(s.Context(), 0, nil)
 			committed <- err
 		}()
 		s.await("the entry has arrived", func() bool { return s.tail(1, replication.SystemStream) > before })

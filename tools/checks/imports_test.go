@@ -8,7 +8,7 @@ import (
 )
 
 // layers may import only those before them.
-var layers = []string{"internal", "certs", "replication", "engine", "catalog", "query", "archive", "keys", "sequencer", "consumer", "control", "monitor", "pgfront", "server", "failover", "cmd"}
+var layers = []string{"internal", "certs", "replication", "engine", "catalog", "query", "archive", "keys", "sequencer", "commit", "consumer", "control", "monitor", "pgfront", "server", "failover", "cmd"}
 
 // forTests are the packages beside the layers that the product's tests may import.
 var forTests = []string{"sqltests", "sqltests/installed", "tools/fuzztest", "tools/longtest", "tools/partitiontest", "tools/rig/pgrig"}

@@ -3,7 +3,8 @@ package main
 // draftMutants break the DDL of a transaction.
 func draftMutants() []mutant {
 	const atomic, folded = "DDL is transactional", "catalog/state"
-	judged, crashes := inSim("TestDraftIsJudgedByTheFold"), inSim("TestDraftCommitCrashes")
+	judged, crashes := inSim("TestDraftIsJudgedByTheFold"), inSim("TestCommitFaults")
+	partition := inSim("TestRemovalInShortPartition")
 	scripts := test{"pgfront", "^TestDraftScripts$"}
 	return []mutant{
 		{name: "a draft ignores a change of its table", dir: folded, file: "tables_changed.go", rests: atomic, test: judged,
@@ -14,9 +15,9 @@ func draftMutants() []mutant {
 			old: "c.Rights.From != s.rights.Version", new: "false"},
 		{name: "a draft takes the name of another kind of relation", dir: folded, file: "tables_changed.go", rests: atomic,
 			test: test{"pgfront", "^TestDraftsRaceForName$"}, old: ` || s.checkNames("change", before, after) != nil`, new: ""},
-		{name: "a draft that fails leaves a part", dir: folded, file: "tables_changed.go", rests: atomic, test: judged,
-			old: "if out.Err == nil {", new: "if true {"},
-		{name: "a draft's tables get no replicas", dir: "catalog", file: "follow.go", rests: atomic, test: crashes,
+		{name: "a draft that fails leaves a part", dir: folded, file: "fold.go", rests: atomic, test: judged,
+			old: "if out.Err == nil {\n\t\tf.now = copied.now", new: "if true {\nf.now = copied.now"},
+		{name: "a draft's tables get no replicas", dir: "catalog", file: "follow.go", rests: atomic, test: inSim("TestDraftSeeds"),
 			old: "u.gain(t.Created, out.Tables[i])", new: "u.gain(nil, out.Tables[i])"},
 		{name: "a draft's drops keep their replicas", dir: "catalog", file: "follow.go", rests: atomic, test: crashes,
 			old: "part = &state.StreamDropped{ID: t.ID}", new: "part = nil"},
@@ -24,8 +25,8 @@ func draftMutants() []mutant {
 			old: "case now.ID != 0 && ", new: "case false && "},
 		{name: "a draft forgets its counters", dir: folded, file: "tables_changed.go", rests: atomic, test: scripts,
 			old: "= t.Counted, ", new: "= d.Counted, "},
-		{name: "a draft's rules need no validation", dir: "pgfront/admin", file: "draft.go", rests: atomic, test: scripts,
-			old: "if wanted.isEmpty() {", new: "if true {"},
+		{name: "a draft's rules need no validation", dir: "commit", file: "commit.go", rests: atomic, test: scripts,
+			old: "if wanted.IsEmpty() {", new: "if true {"},
 		{name: "a draft is committed before its rows are tried", dir: "pgfront/session", file: "draft_commit.go", rests: atomic, test: scripts,
 			old: "s.shared.try(ctx, trial).verdict(ctx)", new: "sequencer.Result{}, error(nil)"},
 		{name: "a draft vouches for rows without a check", dir: "sequencer", file: "empty.go", rests: "S10", test: scripts,
@@ -33,13 +34,29 @@ func draftMutants() []mutant {
 		{name: "a draft's rows miss its own check", dir: "pgfront/session", file: "draft_commit.go", rests: "S10", test: scripts,
 			old: "g.planned = sequencer.PlannedAt(s.tx.statementTime, table.Schema)", new: "_ = sequencer.Planned{}"},
 		{name: "a draft drops what it has copied", dir: "pgfront/session", file: "draft_rows.go", rests: atomic, test: scripts,
-			old: "mayBeCopied := fills || ", new: "mayBeCopied := false && fills || "},
+			old: "mayBeCopied := (fills || ", new: "mayBeCopied := (false && fills || "},
 		{name: "a draft drops what it has read", dir: "pgfront/session", file: "draft_rows.go", rests: atomic, test: scripts,
 			old: "t.read[rel.Desc().OID] = true", new: "_ = rel"},
 		{name: "a draft with rows is repeated", dir: "pgfront/session", file: "draft.go", rests: atomic, test: scripts,
 			old: "t.draft.statements = nil\n\treturn explainOvertaken", new: "return explainOvertaken"},
 		{name: "a draft whose outcome is missed counts as overtaken", dir: "catalog", file: "waiting.go", rests: atomic,
 			test: inSim("TestMissedOutcomeOfDraft"), old: "\t\twaiter.done()\n\t}\n\tw.on = nil", new: "waiter.out.Err = waiter.err\nwaiter.done()\n}\nw.on = nil"},
+		{name: "a nameless table is not hosted after a start", dir: folded, file: "consumer.go", rests: atomic,
+			test: inSim("TestNamelessTableIsHostedAfterRestart"), old: "range s.nameless() {", new: "range s.nameless()[:0] {"},
+		{name: "an abandoned commit keeps its replicas", dir: "catalog", file: "follow.go", rests: atomic, test: crashes,
+			old: "range out.Abandoned {", new: "range out.Abandoned[:0] {"},
+		{name: "a node forgets its interrupted commit", dir: "catalog", file: "preparation.go", rests: atomic, test: crashes,
+			old: "return last, !runs", new: "return last, false && runs"},
+		{name: "a recovery drops nameless tables", dir: folded, file: "prepared.go", rests: atomic,
+			test: inSim("TestRecoveryKeepsNamelessTables"), old: "range f.now.nameless() {", new: "range f.now.nameless()[:0] {"},
+		{name: "a backup counts a nameless table as dropped", dir: folded, file: "dump.go", rests: atomic,
+			test: test{folded, "^TestDumpDuringCommit$"}, old: "d.Settled = min(d.Settled, desc.ID-1)", new: ""},
+		{name: "a claim ignores the mark of a DROP", dir: "catalog", file: "claim.go", rests: "a name has one leader", test: partition,
+			old: " && !d.Mark.Leaving", new: ""},
+		{name: "a DROP does not renew its reservation", dir: "commit", file: "eviction.go", rests: "a name has one leader", test: partition,
+			old: "if e.vacancy.Renew(ctx, victims) && ", new: "if "},
+		{name: "a DROP does not renew its session's claim", dir: "commit", file: "eviction.go", rests: "a name has one leader", test: partition,
+			old: "return e.own[d.ID] && !e.session.Holds(ctx, d.ID)", new: "return false"},
 		{name: "a draft's drop is repeated", dir: "pgfront/session", file: "draft.go", rests: atomic, test: scripts,
 			old: " && d.Changes().MeansSame(d.session.node.cfg.Catalog.Snapshot())", new: ""},
 	}

@@ -39,7 +39,7 @@ func (p *Plan) planConflict() error {
 		case target.is():
 			p.onConflict = sequencer.SkipSame
 			return nil
-		case target.is(k.ColumnNames()...) && !k.Building:
+		case target.is(k.ColumnNames()...) && !k.Building && !p.desc.Mark.IsTrialKey(k.Number):
 			p.onConflict = sequencer.SkipFurther(k.Number)
 			return nil
 		}
@@ -113,7 +113,7 @@ func (p *Plan) arbiters() (list [][]int) {
 		list = append(list, []int{schema.Visible(schema.Key - 1)})
 	}
 	anyKey = anyKey && (p.given.version < 0 || !slices.Contains(p.given.places, p.given.version))
-	for _, k := range schema.EnforcedKeys() {
+	for _, k := range p.desc.SchemaWithoutTrial().EnforcedKeys() {
 		if anyKey || p.onConflict.Further() == k.Number {
 			var places []int
 			for _, position := range k.Columns {

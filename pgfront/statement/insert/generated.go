@@ -41,6 +41,9 @@ func planGenerated(s *session.Session, desc state.Desc) (g generatedColumns, err
 			g.generated = append(g.generated, place)
 		}
 	}
+	if desc.HasTrial() { // StreamDesc leaves trial checks out
+		rel.Checks = rowrule.Describe(desc.Name, rel.OID, desc.Schema).Checks
+	}
 	g.rules, err = rowrule.Plan(s.Admin().Planner, s.Node().Cache(), rel)
 	return g, err
 }

@@ -1,0 +1,219 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/progress"
+	"github.com/walle-log/walle/replication"
+)
+
+// Preparations writes the entries of prepared commits (state/prepared.go), and sees to it that each of them ends. Any
+// goroutine may call it.
+//
+// A commit that does not run any more is an orphan. Its own node knows that from the list of running commits, which covers
+// an error, a cancel, a restart, and an entry that arrives after its commit has given up. The other nodes assume it when
+// that node does not answer. They may be wrong, which costs the commit an attempt.
+type Preparations struct {
+	catalog *Catalog
+	running sync.Map // the state.CommitID of each Preparation that has not ended
+}
+
+const (
+	// orphanAfter is how long the node of a commit may be silent. It also limits each try to abandon a commit.
+	orphanAfter = 3 * time.Second
+	// orphanPoll is the pause between two looks at the prepared commits, while there are any.
+	orphanPoll = 500 * time.Millisecond
+)
+
+// Preparation is one attempt of a commit on this node. One goroutine owns it, and has to call End.
+type Preparation struct {
+	all    *Preparations
+	commit state.CommitID // 0 before Prepare
+}
+
+// Begin returns a Preparation that has written nothing yet.
+func (ps *Preparations) Begin() *Preparation { return &Preparation{all: ps} }
+
+// Commit is for the entry that publishes the commit. It is 0 if nothing was prepared.
+func (p *Preparation) Commit() state.CommitID { return p.commit }
+
+// Prepare creates nameless tables, which it returns in their order, and marks streams. It waits while another commit has
+// marked one of them. If one has been redefined, the error is an *OvertakenError.
+func (p *Preparation) Prepare(ctx context.Context, tables []state.StreamCreated, marks []state.Marking) (nameless []state.Desc, _ error) {
+	c := p.all.catalog
+	ctx, cancel := c.bounded(ctx)
+	defer cancel()
+	if len(tables) > 0 {
+		if err := c.Statements.awaitRemaining(ctx); err != nil {
+			return nil, err
+		}
+	}
+	p.commit = state.CommitID(max(c.cfg.Random(), 1))
+	p.all.running.Store(p.commit, true)
+	entry := &state.CommitPrepared{Commit: p.commit, Node: c.cfg.Self.ID, Tables: tables, Marks: marks}
+	if err := c.checkSize(entry); err != nil {
+		return nil, err
+	}
+	out, err := p.propose(ctx, entry)
+	for _, table := range out.Tables {
+		nameless = append(nameless, table.Desc)
+	}
+	return nameless, err
+}
+
+// EnforceTrial writes state.TrialEnforced.
+func (p *Preparation) EnforceTrial(ctx context.Context) error {
+	_, err := p.propose(ctx, &state.TrialEnforced{Commit: p.commit})
+	return err
+}
+
+// propose never reports an unknown outcome, because the commit is going to be abandoned after any error.
+func (p *Preparation) propose(ctx context.Context, ch state.Change) (state.Outcome, error) {
+	c := p.all.catalog
+	out, err := c.Propose(ctx, "change", ch)
+	switch {
+	case errors.As(out.Err, new(*state.ConflictError)):
+		return out, &OvertakenError{out.Err}
+	case engine.KindOf(err) != engine.KindUnknown:
+		return out, err
+	case ctx.Err() != nil && !errors.Is(context.Cause(ctx), errTimeout):
+		return out, c.ended(ctx, "change")
+	}
+	told := &engine.Error{Op: "change", Stream: replication.SystemStream, Kind: engine.KindNoQuorum}
+	if errors.Is(err, ErrPending) {
+		told.Detail = "The stream is independent, and too few of its members can be reached. Nothing was changed."
+		told.Hint = "Look at walle.replicas, and try again."
+	}
+	return out, told
+}
+
+// IsAbandoned reports whether this node knows that a commit which it has prepared, and not published, has ended.
+func (p *Preparation) IsAbandoned() bool {
+	return p.commit != 0 && !p.all.catalog.Snapshot().IsPrepared(p.commit)
+}
+
+// End abandons the commit unless it is published. It tries that once by itself, so that the session's next statement need
+// not wait, and leaves the rest to abandonOrphans.
+func (p *Preparation) End(ctx context.Context) {
+	if p.commit != 0 && !p.IsAbandoned() {
+		_ = p.all.Abandon(context.WithoutCancel(ctx), p.commit)
+	}
+	p.all.running.Delete(p.commit)
+}
+
+// Abandon tries once to end a commit of any node.
+//
+// It asks for a fresh catalog first. Otherwise a node without a majority could leave the entry in its own replica of the
+// system stream. A recovery from that replica would then drop tables that the majority has published.
+func (ps *Preparations) Abandon(ctx context.Context, commit state.CommitID) error {
+	c := ps.catalog
+	ctx, cancel := c.cfg.Engine.Patience.WithTimeoutCause(ctx, orphanAfter, errTimeout)
+	defer cancel()
+	s, err := c.Refresh(ctx)
+	if err != nil || !s.IsPrepared(commit) {
+		return err
+	}
+	if out, err := c.Propose(ctx, "change", &state.CommitAbandoned{Commit: commit}); out.Err == nil {
+		return err
+	}
+	return nil // it has ended first
+}
+
+// AwaitUnmarked waits until no commit has marked a stream. A validation may take long, so the wait counts as progress for
+// as long as the catalog answers.
+func (ps *Preparations) AwaitUnmarked(ctx context.Context, id replication.StreamID) error {
+	return ps.awaitUnmarked(ctx, id, func() { progress.Report(ctx) })
+}
+
+// awaitUnmarked calls answered whenever the catalog has confirmed the mark.
+func (ps *Preparations) awaitUnmarked(ctx context.Context, id replication.StreamID, answered func()) error {
+	c := ps.catalog
+	for {
+		replaced := c.Watch()
+		if d, _ := c.Snapshot().StreamByID(id); !d.Mark.IsSet() {
+			return nil
+		}
+		select {
+		case <-replaced:
+		case <-ctx.Done():
+			return c.ended(ctx, "change")
+		case <-time.After(orphanPoll): // this node may not hear from the writer of the system stream
+			if _, err := c.Refresh(ctx); err != nil {
+				return err
+			}
+			answered()
+		}
+	}
+}
+
+// abandonOrphans runs until ctx ends.
+func (ps *Preparations) abandonOrphans(ctx context.Context) {
+	c := ps.catalog
+	if c.awaitCaughtUp(ctx) != nil {
+		return
+	}
+	heard := make(map[state.CommitID]time.Time) // when the node of each commit last answered, or the commit was first seen
+	for ctx.Err() == nil {
+		replaced := c.Watch()
+		if len(c.Snapshot().Preparations()) == 0 {
+			select {
+			case <-replaced:
+			case <-ctx.Done():
+			}
+			continue
+		}
+		heard = ps.review(ctx, heard)
+		select {
+		case <-time.After(orphanPoll):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// review looks at each prepared commit once, and returns the next value of heard.
+func (ps *Preparations) review(ctx context.Context, heard map[state.CommitID]time.Time) map[state.CommitID]time.Time {
+	c := ps.catalog
+	list := c.Snapshot().Preparations()
+	times := make([]time.Time, len(list))
+	var reviewing sync.WaitGroup
+	for i, p := range list {
+		reviewing.Go(func() {
+			var isOrphan bool
+			times[i], isOrphan = ps.examine(ctx, p, heard[p.Commit])
+			if isOrphan {
+				c.cfg.Logger.Debug("a prepared commit does not run any more, and is abandoned", "its_node", p.Node)
+				_ = ps.Abandon(ctx, p.Commit) // the next review tries again
+			}
+		})
+	}
+	reviewing.Wait()
+	next := make(map[state.CommitID]time.Time)
+	for i, p := range list {
+		next[p.Commit] = times[i]
+	}
+	return next
+}
+
+// examine asks the node of a commit, through other nodes if need be. last is zero for a commit that is seen for the first time.
+func (ps *Preparations) examine(ctx context.Context, p state.Preparation, last time.Time) (heard time.Time, isOrphan bool) {
+	c := ps.catalog
+	if p.Node == c.cfg.Self.ID {
+		_, runs := ps.running.Load(p.Commit)
+		return last, !runs
+	}
+	if last.IsZero() {
+		return time.Now(), false
+	}
+	ctx, cancel := c.cfg.Engine.Patience.WithTimeout(ctx, orphanAfter)
+	defer cancel()
+	fresh, err := c.Refresh(ctx) // if it fails, this node may be the one that is cut off
+	if err != nil || c.Statements.hasHeard(ctx, p.Node, fresh.Version()) {
+		return time.Now(), false
+	}
+	return last, time.Since(last) > c.cfg.Engine.Patience.For(orphanAfter)
+}

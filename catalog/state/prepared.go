@@ -1,0 +1,364 @@
+package state
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/engine/api"
+	"github.com/walle-log/walle/replication"
+)
+
+// Some commits have work to do before other sessions may see them: they fill new tables, validate new rules, or make sure
+// that a stream has no leader. Package commit takes those steps, and the catalog keeps what they need meanwhile:
+//
+//	                     ┌─▶ TablesChanged, StreamDropped or StreamAltered, with the id of the commit
+//	CommitPrepared ──────┤
+//	  nameless tables    └─▶ CommitAbandoned
+//	  marks, trial rules
+//
+// Of the two endings only the first counts. So it is always safe to abandon a commit, even one whose last entry may be
+// on its way. All of this needs Version14.
+
+// CommitID identifies one attempt to commit. It is random, and 0 is none.
+type CommitID uint64
+
+// Preparation is a commit between its CommitPrepared and its ending. It is never changed in place.
+type Preparation struct {
+	Commit CommitID
+	Node   replication.NodeID // that runs it
+
+	streams []replication.StreamID // the nameless and the marked ones
+}
+
+// Mark says that a stream or a consumer belongs to a Preparation. Other changes of its definition have to wait.
+type Mark struct {
+	Commit CommitID
+	// Leaving says that the commit takes its name. Claims give way, and it gets no new consumers.
+	Leaving bool
+	// Checks and Keys count the rules that its Schema had before. Any behind those are trial rules: see trial.go.
+	Checks, Keys int
+}
+
+// setMark marks d, which has no trial rules yet.
+func (d *Desc) setMark(commit CommitID, leaving bool) {
+	d.Mark = Mark{Commit: commit, Leaving: leaving}
+	if d.Schema != nil {
+		d.Mark.Checks, d.Mark.Keys = len(d.Schema.Checks), len(d.Schema.Keys)
+	}
+}
+
+// IsSet is false for the mark of a stream that belongs to no Preparation.
+func (m Mark) IsSet() bool { return m.Commit != 0 }
+
+// IsNameless reports whether d is a new table that its commit has not published yet. It has replicas and a sequencer like
+// any other, but no owner, indexes or retention, and no session can find it.
+func (d *Desc) IsNameless() bool { return d.Name == "" && d.Mark.IsSet() }
+
+// CommitPrepared begins a Preparation. The fold applies all of it, or nothing. Outcome.Tables has the nameless tables.
+type CommitPrepared struct {
+	Commit CommitID
+	Node   replication.NodeID
+	Tables []StreamCreated // only their columns, placements and leases count
+	Marks  []Marking
+}
+
+// Marking asks for the Mark of one stream or consumer.
+type Marking struct {
+	ID      replication.StreamID
+	From    uint64 // the tableSum that the commit has found
+	Leaving bool
+	Checks  []Check // the trial rules. The fold dates those whose Since is 0
+	Keys    []UniqueKey
+}
+
+// MarkingOf returns a Marking without rules, which has no effect if d is redefined first.
+func MarkingOf(d *Desc, leaving bool) Marking {
+	return Marking{ID: d.ID, From: d.tableSum(), Leaving: leaving}
+}
+
+// CommitAbandoned ends a Preparation: it drops the nameless tables and the trial rules, and removes the marks.
+type CommitAbandoned struct{ Commit CommitID }
+
+// ErrAbandoned is in the chain of the error for an entry whose Preparation has ended.
+var ErrAbandoned = errors.New("the commit was abandoned")
+
+// Abandoned returns an error with ErrAbandoned.
+func Abandoned() error {
+	return &api.Error{Op: "change", Stream: replication.SystemStream, Kind: api.KindNoQuorum, Err: ErrAbandoned,
+		Detail: "The change was given up, because other nodes could not reach this one for a while.",
+		Hint:   "Nothing was changed. Repeat it, on another node if walle.nodes shows this one as absent."}
+}
+
+// MarkedError is the outcome of a change that has to wait until a stream has lost its Mark.
+type MarkedError struct{ Stream replication.StreamID }
+
+func (e *MarkedError) Error() string { return "another commit is changing the stream" }
+
+// Preparations lists the commits that are prepared, the oldest first. The caller must not change the list.
+func (s *Snapshot) Preparations() []Preparation { return s.preparations }
+
+// IsPrepared reports whether a commit is among the Preparations.
+func (s *Snapshot) IsPrepared(commit CommitID) bool { return s.preparationIndex(commit) >= 0 }
+
+func (s *Snapshot) preparationIndex(commit CommitID) int {
+	return slices.IndexFunc(s.preparations, func(p Preparation) bool { return p.Commit == commit })
+}
+
+// markedBy lists the streams that have the mark of a Preparation. The entry that publishes it may have dropped some.
+func (s *Snapshot) markedBy(p Preparation) (list []Desc) {
+	for _, id := range p.streams {
+		if d, _ := s.StreamByID(id); d.Mark.Commit == p.Commit {
+			list = append(list, d)
+		}
+	}
+	return list
+}
+
+// nameless lists the nameless tables of all commits.
+func (s *Snapshot) nameless() (list []Desc) {
+	for _, p := range s.preparations {
+		list = append(list, slices.DeleteFunc(s.markedBy(p), func(d Desc) bool { return !d.IsNameless() })...)
+	}
+	return list
+}
+
+// changeUnlessMarked makes a change that no mark holds back, and ends the Preparation that the change publishes.
+func (f *Fold) changeUnlessMarked(e *replication.Entry, c Change) Outcome {
+	own := publishedBy(c)
+	if own != 0 && !f.now.IsPrepared(own) {
+		return Outcome{Err: Abandoned()}
+	}
+	if err := f.now.checkUnmarked(c, own); err != nil {
+		return Outcome{Err: err}
+	}
+	out := f.change(e, c)
+	if own != 0 && out.Err == nil {
+		out.Abandoned = f.endPreparation(own)
+	}
+	return out
+}
+
+// publishedBy returns the commit that a change publishes, or 0.
+func publishedBy(c Change) CommitID {
+	switch c := c.(type) {
+	case *TablesChanged:
+		return c.Commit
+	case *StreamDropped:
+		return c.Commit
+	case *StreamAltered:
+		return c.Commit
+	}
+	return 0
+}
+
+// checkUnmarked returns a *MarkedError if a change has to wait for a commit other than its own.
+func (s *Snapshot) checkUnmarked(c Change, own CommitID) error {
+	if len(s.preparations) == 0 {
+		return nil
+	}
+	if read, _ := s.StreamByID(s.gainsConsumer(c)); read.Mark.Leaving {
+		return &MarkedError{read.ID}
+	}
+	for _, id := range redefinedBy(c) {
+		if d, _ := s.StreamByID(id); d.Mark.IsSet() && d.Mark.Commit != own {
+			return &MarkedError{id}
+		}
+	}
+	return nil
+}
+
+// gainsConsumer returns the stream to which a change gives a consumer, or 0.
+func (s *Snapshot) gainsConsumer(c Change) replication.StreamID {
+	switch c := c.(type) {
+	case *StreamCreated:
+		if c.Consumer != nil {
+			return c.Consumer.Stream
+		}
+	case *ConsumerStarted:
+		if d, _ := s.StreamByID(c.ID); d.Consumer != nil && d.Consumer.Stream == 0 {
+			return c.Stream
+		}
+	}
+	return 0
+}
+
+// redefinedBy lists the streams whose name, options, columns or indexes a change depends on.
+func redefinedBy(c Change) (ids []replication.StreamID) {
+	switch c := c.(type) {
+	case *StreamDropped:
+		ids = append(ids, c.ID)
+	case *StreamAltered:
+		ids = append(ids, c.ID)
+	case *StreamDefined:
+		ids = append(ids, c.Altered.ID)
+	case *ColumnsAltered:
+		ids = append(ids, c.ID)
+	case *ColumnsRedefined:
+		ids = append(ids, c.ID)
+	case *IndexCreated:
+		ids = append(ids, c.ID)
+	case *IndexDropped:
+		ids = append(ids, c.ID)
+	case *TablesChanged:
+		for _, t := range c.Tables {
+			ids = append(ids, t.ID)
+		}
+	case *CommitPrepared:
+		for _, m := range c.Marks {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
+}
+
+// prepare leaves f useless after an error.
+func (f *Fold) prepare(e *replication.Entry, c *CommitPrepared) (all Outcome) {
+	if f.now.cluster < Version14 || c.Commit == 0 || f.now.IsPrepared(c.Commit) {
+		return Outcome{Err: Invalid("The commit cannot be prepared.", "")}
+	}
+	p := Preparation{Commit: c.Commit, Node: c.Node}
+	for _, m := range c.Marks {
+		out := f.mark(e, c.Commit, m)
+		if out.Err != nil {
+			return out
+		}
+		p.streams, all.Pending = append(p.streams, m.ID), append(all.Pending, out.Pending...)
+	}
+	for _, table := range c.Tables {
+		out := f.addNameless(e, c.Commit, table)
+		if out.Err != nil {
+			return out
+		}
+		p.streams, all.Tables = append(p.streams, out.Desc.ID), append(all.Tables, out)
+	}
+	f.now.preparations = append(slices.Clip(f.now.preparations), p)
+	return all
+}
+
+// mark marks one stream. The members of an independent one have to learn of that, since they confirm its definition to
+// claims and sequencers. A leaving stream that no client can claim is the exception: its mark only keeps new consumers
+// away, which the fold does by itself.
+func (f *Fold) mark(e *replication.Entry, commit CommitID, m Marking) (out Outcome) {
+	d, exists := f.now.StreamByID(m.ID)
+	if !exists || d.Mark.IsSet() || d.tableSum() != m.From {
+		return Outcome{Err: &ConflictError{Table: cmp.Or(d.Name, f.now.DescribeAny(m.ID).Name)}}
+	}
+	d.setMark(commit, m.Leaving)
+	if err := d.addTrial(m, e.AppendedAt); err != nil {
+		return Outcome{Err: d.Ref().Named(err)}
+	}
+	if !m.Leaving || !d.Sequenced() {
+		out.Pending = f.markPending(&d)
+	}
+	f.put(&d)
+	return out
+}
+
+func (f *Fold) addNameless(e *replication.Entry, commit CommitID, c StreamCreated) Outcome {
+	c.Name, c.Owner, c.Consumer, c.Options = "", rights.Bootstrap, nil, Options{Lease: c.Lease, MaxLease: c.MaxLease}
+	c.Schema = f.dated(e, c.Schema, c.Schema)
+	d, err := f.describeNew(e, &c, f.nextID(), replication.Configuration{Number: 1, Members: c.Members})
+	if err != nil {
+		return Outcome{Err: err}
+	}
+	d.setMark(commit, false)
+	d.Access = rights.Access{}
+	f.put(d)
+	f.load(d, 1)
+	return Outcome{Desc: *d}
+}
+
+// giveName makes an ordinary table of a nameless one. It keeps its columns, and the members that it has by now.
+func (f *Fold) giveName(e *replication.Entry, c *StreamCreated, id replication.StreamID, commit CommitID) Outcome {
+	d, _ := f.now.StreamByID(id)
+	if !d.IsNameless() || d.Mark.Commit != commit {
+		return Outcome{Err: Abandoned()}
+	}
+	named, err := f.describeNew(e, c, id, d.Config)
+	if err != nil {
+		return Outcome{Err: err}
+	}
+	d.Name, d.Named, d.CreatedAt, d.Options, d.Access, d.Mark = named.Name, named.Named, named.CreatedAt, named.Options, named.Access, Mark{}
+	f.put(&d)
+	return Outcome{Desc: d}
+}
+
+func (f *Fold) abandon(c *CommitAbandoned) Outcome {
+	if !f.now.IsPrepared(c.Commit) {
+		return Outcome{Err: Abandoned()}
+	}
+	return Outcome{Abandoned: f.endPreparation(c.Commit)}
+}
+
+// endPreparation removes what is left of a Preparation, and returns the nameless tables that it has dropped.
+func (f *Fold) endPreparation(commit CommitID) (dropped []replication.StreamID) {
+	i := f.now.preparationIndex(commit)
+	for _, d := range f.now.markedBy(f.now.preparations[i]) {
+		if d.IsNameless() {
+			f.remove(&d)
+			dropped = append(dropped, d.ID)
+			continue
+		}
+		d.Schema, d.Mark = d.schemaAfterAbandon(), Mark{}
+		f.put(&d)
+	}
+	f.now.preparations = slices.Concat(f.now.preparations[:i], f.now.preparations[i+1:])
+	return dropped
+}
+
+// recoverPreparations ends all Preparations at a recovery of the catalog. It keeps their tables: a change that is lost may
+// have published them, and they may have taken appends since.
+func (f *Fold) recoverPreparations() {
+	for _, d := range f.now.nameless() {
+		d.Name = FreeName(foundName(d.ID), func(name string) bool { return has(f.now.byName, name) })
+		d.Named, d.Access, d.Mark = f.now.version, f.now.rights.NewStream(rights.Bootstrap), Mark{}
+		f.put(&d)
+	}
+	for _, p := range f.now.preparations {
+		f.endPreparation(p.Commit)
+	}
+}
+
+func (ch *CommitPrepared) format(c *coder) {
+	fixed64(c, &ch.Commit)
+	fixed64(c, &ch.Node)
+	repeated(c, &ch.Tables, 3, func(t *StreamCreated) { t.format(c) })
+	repeated(c, &ch.Marks, 12, func(m *Marking) {
+		uvarint(c, &m.ID)
+		fixed64(c, &m.From)
+		c.bool(&m.Leaving)
+		repeated(c, &m.Checks, 7, c.check)
+		repeated(c, &m.Keys, 7, c.key)
+	})
+}
+
+func (ch *CommitAbandoned) format(c *coder) { fixed64(c, &ch.Commit) }
+
+// commit is the last field of a change that can publish one.
+func (c *coder) commit(id *CommitID) {
+	if c.as >= Version14 {
+		uvarint(c, id)
+	}
+}
+
+func (c *coder) preparation(p *Preparation) {
+	fixed64(c, &p.Commit)
+	fixed64(c, &p.Node)
+	repeated(c, &p.streams, 1, func(id *replication.StreamID) { uvarint(c, id) })
+}
+
+// commitMark follows the schema of d.
+func (c *coder) commitMark(d *Desc) {
+	m := &d.Mark
+	c.commit(&m.Commit)
+	if c.as < Version14 || !m.IsSet() {
+		return
+	}
+	c.bool(&m.Leaving)
+	uvarint(c, &m.Checks)
+	uvarint(c, &m.Keys)
+	s := cmp.Or(d.Schema, new(Schema))
+	c.require(min(m.Checks, m.Keys) >= 0 && m.Checks <= len(s.Checks) && m.Keys <= len(s.Keys))
+}

@@ -1,0 +1,173 @@
+package commit
+
+import (
+	"context"
+	"slices"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// Eviction is the part of DROP and RENAME that concerns the leaders of other sessions. It fails with a
+// *catalog.OccupiedError while a lease runs, or with force waits until the lease has ended. Then:
+//
+//  1. It reserves the streams, with claims of its own.
+//  2. It marks them in the catalog, so that later claims give way.
+//  3. It renews the reservations, which fails if another claim has come before the mark. Then it begins again.
+//  4. It publishes the change, however long that takes.
+//
+// Before state.Version14 it leaves step 2 out. One goroutine owns an Eviction, and has to call End.
+type Eviction struct {
+	catalog *catalog.Catalog
+	session Session
+	force   bool
+
+	vacancy *catalog.Vacancy
+	own     map[replication.StreamID]bool // the streams that the session's own claims reserve
+	inDoubt bool                          // a change may yet be committed
+}
+
+// NewEviction returns an Eviction without streams.
+func NewEviction(c *catalog.Catalog, s Session, force bool) *Eviction {
+	return &Eviction{catalog: c, session: s, force: force, vacancy: c.Statements.NewVacancy(force), own: make(map[replication.StreamID]bool)}
+}
+
+// Removal is a DROP or a RENAME of one stream or consumer.
+type Removal struct {
+	Name    state.Ref
+	Cascade bool
+	// Victims returns what loses its name, given what has Name. It fails if the statement is going to fail, so that force
+	// fences no leader in vain.
+	Victims func(state.Desc) ([]state.Desc, error)
+	// Publish makes the change, with a guard and the id of the commit.
+	Publish func(catalog.Guard, state.CommitID) error
+}
+
+// Remove takes all steps, and returns the error of Publish if it gets that far.
+func (e *Eviction) Remove(ctx context.Context, r Removal) error {
+	return attempting(func() error {
+		d, exists, err := e.catalog.FindFresh(ctx, r.Name)
+		if err != nil {
+			return err
+		}
+		var victims []state.Desc
+		if exists {
+			if list, err := r.Victims(d); err == nil { // otherwise the guard reports it, without revealing a hidden stream
+				victims = list
+			}
+		}
+		return e.removeOnce(ctx, r, victims)
+	})
+}
+
+func (e *Eviction) removeOnce(ctx context.Context, r Removal, victims []state.Desc) error {
+	if err := e.Clear(ctx, victims); err != nil {
+		return err
+	}
+	marks := e.markings(victims)
+	if r.Cascade && len(victims) > 0 && victims[0].Sequenced() { // it must get no consumer that nobody has reserved
+		marks = append(marks, state.MarkingOf(&victims[0], true))
+	}
+	p := e.catalog.Preparations.Begin()
+	defer p.End(ctx)
+	if len(marks) > 0 && hasMarks(e.catalog) {
+		if _, err := p.Prepare(ctx, nil, marks); catalog.IsOvertaken(err) {
+			return errMovedOn
+		} else if err != nil {
+			return r.Name.Named(err)
+		}
+	}
+	if err := e.renew(ctx, victims); err != nil {
+		return err
+	}
+	err := r.Publish(func(d state.Desc) error {
+		now, err := r.Victims(d)
+		if err != nil {
+			return err
+		}
+		return e.checkCovered(now, victims)
+	}, p.Commit())
+	e.note(err)
+	return err
+}
+
+func hasMarks(c *catalog.Catalog) bool { return c.Snapshot().ClusterVersion() >= state.Version14 }
+
+// Clear is step 1. A statement with several removals calls it first for all their victims.
+func (e *Eviction) Clear(ctx context.Context, victims []state.Desc) error {
+	if e.force {
+		var end func()
+		ctx, end = e.session.WaitForLease(ctx)
+		defer end()
+	}
+	err := e.reserve(ctx, victims)
+	if err != nil && ctx.Err() != nil { // the cause says which timeout it was
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+func (e *Eviction) reserve(ctx context.Context, victims []state.Desc) error {
+	for _, d := range victims {
+		if err := e.awaitOtherCommit(ctx, d.ID); err != nil {
+			return d.Ref().Named(err)
+		}
+		e.own[d.ID] = e.session.Holds(ctx, d.ID)
+	}
+	return e.vacancy.Clear(ctx, slices.DeleteFunc(slices.Clone(victims), func(d state.Desc) bool { return e.own[d.ID] }))
+}
+
+// awaitOtherCommit waits for a commit that has marked a stream. With force, it abandons that commit.
+func (e *Eviction) awaitOtherCommit(ctx context.Context, id replication.StreamID) error {
+	if d, _ := e.catalog.Snapshot().StreamByID(id); e.force && d.Mark.IsSet() {
+		_ = e.catalog.Preparations.Abandon(ctx, d.Mark.Commit) // if it fails, the wait reports why
+	}
+	return e.catalog.Preparations.AwaitUnmarked(ctx, id)
+}
+
+// markings returns those of step 2. A stream that force could not claim gets none: there is no reservation to renew, and
+// its members, which may be lost, could not learn of the mark.
+func (e *Eviction) markings(victims []state.Desc) (marks []state.Marking) {
+	for _, d := range victims {
+		if !d.Sequenced() && !e.vacancy.HasOutwaited(d) {
+			marks = append(marks, state.MarkingOf(&d, true))
+		}
+	}
+	return marks
+}
+
+// renew is step 3.
+func (e *Eviction) renew(ctx context.Context, victims []state.Desc) error {
+	isLost := func(d state.Desc) bool { return e.own[d.ID] && !e.session.Holds(ctx, d.ID) }
+	if e.vacancy.Renew(ctx, victims) && !slices.ContainsFunc(victims, isLost) {
+		return nil
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return state.Abandoned()
+}
+
+// checkCovered returns errMovedOn if a change has other victims by now than those for which the steps were taken.
+func (e *Eviction) checkCovered(now, reserved []state.Desc) error {
+	isListed := make(map[replication.StreamID]bool)
+	for _, d := range reserved {
+		isListed[d.ID] = true
+	}
+	for _, d := range now {
+		if !isListed[d.ID] || !(e.own[d.ID] || e.vacancy.Has(d)) {
+			return errMovedOn
+		}
+	}
+	return nil
+}
+
+// note takes the outcome of step 4.
+func (e *Eviction) note(outcome error) {
+	e.inDoubt = e.inDoubt || engine.KindOf(outcome) == engine.KindUnknown
+}
+
+// End gives the reservations back.
+func (e *Eviction) End(ctx context.Context) { e.vacancy.End(context.WithoutCancel(ctx), e.inDoubt) }

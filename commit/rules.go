@@ -1,0 +1,42 @@
+package commit
+
+import (
+	"slices"
+
+	"github.com/walle-log/walle/catalog/state"
+)
+
+// Rules are some rules of a table, by their indexes in Schema.Keys, Schema.Checks and Schema.Columns.
+type Rules struct{ Keys, Checks, NotNull []int }
+
+// IsEmpty reports whether there is no rule.
+func (r Rules) IsEmpty() bool { return len(r.Keys)+len(r.Checks)+len(r.NotNull) == 0 }
+
+// Unproven returns the rules that after counts as valid, although a row that fits before may violate them.
+func Unproven(before, after *state.Schema) (r Rules) {
+	for _, k := range after.ValidKeys() {
+		if !hasKeyOn(k.Columns, before.ValidKeys()) {
+			r.Keys = append(r.Keys, k.Number-1)
+		}
+	}
+	for i, c := range after.Checks {
+		wasValid := i < len(before.Checks) && !before.Checks[i].NotValid
+		if !c.Dropped && !c.NotValid && !wasValid {
+			r.Checks = append(r.Checks, i)
+		}
+	}
+	for i, c := range after.Columns {
+		mayHaveNulls := c.Missing() == nil // in the rows that lack a new column
+		if i < len(before.Columns) {
+			mayHaveNulls = !before.Columns[i].NotNull
+		}
+		if c.NotNull && mayHaveNulls {
+			r.NotNull = append(r.NotNull, i)
+		}
+	}
+	return r
+}
+
+func hasKeyOn(columns []int, among []state.FurtherKey) bool {
+	return slices.ContainsFunc(among, func(k state.FurtherKey) bool { return slices.Equal(k.Columns, columns) })
+}

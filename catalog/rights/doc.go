@@ -7,6 +7,7 @@
 //	acl.go         who owns an object, and who may do what with it
 //	grant.go       GRANT and REVOKE on such a list
 //	role.go        a role, its attributes and memberships
+//	passwords.go   which roles have ever had a password
 //	state.go       all roles at one time, and a Change that leads to the next State
 //	limits.go      how large roles may be, and the quotas that a superuser can set
 //	actor.go       a role with all that it may do: what a session asks for each statement

@@ -33,6 +33,8 @@ type Edit struct {
 	By          *Actor   // the role whose statement it is
 	SessionUser OID      // the role that has become By with SET ROLE; at first By itself
 	Notices     []*Error // what the client is told besides the result
+	// WithoutCertificates: clients of the statement's node can prove their role only with a password.
+	WithoutCertificates bool
 
 	base    *State
 	now     *State

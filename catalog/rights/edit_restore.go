@@ -17,6 +17,9 @@ func (e *Edit) Restore(d *Dump, onlyMissing bool) (restored []string, err error)
 	if restored, err = e.restoreRoles(d.Roles, onlyMissing); err != nil {
 		return nil, err
 	}
+	if !onlyMissing && d.hasHadPasswords() && !e.now.HasHadPasswords() {
+		e.refuseUnknownNames()
+	}
 	added := make(map[OID]bool)
 	for _, name := range restored {
 		r, _ := e.now.ByName(name)
@@ -53,8 +56,11 @@ func (e *Edit) restoreRoles(roles []RoleDump, onlyMissing bool) (restored []stri
 		case !exists:
 			c.Last++
 			r.OID = c.Last
-		case !onlyMissing && e.now.asInitially(old) && !reflect.DeepEqual(e.now.dumpRole(old), d):
-			r.OID, r.Attributes = Bootstrap, r.Attributes|Superuser
+		case !onlyMissing && e.now.asInitially(old) && !sameRole(e.now.dumpRole(old), d):
+			r.OID, r.Attributes = Bootstrap, r.Attributes|Superuser|(old.Attributes&RefusesUnknownNames)
+			if e.locksWalleOut(&r) {
+				return nil, errRestoresNoWallePassword()
+			}
 		default:
 			continue
 		}
@@ -66,8 +72,14 @@ func (e *Edit) restoreRoles(roles []RoleDump, onlyMissing bool) (restored []stri
 
 // asInitially reports whether r is the role walle as a new cluster has it.
 func (s *State) asInitially(r *Role) bool {
-	first, _ := Initial().ByOID(Bootstrap)
-	return reflect.DeepEqual(s.dumpRole(r), Initial().dumpRole(first))
+	return sameRole(s.dumpRole(r), Initial().dumpRole(Initial().Walle()))
+}
+
+// sameRole ignores RefusesUnknownNames, which is about other roles.
+func sameRole(a, b RoleDump) bool {
+	a.Attributes &^= RefusesUnknownNames
+	b.Attributes &^= RefusesUnknownNames
+	return reflect.DeepEqual(a, b)
 }
 
 // restoreMemberships grants the memberships in which an added role is the group or the member.

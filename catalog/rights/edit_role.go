@@ -14,6 +14,7 @@ type RoleOptions struct {
 	ConnectionLimit *int
 	ValidUntil      *Expiry
 	Verifier        *string  // "" removes the password
+	EmptyPassword   bool     // Verifier is "" because the password is empty, and not because it is NULL
 	In              []string // the new role becomes a member of these
 	Members, Admins []string // these become members of the role, the latter with the admin option
 }
@@ -85,8 +86,7 @@ func (r *Role) setOptions(o RoleOptions) error {
 		r.ValidUntil = *o.ValidUntil
 	}
 	if o.Verifier != nil {
-		r.Verifier = *o.Verifier
-		return checkVerifier(r.Verifier)
+		return r.setPassword(o)
 	}
 	return nil
 }
@@ -118,6 +118,9 @@ func (e *Edit) AlterRole(name string, o RoleOptions) error {
 	}
 	if r.OID == Bootstrap && !r.Has(Superuser) {
 		return errorf(NotHere, "permission denied to alter role").withDetail("The bootstrap user must have the SUPERUSER attribute.")
+	}
+	if o.Verifier != nil && e.locksWalleOut(&r) {
+		return errRemovesWallePassword()
 	}
 	e.edit(Change{Roles: []Role{r}})
 	return e.addMembers(name, o)
@@ -251,6 +254,9 @@ func (e *Edit) DropRoles(names []string, ifExists bool) error {
 			return err
 		}
 		e.edit(Change{Dropped: []OID{r.OID}})
+		if r.HasHadPassword() {
+			e.refuseUnknownNames()
+		}
 	}
 	return nil
 }

@@ -32,6 +32,7 @@ const (
 	NotHere                      // PostgreSQL has it, and there is none of it here
 	NoStream                     // a stream does not exist
 	TooLarge                     // beyond a limit of limits.go
+	LocksOut                     // the role walle could not log in any more
 )
 
 func errorf(why Reason, format string, args ...any) *Error {

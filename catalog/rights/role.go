@@ -60,6 +60,10 @@ const (
 	Login
 	Replication // may use replication slots
 	BypassRLS   // kept, without an effect
+
+	// No statement names these two, and none clears them: see passwords.go.
+	PasswordRemoved     // a password of the role was removed, or was empty
+	RefusesUnknownNames // only of Bootstrap: a role that has had a password is gone
 )
 
 // Has reports whether all of some attributes are set.

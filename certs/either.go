@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"context"
 	"crypto/tls"
 	"net"
 	"sync"
@@ -66,15 +67,36 @@ type eitherConn struct {
 	through net.Conn // what the server reads and writes; final after look
 }
 
-func (c *eitherConn) Read(b []byte) (int, error) {
-	var err error
+// decide waits for the client's first byte, unless that has come.
+func (c *eitherConn) decide() (err error) {
 	c.look.Do(func() {
 		var secure bool
 		if secure, c.through, err = Peek(c.Conn); secure {
 			c.through = tls.Server(c.through, c.config())
 		}
 	})
-	if err != nil {
+	return err
+}
+
+// HandshakeContext and ConnectionState let net/http see the client's certificate, as on a tls.Conn.
+func (c *eitherConn) HandshakeContext(ctx context.Context) error {
+	err := c.decide()
+	if secure, ok := c.through.(*tls.Conn); ok {
+		return secure.HandshakeContext(ctx)
+	}
+	return err
+}
+
+// ConnectionState is the zero value for a client without TLS.
+func (c *eitherConn) ConnectionState() tls.ConnectionState {
+	if secure, ok := c.through.(*tls.Conn); ok {
+		return secure.ConnectionState()
+	}
+	return tls.ConnectionState{}
+}
+
+func (c *eitherConn) Read(b []byte) (int, error) {
+	if err := c.decide(); err != nil {
 		return 0, err
 	}
 	return c.through.Read(b)

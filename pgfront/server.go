@@ -57,7 +57,7 @@ func New(c Config) (_ *Server, err error) {
 	c.Catalog.RightsFeed.Listen(s.review.Note)
 	s.logins = login.NewAuthenticator(login.Config{
 		Catalog: loginCatalog{c.Catalog}, Database: s.cfg.Database,
-		Certificates: c.Certificates, AcceptInsecure: c.AcceptInsecure,
+		Certificates: c.Certificates, AcceptInsecure: c.AcceptInsecure, AdmitLocalWalle: c.AdmitLocalWalle, SetsPassword: c.SetsPassword,
 		MaxConnections: s.cfg.MaxConnections, Reserved: c.Reserved, Timeout: s.cfg.StartupTimeout, Turns: s.node.Turns(),
 		OnRequest: s.serveRequest, Audit: s.node.Audit, Logger: s.cfg.Logger,
 	})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/walle-log/walle/certs"
 	"github.com/walle-log/walle/internal/connlimit"
 )
 
@@ -33,13 +34,7 @@ func (s *server) serveHTTP(context.Context) error {
 		return fmt.Errorf("listen for HTTP at --http %s: %w", s.cfg.HTTP, err)
 	}
 	limited := connlimit.New(tcp, s.files.perPort)
-	var listener net.Listener = limited
-	switch {
-	case s.cfg.AcceptInsecure:
-		listener = s.certs.ServeEither(listener, "http/1.1")
-	case s.certs != nil:
-		listener = s.certs.ServeTLS(listener, "http/1.1")
-	}
+	listener := withTLS(limited, s.certificates(), s.cfg.AcceptInsecure)
 	mux := http.NewServeMux()
 	handle := func(pattern string, h http.Handler) { mux.Handle(pattern, s.forMonitors(h)) }
 	handle("/metrics", promhttp.HandlerFor(s.metrics(), promhttp.HandlerOpts{}))
@@ -77,6 +72,17 @@ func (s *server) serveHTTP(context.Context) error {
 		}
 	})
 	return nil
+}
+
+// withTLS returns a listener that takes TLS, unless dir is nil.
+func withTLS(l net.Listener, dir *certs.Directory, acceptInsecure bool) net.Listener {
+	switch {
+	case dir == nil:
+		return l
+	case acceptInsecure:
+		return dir.ServeEither(l, "http/1.1")
+	}
+	return dir.ServeTLS(l, "http/1.1")
 }
 
 func (h *httpServer) close() error {

@@ -15,12 +15,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// forMonitors admits nodes, and roles that may log in and have the rights of pg_monitor. With --accept-insecure it admits
-// everybody.
+// forMonitors admits nodes, and roles that may log in and have the rights of pg_monitor.
 func (s *server) forMonitors(h http.Handler) http.Handler {
-	if s.cfg.AcceptInsecure {
-		return h
-	}
 	return monitorsOnly{next: h, certs: s.certificates(), logins: s.sql.front.Logins()}
 }
 
@@ -47,6 +43,8 @@ func (m monitorsOnly) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		status = http.StatusUnauthorized
 	case err == login.ErrThrottled:
 		status = http.StatusTooManyRequests
+	case login.IsStarting(err):
+		status = http.StatusServiceUnavailable
 	}
 	http.Error(w, text, status)
 }
@@ -56,15 +54,15 @@ func (m monitorsOnly) check(r *http.Request) error {
 	addr, _ := netip.ParseAddrPort(r.RemoteAddr) // the listener's is TCP
 	from := net.TCPAddrFromAddrPort(addr)
 	role, secret, named := r.BasicAuth()
-	if m.certs == nil {
-		return mayMonitor(m.logins.CheckPlain(r.Context(), from, role, secret))
+	if m.certs != nil {
+		if err := m.checkCertificate(r, from); err == nil || (!named && m.logins.IsStrict()) {
+			return err
+		}
 	}
-	if err := m.checkCertificate(r, from); err == nil || !named {
-		return err
-	}
-	return mayMonitor(m.logins.CheckPassword(r.Context(), from, role, secret))
+	return mayMonitor(m.logins.CheckBasic(r.Context(), from, role, secret))
 }
 
+// checkCertificate is for a node with certificates. Its listener sets r.TLS even if the client comes without TLS.
 func (m monitorsOnly) checkCertificate(r *http.Request, from net.Addr) error {
 	set, now := m.certs.Current(), time.Now()
 	if _, err := set.Verify(r.TLS.PeerCertificates, certs.Node, now); err == nil {

@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/certs"
@@ -16,7 +17,7 @@ import (
 	"github.com/walle-log/walle/pgfront/login/logintest"
 )
 
-// TestMonitorsWithoutCertificates: /metrics follows the rules of a login, so it is open until a role has a password.
+// TestMonitorsWithoutCertificates: /metrics follows the rules of a login, and needs pg_monitor.
 func TestMonitorsWithoutCertificates(t *testing.T) {
 	roles := logintest.NewCatalog(1)
 	page := monitorsOnly{
@@ -107,4 +108,17 @@ func TestMonitorsOnly(t *testing.T) {
 			t.Errorf("%+v: %d %s", test, w.Code, w.Body)
 		}
 	}
+}
+
+// TestMonitorsOnBlankNode: a node that has never read the catalog must not take the cluster for one without passwords.
+func TestMonitorsOnBlankNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		roles := logintest.NewCatalog(1)
+		roles.Behind, roles.Blank = true, true
+		w := httptest.NewRecorder()
+		monitorsPage(logintest.Config(roles)).ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
+		if w.Code != http.StatusServiceUnavailable {
+			t.Errorf("%d %s", w.Code, w.Body)
+		}
+	})
 }

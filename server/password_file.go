@@ -47,10 +47,14 @@ func passwordIn(text []byte) (string, error) {
 	case bytes.IndexByte(text, 0) >= 0:
 		return "", errors.New("has a zero byte, which no client can send in a password")
 	}
-	if trimmed := string(bytes.TrimSpace(text)); isVerifier(trimmed) {
-		return trimmed, nil
+	trimmed := string(bytes.TrimSpace(text))
+	switch {
+	case !isVerifier(trimmed):
+		return string(text), nil
+	case password.IsEmpty(trimmed):
+		return "", errors.New("has the verifier of an empty password")
 	}
-	return string(text), nil
+	return trimmed, nil
 }
 
 func isVerifier(secret string) bool {
@@ -96,6 +100,9 @@ const (
 
 // openPassword reads --password-file before anything is done, so that a wrong one does not leave an open cluster.
 func (s *server) openPassword(context.Context) error {
+	if s.cfg.AdmitLocalWalle {
+		s.log.Warn("any client on loopback can log in as walle without a proof: remove --admit-local-walle when you are done")
+	}
 	if s.cfg.Password == "" {
 		return nil
 	}
@@ -128,7 +135,7 @@ func (s *server) setPassword(ctx context.Context) error {
 		defer close(done)
 		p.retry(background)
 	})
-	if walle, _ := s.catalog.Snapshot().Rights().ByOID(rights.Bootstrap); walle.Verifier != "" && !p.reset {
+	if s.catalog.Snapshot().Rights().Walle().Verifier != "" && !p.reset {
 		return nil
 	}
 	select {

@@ -19,6 +19,7 @@ func TestPasswordIn(t *testing.T) {
 		{" " + verifier + " \r\n", verifier, ""},
 		{"", "", "has no password"},
 		{"\n", "", "has no password"},
+		{verifierOf(t, ""), "", "an empty password"},
 		{"secret\n\n", "", "more than one line"},
 		{"a\r\nb\r\n", "", "more than one line"},
 		{"\xff\xfes\x00e\x00\r\x00\n\x00", "se", ""},

@@ -54,6 +54,7 @@ func (s *server) serveSQL(context.Context) error {
 		Archive: s.archive, Node: s.self.Name, Version: s.cfg.Version, Logger: s.log,
 		Quotas: s.jobs.Quotas, Purger: s.purger, SlowStatement: s.cfg.SlowStatement,
 		Certificates: s.certificates(), Audit: s.cfg.Audit, AcceptInsecure: s.cfg.AcceptInsecure,
+		AdmitLocalWalle: s.cfg.AdmitLocalWalle, SetsPassword: s.cfg.Password != "",
 		MaxConnections: s.files.connections, Reserved: reservedConnections, ForTests: s.cfg.ForTests,
 		DataDirectory: data, Address: s.sqlAddr(), QueryMemory: s.memory.Queries, Alive: s.reaches, Temp: temp,
 		Metrics: s.meters, FoundsAlone: s.wouldFoundAlone(), CacheBytes: s.memory.Statements, MessageMemory: s.memory.Messages,

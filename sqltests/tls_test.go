@@ -98,7 +98,8 @@ func TestClustersTLS_Slow(t *testing.T) {
 }
 
 // TestChangeToTLS_Slow fails where a cluster cannot change to TLS without downtime: each node restarts twice, first to
-// accept both, then to accept only TLS, while a client appends and its entries must all be there.
+// accept both, then to accept only TLS, while a client appends and its entries must all be there. The cluster has passwords,
+// and no step may let a client in that was refused before, or give it other rights.
 func TestChangeToTLS_Slow(t *testing.T) {
 	longtest.Slow(t)
 	t.Parallel()
@@ -107,7 +108,12 @@ func TestChangeToTLS_Slow(t *testing.T) {
 	if err := c.MakeCertificates(t.Context(), dir, 3); err != nil {
 		t.Fatal(err)
 	}
-	mustExec(t, connect(t, c.DSN(1)), "CREATE STREAM busy WITH (lease = '2s')")
+	mustExec(t, connect(t, c.DSN(1)), "CREATE STREAM busy WITH (lease = '2s')",
+		"CREATE USER writer PASSWORD 'secret'", "GRANT INSERT ON busy TO writer", "CREATE USER unproven",
+		"CREATE USER locked NOLOGIN PASSWORD 'secret'", "ALTER ROLE walle PASSWORD 'other'")
+	withPassword := func(security string) string {
+		return fmt.Sprintf("postgres://writer:secret@%s,%s,%s/walle?%s", c.Addr(1), c.Addr(2), c.Addr(3), security)
+	}
 	restart := func(node int, flags ...string) {
 		t.Helper()
 		if err := c.Act(t.Context(), node, "stop"); err != nil {
@@ -116,16 +122,17 @@ func TestChangeToTLS_Slow(t *testing.T) {
 		if err := c.Act(t.Context(), node, "start", flags...); err != nil {
 			t.Fatal(err)
 		}
+		wantNothingOpen(t, c.Addr(node))
 	}
-	old := startAppending(t, "old", c.AnyDSN())
-	plain := c.DSN(1)
+	old := startAppending(t, "old", withPassword("sslmode=disable"))
+	wantNothingOpen(t, c.Addr(1))
 	c.UseCertificates(dir)
 	for node := range 3 {
 		restart(node+1, "--accept-insecure")
 		old.progress(t)
 	}
 	old.end(t)
-	client := startAppending(t, "new", c.AnyDSN())
+	client := startAppending(t, "new", withPassword("sslmode=verify-full&sslrootcert="+filepath.Join(dir, "ca.crt")))
 	for node := range 3 {
 		restart(node+1, "--log-level", "info")
 		client.progress(t)
@@ -143,8 +150,24 @@ func TestChangeToTLS_Slow(t *testing.T) {
 			t.Errorf("the %s client could append nothing for %v", a.name, a.pause)
 		}
 	}
-	_, err := pgx.Connect(t.Context(), plain)
+	_, err := pgx.Connect(t.Context(), withPassword("sslmode=disable"))
 	wantCode(t, "a client without TLS at the end", err, "28000")
+}
+
+// wantNothingOpen fails if a node of TestChangeToTLS_Slow admits a client without its password, or lets the writer read.
+func wantNothingOpen(t *testing.T, addr string) {
+	t.Helper()
+	for _, mode := range []string{"disable", "prefer"} {
+		for _, login := range []string{"walle:wrong", "unproven", "locked:secret", "nobody"} {
+			_, err := pgx.Connect(t.Context(), "postgres://"+login+"@"+addr+"/walle?sslmode="+mode)
+			if err == nil || !strings.Contains(err.Error(), "(SQLSTATE 28") {
+				t.Errorf("%s with sslmode=%s: %v", login, mode, err)
+			}
+		}
+	}
+	conn := connect(t, "postgres://writer:secret@"+addr+"/walle?sslmode=prefer")
+	_, err := conn.Exec(t.Context(), "SELECT * FROM busy")
+	wantCode(t, "a read by the writer", err, "42501")
 }
 
 // maxPause is how long a client may be without an acknowledgement while nodes restart one after the other: after its

@@ -173,7 +173,7 @@ func TestAcceptInsecure_Slow(t *testing.T) {
 	dir := certificatesFor(t, n)
 	p := n.launch(t, append(n.alone(), "--certs", dir, "--accept-insecure")...)
 	n.wantServing(p)
-	n.dial(t)
+	conn := n.dial(t)
 	p.until("named the client", func() bool { return strings.Contains(p.out.String(), "without --accept-insecure\" user=app") })
 	plain := get(n.http, "/metrics")
 	if !strings.Contains(plain, "walle_insecure_sessions_total 1\n") {
@@ -183,6 +183,18 @@ func TestAcceptInsecure_Slow(t *testing.T) {
 	defer client.CloseIdleConnections()
 	if code, body := fetchFrom(client, "https://"+n.http+"/readyz"); code != http.StatusOK {
 		t.Errorf("/readyz with TLS: %d %s", code, body)
+	}
+	if _, err := conn.Exec(t.Context(), "ALTER ROLE walle PASSWORD 'secret'"); err != nil {
+		t.Fatal(err)
+	}
+	for _, scheme := range []string{"http://", "https://"} {
+		for page, want := range map[string]int{
+			n.http + "/readyz": 200, n.http + "/metrics": 401, n.http + "/debug/pprof/": 401, "walle:secret@" + n.http + "/metrics": 200,
+		} {
+			if code, body := fetchFrom(client, scheme+page); code != want {
+				t.Errorf("%s%s: %d %s", scheme, page, code, body)
+			}
+		}
 	}
 }
 

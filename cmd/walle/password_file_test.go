@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -40,6 +41,39 @@ func TestResetPassword_Slow(t *testing.T) {
 	p = start("new", "--reset-password")
 	sql("walle:lost", "SELECT 1").wantExit(exitNoConnection, "28P01")
 	sql("walle:new", "SELECT current_user").wantExit(exitOK, "walle")
+	p.terminate()
+}
+
+// An operator who has lost the password and the majority must get at a node's data, without opening the node to other names.
+func TestAdmitLocalWalle_Slow(t *testing.T) {
+	longtest.Slow(t)
+	t.Parallel()
+	list, running, conn, _ := trio(t)
+	n := list[2]
+	for _, statement := range []string{
+		"CREATE TABLE kept (note text)", "INSERT INTO kept VALUES ('rescued')", "CREATE USER report", "ALTER ROLE walle PASSWORD 'lost'",
+		"SET read_consistency = 'local'",
+	} {
+		if _, err := conn.Exec(t.Context(), statement); err != nil {
+			t.Fatal(err)
+		}
+	}
+	sql := func(user, statement string) *process {
+		return launch(t, "sql", "--dsn", "postgres://"+user+"@"+n.sql+"/walle?read_consistency=local", "-c", statement)
+	}
+	running[2].until("stored the row", func() bool {
+		var note string
+		return conn.QueryRow(t.Context(), "SELECT note FROM kept").Scan(&note) == nil
+	})
+	for _, p := range slices.Backward(running) {
+		p.terminate()
+	}
+	p := n.launch(t, "--admit-local-walle")
+	n.wantServing(p)
+	sql("walle", "SELECT note FROM kept").wantExit(exitOK, "rescued")
+	sql("walle", "SELECT problem FROM walle.health").wantExit(exitOK, "no_majority", "admits_local_walle")
+	sql("report", "SELECT 1").wantExit(exitNoConnection, `role "report" has no password`, "ALTER ROLE report PASSWORD")
+	sql("nobody", "SELECT 1").wantExit(exitNoConnection, `role "nobody" does not exist`)
 	p.terminate()
 }
 

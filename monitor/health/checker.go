@@ -44,8 +44,9 @@ type Config struct {
 	FoundsAlone   bool // with an empty data directory, the node's flags would make it found a cluster without asking any other
 	TestNode      bool // it has --for-tests, although other machines can reach it
 
-	AcceptsInsecure bool
-	Unwritable      func() []replication.StreamID // the streams whose index files cannot be written
+	AcceptsInsecure  bool
+	AdmitsLocalWalle bool
+	Unwritable       func() []replication.StreamID // the streams whose index files cannot be written
 }
 
 // Queues tells for how long the workers of a node have waited for entries that are due. It is a dispatch.Service.

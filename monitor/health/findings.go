@@ -54,6 +54,8 @@ const (
 	FoundsAlone        Problem = "founds_alone"
 	TestNode           Problem = "test_node"
 	AcceptsInsecure    Problem = "accepts_insecure"
+	AdmitsLocalWalle   Problem = "admits_local_walle"
+	WalleUnprotected   Problem = "walle_unprotected"
 	VersionsDiffer     Problem = "versions_differ"
 	VersionHeld        Problem = "version_held"
 	MixedLabels        Problem = "mixed_labels"
@@ -139,6 +141,7 @@ func diagnose(s *survey, copies census, viewer Viewer) []Finding {
 	d.heldVersion()
 	d.expiries()
 	d.quotas()
+	d.unprotectedWalle()
 	d.slowNodes()
 	slices.SortStableFunc(d.findings, func(a, b Finding) int { return cmp.Compare(b.Status, a.Status) })
 	if len(d.findings) == 0 || d.findings[0].Status == Well {

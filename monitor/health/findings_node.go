@@ -188,7 +188,11 @@ func (d *diagnosis) nodeUpkeep(n *nodeState) {
 	}
 	if r.AcceptsInsecure {
 		add(Well, AcceptsInsecure, "Once all nodes and clients use TLS, restart it without --accept-insecure.",
-			"Node %v runs with --accept-insecure: it admits clients and nodes that prove nothing.", n)
+			"Node %v runs with --accept-insecure: it admits clients and nodes without TLS.", n)
+	}
+	if r.AdmitsLocalWalle {
+		add(Well, AdmitsLocalWalle, "Once you can log in as walle again, restart the node without --admit-local-walle.",
+			"Node %v runs with --admit-local-walle: any client on its machine can log in as walle.", n)
 	}
 	if r.FoundsAlone && len(d.byID) > 1 {
 		add(Well, FoundsAlone, "Restart it with --join and the addresses of the other nodes, in place of --cluster.",

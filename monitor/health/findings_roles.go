@@ -69,3 +69,21 @@ func (d *diagnosis) quotas() {
 			plural.Form(len(names), "role", "roles"), list(names)),
 		NextStep: "walle.roles has the sizes. Free space or raise the quota: see docs/sql/roles.md."})
 }
+
+// unprotectedWalle notes a cluster on which only other roles have had passwords. They protect nothing while some node
+// admits walle without a proof.
+func (d *diagnosis) unprotectedWalle() {
+	roles := d.snapshot.Rights()
+	if roles.Walle().HasHadPassword() || !roles.HasHadPasswords() {
+		return
+	}
+	admitsUnproven := func(n *nodeState) bool {
+		return n.absence == "" && (n.report.CertificateLeft == nil || n.report.AcceptsInsecure)
+	}
+	if slices.ContainsFunc(d.nodes, admitsUnproven) {
+		d.add(Finding{Problem: WalleUnprotected,
+			Reason: "Only roles other than walle have had a password, so any client can log in as the superuser walle.",
+			NextStep: "Give a password to each role that logs in, and then run ALTER ROLE walle PASSWORD '…': " +
+				"see docs/operations/certificates.md#who-may-log-in."})
+	}
+}

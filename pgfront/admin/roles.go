@@ -24,7 +24,7 @@ import (
 func changeRights(ctx context.Context, s Session, takes bool, edit func(*rights.Edit) error) error {
 	var notices []*rights.Error
 	unheard, err := s.Statements().ChangeRights(ctx, s.Role(), func(e *rights.Edit) error {
-		e.SessionUser = s.SessionUser()
+		e.SessionUser, e.WithoutCertificates = s.SessionUser(), s.Cluster().WithoutCertificates
 		err := edit(e)
 		notices = e.Notices
 		return err
@@ -76,6 +76,7 @@ var rightsCodes = map[rights.Reason]string{
 	rights.NotHere:        pgerrcode.FeatureNotSupported,
 	rights.NoStream:       pgerrcode.UndefinedTable,
 	rights.TooLarge:       pgerrcode.ProgramLimitExceeded,
+	rights.LocksOut:       pgerrcode.ObjectNotInPrerequisiteState,
 }
 
 func rightsError(e *rights.Error) *pgerror.Error {
@@ -105,7 +106,7 @@ func roleNames(e *rights.Edit, roles []sql.Role) []string {
 func CreateRole(ctx context.Context, s Session, stmt *sql.CreateRole) error {
 	// Without certificates, the first password locks out the clients that name no role.
 	locksOut := slices.ContainsFunc(stmt.Options, func(o sql.RoleOption) bool { return o.Name == "password" }) &&
-		!slices.ContainsFunc(s.Cluster().Catalog.Snapshot().Rights().Roles(), func(r *rights.Role) bool { return r.Verifier != "" })
+		!s.Cluster().Catalog.Snapshot().Rights().HasHadPasswords()
 	return changeRights(ctx, s, locksOut, func(e *rights.Edit) error {
 		o, err := roleOptions(s, e, stmt, stmt.Options)
 		if err != nil {
@@ -172,7 +173,7 @@ func readRoleOption(s Session, e *rights.Edit, o *rights.RoleOptions, opt sql.Ro
 	switch opt.Name {
 	case "password":
 		verifier, err := verifierOf(e, opt)
-		o.Verifier = &verifier
+		o.Verifier, o.EmptyPassword = &verifier, verifier == "" && opt.Kind == sql.OptionString
 		return err
 	case "connectionlimit":
 		limit, err := strconv.Atoi(opt.Value)
@@ -203,7 +204,7 @@ func verifierOf(e *rights.Edit, opt sql.RoleOption) (string, error) {
 	switch _, isVerifier := password.Parse(opt.Value); {
 	case opt.Kind != sql.OptionString: // NULL
 		return "", nil
-	case opt.Value == "":
+	case password.IsEmpty(opt.Value):
 		e.Notices = append(e.Notices, &rights.Error{Message: "empty string is not a valid password, clearing password"})
 		return "", nil
 	case isVerifier:

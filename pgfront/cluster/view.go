@@ -43,6 +43,8 @@ type View struct {
 	Node      string // this node's name
 	Database  string // the cluster's name to clients
 	ForTests  bool   // the node accepts definitions that name roles and nodes which it lacks
+	// WithoutCertificates: the node has no TLS, so its clients can prove their role only with a password.
+	WithoutCertificates bool
 	// Alive reports whether a node is this one or connected to it.
 	Alive func(replication.NodeID) bool
 }

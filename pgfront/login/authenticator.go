@@ -20,10 +20,14 @@ type Config struct {
 	Catalog  Catalog
 	Database string // this cluster's name to clients
 
-	// Certificates are for TLS. Nil: clients connect without TLS, and plain.go says how they log in.
+	// Certificates are for TLS. Nil: clients connect without TLS. rule.go says who may log in.
 	Certificates *certs.Directory
-	// AcceptInsecure admits clients without TLS or a valid certificate, while a cluster changes to TLS.
+	// AcceptInsecure also admits the clients that a node without certificates would, while a cluster changes to TLS.
 	AcceptInsecure bool
+	// AdmitLocalWalle admits walle from loopback without a proof, for an operator who has lost its password.
+	AdmitLocalWalle bool
+	// SetsPassword: the node gives walle a password as soon as it can, and admits nobody without a proof meanwhile.
+	SetsPassword bool
 
 	MaxConnections int
 	Reserved       int             // of MaxConnections, for superusers; may be 0

@@ -34,14 +34,14 @@ func (a *Authenticator) authorize(roles *rights.State, startup Startup, proof Pr
 	return actor, nil
 }
 
-// actorOf returns the role with a name, if it may log in. On a node with certificates, NOLOGIN disables only the
-// password of the first superuser: its certificate always works.
+// actorOf returns the role with a name, if it may log in. NOLOGIN does not close the operator's last ways in as the
+// first superuser: its certificate, and Config.AdmitLocalWalle.
 func (a *Authenticator) actorOf(roles *rights.State, name string, proof Proof) (*rights.Actor, error) {
 	if proof == ProofNone {
 		name = rights.BootstrapName
 	}
 	role, exists := roles.ByName(name)
-	exempt := name == rights.BootstrapName && proof != ProofPassword && a.cfg.Certificates != nil
+	exempt := name == rights.BootstrapName && (proof == ProofCertificate || proof == ProofLoopback)
 	switch {
 	case !exists:
 		return nil, errNoRole(name)

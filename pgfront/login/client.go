@@ -40,8 +40,9 @@ type Client struct {
 type Proof string
 
 const (
-	ProofNone        Proof = "none" // the client acts as the first superuser, whatever its name
-	ProofName        Proof = "name" // the client has only named a role that has no password
+	ProofNone        Proof = "none"     // the client acts as the first superuser, whatever its name
+	ProofName        Proof = "name"     // the client has only named a role that has no password
+	ProofLoopback    Proof = "loopback" // see Config.AdmitLocalWalle
 	ProofCertificate Proof = "certificate"
 	ProofPassword    Proof = "password"
 )

@@ -9,7 +9,7 @@
 //	                         reads the StartupMessage, or a Request to cancel     startup.go, request.go
 //	                         verifies the client's certificate,                   proof.go
 //	                         or its password, more slowly after wrong ones        scram.go, throttle.go
-//	                         (on a node without certificates, if it has one)      plain.go
+//	                         unless the login needs no proof                      rule.go
 //	                         checks that the role may connect to the database     authorize.go, role_limit.go
 //	Client                 goes to a session, or to package relay                 client.go
 //	Review                 ends the session if the node had missed a change       review.go

@@ -13,8 +13,8 @@ import (
 )
 
 // A client of the HTTP port gets no session and no slot. Otherwise the rules are the same: a role that is locked out
-// of SQL is locked out there, and wrong passwords on either port slow down both. These checks do not wait for the
-// catalog, because metrics matter most when a node cannot reach the others.
+// of SQL is locked out there, and wrong passwords on either port slow down both. These checks go by the roles that the
+// node has stored, because metrics matter most when a node cannot reach the others. Only a node that has stored none waits.
 
 // CheckCertified returns the role whose certificate a client has presented, if that role may log in.
 func (a *Authenticator) CheckCertified(from net.Addr, role string) (*rights.Actor, error) {
@@ -24,35 +24,42 @@ func (a *Authenticator) CheckCertified(from net.Addr, role string) (*rights.Acto
 	return actor, err
 }
 
-// CheckPassword returns the role whose password a client has sent in the clear, if that role may log in.
-func (a *Authenticator) CheckPassword(ctx context.Context, from net.Addr, role, secret string) (*rights.Actor, error) {
+// CheckBasic returns the role of a client without a certificate, if it may log in. role and secret are from basic
+// authentication, and are empty if the client has sent none.
+func (a *Authenticator) CheckBasic(ctx context.Context, from net.Addr, role, secret string) (*rights.Actor, error) {
 	startup := Startup{User: clipName(role), Database: a.cfg.Database}
+	proof, err := a.authenticateBasic(ctx, from, startup.User, secret)
+	if err == errAnonymous { // a browser asks without a name first
+		return nil, err
+	}
 	var actor *rights.Actor
-	err := a.comparePassword(ctx, from, startup.User, secret)
 	if err == nil {
-		actor, err = a.authorize(a.cfg.Catalog.Roles(), startup, ProofPassword)
+		actor, err = a.authorize(a.cfg.Catalog.Roles(), startup, proof)
 	}
 	a.auditRefusal(from, startup, err)
 	return actor, err
 }
 
-// CheckPlain is CheckPassword for a node without certificates. role is empty if the client has named none.
-func (a *Authenticator) CheckPlain(ctx context.Context, from net.Addr, role, secret string) (*rights.Actor, error) {
-	startup := Startup{User: clipName(role), Database: a.cfg.Database}
-	proof, err := plainProof(a.cfg.Catalog.Roles(), startup.User)
-	switch {
-	case err != nil && role == "":
-		return nil, errAnonymous
-	case err != nil, proof == ProofPassword:
-		return a.CheckPassword(ctx, from, role, secret)
+func (a *Authenticator) authenticateBasic(ctx context.Context, from net.Addr, user, secret string) (Proof, error) {
+	if a.isLocalWalle(from, user) {
+		return ProofLoopback, nil
 	}
-	actor, err := a.authorize(a.cfg.Catalog.Roles(), startup, proof)
-	a.auditRefusal(from, startup, err)
-	return actor, err
+	if a.cfg.Catalog.IsBlank() {
+		if _, err := a.knownRoles(); err != nil {
+			return "", err
+		}
+	}
+	switch proof, err := a.requiredProof(a.cfg.Catalog.Roles(), user); {
+	case err == errPasswordPending, err == nil && proof != ProofPassword:
+		return proof, err
+	case user == "":
+		return "", errAnonymous
+	}
+	return ProofPassword, a.comparePassword(ctx, from, user, secret) // no password fits a role that has none
 }
 
 var errAnonymous = &pgerror.Error{Code: pgerrcode.InvalidPassword,
-	Message: "some role of this cluster has a password, so this page needs a role's name: use basic authentication"}
+	Message: "some role of this cluster has or has had a password, so this page needs a login: use basic authentication"}
 
 func (a *Authenticator) comparePassword(ctx context.Context, from net.Addr, role, secret string) error {
 	of := originsOf(from, role)

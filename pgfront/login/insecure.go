@@ -41,17 +41,26 @@ func (a *Authenticator) Insecure() uint64 {
 	return a.insecure.total
 }
 
-// refuseUnlessInsecure is for a client that cannot prove who it is. It returns the reason, unless AcceptInsecure lets
-// such a client in as the first superuser.
-func (p *Pending) refuseUnlessInsecure(user string, why error) error {
+// tolerate returns the reason for which a strict node refuses the client, unless this node has AcceptInsecure. Then the
+// login goes on as on a node without certificates.
+func (p *Pending) tolerate(reason error) error {
 	if !p.auth.cfg.AcceptInsecure {
-		return why
+		return reason
 	}
-	p.proof = ProofNone
+	if p.tolerated == nil {
+		p.tolerated = reason
+	}
+	return nil
+}
+
+// noteTolerated counts and logs a client that has got in, if a strict node would have refused it.
+func (p *Pending) noteTolerated(user string) {
+	if p.tolerated == nil {
+		return
+	}
 	host, _, _ := net.SplitHostPort(p.conn.RemoteAddr().String()) // "" for a connection that is not TCP
 	if p.auth.insecure.add(insecureClient{user, host}) {
 		p.auth.cfg.Logger.Warn("let a client in that will be refused without --accept-insecure",
-			"user", user, "client", host, "reason", why)
+			"user", user, "client", host, "reason", p.tolerated)
 	}
-	return nil
 }

@@ -24,6 +24,7 @@ type Pending struct {
 	proof       Proof
 	certificate certs.Kind // of the one on which the login relies; 0 if none
 	verifier    string     // of the password that the client was asked for
+	tolerated   error      // why a strict node would have refused the client; nil if there is no reason
 	// authenticated: a refusal comes after AuthenticationOk, as in PostgreSQL for a database that does not exist.
 	// Balancers look no further than that.
 	authenticated bool
@@ -62,8 +63,10 @@ func (p *Pending) login() (*Client, error) {
 	client, err := p.admit(startup)
 	if err != nil {
 		p.auth.auditRefusal(p.conn.RemoteAddr(), startup, err)
+		return nil, err
 	}
-	return client, err
+	p.noteTolerated(startup.User)
+	return client, nil
 }
 
 // admit authenticates and authorizes a client that has a slot.

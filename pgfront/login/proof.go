@@ -27,61 +27,73 @@ var (
 // the nodes of the other cluster.
 func (p *Pending) authenticate(startup Startup, remote bool) error {
 	p.proof = ProofNone
-	cfg := &p.auth.cfg
+	if p.auth.cfg.Certificates != nil && p.tls == nil {
+		if err := p.tolerate(errPlainText); err != nil {
+			return err
+		}
+	}
 	switch {
-	case cfg.Certificates != nil && p.tls == nil:
-		return p.refuseUnlessInsecure(startup.User, errPlainText)
 	case remote:
 		return nil
-	case cfg.Certificates == nil:
-		return p.authenticatePlain(startup.User)
+	case !startup.relayed() && p.auth.isLocalWalle(p.conn.RemoteAddr(), startup.User): // a relay may be on this machine too
+		p.proof = ProofLoopback
+		return nil
+	case p.tls == nil:
+		return p.authenticateUncertified(startup.User, scram.ChannelBinding{})
 	case startup.relayed():
 		return p.authenticateRelayed(startup.User)
 	}
 	return p.authenticateDirect(startup.User)
 }
 
-// authenticateDirect takes the client's certificate if that is for the role, and asks for the password otherwise.
+// authenticateUncertified applies the rule to a client that has no certificate for its user.
+func (p *Pending) authenticateUncertified(user string, binding scram.ChannelBinding) error {
+	roles, err := p.auth.knownRoles()
+	if err != nil {
+		return err
+	}
+	switch p.proof, err = p.auth.requiredProof(roles, user); {
+	case err != nil:
+		return err
+	case p.proof == ProofPassword:
+		return p.askPassword(user, roles, binding)
+	case p.auth.cfg.Certificates != nil:
+		return p.tolerate(errNoProof)
+	}
+	return nil
+}
+
+// authenticateDirect takes the client's certificate if that is for the role.
 func (p *Pending) authenticateDirect(role string) error {
 	certified, complaint := p.tls.certifies(role)
 	if certified {
-		p.proof, p.certificate = ProofCertificate, certs.User
-		return p.checkCertified(role)
+		return p.authenticateCertified(role)
 	}
-	unproven := errNoProof
 	if complaint != "" && p.tls.names(role) {
-		unproven = &pgerror.Error{Code: pgerrcode.InvalidAuthorizationSpecification,
+		err := p.tolerate(&pgerror.Error{Code: pgerrcode.InvalidAuthorizationSpecification,
 			Message: fmt.Sprintf("certificate authentication failed for user \"%s\"", role), // package pghost knows it
-			Detail:  complaint, Hint: "To use a password, connect without the certificate."}
-		if !p.auth.cfg.AcceptInsecure {
-			return unproven
+			Detail:  complaint, Hint: "To use a password, connect without the certificate."})
+		if err != nil {
+			return err
 		}
 	}
-	roles, err := p.auth.awaitRoles()
-	if err != nil {
-		return err
-	}
-	// A client that has no password either would give up when asked for it. An expired password counts as one: it must
-	// lock the client out, and not make it the first superuser.
-	if r, exists := roles.ByName(role); p.auth.cfg.AcceptInsecure && (!exists || r.Verifier == "") {
-		return p.refuseUnlessInsecure(role, unproven)
-	}
-	return withDetail(p.askPassword(role, roles, p.tls.binding()), complaint)
+	return withDetail(p.authenticateUncertified(role, p.tls.binding()), complaint)
 }
 
-// checkCertified waits until the node can tell whether a role may log in. The first superuser need not wait: an operator
-// has to be able to see what is wrong with a node that cannot read the catalog.
-func (p *Pending) checkCertified(role string) error {
-	if role == rights.BootstrapName {
-		return nil
+// authenticateCertified waits until the node can tell whether a role may log in. The first superuser need not wait: an
+// operator has to be able to see what is wrong with a node that cannot read the catalog.
+func (p *Pending) authenticateCertified(role string) error {
+	if role != rights.BootstrapName {
+		roles, err := p.auth.awaitRoles()
+		if err != nil {
+			return err
+		}
+		// While a cluster changes to TLS, a client may get its certificate before its role exists.
+		if _, exists := roles.ByName(role); !exists && p.tolerate(errNoRole(role)) == nil {
+			return p.authenticateUncertified(role, p.tls.binding())
+		}
 	}
-	roles, err := p.auth.awaitRoles()
-	if err != nil {
-		return err
-	}
-	if _, exists := roles.ByName(role); !exists && p.auth.cfg.AcceptInsecure { // it may get its certificate first
-		return p.refuseUnlessInsecure(role, errNoRole(role))
-	}
+	p.proof, p.certificate = ProofCertificate, certs.User
 	return nil
 }
 
@@ -89,19 +101,19 @@ func (p *Pending) checkCertified(role string) error {
 // TLS, so there is neither the client's certificate nor a common channel to bind the password to.
 func (p *Pending) authenticateRelayed(role string) error {
 	// Otherwise a third party could use relayMark to turn channel binding off.
-	if _, err := p.tls.certs.Verify(p.tls.PeerCertificates, certs.Node, time.Now()); err != nil {
-		return p.refuseUnlessInsecure(role, pgerror.Newf(pgerrcode.InvalidAuthorizationSpecification,
-			"only a node can relay clients of another cluster").
-			WithDetail("Its certificate is not accepted: %v.", err))
-	}
-	p.certificate = certs.Node
-	roles, err := p.auth.awaitRoles()
-	if err != nil {
+	if _, err := p.tls.certs.Verify(p.tls.PeerCertificates, certs.Node, time.Now()); err == nil {
+		p.certificate = certs.Node
+	} else if err := p.tolerate(errNoRelay(err)); err != nil {
 		return err
 	}
-	return withDetail(p.askPassword(role, roles, scram.ChannelBinding{}),
+	return withDetail(p.authenticateUncertified(role, scram.ChannelBinding{}),
 		"The client has come through a node of another cluster, which cannot pass on a client certificate. "+
 			"To use one, connect to a node of this cluster.")
+}
+
+func errNoRelay(cause error) error {
+	return pgerror.Newf(pgerrcode.InvalidAuthorizationSpecification, "only a node can relay clients of another cluster").
+		WithDetail("Its certificate is not accepted: %v.", cause)
 }
 
 // certifies reports whether the client has the certificate of a role. Otherwise complaint says what is wrong with the
@@ -124,19 +136,6 @@ func (h *handshake) certifies(role string) (ok bool, complaint string) {
 // password: most likely it has none, and libpq would say only that. Other certificates may be there for other
 // servers, as libpq finds one by itself in the home directory.
 func (h *handshake) names(role string) bool { return h.PeerCertificates[0].Subject.CommonName == role }
-
-// rolesTimeout is how long a client waits for a node that has just started and does not know the roles yet.
-const rolesTimeout = 2 * time.Second
-
-// awaitRoles returns the roles of the cluster, or an error that sends the client to another node.
-func (a *Authenticator) awaitRoles() (*rights.State, error) {
-	select {
-	case <-a.cfg.Catalog.CaughtUp():
-		return a.cfg.Catalog.Roles(), nil
-	case <-time.After(rolesTimeout):
-		return nil, errStarting
-	}
-}
 
 // withDetail adds what the client has to know if its password was refused.
 func withDetail(err error, detail string) error {

@@ -82,8 +82,8 @@ func (c *Client) isRefusedBy(roles *rights.State) bool {
 		return true
 	case c.Proof == ProofPassword:
 		return actor.Role.Verifier != c.verifier || actor.Role.ValidUntil.Passed(time.Now())
-	case c.auth.cfg.Certificates == nil:
-		proof, err := plainProof(roles, c.User)
+	case c.Proof == ProofNone, c.Proof == ProofName:
+		proof, err := c.auth.requiredProof(roles, c.User)
 		return err != nil || proof != c.Proof
 	}
 	return false

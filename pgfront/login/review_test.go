@@ -20,14 +20,16 @@ func TestReview(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, test := range []struct {
-		name, secret string
-		change       rights.RoleOptions
-		ends         bool
+		name, secret, role string
+		change             rights.RoleOptions
+		ends               bool
 	}{
-		{"another password", "old", rights.RoleOptions{Verifier: &verifier}, true},
-		{"a first password", "", rights.RoleOptions{Verifier: &verifier}, true},
-		{"NOLOGIN", "old", rights.RoleOptions{Clear: rights.Login}, true},
-		{"SUPERUSER", "old", rights.RoleOptions{Set: rights.Superuser}, false},
+		{"another password", "old", "app", rights.RoleOptions{Verifier: &verifier}, true},
+		{"a first password", "", "app", rights.RoleOptions{Verifier: &verifier}, true},
+		{"a password of walle", "", "walle", rights.RoleOptions{Verifier: &verifier}, true},
+		{"a password of walle, beside its own", "old", "walle", rights.RoleOptions{Verifier: &verifier}, false},
+		{"NOLOGIN", "old", "app", rights.RoleOptions{Clear: rights.Login}, true},
+		{"SUPERUSER", "old", "app", rights.RoleOptions{Set: rights.Superuser}, false},
 	} {
 		roles, clients := logintest.NewCatalog(1), make(chan *login.Client, 1)
 		roles.AddRole(t, "app", test.secret, rights.RoleOptions{Set: rights.Login})
@@ -39,7 +41,7 @@ func TestReview(t *testing.T) {
 			t.Fatal(err)
 		}
 		client, made := <-clients, time.Now()
-		roles.Edit(t, func(e *rights.Edit) error { return e.AlterRole("app", test.change) })
+		roles.Edit(t, func(e *rights.Edit) error { return e.AlterRole(test.role, test.change) })
 
 		var older, later, unfinished bool
 		var first, second login.Review

@@ -82,35 +82,38 @@ func TestAcceptInsecure(t *testing.T) {
 	if n := s.auth.Insecure(); n != 2 {
 		t.Errorf("a client with a password counts as insecure: %d", n)
 	}
+	// Without TLS, only a client that gets in is counted.
+	_, err = pgx.Connect(t.Context(), s.dsn()+"&user=anna&password=wrong")
+	wantError(t, "a wrong password without TLS", err, "28P01")
+	s.connect(s.dsn() + "&user=anna&password=secret")
+	if n := s.auth.Insecure(); n != 3 {
+		t.Errorf("%d insecure sessions, want 3", n)
+	}
 }
 
-// TestAcceptInsecureKeepsLocks fails if a client that has identified itself becomes the first superuser, because its
-// role is locked out or because it has an unrelated certificate.
-func TestAcceptInsecureKeepsLocks(t *testing.T) {
+// TestAcceptInsecureBadCertificate: a certificate that a strict node would refuse counts as none, and its client as insecure.
+func TestAcceptInsecureBadCertificate(t *testing.T) {
 	s, ca := serveTLS(t, func(c *login.Config) { c.AcceptInsecure = true })
-	s.catalog.AddRole(t, "locked", "secret", rights.RoleOptions{})
-	s.catalog.AddRole(t, "expired", "secret", rights.RoleOptions{Set: rights.Login, ValidUntil: &rights.Expiry{Set: true}})
 	s.catalog.AddRole(t, "anna", "secret", rights.RoleOptions{Set: rights.Login})
-	ca.Add(certs.User, "locked")
-	ca.Add(certs.User, "future")
 	crt, key := certstest.New(t).Add(certs.User, "anna")
 	unrelated := "&sslcert=" + crt + "&sslkey=" + key
-	for dsn, code := range map[string]string{
-		s.secureDSN(ca, "locked", "user.locked"):       "28000",
-		s.passwordDSN(ca, "locked", "secret"):          "28000",
-		s.passwordDSN(ca, "expired", "secret"):         "28P01",
-		s.passwordDSN(ca, "anna", "wrong") + unrelated: "28P01",
-	} {
-		_, err := pgx.Connect(t.Context(), dsn)
-		wantError(t, dsn, err, code)
-	}
+	_, err := pgx.Connect(t.Context(), s.passwordDSN(ca, "anna", "wrong")+unrelated)
+	wantError(t, "a wrong password", err, "28P01")
 	s.connect(s.passwordDSN(ca, "anna", "secret") + unrelated)
-	if n := s.auth.Insecure(); n != 0 {
-		t.Errorf("%d clients act as the first superuser", n)
-	}
-	s.connect(s.secureDSN(ca, "future", "user.future"))
 	if n := s.auth.Insecure(); n != 1 {
-		t.Errorf("%d insecure sessions, want that of the role that does not exist yet", n)
+		t.Errorf("%d insecure sessions, want 1", n)
+	}
+}
+
+// TestRelayedGetsNoMore fails if a client that comes through another cluster, or only says so, gets past a password.
+func TestRelayedGetsNoMore(t *testing.T) {
+	s, ca := serveTLS(t, func(c *login.Config) { c.AcceptInsecure, c.AdmitLocalWalle = true, true })
+	s.catalog.SetPassword(t, "walle", "secret")
+	const relayed = "&_pq_.walle_cluster=0000000000000001"
+	for _, dsn := range []string{s.dsn() + "&user=walle", s.passwordDSN(ca, "walle", ""), s.secureDSN(ca, "walle", "node.n1")} {
+		_, err := pgx.Connect(t.Context(), dsn+relayed+"&password=wrong")
+		wantError(t, dsn, err, "28P01")
+		s.connect(dsn + relayed + "&password=secret")
 	}
 }
 

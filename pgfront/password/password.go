@@ -80,6 +80,13 @@ func Parse(text string) (c scram.StoredCredentials, ok bool) {
 	return scram.StoredCredentials{KeyFactors: scram.KeyFactors{Salt: string(keys[0]), Iters: iterations}, StoredKey: keys[1], ServerKey: keys[2]}, true
 }
 
+// IsEmpty reports whether a text is the empty password, or a verifier of it. \password of psql sends such a verifier if
+// its user types nothing.
+func IsEmpty(text string) bool {
+	verifier, ok := Parse(text)
+	return text == "" || (ok && Matches(verifier, ""))
+}
+
 // md5Hash is what PostgreSQL stores for a password with the older method.
 var md5Hash = regexp.MustCompile(`^md5[0-9a-f]{32}$`)
 

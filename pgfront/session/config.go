@@ -35,10 +35,9 @@ type Config struct {
 	Node      string // this node's name
 	Version   string // of this program
 
-	// Certificates are for TLS. Nil: clients connect without TLS, and need a password only if their role has one.
-	Certificates *certs.Directory
-	// AcceptInsecure lets clients in that come without TLS or a valid certificate, while a cluster changes to TLS.
-	AcceptInsecure bool
+	// These decide who may log in: see login.Config.
+	Certificates                                  *certs.Directory // nil without TLS
+	AcceptInsecure, AdmitLocalWalle, SetsPassword bool
 
 	// Alive reports whether a node is this one or connected to it, for
 	// walle.nodes. Nil: all are.

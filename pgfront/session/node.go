@@ -76,6 +76,7 @@ func NewNode(c Config, sessions Sessions, grammar []sql.Syntax) (*Node, error) {
 	n.cluster = &cluster.View{
 		Catalog: c.Catalog, Remote: c.Remote, Quotas: c.Quotas, Engine: c.Engine, Archive: c.Archive,
 		Node: c.Node, Database: c.Database, Alive: c.Alive, ForTests: c.ForTests, Sequencer: c.Sequencer, Purger: c.Purger,
+		WithoutCertificates: c.Certificates == nil,
 	}
 	n.cluster.Dispatch = &dispatch.Service{Catalog: c.Catalog, Engine: c.Engine, Sequencer: c.Sequencer}
 	n.cluster.Usage = &usage.Cluster{Self: c.Node, Local: usage.NewLedger(), Peers: c.Peers}
@@ -86,7 +87,7 @@ func NewNode(c Config, sessions Sessions, grammar []sql.Syntax) (*Node, error) {
 		Catalog: c.Catalog, Engine: c.Engine, Peers: c.Peers, Node: c.Node, Alive: c.Alive,
 		Certificates: c.Certificates, Sessions: c.Metrics.Sessions.Load, SessionsLimit: int64(c.MaxConnections),
 		FoundsAlone: c.FoundsAlone, TestNode: c.ForTests && !c.Loopback, Archive: &c.Archive.Findings, Queues: n.cluster.Dispatch,
-		AcceptsInsecure: c.AcceptInsecure, Unwritable: c.Keys.Unwritable,
+		AcceptsInsecure: c.AcceptInsecure, AdmitsLocalWalle: c.AdmitLocalWalle, Unwritable: c.Keys.Unwritable,
 		Quotas: c.Quotas, Load: health.Load{Demands: n.turns.Demands, Totals: n.cluster.Usage.Local.Totals, Running: sessions.RunningTimes},
 	})
 	n.cluster.History = &metrics.History{Node: c.Node, Peers: c.Peers}

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/walle-log/walle/archive/place"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/cmd/walle/internal/terminal"
@@ -72,11 +74,12 @@ func TestRoles(t *testing.T) {
 func TestRevokedStaysRevoked(t *testing.T) {
 	n, dir := startNode(t), t.TempDir()
 	n.exec("CREATE USER kept", "CREATE USER dropped", "GRANT CREATE ON SCHEMA public TO kept, dropped",
-		"ALTER DEFAULT PRIVILEGES GRANT SELECT ON STREAMS TO PUBLIC", "ALTER ROLE walle PASSWORD 'first'",
-		"ALTER DEFAULT PRIVILEGES FOR ROLE dropped GRANT SELECT ON STREAMS TO kept")
+		"ALTER DEFAULT PRIVILEGES GRANT SELECT ON STREAMS TO PUBLIC", "ALTER ROLE kept PASSWORD 'first'",
+		"ALTER ROLE walle CONNECTION LIMIT 9", "ALTER DEFAULT PRIVILEGES FOR ROLE dropped GRANT SELECT ON STREAMS TO kept")
 	n.backup(dir)
 	n.exec("DROP OWNED BY dropped", "DROP ROLE dropped", "REVOKE CREATE ON SCHEMA public FROM kept",
-		"ALTER DEFAULT PRIVILEGES REVOKE SELECT ON STREAMS FROM PUBLIC", "ALTER ROLE walle PASSWORD NULL")
+		"ALTER DEFAULT PRIVILEGES REVOKE SELECT ON STREAMS FROM PUBLIC", "ALTER ROLE kept PASSWORD NULL",
+		"ALTER ROLE walle CONNECTION LIMIT -1")
 	wantSays(t, n.restore(dir), `role "dropped" is left out`)
 	n.want("SELECT count(*) FROM pg_roles WHERE rolname = 'dropped'", "0")
 	n.restore(dir, "--roles")
@@ -84,6 +87,21 @@ func TestRevokedStaysRevoked(t *testing.T) {
 		has_schema_privilege('dropped', 'public', 'CREATE')`, "f t")
 	n.want("SELECT pg_get_userbyid(defaclrole) FROM pg_default_acl", "dropped")
 	n.want("SELECT count(rolpassword) FROM pg_authid", "0")
+	n.want("SELECT rolconnlimit FROM pg_roles WHERE rolname = 'walle'", "-1")
+}
+
+// The clients that a cluster refuses must not get in after its restore.
+func TestRemovedPasswordsStayRemoved(t *testing.T) {
+	for user, statement := range map[string]string{"dropped": "DROP ROLE dropped", "kept": "ALTER ROLE kept PASSWORD NULL"} {
+		source, target, dir := startNode(t), startNode(t), t.TempDir()
+		source.exec("CREATE USER "+user+" PASSWORD 'first'", statement)
+		source.backup(dir)
+		target.restore(dir)
+		_, err := pgx.Connect(t.Context(), target.dsn+"?user="+user)
+		if !hasCode(err, "28000") {
+			t.Errorf("after %s and a restore: %v", statement, err)
+		}
+	}
 }
 
 // An owner must get its grants back. Any other role must not become the owner unasked.

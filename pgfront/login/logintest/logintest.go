@@ -88,6 +88,16 @@ func (c *Catalog) AddRole(t testing.TB, name, secret string, o rights.RoleOption
 	})
 }
 
+// SetPassword gives a role a password.
+func (c *Catalog) SetPassword(t testing.TB, name, secret string) {
+	t.Helper()
+	verifier, err := password.Verifier(secret)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Edit(t, func(e *rights.Edit) error { return e.AlterRole(name, rights.RoleOptions{Verifier: &verifier}) })
+}
+
 type noStreams struct{}
 
 func (noStreams) Find(string) (rights.Stream, bool) { return rights.Stream{}, false }

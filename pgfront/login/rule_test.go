@@ -76,10 +76,24 @@ func TestWithoutCertificates(t *testing.T) {
 	n.refuses("anybody", "", "28000")
 
 	alter("report", rights.RoleOptions{Verifier: new("")})
-	n.admits("anybody", "walle")
-	alter("walle", rights.RoleOptions{Clear: rights.Login})
-	n.refuses("walle", "", "28000")
+	n.refuses("report:secret", "", "28000")
 	n.refuses("anybody", "", "28000")
+}
+
+// TestUnknownNameNeedsLogin fails if a client gets past NOLOGIN of walle by naming no role.
+func TestUnknownNameNeedsLogin(t *testing.T) {
+	roles := logintest.NewCatalog(1)
+	roles.Edit(t, func(e *rights.Edit) error { return e.AlterRole("walle", rights.RoleOptions{Clear: rights.Login}) })
+	servePlain(t, roles).refuses("anybody", "", "28000")
+}
+
+// TestPasswordPending fails if a node that is about to give walle a password lets clients in without a proof meanwhile.
+func TestPasswordPending(t *testing.T) {
+	s := serve(t, func(c *login.Config) { c.SetsPassword = true })
+	_, err := pgx.Connect(t.Context(), s.dsn())
+	wantError(t, "a client without a proof", err, "57P03")
+	s.catalog.AddRole(t, "app", "secret", rights.RoleOptions{Set: rights.Login})
+	s.connect(s.dsn() + "&password=secret")
 }
 
 // TestWithoutMajority: a node that cannot catch up goes by the roles that it has stored. If it has none, it must not

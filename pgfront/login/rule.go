@@ -1,0 +1,110 @@
+package login
+
+import (
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/query/pgerror"
+)
+
+// A login needs a proof if its role or walle has ever had a password, or if the node has certificates and does not
+// accept insecure clients. A name that is no role acts as walle, but only until any role gets a password: otherwise a typo
+// in the name would get past every password.
+//
+// The table in "Who may log in" of docs/operations/certificates.md spells that out. TestLoginTable in package server reads
+// the table, and tries each cell on both ports.
+
+// IsStrict reports whether the node demands TLS and a proof of every client, whatever passwords there are.
+func (a *Authenticator) IsStrict() bool { return a.cfg.Certificates != nil && !a.cfg.AcceptInsecure }
+
+// requiredProof returns what a client that has no certificate for its user must show. The error is for a client that
+// can show nothing that would admit it. A strict node asks even such a client for a password, and so hides which roles
+// exist. An expired password counts as a password: it must lock its clients out, and not let everybody in.
+func (a *Authenticator) requiredProof(roles *rights.State, user string) (Proof, error) {
+	role, exists := roles.ByName(user)
+	switch {
+	case a.IsStrict(), exists && role.Verifier != "":
+		return ProofPassword, nil
+	case !exists && roles.HasHadPasswords():
+		return "", errUnknownName(user)
+	case exists && (role.HasHadPassword() || roles.Walle().HasHadPassword()):
+		return "", errNoPassword(role)
+	case a.cfg.SetsPassword:
+		return "", errPasswordPending
+	case exists && role.OID != rights.Bootstrap:
+		return ProofName, nil
+	}
+	return ProofNone, nil
+}
+
+// isLocalWalle reports whether Config.AdmitLocalWalle applies to a client that has come directly.
+func (a *Authenticator) isLocalWalle(from net.Addr, user string) bool {
+	if !a.cfg.AdmitLocalWalle || user != rights.BootstrapName {
+		return false
+	}
+	addr, err := netip.ParseAddrPort(from.String())
+	return err == nil && addr.Addr().IsLoopback()
+}
+
+// errPasswordPending closes the gap between the node's first majority and the entry that gives walle its password.
+var errPasswordPending = &pgerror.Error{Code: pgerrcode.CannotConnectNow, Message: "the database system is starting up",
+	Detail: "This node has not set the password of its --password-file yet.", Hint: "Try again, or connect to another node."}
+
+// IsStarting reports whether a login has failed because the node cannot judge it yet.
+func IsStarting(err error) bool { return err == errStarting || err == errPasswordPending }
+
+func errUnknownName(user string) error {
+	return errNoRole(user).
+		WithDetail("Some role of this cluster has or has had a password, so a client has to name a role.").
+		WithHint("Connect as an existing role, such as %[1]s: user=%[1]s, or PGUSER=%[1]s.", rights.BootstrapName)
+}
+
+func errNoPassword(role *rights.Role) error {
+	err := pgerror.Newf(pgerrcode.InvalidAuthorizationSpecification, "role \"%s\" has no password, and needs one to log in", role.Name)
+	if role.HasHadPassword() {
+		err = err.WithDetail("Its password was removed, or was empty.")
+	} else {
+		err = err.WithDetail("Every login needs a proof once the role %s has had a password.", rights.BootstrapName)
+	}
+	if role.OID == rights.Bootstrap {
+		return err.WithHint("Restart a node with --password-file, and connect with that password.")
+	}
+	return err.WithHint("As a superuser, run ALTER ROLE %s PASSWORD '…', and connect with that password.", quote.Name(role.Name))
+}
+
+// rolesTimeout is how long a client waits for a node that has just started and does not know the roles yet.
+const rolesTimeout = 2 * time.Second
+
+// awaitRoles returns the roles of the cluster, or an error that sends the client to another node.
+func (a *Authenticator) awaitRoles() (*rights.State, error) {
+	select {
+	case <-a.cfg.Catalog.CaughtUp():
+		return a.cfg.Catalog.Roles(), nil
+	case <-time.After(rolesTimeout):
+		return nil, errStarting
+	}
+}
+
+// knownRoles returns the roles by which a client without a certificate is judged. A strict node awaits those of the
+// cluster. Any other node goes by the roles that it has stored if it cannot catch up soon after its start: no other login may be
+// left to an operator who has to look at a node without a majority. A new node has stored nothing, and would take the
+// cluster for one without passwords.
+func (a *Authenticator) knownRoles() (*rights.State, error) {
+	if a.IsStrict() {
+		return a.awaitRoles()
+	}
+	catalog := a.cfg.Catalog
+	select {
+	case <-catalog.CaughtUp():
+	case <-time.After(rolesTimeout - time.Since(a.started)):
+		if catalog.IsBlank() {
+			return a.awaitRoles()
+		}
+	}
+	return catalog.Roles(), nil
+}

@@ -5,11 +5,17 @@ package main
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
+	"net/url"
 	"path/filepath"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 )
+
+// password is that of the role walle, once a scenario has set it. Until then, the nodes do not ask for it.
+const password = "correct horse"
 
 // access is how the clients in this process reach the nodes, as the role walle.
 type access struct {
@@ -18,7 +24,7 @@ type access struct {
 }
 
 func (a access) config(hosts string) (*pgx.ConnConfig, error) {
-	security := "sslmode=disable"
+	security := "sslmode=disable password='" + password + "'"
 	if a.certs != "" {
 		security = fmt.Sprintf("sslmode=verify-full sslrootcert='%s' sslcert='%[2]s.crt' sslkey='%[2]s.key'",
 			filepath.Join(a.certs, "ca.crt"), filepath.Join(a.certs, "user.walle"))
@@ -42,15 +48,37 @@ func (a access) connect(ctx context.Context, p *pod) (*pgx.Conn, error) {
 
 // metrics scrapes a pod that has been ready. Like the kubelet, it does not verify the pod's certificate.
 func (a access) metrics(ctx context.Context, p *pod) (string, error) {
-	page := "://" + p.address + ":7434/metrics"
+	page := url.URL{Scheme: "http", Host: p.address + ":7434", Path: "/metrics"}
 	if a.certs == "" {
-		return fetch(ctx, a.world, "http"+page, nil)
+		page.User = url.UserPassword("walle", password)
+		return fetch(ctx, a.world, page.String(), nil)
 	}
+	page.Scheme = "https"
 	pair, err := tls.LoadX509KeyPair(filepath.Join(a.certs, "user.walle.crt"), filepath.Join(a.certs, "user.walle.key"))
 	if err != nil {
 		return "", err
 	}
-	return fetch(ctx, a.world, "https"+page, &tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{pair}})
+	return fetch(ctx, a.world, page.String(), &tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{pair}})
+}
+
+// checkRefuses returns an error unless a host refuses walle with a wrong password.
+func (a access) checkRefuses(ctx context.Context, host string) error {
+	cfg, err := a.config(host)
+	if err != nil {
+		return err
+	}
+	cfg.Password = "wrong"
+	if cfg.TLSConfig != nil {
+		cfg.TLSConfig.Certificates = nil
+	}
+	conn, err := pgx.ConnectConfig(ctx, cfg)
+	if err == nil {
+		return errors.Join(fmt.Errorf("%s admits a wrong password", host), conn.Close(ctx))
+	}
+	if refusal, ok := errors.AsType[*pgconn.PgError](err); ok && refusal.Code == "28P01" {
+		return nil
+	}
+	return err
 }
 
 // session is a connection to one pod, which is opened again after an error. One goroutine uses it.

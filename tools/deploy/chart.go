@@ -24,12 +24,15 @@ type operator struct {
 const clientService = release + "." + namespace + ".svc"
 
 func tryChart(ctx context.Context, w *world) (err error) {
-	o := &operator{statefulSet: &statefulSet{world: w, values: []string{"insecure=true"}}}
+	o := &operator{statefulSet: &statefulSet{world: w, values: []string{"tls.passwordSecretName=password"}}}
 	defer o.scale(0)
-	if !w.insecure {
-		if err := o.createSecrets(); err != nil {
-			return err
-		}
+	if w.insecure {
+		o.values = append(o.values, "insecure=true")
+	} else {
+		err = o.createCertificates()
+	}
+	if err := errors.Join(err, o.addToSecret("password", "password", []byte(password))); err != nil {
+		return err
 	}
 	o.client, o.tables = startAppender(access{w, o.certs}, clientService), startTables(w, access{w, o.certs})
 	o.created = o.tables.use
@@ -65,6 +68,7 @@ func (o *operator) steps() (steps []step) {
 		add("install the earlier release", func(ctx context.Context) error { return o.upgrade(ctx, "image.tag="+oldTag) })
 		add("upgrade", roll("image.tag=new"))
 	}
+	add("try a wrong password", func(ctx context.Context) error { return o.client.checkRefuses(ctx, clientService) })
 	for i := range o.world.rollouts {
 		add(fmt.Sprintf("roll, %d of %d", i+1, o.world.rollouts), roll(fmt.Sprintf("extraArgs[0]=--repair-after=%dm", 31+i)))
 	}
@@ -124,8 +128,8 @@ func (o *operator) awaitWell(ctx context.Context) error {
 	return nil
 }
 
-func (o *operator) createSecrets() (err error) {
-	o.values = []string{"tls.secretName=tls", "tls.passwordSecretName=password"}
+func (o *operator) createCertificates() (err error) {
+	o.values = append(o.values, "tls.secretName=tls")
 	if o.certs, err = o.world.volume("certs"); err != nil {
 		return err
 	}
@@ -144,7 +148,7 @@ func (o *operator) createSecrets() (err error) {
 		text, failure := os.ReadFile(filepath.Join(o.certs, name))
 		err = errors.Join(err, failure, o.addToSecret("tls", key, text))
 	}
-	return errors.Join(err, o.addToSecret("password", "password", []byte("correct horse")))
+	return err
 }
 
 // addToSecret writes a file as the kubelet does with fsGroup: it belongs to root, and the group may read it.
@@ -155,7 +159,7 @@ func (o *operator) addToSecret(secret, key string, text []byte) error {
 
 // walle runs a command against the Service.
 func (o *operator) walle(ctx context.Context, args ...string) (string, error) {
-	c := container{name: "operator", host: clientHost}
+	c := container{name: "operator", host: clientHost, env: []string{"PGPASSWORD=" + password}}
 	c.command = append(append([]string{"walle"}, args...), "--dsn", "walle@"+clientService)
 	if o.certs != "" {
 		c.command, c.mounts = append(c.command, "--certs", "/certs"), []mount{{o.certs, "/certs", true}}

@@ -8,8 +8,11 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
 	"syscall"
 
 	"sigs.k8s.io/yaml"
@@ -31,9 +34,22 @@ type service struct {
 	}
 }
 
+// readMounted reads a file that is mounted into the service's container.
+func (s service) readMounted(target string) ([]byte, error) {
+	for _, v := range s.Volumes {
+		if v.Target == target {
+			return os.ReadFile(v.Source)
+		}
+	}
+	return nil, fmt.Errorf("%q is not mounted", target)
+}
+
 // readCompose lets docker-compose check the file against its schema and resolve it. That needs no engine.
-func readCompose() (map[string]service, error) {
-	text, err := output("docker-compose", "-f", filepath.Join(composeDir, "compose.yaml"), "config", "--format", "json")
+// passwordFile may be empty.
+func readCompose(passwordFile string) (map[string]service, error) {
+	cmd := exec.Command("docker-compose", "-f", filepath.Join(composeDir, "compose.yaml"), "config", "--format", "json")
+	cmd.Env = append(os.Environ(), "WALLE_PASSWORD_FILE="+passwordFile)
+	text, err := outputOf(cmd)
 	if err != nil {
 		return nil, err
 	}
@@ -51,8 +67,10 @@ type composedNode struct {
 }
 
 func tryCompose(ctx context.Context, w *world) error {
-	services, err := readCompose()
-	if err != nil {
+	passwordFile := filepath.Join(w.dir, "password")
+	services, err := readCompose("")
+	protected, failure := readCompose(passwordFile)
+	if err := errors.Join(err, failure, os.WriteFile(passwordFile, []byte(password+"\n"), 0o644)); err != nil {
 		return err
 	}
 	var nodes []*composedNode
@@ -66,7 +84,17 @@ func tryCompose(ctx context.Context, w *world) error {
 	client := startAppender(access{world: w}, "n1,n2,n3")
 	err = play(ctx, client,
 		step{"up", recreate(nodes...)},
-		step{"scrape", func(ctx context.Context) error { return scrape(ctx, w) }},
+		step{"scrape", func(ctx context.Context) error { return scrape(ctx, w, services["prometheus"]) }},
+		step{"up with a password", func(ctx context.Context) error {
+			for _, n := range nodes {
+				n.service = protected[n.name]
+			}
+			return recreate(nodes...)(ctx)
+		}},
+		step{"try a wrong password", func(ctx context.Context) error {
+			return await(ctx, func() error { return client.checkRefuses(ctx, "n1") })
+		}},
+		step{"scrape with the password", func(ctx context.Context) error { return scrape(ctx, w, protected["prometheus"]) }},
 		step{"recreate n1", recreate(nodes[0])},
 		step{"swap the addresses of n2 and n3", func(ctx context.Context) error { return swap(ctx, w, nodes) }},
 		step{"load from a pipe", func(ctx context.Context) error {
@@ -122,13 +150,13 @@ func swap(ctx context.Context, w *world, nodes []*composedNode) error {
 	return err
 }
 
-// exec runs a command as docker compose exec does.
+// exec runs a command as docker compose exec -e PGPASSWORD does.
 func (n *composedNode) exec(ctx context.Context, w *world, command ...string) error {
 	c, err := n.container(w)
 	if err != nil {
 		return err
 	}
-	c.name, c.command = "exec", command
+	c.name, c.command, c.env = "exec", command, append(c.env, "PGPASSWORD="+password)
 	_, err = w.execute(ctx, c)
 	return err
 }
@@ -140,7 +168,11 @@ func (n *composedNode) container(w *world) (c container, err error) {
 	}
 	volumes := make(map[string]string) // by target
 	for _, v := range n.Volumes {
-		volumes[v.Target] = v.Source
+		if v.Type == "bind" {
+			c.mounts = append(c.mounts, mount{source: v.Source, target: v.Target, readOnly: true})
+		} else {
+			volumes[v.Target] = v.Source
+		}
 	}
 	for _, target := range n.Tmpfs {
 		volumes[target] = filepath.Join(n.name+"-tmpfs", target)
@@ -176,22 +208,32 @@ func down(ctx context.Context, w *world, nodes ...*composedNode) (err error) {
 	return err
 }
 
-// scrape fetches the metrics of each target in the configuration of Prometheus.
-func scrape(ctx context.Context, w *world) error {
+// scrape fetches the metrics of each target in the configuration of Prometheus, with the login that it names.
+func scrape(ctx context.Context, w *world, prometheus service) error {
 	var config struct {
 		Jobs []struct {
 			Static []struct{ Targets []string } `json:"static_configs"`
+			Login  struct {
+				Username string
+				File     string `json:"password_file"`
+			} `json:"basic_auth"`
 		} `json:"scrape_configs"`
 	}
 	text, err := os.ReadFile(filepath.Join(composeDir, "prometheus.yml"))
 	if err := errors.Join(err, yaml.Unmarshal(text, &config)); err != nil {
 		return err
 	}
-	for _, target := range config.Jobs[0].Static[0].Targets {
+	job := config.Jobs[0]
+	secret, err := prometheus.readMounted(job.Login.File)
+	if err != nil {
+		return err
+	}
+	login := url.UserPassword(job.Login.Username, strings.TrimSpace(string(secret)))
+	for _, target := range job.Static[0].Targets {
 		name, port, _ := net.SplitHostPort(target) // a bad one has no address
 		addresses, err := w.names.lookUp(ctx, name)
 		if err == nil {
-			err = get(ctx, w, fmt.Sprintf("http://%s:%s/metrics", addresses[0], port))
+			err = get(ctx, w, fmt.Sprintf("http://%s@%s:%s/metrics", login, addresses[0], port))
 		}
 		if err != nil {
 			return err

@@ -40,7 +40,7 @@ func main() {
 	var o options
 	flag.StringVar(&o.program, "walle", "", "the `program`, as an absolute path")
 	flag.StringVar(&o.oldProgram, "from", "", "install the chart with this `program` of an earlier release, and upgrade it")
-	flag.BoolVar(&o.insecure, "insecure", false, "install the chart without TLS")
+	flag.BoolVar(&o.insecure, "insecure", false, "install the chart without TLS, with only a password")
 	flag.IntVar(&o.rollouts, "rollouts", 1, "how often the chart's first three pods are rolled")
 	flag.Parse()
 	scenario := map[string]func(context.Context, *world) error{"chart": tryChart, "compose": tryCompose}[flag.Arg(0)]

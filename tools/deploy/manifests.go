@@ -33,9 +33,13 @@ type manifests struct {
 
 // output runs a program of this machine.
 func output(name string, args ...string) ([]byte, error) {
-	out, err := exec.Command(name, args...).Output()
+	return outputOf(exec.Command(name, args...))
+}
+
+func outputOf(cmd *exec.Cmd) ([]byte, error) {
+	out, err := cmd.Output()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-		err = fmt.Errorf("%s: %w: %s", name, err, exit.Stderr)
+		err = fmt.Errorf("%s: %w: %s", cmd.Args[0], err, exit.Stderr)
 	}
 	return out, err
 }

@@ -116,6 +116,18 @@ func TestDependency(t *testing.T) {
 	}
 }
 
+// A password must reach the nodes, with or without TLS.
+func TestPassword(t *testing.T) {
+	for _, security := range []string{"insecure=true", "tls.secretName=certs"} {
+		pod := mustRender(t, security, "tls.passwordSecretName=secret").set.Spec.Template.Spec
+		isPassword := func(v core.Volume) bool { return v.Secret != nil && v.Secret.SecretName == "secret" }
+		if args := pod.Containers[0].Args; !slices.Contains(args, "--password-file=/etc/walle/password/password") ||
+			!slices.ContainsFunc(pod.Volumes, isPassword) {
+			t.Errorf("%s: the node has the flags %q, and the volumes %v", security, args, pod.Volumes)
+		}
+	}
+}
+
 // A change of replicas must restart no pod.
 func TestScalingKeepsPods(t *testing.T) {
 	three, five := mustRender(t, "insecure=true"), mustRender(t, "insecure=true,replicas=5")
@@ -130,7 +142,7 @@ func TestBadValues(t *testing.T) {
 	for values, want := range map[string]string{
 		"replicas=3":                              "set either tls.secretName",
 		"insecure=true,tls.secretName=certs":      "set either tls.secretName",
-		"insecure=true,service.type=LoadBalancer": "need tls.secretName",
+		"insecure=true,service.type=LoadBalancer": "needs tls.secretName",
 		"insecure=true,replicas=2":                "replicas",
 		"insecure=true,replicaCount=5":            "replicaCount",
 	} {
@@ -143,7 +155,7 @@ func TestBadValues(t *testing.T) {
 // The compose file must fit its schema, mount only files that exist, and publish ports on loopback only.
 func TestCompose(t *testing.T) {
 	need(t, "docker-compose")
-	services, err := readCompose()
+	services, err := readCompose("")
 	if err != nil || len(services) != 5 {
 		t.Fatalf("%d services: %v", len(services), err)
 	}

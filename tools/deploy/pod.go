@@ -247,6 +247,9 @@ func fetch(ctx context.Context, w *world, url string, security *tls.Config) (str
 	if err != nil {
 		return "", err
 	}
+	if secret, ok := request.URL.User.Password(); ok {
+		request.SetBasicAuth(request.URL.User.Username(), secret)
+	}
 	transport := &http.Transport{DialContext: w.net.Dial, DisableKeepAlives: true, TLSClientConfig: security}
 	response, err := transport.RoundTrip(request)
 	if err != nil {

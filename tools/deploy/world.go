@@ -104,7 +104,11 @@ mount --bind -o ro "$program" opt/bin/walle
 mount -t proc proc proc
 printf '%s\n' "$resolver" >etc/resolv.conf
 echo 'hosts: dns' >etc/nsswitch.conf
-while [ "$1" != -- ]; do mkdir -p ".$2"; mount --bind -o "$3" "$1" ".$2"; shift 3; done
+while [ "$1" != -- ]; do
+	if [ -d "$1" ]; then mkdir -p ".$2"; else install -D /dev/null ".$2"; fi
+	mount --bind -o "$3" "$1" ".$2"
+	shift 3
+done
 shift
 mount -o remount,ro "$root"
 hostname "$name"

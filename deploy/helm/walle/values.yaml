@@ -14,10 +14,11 @@ imagePullSecrets: []
 tls:
   # A Secret with ca.crt, tls.crt and tls.key, which all nodes share. Required, unless insecure is true.
   secretName: ""
-  # A Secret whose key "password" the role walle gets if it has no password. Its certificate works without one.
+  # A Secret whose key "password" the role walle gets if it has no password. It also works with insecure.
   passwordSecretName: ""
 
-# Run without TLS: anyone who can reach a pod can read, write and drop everything.
+# Run without TLS: anyone who can reach a pod can read, write and drop everything. A password protects the ports
+# for SQL and metrics, but not the one for other nodes.
 insecure: false
 
 storage: # to change the size later, see "Enlarge the volumes" in docs/operations/kubernetes.md

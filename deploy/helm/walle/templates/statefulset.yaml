@@ -3,8 +3,8 @@
 {{- if eq (empty $tls) (not .Values.insecure) }}
 {{- fail "set either tls.secretName, or insecure=true to let anyone who can reach a pod read and write everything" }}
 {{- end }}
-{{- if and .Values.insecure (or $password (ne .Values.service.type "ClusterIP")) }}
-{{- fail "a password, and a Service of a type other than ClusterIP, need tls.secretName" }}
+{{- if and .Values.insecure (ne .Values.service.type "ClusterIP") }}
+{{- fail "a Service of a type other than ClusterIP needs tls.secretName" }}
 {{- end }}
 {{- include "walle.reserveName" . }}
 {{- /* After helm upgrade --reuse-values, these values may be missing. */}}

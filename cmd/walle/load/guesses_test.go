@@ -253,6 +253,7 @@ func TestTotals(t *testing.T) {
 		{twoTexts, "a,b\nx,10\nSum of all,10\n", "", "", "line 3: this may"},
 		{twoTexts, "a;b\nx;1.000,50 €\ny;-0,25 €\nGesamtbetrag;1.000,25 €\n", "", "", "line 4: this may"},
 		{twoTexts, "a,b\nx,\"$1,200\"\ny,($50.50)\nTotal (USD),\"$1,149.50\"\n", "", "", "line 4: this may"},
+		{twoTexts, "a,b\nx,1.0105E+03\ny,25e-2\nTotal sales,1010.75\n", "", "", "line 4: this may"},
 		{twoTexts, "a,b\nx,0.33\ny,0.33\nz,0.33\nTotal share,1.00\n", "", "", "line 5: this may"},
 		{nil, "id,name,n\n1,x,10\n2,y,20\n3,Total sales,30\n", "", "", "line 4: this may"},
 		{twoTexts, "a,b\nx,10\ny,20\nTotal Recall,31\n", "--totals skip", "x|10\ny|20\nTotal Recall|31\n", ""},

@@ -2,6 +2,7 @@ package table
 
 import (
 	"math"
+	"strconv"
 	"strings"
 )
 
@@ -14,7 +15,7 @@ func (a *amount) add(b amount) { a[0], a[1] = a[0]+b[0], a[1]+b[1] }
 // affixMax limits the bytes of a sign and a currency or a unit, before or behind the digits.
 const affixMax = 6
 
-// readAmount reads texts such as 1,234.50, -$12, (3.50) and 20 EUR. unit is the value of the last digit. Every field
+// readAmount reads texts such as 1,234.50, -$12, (3.50), 1.2E+3 and 20 EUR. unit is the value of the last digit. Every field
 // of a load passes through here, so unlike readNumber it makes one pass, and does not check the groups of thousands.
 func readAmount(text string) (value, unit amount, ok bool) {
 	text = strings.TrimSpace(text)
@@ -32,7 +33,8 @@ func readAmount(text string) (value, unit amount, ok bool) {
 		begin--
 	}
 	digits, unit, inFraction := 0.0, amount{1, 1}, [2]bool{}
-	for _, r := range text[begin:end] {
+mantissa:
+	for at, r := range text[begin:end] {
 		switch {
 		case '0' <= r && r <= '9':
 			digits = 10*digits + float64(r-'0')
@@ -45,6 +47,13 @@ func readAmount(text string) (value, unit amount, ok bool) {
 			inFraction[0] = true
 		case r == ',':
 			inFraction[1] = true
+		case r == 'e' || r == 'E':
+			exponent, err := strconv.Atoi(text[begin+at+1 : end])
+			if err != nil {
+				return value, unit, false
+			}
+			unit = amount{unit[0] * math.Pow10(exponent), unit[1] * math.Pow10(exponent)}
+			break mantissa
 		case !strings.ContainsRune(groupMarks, r):
 			return value, unit, false
 		}
@@ -52,7 +61,8 @@ func readAmount(text string) (value, unit amount, ok bool) {
 	if strings.ContainsAny(text[:begin], "-\u2212(") || text[end:] == "-" {
 		digits = -digits
 	}
-	return amount{digits * unit[0], digits * unit[1]}, unit, math.Abs(digits) < 1e30
+	value = amount{digits * unit[0], digits * unit[1]}
+	return value, unit, max(math.Abs(value[0]), math.Abs(value[1])) < 1e30 // a larger one would swamp the sums
 }
 
 func isDigit(b byte) bool       { return '0' <= b && b <= '9' }

@@ -15,7 +15,7 @@ var repeatable = regexp.MustCompile(`(?is)^(\s|--[^\n]*\n|/\*.*?\*/)*CREATE\s+(O
 
 // Define runs CREATE OR ALTER statements in order, and stops at the first error. Call it when your program starts; any
 // number of instances may do so at once. It retries until ctx ends. The Logger gets a warning for each stated value that
-// the cluster does not apply, such as a shorter retention.
+// the cluster does not apply, such as the shorter retention of an older version.
 //
 // Each argument is one statement, which may also be a CREATE … IF NOT EXISTS.
 func (c *Client) Define(ctx context.Context, statements ...string) error {

@@ -66,7 +66,7 @@ func (s *scene) emptyMigrator(name string, node int) *migrator {
 	m := &migrator{session: s.on(node), name: name}
 	m.draft = commit.NewDraft(m.catalog)
 	m.draft.Role = rights.Bootstrap
-	m.ctx, m.cancel = context.WithCancel(m.process.serving)
+	m.ctx, m.cancel = context.WithTimeout(m.process.serving, 3*healing) // or a mark that stays would hang the test
 	s.Cleanup(m.cancel)
 	return m
 }

@@ -496,7 +496,11 @@ func TestRemovalInShortPartition(t *testing.T) {
 	for _, c := range []struct {
 		name                          string
 		renames, independent, isOwned bool
-	}{{name: "DROP"}, {name: "RENAME", renames: true}, {name: "independent", independent: true}, {name: "own claim", isOwned: true}} {
+		waits                         bool // the leader's claim begins before the mark, so only its second look-up can find that
+	}{
+		{name: "DROP"}, {name: "RENAME", renames: true}, {name: "own claim", isOwned: true}, {name: "waiting claim", waits: true},
+		{name: "independent", independent: true}, {name: "independent, waiting claim", independent: true, waits: true},
+	} {
 		t.Run(c.name, func(t *testing.T) {
 			led, removed := 0, 0
 			for after := time.Duration(0); after < 12*roundTrip; after += roundTrip {
@@ -511,11 +515,20 @@ func TestRemovalInShortPartition(t *testing.T) {
 						s.must(err)
 					}
 					go func() { outcome <- operator.remove(s.Context(), c.renames) }()
+					claimsAfter, claimed := after, make(chan error, 1)
+					if c.waits {
+						s.await("the stream is reserved", func() bool { return operator.engine.HasClaim(d.ID) })
+						claimsAfter = 0
+					}
+					time.AfterFunc(claimsAfter, func() {
+						ctx, cancel := context.WithTimeout(s.Context(), 2500*time.Millisecond)
+						defer cancel()
+						_, _, err := s.on(2).claim(ctx, "s", engine.Wait)
+						claimed <- err
+					})
 					s.elapse(after)
 					heal := cutOff(s.host(1))
-					ctx, cancel := context.WithTimeout(s.Context(), 2500*time.Millisecond)
-					defer cancel()
-					_, _, refused := s.on(2).claim(ctx, "s", engine.Wait)
+					refused := <-claimed
 					heal()
 					err = <-outcome
 					s.elapse(time.Second)

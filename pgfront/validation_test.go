@@ -12,6 +12,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine/enginetest"
+	"github.com/walle-log/walle/pgfront"
 )
 
 // lateTable makes a table t that is large enough for a new key to be Building. Its column n has the numbers 1 to 300.
@@ -285,5 +286,19 @@ func TestInterruptedValidation(t *testing.T) {
 		if code := <-outcomeOf(conn, "INSERT INTO t VALUES (303)"); code != "23505" {
 			t.Errorf("a duplicate gets %q", code)
 		}
+	})
+}
+
+// A commit must not wait for the memory that it has borrowed for the keys of its other tables.
+func TestCommitValidatesManyTables(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		conn := serve(t, 1, func(c *pgfront.Config) { c.QueryMemory, c.MessageMemory = 1<<20, 1000<<10 }).connect(0)
+		migration := ""
+		for n := range 8 {
+			exec(t, conn, fmt.Sprintf("CREATE TABLE t%d (a int); INSERT INTO t%[1]d VALUES (1)", n))
+			migration += fmt.Sprintf("ALTER TABLE t%d ADD UNIQUE (a);", n)
+		}
+		exec(t, conn, migration)
+		refused(t, conn, "INSERT INTO t7 VALUES (1)", "23505")
 	})
 }

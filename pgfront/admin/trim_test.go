@@ -16,6 +16,7 @@ type clusterSession struct {
 }
 
 func (s clusterSession) Cluster() *cluster.View { return s.view }
+func (s clusterSession) Service() string        { return "" }
 
 // A TRIM without FORCE must not take the entries of a failed trim for gone, or their holder for lost.
 func TestCheckTrimAfterFailedTrim(t *testing.T) {

@@ -52,7 +52,7 @@ func (r *Replica) summary(c mark) Summary {
 	}
 	return Summary{
 		Term: r.state.Promised, History: history, Commit: c.Position, CommitAt: c.at,
-		Base: r.state.Base, BaseAt: r.state.BaseAt,
+		Base: r.state.Base, BaseAt: r.state.BaseAt, Reigns: r.state.Reigns,
 	}
 }
 
@@ -105,6 +105,7 @@ func (r *Replica) catchUp(now Time, env Envelope, m Summary, out *Output) {
 	}
 	if !same {
 		r.state.History = m.History
+		r.state.Reigns = m.Reigns
 	}
 	r.assertHistory()
 	r.measure.pause, r.holdOff = 0, 0

@@ -250,6 +250,9 @@ func (w *Writer) promised(now Time, p *peer, m Promise, out *Output) {
 	if m.Term != w.term || p.promise != nil || w.round.step != stepPreparing && w.round.step != stepRecovering && !w.opened() {
 		return
 	}
+	if w.serving() {
+		m.Reigns = ReignReport{} // only a claim needs it, and the promise is kept for as long as the term
+	}
 	p.promise, p.owing = &m, owing{}
 	if m.Base.ID >= w.base.ID {
 		w.base = mark{m.Base, m.BaseAt}
@@ -456,6 +459,7 @@ func (w *Writer) jitter(d time.Duration) time.Duration {
 func (w *Writer) begin(now Time) {
 	w.wonTerm = w.term
 	w.start, w.startAt = w.window.tail()+1, now
+	w.reigns = w.nextReigns(now)
 	w.history = w.history.UpTo(w.window.tail()).Extend(w.term, w.start)
 	must(w.history.check() == nil, "I2", "stream %d: %v", w.cfg.Stream, w.history)
 	w.round.step, w.round.at, w.round.giveUp = stepBeginning, w.retryAt(now), w.giveUpAt(now)
@@ -501,6 +505,9 @@ func (w *Writer) completeRound(now Time) {
 	w.refusal = Refused{}
 	for i := range w.peers {
 		w.peers[i].unreadable, w.peers[i].owing = false, owing{}
+		if m := w.peers[i].promise; m != nil {
+			m.Reigns = ReignReport{} // frees its memory
+		}
 	}
 	if slices.ContainsFunc(w.peers, func(p peer) bool { return p.refused != 0 }) {
 		w.riseLater(now)

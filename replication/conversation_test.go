@@ -290,6 +290,14 @@ func (s *stage) command(t *testing.T, d *datadriven.TestData) {
 		d.ScanArgs(t, "to", &to)
 		s.stepWriter(s.writer(t, d, 0), TrimTo{First: EntryID(to)})
 		s.tick()
+	case "reigns": // reigns n1 n2: the list, as these replicas show it together
+		var reports []ReignReport
+		for _, n := range s.which(t, d) {
+			reports = append(reports, n.replica.Reigns(s.now))
+		}
+		for _, r := range ReignsOf(reports, s.wall()) {
+			s.printf("%v", r)
+		}
 	case "status":
 		for _, id := range s.ids() {
 			s.printf("%s", s.nodes[id].show(s.now))
@@ -330,10 +338,21 @@ func (s *stage) claim(t *testing.T, d *datadriven.TestData) {
 		Quiet:  d.HasArg("no-heartbeats"),
 		Ticket: ticket,
 		Turn:   uint8(turn),
+
+		Listing: listing(d),
 	})
 	s.names[w] = name
 	s.writers = append(s.writers, w)
 	s.tick()
+}
+
+// listing lists a claim that has the argument listed. With listed=later, its node does not know yet that it may begin a list.
+func listing(d *datadriven.TestData) *Listing {
+	arg, listed := d.Arg("listed")
+	if !listed {
+		return nil
+	}
+	return &Listing{MayBeFirst: len(arg.Vals) == 0}
 }
 
 // holder describes a claim with the arguments token=, attempt= and role=, or internal for a node's own claim.

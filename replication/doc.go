@@ -29,6 +29,7 @@
 //	attempt      one of the numbered claims of a program with a token; a later attempt succeeds an earlier one,
 //	             without waiting for its lease
 //	history      which term each entry of a log was written in; old terms are forgotten once no member needs them
+//	reign        a period in which one program was the writer; replicas list the latest ones, for people
 //	tail         the end of a log; flush: its end as far as it is durable
 //	commit       the highest entry known to be durable at a majority in the current term
 //	notice       an Append that only tells the commit, and gets no answer

@@ -131,6 +131,8 @@ type State struct {
 	// Alone is the history with which a sole member began its first term in Config, if the stream has had other members
 	// or configurations; otherwise nil. Its last segment stands for that term and all later ones: see forget.go.
 	Alone History
+	// Reigns comes with History, and is changed only by the ending of its newest reign: see reign_list.go.
+	Reigns Reigns
 }
 
 // Gap is a range of committed entries that a replica does not hold. Back-fill closes it from

@@ -69,8 +69,9 @@ type Promise struct {
 	Tail    Position
 	TailAt  int64 // AppendedAt of Tail
 	Commit  EntryID
-	Base    Position // of the entry before the lowest kept
-	BaseAt  int64    // AppendedAt of Base
+	Base    Position    // of the entry before the lowest kept
+	BaseAt  int64       // AppendedAt of Base
+	Reigns  ReignReport // zero if the replica lists none
 }
 
 // Refused answers a request whose term is too small, or one without force while another claim's
@@ -113,6 +114,7 @@ type Begin struct {
 	MarkAt int64   // AppendedAt of Mark
 	Commit EntryID // known to be committed by the writer
 	SentAt Time    // the writer's clock, for its lease
+	Reigns Reigns
 }
 
 // Append adds entries after Prev. An Append without entries is a heartbeat.
@@ -189,12 +191,16 @@ type Summary struct {
 	CommitAt int64    // AppendedAt of Commit
 	Base     Position // the position before the lowest entry kept
 	BaseAt   int64    // AppendedAt of Base
+	Reigns   Reigns
 }
 
 // Release says that all leases granted in Term or before have ended. A writer sends it to give
 // its own lease back, and appends no more. A claim repeats it to replicas that may not have
 // heard of it.
-type Release struct{ Term Term }
+type Release struct {
+	Term Term
+	At   int64 // the time of day, if a writer ends its own reign with this message; otherwise 0
+}
 
 // Released answers Release.
 type Released struct{ Term Term }
@@ -246,7 +252,8 @@ func (m Refused) String() string {
 	return fmt.Sprintf("Refused{%v, term %d, promised %d to %v, lease %v left}", m.Reason, m.Term, m.Promised, m.Claim, m.Remaining)
 }
 func (m Begin) String() string {
-	return fmt.Sprintf("Begin{term %d, history %v, base %v, mark %v, commit %d}", m.Term, m.History, m.Base, m.Mark, m.Commit)
+	return fmt.Sprintf("Begin{term %d, history %v, base %v, mark %v, commit %d%s}", m.Term, m.History, m.Base, m.Mark, m.Commit,
+		flagText(m.Reigns != "", "reigns "+m.Reigns.String()))
 }
 func (m Append) String() string {
 	return fmt.Sprintf("Append{term %d, prev %v, entries %v, commit %d, first %d%s}", m.Term, m.Prev, m.Entries, m.Commit, m.First,

@@ -167,7 +167,7 @@ func (w *Writer) serve(now Time, p *peer, out *Output) {
 	}
 	if w.releasable(p) && now >= p.releaseAt {
 		p.releaseAt, w.gaveBack = now.Add(resendAfter), true
-		w.send(p, Release{Term: w.term}, out)
+		w.send(p, w.releaseOf(w.term), out)
 	}
 }
 
@@ -213,7 +213,7 @@ func (w *Writer) hopes(now Time, p *peer) bool {
 // beginFor makes the Begin for p. It tells p where its log diverges from the writer's: the
 // replica may not be able to read that entry any more.
 func (w *Writer) beginFor(now Time, p *peer) Begin {
-	m := Begin{Term: w.term, History: w.history, Base: w.base.Position, BaseAt: w.base.at, Commit: w.commit, SentAt: now}
+	m := Begin{Term: w.term, History: w.history, Base: w.base.Position, BaseAt: w.base.at, Commit: w.commit, SentAt: now, Reigns: w.reigns}
 	common := Common(p.promise.History, p.promise.Tail.ID, w.history, w.start-1)
 	m.Mark, m.MarkAt = w.window.position(max(common, w.window.base.ID))
 	return m

@@ -74,6 +74,7 @@ func (r *Replica) prepare(now Time, env Envelope, m Prepare, out *Output) {
 func (r *Replica) promise(now Time, env Envelope, m Prepare, out *Output) {
 	former, live := r.state.Claim, !r.state.Claim.IsZero() && !r.state.Released
 	oldTerm := r.state.Promised
+	r.noteForce(now, env.Claim, m)
 	r.raisePromise(now, m.Term, env.Claim, m.Holder, m.Lease)
 	if r.state.Config.Number != r.config.Number {
 		r.state.Alone = nil // the claim may choose another log
@@ -137,7 +138,7 @@ func (r *Replica) answerPrepare(now Time, out *Output) {
 	r.holdOthersOff(now)
 	r.answer(env, Promise{
 		Term: m.Term, History: r.state.History.UpTo(r.tail.ID), Tail: r.tail, TailAt: r.tailAt,
-		Commit: r.commit, Base: r.state.Base, BaseAt: r.state.BaseAt,
+		Commit: r.commit, Base: r.state.Base, BaseAt: r.state.BaseAt, Reigns: r.promisedReigns(now),
 	}, out)
 }
 
@@ -156,12 +157,15 @@ func (r *Replica) release(env Envelope, m Release, out *Output) {
 	}
 	if m.Term >= r.state.Promised && !r.state.Claim.IsZero() && !r.state.Released {
 		r.state.Released = true
+		if m.At != 0 {
+			r.state.Reigns = r.state.Reigns.ended(env.Claim, EndingReleased, m.At)
+		}
 		r.write(Write{State: r.stateCopy(), Lazy: true}, Envelope{}, out)
 	}
 	// Also answer a writer whose successor has already reported the release (testdata/lease/release_overtaken).
 	overtaken := m.Term < r.state.Promised && env.Claim != r.state.Claim
 	if r.obeys(m.Term, env.Claim) || overtaken {
-		r.answer(env, Released(m), out)
+		r.answer(env, Released{Term: m.Term}, out)
 	}
 }
 

@@ -194,8 +194,12 @@ func (s *stage) stepNode(n *stageNode, in Input) {
 	}
 }
 
+// wall is the time of day.
+func (s *stage) wall() int64 { return 1e15 + int64(s.now)/1000 }
+
 func (s *stage) stepWriter(w *Writer, in Input) {
 	var out Output
+	w.SetWall(s.wall())
 	phase := w.Phase()
 	w.Step(s.now, in, &out)
 	s.net = append(s.net, out.Sends...)

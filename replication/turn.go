@@ -129,7 +129,7 @@ func (w *Writer) withdraw(release bool, out *Output) {
 			w.send(&w.peers[i], Probe{Leaving: true}, out)
 		}
 		if release && w.wonTerm > 0 && w.cfg.Holder.Attempt().IsZero() {
-			w.send(&w.peers[i], Release{Term: w.wonTerm}, out)
+			w.send(&w.peers[i], w.releaseOf(w.wonTerm), out)
 		}
 	}
 }

@@ -47,6 +47,8 @@ type WriterConfig struct {
 	// thousands of idle leases neither wake the nodes one by one, nor delay appends all at once.
 	Turn   uint8
 	Limits Limits
+	// Listing is nil if the claim is not to be listed among the reigns.
+	Listing *Listing
 }
 
 // Limits bound a writer's memory and messages, in bytes. Zero takes the default.
@@ -106,6 +108,9 @@ type Writer struct {
 	// history is that of the writer's log. Its last segment is that of wonTerm, and new entries belong to that segment,
 	// even while the writer asks for a higher term (I2).
 	history History
+	// reigns is the list that goes with history, and wall is the argument of SetWall.
+	reigns Reigns
+	wall   int64
 	// window holds the end of the log.
 	//
 	// Invariant: while the term is opened or the writer serves, window.base.ID <= commit <= window.tail(). So every

@@ -17,6 +17,8 @@ type ClaimRequest struct {
 	Lease  time.Duration
 	Holder replication.Holder // describes the claimant
 	Place  *Place             // may be nil
+	// Listing is nil if the claim is not to be listed among the stream's reigns.
+	Listing *replication.Listing
 	// A Quiet claim sends no heartbeats: only appends and Renew keep the lease.
 	Quiet bool
 	// Shared says that the appends come from many sessions.
@@ -142,6 +144,8 @@ func (s *shard) startWriter(w *Writer, req ClaimRequest) {
 		Quiet:  req.Quiet,
 		Turn:   uint8(req.Stream),
 		Limits: s.node.config.Writers,
+
+		Listing: req.Listing,
 	})
 	s.writers[w.id] = w
 	s.claiming[w.stream] = append(s.claiming[w.stream], w)

@@ -41,6 +41,17 @@ func (n *Node) Standbys(stream replication.StreamID) []replication.Standby {
 	return list
 }
 
+// Reigns is replication.Replica.Reigns of this node's replica of a stream; false if it has none.
+func (n *Node) Reigns(stream replication.StreamID) (report replication.ReignReport, hosted bool) {
+	s := n.shardOf(stream)
+	s.call(func() {
+		if r := s.replicas[stream]; r != nil {
+			report, hosted = r.machine.Reigns(s.now), true
+		}
+	})
+	return report, hosted
+}
+
 // RestartWait is replication.Replica.RestartWait of this node's replica of a stream; 0 if it has none.
 func (n *Node) RestartWait(stream replication.StreamID) (left time.Duration) {
 	s := n.shardOf(stream)

@@ -225,6 +225,7 @@ func (s *shard) stepMachine(m *slot, in replication.Input) {
 		s.collectReplica(m.replica)
 	} else {
 		m.writer.machine.SetPace(s.node.config.Pace())
+		m.writer.machine.SetWall(s.wall)
 		m.writer.machine.Step(s.now, in, &s.out)
 		for _, r := range s.out.Replies {
 			s.answer(m.writer, r)

@@ -60,6 +60,7 @@ func (h *host) checkSend(env *replication.Envelope) {
 		w.leases.ended(env, m.Term)
 	case replication.Begin:
 		w.ledger.holdsTerm(m.Term, env.Claim)
+		w.reigns.sent(env, m)
 		if by := w.ledger.promises[m.Term]; !w.configOf(env.Config).Majority(func(n replication.NodeID) bool { return by[w.host(n).index] }) {
 			w.fail(CheckPromise, "%v begins with the promises of hosts %v", *env, by)
 		}

@@ -152,6 +152,7 @@ const (
 	CheckBackfill  Checker = "back-fill is original" //
 	CheckLease     Checker = "leases exclude"        // a lease is still trusted when a later writer serves
 	CheckRead      Checker = "reads see acks"        // a linearizable read misses an acknowledged entry
+	CheckReigns    Checker = "reigns are listed"     // and the list is true
 	CheckOrder     Checker = "time does not fall"    // AppendedAt along the stream
 	CheckSpace     Checker = "full disks are spared" // nearly full disks take only what is on its way
 	CheckMemory    Checker = "memory is bounded"     //

@@ -16,6 +16,7 @@ type session struct {
 	claim    replication.ClaimID
 	program  *program // nil if it has no token
 	attempt  replication.Attempt
+	listing  *replication.Listing
 	writer   *replication.Writer // nil when it has ended
 	timer    timer
 	phase    replication.Phase
@@ -68,6 +69,8 @@ func (w *world) openClaim(h *host, cfg replication.WriterConfig) *session {
 	w.covered(pathClaim)
 	cfg.Self, cfg.Stream, cfg.Config, cfg.Claim = h.id, stream, h.known, s.claim
 	cfg.Turn, cfg.Limits = uint8(w.nonce), w.weights.limits
+	s.listing = listingOf(s.claim, s.attempt)
+	cfg.Listing = s.listing
 	s.writer = replication.NewWriter(cfg)
 	s.writer.SetPace(w.pace())
 	s.phase = s.writer.Phase()
@@ -99,6 +102,7 @@ func (s *session) lost() {
 func (s *session) step(in replication.Input) {
 	w, h := s.world, s.host
 	s.out.Reset()
+	s.writer.SetWall(h.wall())
 	s.writer.Step(h.now(), in, &s.out)
 	w.step++
 	if len(s.out.Writes)+len(s.out.Reads) > 0 {
@@ -177,6 +181,7 @@ func (s *session) began(term replication.Term) {
 		w.fail(CheckLost, "%v serves at term %d with a log up to %d; committed in terms before is %d", s.claim, term, tail, known)
 	}
 	w.leases.began(s, term)
+	w.reigns.began(term)
 	s.foretold = s.writer.NextTerm()
 }
 

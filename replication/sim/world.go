@@ -38,6 +38,7 @@ type world struct {
 
 	ledger ledger
 	leases leases
+	reigns reigns
 
 	nonce    uint64
 	failure  *Failure
@@ -116,7 +117,7 @@ func (w *world) startHosts() {
 	w.links = make([]link, len(w.hosts)*len(w.hosts))
 	w.ledger = ledger{world: w, logs: make(map[point]replication.Chain), writers: make(map[replication.Term]replication.ClaimID),
 		promises: make(map[replication.Term][maxHosts]bool)}
-	w.leases.world = w
+	w.leases.world, w.reigns.world = w, w
 	w.wild = w.weights.on&FaultWild != 0
 	for _, h := range w.hosts {
 		h.known = w.config

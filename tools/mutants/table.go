@@ -7,7 +7,7 @@ import "slices"
 func mutants() []mutant {
 	return slices.Concat(foundMutants(), simulatorMutants(), healerMutants(), scanMutants(), pinMutants(), snapshotMutants(), valueMutants(), livenessMutants(),
 		promiseMutants(), attemptMutants(), partitionMutants(), databaseMutants(), patienceMutants(),
-		turnMutants(), recoveryMutants(), appendMutants(), commitMutants(),
+		turnMutants(), reignMutants(), recoveryMutants(), appendMutants(), commitMutants(),
 		freshMutants(), failedTrimMutants(),
 		caretakerMutants(),
 		slowMutants(), gapMutants(), progressMutants(), membersMutants(), storeMutants(), nameMutants(), copyMutants(), keyMutants(),

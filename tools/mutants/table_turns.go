@@ -22,7 +22,7 @@ func turnMutants() []mutant {
 		{name: "a claim that ends in its turn releases without a majority", file: "turn.go", rests: "I8",
 			hunter: scripts, old: "if release && w.wonTerm > 0 &&", new: "if w.wonTerm = w.term; release &&"},
 		{name: "a claim that ends in a later round releases a term that it has not won", file: "turn.go", rests: "I8",
-			hunter: scripts, old: "Release{Term: w.wonTerm}", new: "Release{Term: w.term}"},
+			hunter: scripts, old: "w.releaseOf(w.wonTerm)", new: "w.releaseOf(w.term)"},
 		{name: "a release leaves the lease that a later term has taken over", file: "promise.go", rests: "progress",
 			hunter: scripts, old: "m.Term >= r.granted", new: "m.Term >= r.state.Promised"},
 		{name: "a late release ends the lease of a later term", file: "promise.go", rests: "I8",

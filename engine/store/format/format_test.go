@@ -18,6 +18,7 @@ func exampleState() replication.State {
 		Lease: 10 * time.Second, Wait: -1, Released: true, Frozen: true,
 		History: replication.History{{Term: 1, Start: 1}, {Term: 12, Start: 40}},
 		Alone:   replication.History{{Term: 1, Start: 1}, {Term: 3, Start: 9}},
+		Reigns:  "any bytes",
 		First:   7, Base: replication.Position{ID: 6, Chain: 1 << 63}, BaseAt: -5,
 		Gaps: []replication.Gap{{Lo: 10, Hi: 20, LoChain: 1, HiChain: 2, HiAt: 3}},
 	}
@@ -29,12 +30,14 @@ func TestStateFields(t *testing.T) {
 	st := exampleState()
 	checkNoZero(t, reflect.ValueOf(st), "State")
 	settled := st
-	settled.Config.Old, settled.Frozen, settled.Alone = nil, false, nil
+	settled.Config.Old, settled.Frozen, settled.Alone, settled.Reigns = nil, false, nil, ""
 	frozen := st
-	frozen.Config.Old, frozen.Config.Recovered, frozen.Alone = nil, 0, nil
+	frozen.Config.Old, frozen.Config.Recovered, frozen.Alone, frozen.Reigns = nil, 0, nil, ""
 	alone := frozen
 	alone.Frozen, alone.Alone = false, st.Alone
-	for _, want := range []replication.State{st, settled, frozen, alone} {
+	listed := settled
+	listed.Reigns = st.Reigns
+	for _, want := range []replication.State{st, settled, frozen, alone, listed} {
 		got, err := DecodeState(5, EncodeState(5, &want))
 		if err != nil || !reflect.DeepEqual(got, want) {
 			t.Fatalf("%v\n got %+v\nwant %+v", err, got, want)
@@ -120,7 +123,7 @@ func FuzzDecodeState(tf *testing.F) {
 	f.Add(EncodeState(5, &st)[1:])
 	f.Add([]byte{})
 	// Later fields that are there, but have no value.
-	st.Config.Old, st.Config.Recovered, st.Frozen, st.Alone = nil, 0, false, nil
+	st.Config.Old, st.Config.Recovered, st.Frozen, st.Alone, st.Reigns = nil, 0, false, nil, ""
 	first := EncodeState(5, &st)[1:]
 	first = first[:len(first)-sealSize]
 	for _, size := range []int{4, 4 + 8, 4 + 8 + 1, 4 + 8 + 1 + 4} {

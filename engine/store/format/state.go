@@ -26,7 +26,7 @@ var (
 
 // EncodeState returns the value of a stream's state.
 func EncodeState(stream replication.StreamID, st *replication.State) []byte {
-	b := make([]byte, 0, 160+len(st.Holder)+8*len(st.Config.Members)+16*len(st.History)+16*len(st.Alone)+40*len(st.Gaps))
+	b := make([]byte, 0, 160+len(st.Holder)+8*len(st.Config.Members)+16*len(st.History)+16*len(st.Alone)+40*len(st.Gaps)+len(st.Reigns))
 	b = append(b, stateVersion)
 	b = appendWord(b, st.Config.Number)
 	b = appendCount(b, len(st.Config.Members))
@@ -55,7 +55,8 @@ func EncodeState(stream replication.StreamID, st *replication.State) []byte {
 		b = appendWord(b, g.HiAt)
 	}
 	// The first releases do not know what follows, and store nothing here.
-	hasFlag := st.Frozen || st.Alone != nil
+	hasAlone := st.Alone != nil || st.Reigns != ""
+	hasFlag := st.Frozen || hasAlone
 	if st.Config.Old != nil || st.Config.Recovered > 0 || hasFlag {
 		b = appendCount(b, len(st.Config.Old))
 		for _, m := range st.Config.Old {
@@ -68,8 +69,12 @@ func EncodeState(stream replication.StreamID, st *replication.State) []byte {
 	if hasFlag {
 		b = appendFlag(b, st.Frozen)
 	}
-	if st.Alone != nil {
+	if hasAlone {
 		b = appendHistory(b, st.Alone)
+	}
+	if st.Reigns != "" {
+		b = appendCount(b, len(st.Reigns))
+		b = append(b, st.Reigns...)
 	}
 	return appendSeal(b, stream)
 }
@@ -143,6 +148,10 @@ func decodeLater(f *codec.Decoder, st *replication.State) {
 	if f.More() {
 		st.Alone = decodeHistory(f)
 		there = st.Alone != nil
+	}
+	if f.More() {
+		st.Reigns = replication.Reigns(f.Next(decodeCount(f, 1)))
+		there = st.Reigns != ""
 	}
 	if f.Err() == nil && (!there || f.More()) {
 		f.Fail(errTrailing)

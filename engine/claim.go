@@ -66,7 +66,7 @@ func (e *Engine) claimHosted(ctx context.Context, req ClaimRequest) (*node.Write
 			Stream: req.Stream, Mode: nodeModes[req.Mode],
 			Newest: func() replication.Configuration { return e.newest(req.Stream, req.Config) },
 			Lease:  req.Lease, Holder: req.holder(), Quiet: req.Quiet, Shared: req.Shared,
-			Place: req.Place, Begun: req.Begun, Elected: req.Elected,
+			Place: req.Place, Begun: req.Begun, Elected: req.Elected, Listing: req.Listing,
 		})
 		if err == nil {
 			return w, nil
@@ -120,6 +120,7 @@ type Claim struct {
 	refused  replication.EntryID // the lowest id refused since inFlight was 0; 0 if there is none
 	why      replication.Cause   // of that refusal
 	answered chan struct{}       // closed when refused goes back to 0; nil while it is
+	took     *latencies          // nil before the first append is applied
 }
 
 // Term is the last term that the claim has won. The writer needs a new one when the members
@@ -296,8 +297,9 @@ func (c *Claim) tryStart(
 		if r.Outcome == replication.Applied {
 			raise(c.acked, r.Last)
 		}
-		result := c.result(c.account(first, r))
-		result.Bytes, result.Took = bytes, c.engine.uptime()-began
+		now := c.engine.uptime()
+		result := c.result(c.account(first, r, now, now-began))
+		result.Bytes, result.Took = bytes, now-began
 		done(result)
 	})
 	if errors.Is(err, node.ErrFull) {
@@ -317,10 +319,16 @@ func (c *Claim) tryStart(
 
 // account records the reply to the group that was to begin at first. It returns the reply
 // with the cause of the first refusal, where that is the real one.
-func (c *Claim) account(first replication.EntryID, r replication.Reply) replication.Reply {
+func (c *Claim) account(first replication.EntryID, r replication.Reply, now, took time.Duration) replication.Reply {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.inFlight--
+	if r.Outcome == replication.Applied {
+		if c.took == nil {
+			c.took = new(latencies)
+		}
+		c.took.add(now, took)
+	}
 	if r.Outcome == replication.NotApplied && c.refused == 0 {
 		c.refused, c.why, c.answered = first, r.Why, make(chan struct{})
 	}
@@ -475,5 +483,7 @@ func (e *Engine) serving(id replication.StreamID, nonce uint64) status.Claim {
 	if c == nil || c.writer.ID().Nonce != nonce || c.Err() != nil {
 		return status.Claim{}
 	}
-	return status.Claim{Term: c.Term(), Since: c.since}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return status.Claim{Term: c.Term(), Since: c.since, Latency: c.took.recent(e.uptime())}
 }

@@ -30,6 +30,8 @@ type ClaimRequest struct {
 	Writer string // the claimant's name, shown to people and to refused claimants
 	// Attempt, if not zero, lets the claim succeed an earlier attempt of its program without waiting for that lease.
 	Attempt replication.Attempt
+	// Listing, if set, has the claim listed among the stream's reigns, which status.Inspector.Reigns returns.
+	Listing *replication.Listing
 	// Place, if set, lets the claim continue the wait of an earlier one that had the same Place.
 	Place *Place
 	// FinishTakeover is for callers with fixed deadlines: see takeovers.

@@ -107,6 +107,7 @@ func TestAudit(t *testing.T) {
 		`statement="CLAIM STREAM s FORCE" outcome=ok`,
 		`statement="DROP STREAM none" outcome=42P01`,
 		`statement="TRIM STREAM s BEFORE 1" outcome=ok`,
+		`msg=claimed role=app client=127.0.0.1:\d+ pid=\d+ stream=s term=2 writer=""`,
 		`msg=fenced role=app client=127.0.0.1:\d+ pid=\d+ stream=s term=1`,
 	} {
 		if !regexp.MustCompile(want).MatchString(got) {

@@ -4,6 +4,7 @@
 //	replicas.go       what each member of a stream says about its replica; start here
 //	writer.go         the writer of a stream, as those answers show it; writer_watch.go follows it over time
 //	standbys.go       the claims that wait behind it
+//	reigns.go         its latest writers; losses.go says why their leases have expired
 //	holders.go        the nodes on which a writer may be
 //	holding.go        how much of its stream a replica holds; lag.go compares that with the other members
 //	blocked.go        the replicas that wait for an earlier copy to be kept
@@ -56,7 +57,11 @@ type Config struct {
 type Claim struct {
 	Term  replication.Term // the last one that it has won
 	Since int64            // when it began to serve, in µs since 1970
+	Latency
 }
+
+// Latency is how long the appends of a claim have taken in the last minute; zero if there were none.
+type Latency struct{ Median, P99 time.Duration }
 
 // ErrNoQuorum means that no majority of the members answers.
 var ErrNoQuorum = errors.New("no quorum")
@@ -66,6 +71,7 @@ type Inspector struct {
 	cfg Config
 
 	watches atomic.Int64 // how many WriterWatches are in Update
+	losses  losses
 
 	mu     sync.Mutex // guards spaces
 	spaces map[replication.NodeID]spaceSeen
@@ -85,6 +91,9 @@ func (in *Inspector) Register(mux *rpc.Mux) {
 	mux.Handle(rpc.Damage, in.serveDamage)
 	mux.Handle(rpc.ClaimTerm, in.serveClaim(rpc.ClaimTerm))
 	mux.Handle(rpc.ClaimSince, in.serveClaim(rpc.ClaimSince))
+	mux.Handle(rpc.ClaimLatency, in.serveLatency)
+	mux.Handle(rpc.Reigns, rpc.JSON(in.answerReigns))
+	mux.Handle(rpc.Losses, rpc.JSON(in.losses.of))
 	mux.Handle(rpc.RestartWait, in.serveRestartWait)
 	mux.Handle(rpc.Standbys, rpc.JSON(in.standbysHere))
 	mux.Handle(rpc.StateVersion, in.serveVersion)

@@ -146,6 +146,26 @@ func (in *Inspector) WriterSince(ctx context.Context, id replication.StreamID, w
 	return time.UnixMicro(int64(since)).UTC(), since != 0
 }
 
+// WriterLatency returns how long the recent appends of a writer have taken; zero if its node does not tell.
+func (in *Inspector) WriterLatency(ctx context.Context, id replication.StreamID, w Writer) Latency {
+	if w.Node == in.cfg.Self {
+		return in.cfg.Serving(id, w.Claim.Nonce).Latency
+	}
+	ctx, cancel := context.WithTimeout(ctx, in.cfg.Timeout())
+	defer cancel()
+	words, err := rpc.CallWords(ctx, in.cfg.Peers, w.Node, rpc.ClaimLatency, rpc.Encode(uint64(id), w.Claim.Nonce), 2)
+	if err != nil {
+		return Latency{}
+	}
+	return Latency{Median: time.Duration(words[0]), P99: time.Duration(words[1])}
+}
+
+func (in *Inspector) serveLatency(_ context.Context, request []byte) ([]byte, error) {
+	w := rpc.Decode[uint64](request)
+	c := in.cfg.Serving(replication.StreamID(w[0]), w[1])
+	return rpc.Encode(uint64(c.Median), uint64(c.P99)), nil
+}
+
 func (in *Inspector) askClaim(ctx context.Context, method string, id replication.StreamID, c replication.ClaimID) uint64 {
 	if c.Node == in.cfg.Self {
 		return in.claimHere(method, id, c.Nonce)

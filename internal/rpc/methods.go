@@ -41,6 +41,12 @@ const (
 	ClaimTerm = "engine/token" // stream, nonce → term
 	// ClaimSince asks when a claim began to serve, in µs since 1970; 0 unless it serves.
 	ClaimSince = "engine/since" // stream, nonce → time
+	// ClaimLatency asks how long the recent appends of a claim have taken; 0 unless it serves and has appended.
+	ClaimLatency = "engine/latency" // stream, nonce → median, 99th percentile, both in nanoseconds
+	// Reigns asks a member for its list of a stream's reigns.
+	Reigns = "engine/reigns" // JSON → JSON
+	// Losses asks a node why its sessions have lost their claims of a stream.
+	Losses = "engine/losses" // JSON → JSON
 	// RestartWait asks a member how much longer it waits for a lease only because it has restarted.
 	RestartWait = "engine/restart-wait" // stream → nanoseconds
 	// Standbys asks a member for the claims that wait for a stream.
@@ -135,6 +141,7 @@ var requests = map[string]sizes{
 	Reading: words(1, 1), FirstAt: words(2, 2), Expired: words(1, 2), LeadAt: words(2, 2),
 
 	Space: anySize, Sizes: words(0, MaxStreams), Synced: anySize, Commits: words(0, MaxStreams), Damage: words(1, 1),
+	ClaimLatency: words(2, 2), Reigns: anySize, Losses: anySize,
 	ClaimTerm: words(2, 2), ClaimSince: words(2, 2), StateVersion: words(2, 2), Standbys: anySize, RestartWait: words(1, 1),
 	Step: anySize,
 

@@ -51,12 +51,8 @@ func checkTrimmer(s Session, d state.Desc) error {
 }
 
 func errOtherService(s Session, d state.Desc, verb, danger string) *pgerror.Error {
-	setting := "is not set"
-	if s.Service() != "" {
-		setting = "is " + quote.Literal(s.Service())
-	}
 	return pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState, "only service \"%s\" may %s stream \"%s\"", d.Service, verb, d.Name).
-		WithDetail("%s In this session, %s %s.", danger, settings.Service, setting)
+		WithDetail("%s In this session, %s is %s.", danger, settings.Service, describeService(s.Service()))
 }
 
 // checkServiceRetention returns an error if a change of options would leave a service's stream with a retention.
@@ -70,4 +66,43 @@ func checkServiceRetention(d state.Desc, change state.Options) error {
 		return refusal.WithHint(hintFreeSpace + " With an archive, local_retention and local_bytes move old entries off the nodes.")
 	}
 	return refusal.WithHint("Run ALTER STREAM %s RESET (retention, retention_bytes) first.", quote.Name(d.Name))
+}
+
+// checkDeclaration returns an error if a stream is to be given to a service whose program does not seem to name it: its
+// next claim would be refused, which stops some programs for good. Only the last claim is known, and no standby.
+func checkDeclaration(ctx context.Context, s Session, name, service string) error {
+	if service == "" || service == state.NoService || s.Snapshot().ClusterVersion() < state.Version14 {
+		return nil
+	}
+	d, exists, err := s.Cluster().Catalog.Stream(ctx, name)
+	if err != nil || !exists || s.MustOwn(d) != nil || d.Shared || d.Service == service { // the change reports any error
+		return nil
+	}
+	inspector := s.Cluster().Engine.Status
+	reigns, err := inspector.Reigns(ctx, d.ID, d.Config)
+	if err != nil {
+		return d.Ref().Named(err)
+	}
+	refusal := pgerror.Newf(pgerrcode.ObjectInUse, "the last claim of stream \"%s\" was not made as service \"%s\"", name, service).
+		WithHint("Give every instance the setting %s = %s, restart it, and repeat the statement. "+
+			"If all have the setting already, run ALTER STREAM %[3]s SET (service = %[2]s) FORCE.",
+			settings.Service, quote.Literal(service), quote.Name(name))
+	if len(reigns) > 0 {
+		if last := reigns[0]; !(state.Options{Service: service}).Admits(last.Service) {
+			return refusal.WithDetail("For writer \"%s\" of role \"%s\", %s was %s. Its next claim would be refused.",
+				last.Writer, last.Role, settings.Service, describeService(last.Service))
+		}
+		return nil
+	}
+	if writer, led := inspector.CurrentWriter(ctx, d.ID, d.Config); led {
+		return refusal.WithDetail("Writer \"%s\" has claimed it before the upgrade, so its setting is not known.", writer.Name)
+	}
+	return nil
+}
+
+func describeService(setting string) string {
+	if setting == "" {
+		return "not set"
+	}
+	return quote.Literal(setting)
 }

@@ -72,7 +72,7 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 	}
 	set, sets := stmt.Action.(sql.SetOptions)
 	if !set.Force && !restored {
-		if err := checkKeepsState(ctx, s, name, a.Retention); err != nil {
+		if err := cmp.Or(checkKeepsState(ctx, s, name, a.Retention), checkDeclaration(ctx, s, name, a.Service)); err != nil {
 			return err
 		}
 	}

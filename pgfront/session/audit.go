@@ -21,6 +21,7 @@ import (
 //	statement                one whose row says audited, that sets the role, or for which the role had no right
 //	transaction              the end of one whose statements have said committed=false
 //	slot                     a replication slot was created, streamed, advanced or dropped, or that has failed
+//	claimed                  a session has won a claim; the statement's line has neither its term nor its parameters
 //	fenced                   a session has lost its claim to another one
 //	terminated               a session has ended another one
 //
@@ -119,6 +120,13 @@ func ObjectOf(stmt sql.Statement, roles []string) string {
 // for it. An unknown name gets a line, too: without one it would be answered sooner than a hidden one.
 func isRefusal(told *pgerror.Error) bool {
 	return told != nil && (told.Code == pgerrcode.InsufficientPrivilege || told.Code == pgerrcode.UndefinedTable)
+}
+
+// claim notes a claim that the session has won.
+func (t *AuditTrail) claim(c *Claim) {
+	if t.node.cfg.Audit {
+		t.Write("claimed", "stream", c.Desc().Label(), "term", uint64(c.Term()), "writer", c.writer)
+	}
 }
 
 // loss notes why a session has lost its claim, if another one has taken the stream.

@@ -62,6 +62,20 @@ func (c *Claim) Reader() *consumer.Reader { return c.reader }
 // Delivery returns nil unless the session checks that the consumer's reader skips no entry.
 func (c *Claim) Delivery() *consumer.Delivery { return c.delivery }
 
+// ListingFor returns how walle.claims is to show a claim of this session; nil for a consumer.
+func (s *Session) ListingFor(desc state.Desc) *replication.Listing {
+	if desc.Consumer != nil {
+		return nil
+	}
+	return &replication.Listing{
+		Claimant: replication.Claimant{
+			Role: s.access.RoleName(s.access.Role()), Address: s.conn.RemoteAddr().String(), Service: s.settings.Get(settings.Service),
+			SharesSession: s.settings.Get(settings.SharesSession) == "on",
+		},
+		MayBeFirst: s.node.cfg.Catalog.Snapshot().ClusterVersion() >= state.Version14,
+	}
+}
+
 // KeepClaim makes a claim that has been won one of the session's, and watches it. reader is nil unless it is of a consumer.
 func (s *Session) KeepClaim(got *engine.Claim, desc state.Desc, o claiming.Options, reader *consumer.Reader, permit access.Permit) *Claim {
 	c := &Claim{reader: reader, writer: o.Writer, meters: s.node.cfg.Metrics, node: s.node, permit: permit}
@@ -73,6 +87,7 @@ func (s *Session) KeepClaim(got *engine.Claim, desc state.Desc, o claiming.Optio
 		c.delivery = consumer.NewDelivery(reader)
 	}
 	c.meters.Writers.Add(1)
+	s.audit.claim(c)
 	if reader != nil {
 		s.reads.Consumers = &s.claims
 	}
@@ -80,8 +95,8 @@ func (s *Session) KeepClaim(got *engine.Claim, desc state.Desc, o claiming.Optio
 		s.claims.consumes = true
 		s.out.box.SetFailed(false) // nobody has looked at it so far
 	}
-	watcher := &claimWatcher{claim: c, permit: permit, node: s.node, out: &s.out, life: &s.life, audit: &s.audit}
-	s.node.watchers.add(watcher, &s.watchers)
+	watcher := &claimWatcher{claim: c, permit: permit, node: s.node, out: &s.out, life: &s.life, audit: &s.audit, running: &s.watchers}
+	s.node.watchers.add(watcher)
 	return c
 }
 

@@ -1,9 +1,15 @@
 package session
 
 import (
+	"context"
+	"slices"
+
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/claiming"
+	"github.com/walle-log/walle/replication"
 )
 
 // recordEnd counts the end of a claim. If that is a loss, it also logs and counts the cause. revoked is the error of
@@ -12,11 +18,38 @@ func (w *claimWatcher) recordEnd(revoked error) {
 	c := w.claim
 	end := endOfClaim(c, revoked)
 	c.meters.ClaimEnded(end)
-	if cause, lost := w.causeOfLoss(end); lost {
-		c.meters.ClaimLost(cause)
-		w.node.cfg.Logger.Info("a session has lost its claim", "stream", c.Desc().Label(), "writer", c.writer,
-			"term", uint64(c.Term()), "cause", string(cause), "token", !c.Attempt().IsZero())
+	cause, lost := w.causeOfLoss(end)
+	if !lost {
+		return
 	}
+	w.node.cfg.Engine.Status.NoteLoss(status.Loss{Stream: c.Stream(), Term: c.Term(), Cause: string(cause)})
+	if lapsed := cause == metrics.LossNotRenewed || cause == metrics.LossNoMajority; !lapsed || c.Attempt().IsZero() {
+		w.recordLoss(cause)
+		return
+	}
+	w.running.Go(func() {
+		if !w.hasMoved() {
+			w.recordLoss(cause)
+		}
+	})
+}
+
+func (w *claimWatcher) recordLoss(cause metrics.ClaimLoss) {
+	c := w.claim
+	c.meters.ClaimLost(cause)
+	w.node.cfg.Logger.Info("a session has lost its claim", "stream", c.Desc().Label(), "writer", c.writer,
+		"term", uint64(c.Term()), "cause", string(cause), "token", !c.Attempt().IsZero())
+}
+
+// hasMoved asks the members whether a later attempt has taken over the claim's lease in time. A node that was frozen
+// finds the lease lapsed and the client gone before it hears of that attempt, although the program has led throughout.
+func (w *claimWatcher) hasMoved() bool {
+	c, cfg := w.claim, w.node.cfg
+	if cfg.Catalog.Snapshot().ClusterVersion() < state.Version14 {
+		return false
+	}
+	reigns, _ := cfg.Engine.Status.Reigns(context.Background(), c.Stream(), c.Desc().Config) // it has a timeout of its own
+	return slices.ContainsFunc(reigns, func(r replication.Reign) bool { return r.FirstTerm <= c.Term() && c.Term() < r.LastTerm && r.Moves > 0 })
 }
 
 var lossByEnding = map[engine.Ending]metrics.ClaimLoss{

@@ -20,8 +20,8 @@ type claimWatchers struct {
 	all map[*claimWatcher]struct{}
 }
 
-// add watches a claim until it ends. running counts it until the client has been told.
-func (ws *claimWatchers) add(w *claimWatcher, running *sync.WaitGroup) {
+// add watches a claim until it ends.
+func (ws *claimWatchers) add(w *claimWatcher) {
 	ws.mu.Lock()
 	if ws.all == nil {
 		ws.all = make(map[*claimWatcher]struct{})
@@ -29,9 +29,9 @@ func (ws *claimWatchers) add(w *claimWatcher, running *sync.WaitGroup) {
 	ws.all[w] = struct{}{}
 	ws.mu.Unlock()
 	w.check(w.node.IsDrained()) // an earlier change has not found it in all
-	running.Add(1)
+	w.running.Add(1)
 	w.claim.AfterLost(func() {
-		defer running.Done()
+		defer w.running.Done()
 		ws.remove(w)
 		w.reportLoss()
 	})
@@ -62,6 +62,8 @@ type claimWatcher struct {
 	out   *Output // only for notify
 	life  *lifecycle.Lifecycle
 	audit *AuditTrail
+	// running counts the watcher until the client has been told of the claim's end, and a loss has been logged.
+	running *sync.WaitGroup
 
 	mu       sync.Mutex    // guards what follows
 	permit   access.Permit // a copy of the claim's

@@ -183,7 +183,7 @@ func (w *schema) addReader(ctx context.Context, l listing, d state.Desc, row []q
 		row[consumerReader], row[consumerState] = datum.String(reader.Name), datum.String("active")
 		row[consumerTerm], row[consumerNode] = number(reader.Term), datum.String(cluster.NodeName(l.snapshot, reader.Node))
 		if l.needs(consumerStandbys, consumerStandbyNodes) {
-			row[consumerStandbys], row[consumerStandbyNodes] = w.standbysOf(ctx, l.snapshot, d, reader)
+			row[consumerStandbys], row[consumerStandbyNodes] = w.standbysOf(ctx, l.snapshot, d, reader, false)
 		}
 	}
 }

@@ -3,7 +3,6 @@ package system
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
@@ -93,6 +92,8 @@ func Relations(view *cluster.View, session Session) []relation.Relation {
 		relation.TableFunc(statementsInfoDesc, w.listStatementsInfo),
 		relation.TableFunc(clusterStatementsDesc, w.listClusterStatements),
 		&streamTable{w.session, indexesDesc, w.listIndexes},
+		&streamTable{w.session, claimsDesc, w.listClaims},
+		relation.TableFunc(servicesDesc, w.listServices),
 	}
 }
 
@@ -111,9 +112,6 @@ var (
 		bigint("local_retention_ms"), bigint("local_bytes"), bigint("first_local_entry_id"), bigint("last_archived_entry_id"),
 		bigint("archived_bytes"), bigint("first_archived_entry_id"), text("retries"), column("independent", datum.BoolOID),
 		column("expiring_keys", datum.BoolOID), text("service"))
-	writersDesc = relation.SystemDesc("writers", firstOID+4,
-		text("stream"), bigint("term"), text("writer"), text("node"), bigint("lease_ms"), bigint("remaining_ms"),
-		column("since", datum.TimestamptzOID), column("standbys", datum.TextArrayOID), column("standby_nodes", datum.TextArrayOID))
 	settingsDesc = relation.SystemDesc("settings", firstOID+6,
 		text("name"), text("value"), text("source"), text("description"), column("has_effect", datum.BoolOID))
 )
@@ -293,37 +291,6 @@ func (w *schema) statuses(ctx context.Context, descs []state.Desc) ([]statusOf, 
 		}
 	}
 	return list, err
-}
-
-// listWriters shows the streams that have a writer.
-func (w *schema) listWriters(ctx context.Context, l listing) ([][]query.Value, error) {
-	list, err := w.statuses(ctx, l.streams)
-	if err != nil {
-		return nil, err
-	}
-	const since, standbys, standbyNodes = 6, 7, 8
-	rows := make([][]query.Value, len(list))
-	err = cluster.InParallel(ctx, len(list), func(i int) {
-		d := list[i].desc
-		writer, ok := w.cluster.Engine.Status.WriterOf(ctx, d.ID, d.Config, list[i].replicas)
-		if !ok {
-			return
-		}
-		rows[i] = []query.Value{
-			datum.String(d.Name), number(writer.Term), datum.String(writer.Name),
-			datum.String(cluster.NodeName(l.snapshot, writer.Node)),
-			milliseconds(writer.Lease), milliseconds(writer.Remaining), datum.Null, datum.Null, datum.Null,
-		}
-		if l.needs(standbys, standbyNodes) {
-			rows[i][standbys], rows[i][standbyNodes] = w.standbysOf(ctx, l.snapshot, d, writer)
-		}
-		if l.needs(since, since) && w.cluster.Alive(writer.Node) {
-			if at, ok := w.cluster.Engine.Status.WriterSince(ctx, d.ID, writer); ok {
-				rows[i][since] = datum.Time(at)
-			}
-		}
-	})
-	return slices.DeleteFunc(rows, func(row []query.Value) bool { return row == nil }), err
 }
 
 func (w *schema) listSettings(context.Context) ([][]query.Value, error) {

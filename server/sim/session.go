@@ -102,6 +102,7 @@ func (s *session) claimConsumer(ctx context.Context, name string, mode engine.Mo
 func (s *session) win(ctx context.Context, name state.Ref, mode engine.Mode) (*engine.Claim, state.Desc, error) {
 	return s.catalog.Statements.Claim(ctx, name, mode, func(ctx context.Context, d state.Desc, elected func()) (*engine.Claim, error) {
 		req := claiming.Request{Options: s.options, Mode: mode, Elected: elected}
+		req.Listing = &replication.Listing{MayBeFirst: s.catalog.Snapshot().ClusterVersion() >= state.Version14}
 		req.Lease, req.Writer = cmp.Or(req.Lease, d.ClaimLease()), s.process.String()
 		if err := s.claims.MakeWay(ctx, d, engine.Force, req.Attempt); err != nil { // no pool shares the session
 			return nil, err

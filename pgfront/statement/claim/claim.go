@@ -195,7 +195,7 @@ func claimOnce(ctx context.Context, s *session.Session, desc state.Desc, mode en
 	defer stop(nil)
 	wait := newClaimWait(s, desc, o.Lease, mode == engine.Force, stop)
 	got, inLine, err := s.Claims().Ask(ctx, desc, claiming.Request{
-		Options: o, Mode: mode, Begun: wait.begun, Elected: func() { wait.elected(); elected() },
+		Options: o, Mode: mode, Begun: wait.begun, Elected: func() { wait.elected(); elected() }, Listing: s.ListingFor(desc),
 	})
 	if inLine {
 		s.Meter().AddIdle(wait.untilElected())

@@ -25,7 +25,7 @@ func panels(h *history, lags *lagHistory) map[string]loader {
 	return map[string]loader{
 		"health": loadHealth, "verdict": loadVerdict, "charts": h.loadCharts, "moves": loadMoves,
 		"survival": loadSurvival,
-		"streams":  loadStreams, "summary": loadSummary, "replicas": loadReplicas, "terms": loadTerms,
+		"streams":  loadStreams, "summary": loadSummary, "replicas": loadReplicas, "terms": loadTerms, "claims": loadClaims,
 		"columns": loadColumns, "entries": loadEntries, "entry": loadEntry, "fields": loadEntry,
 		"consumers": loadConsumers, "writers": loadWriters, "sessions": loadSessions,
 		"indexes": loadIndexes, "roles": loadRoles, "statements": loadStatements,

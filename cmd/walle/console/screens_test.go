@@ -184,6 +184,7 @@ func testDetails(u user) {
 	u.see("#replicas", "n1 In sync 0 3,000", "n3 In sync")
 	u.until(`$$("#terms tbody tr").map(r => r.cells[2].innerText + "+" + r.cells[3].innerText).join(" ") ==
 		"78+2,923 1+77"`)
+	u.see("#claims", "shop-2 on n3", "leads 2 78 to 3,000", "shop-1 on n3", "released 1 1 to 77")
 	u.see("#columns", "amount numeric(10,2)")
 	u.see("#consumers", "billing", "mailer")
 	u.press("#replicas summary")

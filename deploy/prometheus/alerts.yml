@@ -399,6 +399,16 @@ groups:
           description: >-
             walle status names it. Fix what makes them fail, and run RETRY CONSUMER … DELAYED ALL or PARKED ALL.
 
+      - alert: WalleServiceLeaderless
+        expr: max by (job) (walle_needs_attention{problem="service_leaderless"}) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: A stream of a service has no leader, although the service has not been stopped.
+          description: >-
+            walle status names it, and walle.claims shows who led last. Start the service, or read its log
+            (docs/troubleshooting.md#questions-about-a-service).
+
       - alert: WalleConsumerLost
         expr: max by (job) (walle_needs_attention{problem="consumer_lost"}) > 0
         for: 2m

@@ -548,6 +548,23 @@ tests:
         expr: *firing
         exp_samples: []
 
+  - name: a partition of a service has no leader
+    interval: 15s
+    input_series:
+      - series: 'walle_needs_attention{job="walle", instance="a", problem="service_leaderless"}'
+        values: 3x20 0x20
+    promql_expr_test:
+      - eval_time: 1m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 3m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleServiceLeaderless"}', value: 1}
+      - eval_time: 7m
+        expr: *firing
+        exp_samples: []
+
   - name: consumers and streams wait for a person, as only one node knows
     interval: 15s
     input_series:

@@ -69,6 +69,7 @@ type Checker struct {
 
 	chores   atomic.Pointer[chores]   // the result of Watch
 	expiring atomic.Pointer[[]Expiry] // likewise
+	services atomic.Pointer[services] // likewise
 	polled   atomic.Pointer[survey]   // the result of Poll
 	complete atomic.Pointer[survey]   // the last one that has found all copies complete, without its replicas
 }
@@ -139,7 +140,8 @@ type Gauges struct {
 	Complete, Incomplete, Damaged, Absent, Aside int
 	MissingEntries                               uint64
 
-	// Chores counts, for each problem that waits for a person, the streams or consumers that this node has found.
+	// Chores counts, for each problem that waits for a person, the streams or consumers that this node has found. For
+	// ServiceLeaderless, it counts those of the whole cluster.
 	Chores map[Problem]int
 	// Archive does the same for the problems of the archive. One that concerns no stream in particular counts as 1.
 	Archive map[Problem]int
@@ -184,6 +186,7 @@ func (c *Checker) Gauges() (g Gauges) {
 	for _, p := range choreProblems {
 		g.Chores[p] = len(c.lastChores()[p])
 	}
+	g.Chores[ServiceLeaderless] = len(s.leaderless())
 	return g
 }
 

@@ -129,6 +129,7 @@ func diagnose(s *survey, copies census, viewer Viewer) []Finding {
 	d.placement()
 	d.pendingChanges()
 	d.chores()
+	d.services()
 	d.purges()
 	d.clockJump()
 	d.clockSlew()

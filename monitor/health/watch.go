@@ -21,7 +21,7 @@ type chores map[Problem][]replication.StreamID
 // choreProblems are the problems that chores can have.
 var choreProblems = []Problem{
 	ConsumerLost, ConsumerUnconfirmed, ConsumerHolds, ConsumerParked, ConsumerFull, RestoreUnfinished, MoveStuck, VoidCopies,
-	DatedAhead, RegionEmpty, StateExpires, IndexUnwritable, ServiceUndeclared,
+	DatedAhead, RegionEmpty, StateExpires, IndexUnwritable, ServiceUndeclared, ServiceCannotTrim,
 }
 
 func (c chores) add(p Problem, id replication.StreamID) { c[p] = append(c[p], id) }
@@ -42,11 +42,13 @@ func (c *Checker) Watch(ctx context.Context) {
 		running.Go(func() { c.cfg.Queues.Watch(ctx) })
 	}
 	consumers, states := consumerWatch{cfg: c.cfg}, stateWatch{engine: c.cfg.Engine}
+	services := serviceWatch{reigns: c.cfg.Engine.Status.ReignsHere}
 	for ctx.Err() == nil {
 		snapshot, found := c.cfg.Catalog.Snapshot(), chores{}
 		if self, ok := snapshot.Node(c.cfg.Node); ok {
 			consumers.look(ctx, snapshot, self.ID, found)
 			states.look(ctx, snapshot, self.ID, found)
+			c.services.Store(new(services.look(time.Now(), snapshot, self.ID, found)))
 			c.lookAtStreams(snapshot, self.ID, found)
 			c.moves.look(snapshot, self.ID)
 			c.expiring.Store(new(c.Expiries.coming(ctx, snapshot, self.ID)))

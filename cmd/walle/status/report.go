@@ -61,11 +61,11 @@ func (r report) unsettled() *finding {
 	return nil
 }
 
-// nodesWell reports whether all would be well but for problems of consumers, the archive, backups or purges.
+// nodesWell reports whether all would be well but for problems of consumers, services, the archive, backups or purges.
 func (r report) nodesWell() bool {
 	return !slices.ContainsFunc(r.Findings, func(f finding) bool {
 		return f.Status != well && !f.Problem.IsOfConsumers() && !f.Problem.IsOfArchive() &&
-			f.Problem != health.BackupOverdue && f.Problem != health.PurgeLate
+			f.Problem != health.BackupOverdue && f.Problem != health.PurgeLate && f.Problem != health.ServiceLeaderless
 	})
 }
 

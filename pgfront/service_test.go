@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/catalog/state"
@@ -31,8 +32,9 @@ func TestServiceNeedsVersion(t *testing.T) {
 	})
 }
 
-// TestServiceHints fails if a statement from the hint of a refused claim does not let the program in.
-func TestServiceHints(t *testing.T) {
+// TestServiceSetting fails if the hint of a refused claim does not let a program in, or if a program that knows nothing of
+// services cannot get the setting from its connection string or its role.
+func TestServiceSetting(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		s := serveVersion(t, 1, state.Version14)
 		conn := s.connect(0)
@@ -40,11 +42,28 @@ func TestServiceHints(t *testing.T) {
 		_, err := conn.Exec(t.Context(), "CLAIM STREAM s")
 		wantError(t, "a foreign claim", err, "55000")
 		told, _ := errors.AsType[*pgconn.PgError](err)
-		advice := regexp.MustCompile(`run (SET .*) first, or (ALTER ROLE .*) for new sessions`).FindStringSubmatch(told.Hint)
+		advice := regexp.MustCompile(`run (SET .*) first`).FindStringSubmatch(told.Hint)
 		if advice == nil {
 			t.Fatal(told.Hint)
 		}
-		exec(t, conn, advice[1], "CLAIM STREAM s", "RELEASE STREAM s", advice[2])
-		exec(t, s.connect(0), "CLAIM STREAM s")
+		exec(t, conn, advice[1], "CLAIM STREAM s", "RELEASE STREAM s")
+		withOption := s.connect(0, func(c *pgx.ConnConfig) { c.RuntimeParams["options"] = "-cwalle_client.service=o'neil" })
+		exec(t, withOption, "CLAIM STREAM s", "RELEASE STREAM s")
+		exec(t, conn, "CREATE USER seats", "GRANT INSERT ON s TO seats", "ALTER ROLE seats "+advice[1])
+		exec(t, s.connect(0, func(c *pgx.ConnConfig) { c.User = "seats" }), "CLAIM STREAM s")
+	})
+}
+
+// TestStandbysOfPartition fails if people are told that a partition has no standby, or if package client, which asks
+// whether a claim waits in line, would never hand a partition over.
+func TestStandbysOfPartition(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serveVersion(t, 1, state.Version14)
+		conn, ofPackage := s.connect(0), must(s.dial(s.dsn(0)+loginOfPackage))
+		defer ofPackage.Close(t.Context())
+		exec(t, conn, "CREATE STREAM s", "SET walle_client.shares_session = on", "CLAIM STREAM s")
+		const standbys = "SELECT coalesce(standbys::text, 'null') FROM walle.writers"
+		eventually(t, conn, "null", standbys)
+		eventually(t, ofPackage, "{}", standbys)
 	})
 }

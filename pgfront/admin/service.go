@@ -35,10 +35,9 @@ func CheckClaimant(ctx context.Context, s Session, d state.Desc) error {
 	if err == nil && exists && now.ID == d.ID && now.Admits(s.Service()) {
 		return nil
 	}
-	user, _ := s.Snapshot().Rights().ByOID(s.SessionUser())
 	return errOtherService(s, d, "claim", "One entry from another program could stop the service.").
-		WithHint("To add an entry, send a request to the service. If this program is part of it, run SET %[1]s = %[2]s first, "+
-			"or ALTER ROLE %[3]s SET %[1]s = %[2]s for new sessions.", settings.Service, quote.Literal(d.Service), quote.Name(user.Name))
+		WithHint("To add an entry, send a request to the service. If this program is part of it, run SET %s = %s first. "+
+			"Its connection string or its role can have that setting too.", settings.Service, quote.Literal(d.Service))
 }
 
 // checkTrimmer returns an error if a stream belongs to another service than the session does.

@@ -13,3 +13,6 @@ func isGoPackage(given []login.Setting) bool {
 	return has("read_consistency", "linearizable") && has("client_encoding", "UTF8") && has("statement_timeout", "0") &&
 		has("idle_session_timeout", "0") && has("lock_timeout", "2s") && has("heartbeat_interval", "250ms")
 }
+
+// AsksForLine is system.Session's. The leader of a partition hands it over only if standbys is '{}', in every release.
+func (s systemSession) AsksForLine() bool { return s.goPackage }

@@ -27,6 +27,8 @@ type Session interface {
 	Sees(*state.Desc) bool
 	// ShowsKey is false for a table whose key the client would misread.
 	ShowsKey(*state.Desc) bool
+	// AsksForLine is true for a client that reads standbys only to learn whether a claim waits in line.
+	AsksForLine() bool
 	// MayConsume reports whether the session may receive the entries of a consumer.
 	MayConsume(*state.Desc) bool
 	// MaySelect reports whether the session may read the entries of a stream.

@@ -3,6 +3,7 @@ package system
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine/status"
@@ -45,7 +46,7 @@ func (w *schema) writerRow(ctx context.Context, l listing, d state.Desc, writer 
 		reign = w.reignOf(ctx, l.snapshot, d, writer)
 	}
 	if l.needs(standbys, standbyNodes) {
-		row[standbys], row[standbyNodes] = w.standbysOf(ctx, l.snapshot, d, writer, reign.SharesSession)
+		row[standbys], row[standbyNodes] = w.standbysOf(ctx, l.snapshot, d, writer, reign.SharesSession && !w.session.AsksForLine())
 	}
 	if !w.cluster.Alive(writer.Node) {
 		return row
@@ -60,7 +61,7 @@ func (w *schema) writerRow(ctx context.Context, l listing, d state.Desc, writer 
 	}
 	if l.needs(median, p99) {
 		if took := w.cluster.Engine.Status.WriterLatency(ctx, d.ID, writer); took.Median > 0 {
-			row[median], row[p99] = exactMilliseconds(took.Median), exactMilliseconds(took.P99)
+			row[median], row[p99] = exactMilliseconds(took.Median.Round(time.Microsecond)), exactMilliseconds(took.P99.Round(time.Microsecond))
 		}
 	}
 	return row

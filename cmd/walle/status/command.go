@@ -48,8 +48,8 @@ Exit codes:
   4  down      some streams cannot take appends, or no host answers
   1  the command line is wrong, or a login or a certificate was refused
 
-With --wait, problems of consumers, the archive and backups are printed, but
-leave the exit code at 0.`,
+With --wait, problems of consumers, services, the archive and backups are
+printed, but leave the exit code at 0.`,
 		Example: `  walle status --dsn 10.0.0.1,10.0.0.2,10.0.0.3
   systemctl restart walle && walle status --wait --timeout 10m`,
 		Args: cobra.NoArgs,

@@ -258,7 +258,16 @@ func TestTotals(t *testing.T) {
 		{nil, "id,name,n\n1,x,10\n2,y,20\n3,Total sales,30\n", "", "", "line 4: this may"},
 		{twoTexts, "a,b\nx,10\ny,20\nTotal Recall,31\n", "--totals skip", "x|10\ny|20\nTotal Recall|31\n", ""},
 		{twoTexts, "a,b\nx,0\ny,0\nTotal Recall,0\n", "", "x|0\ny|0\nTotal Recall|0\n", ""},
-		{nil, "name,n,m\nx,1,5\ny,1,6\nColgate Total,2,7\n", "", "x|1|5\ny|1|6\nColgate Total|2|7\n", "name text"},
+		{nil, "name,n,m\nx,1,5\ny,1,6\nColgate Total,2,7\nz,1,8\n", "", "x|1|5\ny|1|6\nColgate Total|2|7\nz|1|8\n", "name text"},
+
+		// In the last row, one sum is enough. Notes may follow that row.
+		{nil, "a,n,price\nx,10,2.5\ny,20,3.5\nTotal sales,30,3.0\n", "", "", "line 4: this may"},
+		{nil, "a,year,n\nx,2024,10\ny,2024,20\nTotal sales,2024,30\n,,\nSource: us,,\n", "", "", "line 4: this may"},
+		{twoTexts, "a,b\nx,10\ny,20\nTotal,31\n\"Rounded, in\nthousands\",\n", "", "", "line 4: this may"},
+
+		// The first row needs no sums, since a pipe would show them too late.
+		{twoTexts, "a,b\nTotal,100\nNorth,60\nOslo,60\nSouth,40\n", "", "", "line 2: this may"},
+		{twoTexts, "a,b\nTotal,3\nx,1\ny,2\n", "--totals skip", "x|1\ny|2\n", "line 2 is a row of totals"},
 
 		// Sums without the word are data.
 		{twoTexts, "a,b\nx,10\ny,20\n,30\n", "--totals skip", "x|10\ny|20\n∅|30\n", ""},
@@ -266,14 +275,12 @@ func TestTotals(t *testing.T) {
 
 		// In the middle of a file, so is the word without the sums.
 		{twoTexts, "a,b\nShell,5\nTotal,7\nBP,9\n", "", "Shell|5\nTotal|7\nBP|9\n", ""},
-		{twoTexts, "a,b\nTotal,7\nShell,5\nBP,9\n", "", "Total|7\nShell|5\nBP|9\n", ""},
 		{twoTexts, "a,b\nAlien,5\nTotal Recall,5\nUp,9\n", "", "Alien|5\nTotal Recall|5\nUp|9\n", ""},
 		{twoTexts, "a,b\nShell,5\nTotal,7\nBP,9\nSum,21\n", "--totals skip", "Shell|5\nTotal|7\nBP|9\n", "line 5 is a row of totals"},
 		{twoTexts, "a,b\nx,1\ny,2\nSubtotal,3\nz,4\n", "", "", "line 4: this may"},
 		{twoTexts, "a,b\nx,1\ny,2\nEast total,3\nz,4\nWest total,4\nGrand total,7\nSource: us,\n", "--totals skip",
 			"x|1\ny|2\nz|4\nSource: us|∅\n", "line 7 is a row of totals"},
 		{twoTexts, "a,b\nx,1\na,b\ny,2\nz,3\nTotal,5\nw,1\n", "", "", "line 6: this may"},
-		{twoTexts, "a,b\nTotal,3\nx,1\ny,2\n", "--totals skip", "", "line 2: this may be a row of totals, above"},
 	})
 }
 

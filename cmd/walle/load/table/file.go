@@ -175,9 +175,6 @@ func checkText(text string) error {
 // nextDelimited returns a zero record for a row that is to be skipped.
 func (f *file) nextDelimited() (record, error) {
 	r, lines, err := f.split(0, f.Delimiter, f.cells[:0])
-	if err == io.EOF {
-		err = cmp.Or(f.totals.checkLeading(), err)
-	}
 	if err != nil {
 		return r, err
 	}

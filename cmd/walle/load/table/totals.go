@@ -14,9 +14,9 @@ import (
 // film. So a row counts as totals only if it has such a word, and a second sign:
 //
 //	the label                        the second sign
-//	"Total"                          one of its amounts is the sum of the rows above it
-//	"Total sales", "Colgate Total"   all of its amounts are
-//	"Total", beside only amounts     it is the last row, or the first one and the sum of all others
+//	"Total sales", "Colgate Total"   all of its amounts are the sums of the rows above it; in the last row, one is enough
+//	"Total"                          one of its amounts is such a sum
+//	"Total", beside only amounts     it is the first row or the last
 
 const totalsWords = `(sub-?)?total(e?s?|t|i)|totaux|totaal|sum|(gesamt|zwischen)?summe|gesamt|итого|всего`
 
@@ -54,9 +54,6 @@ type totals struct {
 	// headers. A subtotal adds up the rows since one of these.
 	sections []sums
 	figures  []figure // of the current row
-
-	leading     []figure // of the first row, if that has only a label and amounts
-	leadingLine int
 }
 
 // beginSection notes that a later subtotal may begin with the next row.
@@ -79,13 +76,9 @@ func (t *totals) judge(r record, isLast func() bool) bool {
 			t.figures = append(t.figures, figure{i, value, unit})
 		}
 	}
-	isPlain := hasOnlyLabelAndAmounts(r.cells)
-	if t.isLabelledSum(r.cells, isLast) || (isPlain && isLast()) {
+	if t.isLabelledSum(r.cells, isLast) || (hasOnlyLabelAndAmounts(r.cells) && (t.sums.rows == 0 || isLast())) {
 		t.beginSection()
 		return true
-	}
-	if isPlain && t.sums.rows == 0 {
-		t.leading, t.leadingLine = slices.Clone(t.figures), r.line
 	}
 	t.sums.rows++
 	for _, f := range t.figures {
@@ -109,12 +102,13 @@ func (t *totals) isLabelledSum(cells []cell, isLast func() bool) bool {
 		}
 		// Numbers before the label, such as a year or the number of the row, are amounts only if none follows it.
 		amounts := t.figures[max(0, slices.IndexFunc(t.figures, func(f figure) bool { return f.field > label })):]
-		switch {
-		case !slices.ContainsFunc(amounts, func(f figure) bool { return t.isTellingSum(f, since) }):
-		case totalsLabel.MatchString(strings.TrimSpace(cells[label].text)): // its other amounts may be averages
-			return true
-		case slices.ContainsFunc(amounts, func(f figure) bool { return !t.isSum(f, since) }):
-		case t.sums.rows-since.rows > 1, since.rows > 0, isLast(): // the second row of a file may repeat the first by chance
+		if !slices.ContainsFunc(amounts, func(f figure) bool { return t.isTellingSum(f, since) }) {
+			continue
+		}
+		isBare := totalsLabel.MatchString(strings.TrimSpace(cells[label].text))
+		allAreSums := !slices.ContainsFunc(amounts, func(f figure) bool { return !t.isSum(f, since) })
+		isSecondRow := t.sums.rows == 1 && since.rows == 0      // it may repeat the first by chance
+		if isBare || (allAreSums && !isSecondRow) || isLast() { // other amounts may be averages, or years
 			return true
 		}
 	}
@@ -141,20 +135,6 @@ func (t *totals) isSum(f figure, since sums) bool {
 	return false
 }
 
-// checkLeading refuses a file whose first row has turned out to be the sum of all others.
-func (t *totals) checkLeading() error {
-	isSumOfRest := func(f figure) bool {
-		first := sums{rows: 1, fields: make([]amount, f.field+1)}
-		first.fields[f.field] = f.value
-		return t.isTellingSum(f, first)
-	}
-	if t.sums.rows > 2 && slices.ContainsFunc(t.leading, isSumOfRest) {
-		return lineError(t.leadingLine, "this may be a row of totals, above the rows that it adds up. "+
-			"Remove it from the file, or add --totals keep")
-	}
-	return nil
-}
-
 // hasOnlyLabelAndAmounts reports whether a record begins with a label such as "Total", and has only amounts beside it.
 func hasOnlyLabelAndAmounts(cells []cell) bool {
 	first := slices.IndexFunc(cells, func(c cell) bool { return !isBlank(c.text) })
@@ -172,14 +152,19 @@ func hasOnlyLabelAndAmounts(cells []cell) bool {
 	})
 }
 
-// isAtEnd reports whether only empty rows are left.
+// notesMax limits the notes below a table.
+const notesMax = 50
+
+// isAtEnd reports whether only empty rows are left, and notes such as "Source: …", which fill a single field.
 func (f *file) isAtEnd() bool {
-	for i := 0; ; i++ {
-		l, err := f.lines.peek(i)
-		if err != nil || !isBlank(strings.Trim(l.text, `" `+string(f.Delimiter))) {
+	for ahead, notes := 0, 0; notes <= notesMax; {
+		r, lines, err := f.split(ahead, f.Delimiter, nil)
+		if err != nil || filled(r.cells) > 1 {
 			return err == io.EOF
 		}
+		ahead, notes = ahead+lines, notes+filled(r.cells)
 	}
+	return false
 }
 
 // skipTotals returns an error unless the user has said that such a row is to be skipped.

@@ -28,7 +28,7 @@ type erasure struct {
 	*erase.Eraser
 	erase.Result
 	besideOriginal bool // this is step 1
-	unused         bool // the erased stream exists, and has had no append since
+	awaitsLimits   bool // the erased stream exists as step 1 has left it
 }
 
 // planErasure reads all entries of a job, so that a wrong request fails before the cluster is changed.
@@ -130,7 +130,11 @@ func (r *restore) findErasureStep(ctx context.Context, j *job) error {
 		case tail == nil:
 			return fmt.Errorf("no majority of stream %q answers. Try again", name)
 		case key != j.key():
-			j.erasure.unused = *tail == j.Last.ID
+			awaits, err := r.awaitsLimits(ctx, j)
+			if err != nil {
+				return err
+			}
+			j.erasure.awaitsLimits = awaits && *tail == j.Last.ID
 		case name == j.as && j.erasure.Changed == 0:
 			return errors.New("it has no values to erase. If it is the erased copy, and a backup has run since the swap, " +
 				"add --until with the time of the backup that you copied. walle restore --list, without other options, shows the times")
@@ -151,6 +155,18 @@ func (r *restore) findErasureStep(ctx context.Context, j *job) error {
 		}
 	}
 	return nil
+}
+
+// awaitsLimits reports whether the job's stream has had no limits since it was restored. That tells the copy of step 1
+// from a stream that was restored without an original beside it: the limits of such a stream are set, or count as removed.
+func (r *restore) awaitsLimits(ctx context.Context, j *job) (bool, error) {
+	dump, err := r.cluster.dump(ctx)
+	if err != nil {
+		return false, err
+	}
+	return slices.ContainsFunc(dump.Streams, func(s state.StreamDump) bool {
+		return s.Name == j.as && s.Options().Retention == state.Retention{} && s.RemovedRetention == j.RemovedRetention
+	}), nil
 }
 
 // warnLostIndex says what goes with the original if it has abandoned entries. The index of the copy is built from its
@@ -179,7 +195,7 @@ func (r *restore) warnLostIndex(ctx context.Context, j *job, original string) er
 func (j *job) awaitsSwap() bool { return j.erasure != nil && j.erasure.besideOriginal }
 
 // justSwapped reports whether an earlier run has made the job's stream, and has left its retention to this one.
-func (j *job) justSwapped() bool { return j.erasure != nil && j.erasure.unused }
+func (j *job) justSwapped() bool { return j.erasure != nil && j.erasure.awaitsLimits }
 
 // restoredLast returns the position that the job's last entry has in the cluster.
 func (j *job) restoredLast() position {

@@ -312,7 +312,7 @@ func (r *restore) options(j *job) ([]string, error) {
 func (r *restore) inheritance(ctx context.Context, j *job) ([]string, error) {
 	awaited, err := r.awaited(ctx, j)
 	inherited := state.Inheritance{FormerColumns: j.formerColumns(), Indexes: j.Indexes, Awaited: awaited,
-		RemovedRetention: j.removedLimits()}
+		RemovedRetention: r.removedLimits(j)}
 	r.inheritCounter(ctx, j, &inherited)
 	hasCounter := j.Schema != nil && j.Schema.Counter != nil
 	hasRemoval := inherited.RemovedRetention != state.Retention{}

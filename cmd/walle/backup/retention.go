@@ -70,8 +70,12 @@ func (j *job) lossTime() string {
 	return "within minutes"
 }
 
-// removedLimits returns the limits that the stream has had, and lacks when it is made.
-func (j *job) removedLimits() state.Retention {
+// removedLimits returns the limits that count as removed when the stream is made. Those of an erased copy only wait for
+// the swap.
+func (r *restore) removedLimits(j *job) state.Retention {
+	if j.awaitsSwap() && !r.noRetention {
+		return j.RemovedRetention
+	}
 	limits := j.Options().Retention
 	return state.Retention{Age: cmp.Or(limits.Age, j.RemovedRetention.Age), Bytes: cmp.Or(limits.Bytes, j.RemovedRetention.Bytes)}
 }
@@ -99,7 +103,8 @@ func (r *restore) retain(ctx context.Context, j *job, existed bool) (err error) 
 		err = r.cluster.QueryRow(ctx, "SELECT retention_ms IS NULL AND retention_bytes IS NULL FROM walle.streams WHERE name = $1",
 			j.as).Scan(&none)
 		if none {
-			r.bar.Line(fmt.Sprintf("WARNING: stream %q has no retention. To give it that of the backup, run %s", j.as, statement))
+			r.bar.Line(fmt.Sprintf("WARNING: stream %q has no retention. That of the backup may delete restored entries. To set it, run %s",
+				j.as, statement))
 		}
 		return err
 	case loss != "" && (j.forOldEntries || !j.justSwapped()):

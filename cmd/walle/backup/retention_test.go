@@ -93,6 +93,13 @@ func TestRestoreKeepsExpired(t *testing.T) {
 		wantSays(t, target.restore(args...), "would delete 3 of the restored entries")
 		target.want("SELECT first_entry_id, retention_ms IS NULL FROM walle.streams", "1 t")
 	}
+
+	// A repeated run with --erase is not the last step of a swap, which sets the retention whatever it deletes.
+	target := startNode(t)
+	for range 2 {
+		wantSays(t, target.restore(dir, "--stream", "s", "--erase", "data=x", "--erase-entry", "1"), "has no retention")
+		target.want("SELECT first_entry_id, retention_ms IS NULL FROM walle.streams", "1 t")
+	}
 }
 
 // An old definition must not bring a removed limit back to a restored stream, also after a second backup and restore.

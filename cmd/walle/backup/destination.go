@@ -11,8 +11,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/walle-log/walle/catalog/state"
 )
 
@@ -39,16 +37,14 @@ func checkVolume(ctx context.Context, c *cluster, name string, startAnew bool) (
 	if err != nil {
 		return "", err
 	}
-	type columns struct {
-		AsOf, MaxAgeMs, Overdue any
-		Directories             []string // nil until the cluster has Version14
-	}
-	rows, _ := c.Query(ctx, "SELECT * FROM walle.last_backup")
-	known, err := pgx.CollectOneRow(rows, pgx.RowToStructByNameLax[columns])
-	if err != nil || known.Directories == nil || len(directory) > state.BackupPathMax || !utf8.ValidString(directory) {
+	var known []string // nil until the cluster has Version14; a node that cannot have it lacks the column
+	if err := c.QueryRow(ctx, "SELECT directories FROM walle.last_backup").Scan(&known); err != nil && !hasCode(err, undefinedColumn) {
 		return "", err
 	}
-	if startAnew || !slices.Contains(known.Directories, directory) || mayHaveBackup(directory) {
+	if known == nil || len(directory) > state.BackupPathMax || !utf8.ValidString(directory) {
+		return "", nil
+	}
+	if startAnew || !slices.Contains(known, directory) || mayHaveBackup(directory) {
 		return directory, nil
 	}
 	return "", fmt.Errorf("%s has no backup, although the cluster has been backed up there. If a volume is missing, mount it. "+

@@ -91,9 +91,17 @@ func (c *comparison) isFormerColumn(name string) bool {
 		(slices.ContainsFunc(c.desc.Schema.Columns, isNamed) || c.snapshot.ColumnKnownAs(c.desc, name) >= 0)
 }
 
+// presentColumn returns the column that has a name, or had it before it was renamed. It is nil if there is none.
+func (c *comparison) presentColumn(name string) *state.Column {
+	if i := c.snapshot.ColumnKnownAs(c.desc, name); i >= 0 && !c.desc.Schema.Columns[i].Dropped {
+		return &c.desc.Schema.Columns[i]
+	}
+	return nil
+}
+
 // compareMissing handles a stated column that the stream lacks. The statement has the columns later behind it.
 func (c *comparison) compareMissing(def sql.ColumnDef, wants state.Column, later []sql.ColumnDef) {
-	existing := slices.IndexFunc(later, func(def sql.ColumnDef) bool { return c.desc.Schema.Index(def.Name) >= 0 })
+	existing := slices.IndexFunc(later, func(def sql.ColumnDef) bool { return c.presentColumn(def.Name) != nil })
 	diff := c.columnChange(def, sql.AddColumn, "is missing", "ADD COLUMN "+columnText(wants))
 	isConstant := sql.IsConstant(def.Default) // ADD COLUMN has a value for it, even if that depends on the time zone
 	needsValues := wants.NotNull && wants.Default == nil && !(isConstant && wants.Current().IsComputed())
@@ -104,17 +112,17 @@ func (c *comparison) compareMissing(def sql.ColumnDef, wants state.Column, later
 		if c.desc.Shared || needsValues { // ALTER would refuse it
 			diff.Alter = ""
 		}
+	case existing >= 0: // before the next case, whose advice would add the column and leave it stated in the middle
+		diff.Verdict, diff.Fact = Impossible, columnFact(def.Name, "is new, and comes before "+quote.Delimited(later[existing].Name))
+		diff.Reason = "Columns are added at the end. An INSERT or a COPY without a list of columns would mix up their values."
+		// The ALTER alone would only hide the difference, so it must not get into a script.
+		diff.Instead, diff.Alter = "State the new column last, where "+diff.Alter+" would put it.", ""
 	case wants.Current().IsComputed() && !isConstant:
 		diff.Verdict, diff.Alter = Impossible, ""
 		diff.Reason = "The existing entries would lack its default. Add the column with a constant default or none first."
 	case needsValues:
 		diff.Verdict, diff.Alter = Impossible, ""
 		diff.Reason = "A new column that is NOT NULL needs a DEFAULT, for the existing entries."
-	case existing >= 0:
-		diff.Verdict, diff.Fact = Impossible, columnFact(def.Name, "is new, and comes before "+quote.Delimited(later[existing].Name))
-		diff.Reason = "Columns are added at the end. An INSERT or a COPY without a list of columns would mix up their values."
-		// The ALTER alone would only hide the difference, so it must not get into a script.
-		diff.Instead, diff.Alter = "State the new column last, where "+diff.Alter+" would put it.", ""
 	}
 	c.found = append(c.found, diff)
 }

@@ -58,9 +58,9 @@ func (c *comparison) compareUnique(name string, constraint state.Uniqueness, col
 	fact := "it lacks a unique key on " + keyColumnsText(columns)
 	current := slices.Clone(columns) // ALTER knows only the present names
 	for n, column := range columns {
-		switch i := c.snapshot.ColumnKnownAs(c.desc, column); {
-		case i >= 0 && !c.desc.Schema.Columns[i].Dropped:
-			current[n] = c.desc.Schema.Columns[i].Name
+		switch present := c.presentColumn(column); {
+		case present != nil:
+			current[n] = present.Name
 		case c.isFormerColumn(column):
 			c.note(Kept, fact, "One of the key's columns was dropped. "+reasonFormerVersion)
 			return

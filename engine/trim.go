@@ -15,8 +15,8 @@ const trimPause, trimTimeout = 5 * time.Millisecond, 2 * time.Second
 
 // Trim deletes the entries below req.First, which must be committed. It returns the lowest entry kept, once the trim is
 // durable on a majority. Later reads on this node do not find the trimmed entries. After KindUnknown, some replicas may
-// have the trim. It fails with KindInvalid if the stream was recovered after req.Config: req.First was chosen in a log
-// whose ids may belong to other entries now.
+// have the trim; if no majority answers at first, none is trimmed. It fails with KindInvalid if the stream was
+// recovered after req.Config: req.First was chosen in a log whose ids may belong to other entries now.
 //
 // Trim asks the members even if this node knows the entries to be gone, since it may know that from a single replica.
 func (e *Engine) Trim(ctx context.Context, req TrimRequest) (replication.EntryID, error) {
@@ -33,6 +33,9 @@ func (e *Engine) Trim(ctx context.Context, req TrimRequest) (replication.EntryID
 	}
 	if req.First <= 1 {
 		return b.First, nil
+	}
+	if err := e.askBeforeTrim(ctx, req); err != nil {
+		return 0, err
 	}
 	var local replication.EntryID
 	replicas := func() (err error) {
@@ -51,6 +54,30 @@ func (e *Engine) Trim(ctx context.Context, req TrimRequest) (replication.EntryID
 	}
 	archived, err := e.Tiers.resolve(ctx, req.Stream, local)
 	return archived.First, err
+}
+
+// askBeforeTrim returns an error unless a majority of the members answers. A replica never takes a trim back, so a trim
+// that is sent to a minority can lie in wait for as long as that minority is away:
+//
+//  1. B and C are down. A trim reaches only A, and fails. Then A goes down too.
+//  2. B and C return with all entries. A consumer is created, whose hold keeps them.
+//  3. A returns, and its trim spreads to B and C.
+//
+// That remains possible if the majority is lost right after its answer. So a hold does not stop a trim that began
+// before it. Closing that gap would need two phases in the replicas.
+func (e *Engine) askBeforeTrim(ctx context.Context, req TrimRequest) error {
+	for {
+		config := e.newest(req.Stream, req.Config)
+		answers := e.statuses(ctx, req.Stream, config, false, e.Patience.ForWrite(e.cfg.QuestionTimeout))
+		switch {
+		case isMajority(answers, config):
+			return nil
+		case ctx.Err() != nil || e.closing.Err() != nil:
+			return e.ended(ctx, "trim", req.Stream)
+		case e.newest(req.Stream, config).Number == config.Number: // otherwise the members have changed meanwhile
+			return &Error{Op: "trim", Stream: req.Stream, Kind: KindNoQuorum, Detail: "The statement has trimmed no replica."}
+		}
+	}
 }
 
 // explainShortTrim returns the error of a trim that a majority has followed only as far as kept.

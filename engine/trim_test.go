@@ -131,6 +131,23 @@ func (f *fixture) wantFirst(node int, first replication.EntryID) {
 	}
 }
 
+// A trim without a majority must leave nothing on its own replica that could spread when the others have long been back.
+func TestTrimAsksFirst(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		f.mustAppend(f.claim(0, engine.Wait, long), 100)
+		time.Sleep(2 * time.Second) // the replicas store the commit
+		f.Lose(func(e replication.Envelope) bool { return e.From != e.To })
+		_, err := f.Nodes[0].Engine.Trim(f.ctx, engine.TrimRequest{Stream: stream, Config: f.config, First: 50})
+		wantKind(t, err, engine.KindNoQuorum)
+		f.Lose(func(replication.Envelope) bool { return false })
+		time.Sleep(time.Minute)
+		for node := range f.Nodes {
+			f.wantFirst(node, 1)
+		}
+	})
+}
+
 // A trim that only one replica has must not succeed when it is repeated, and no read may show it.
 func TestTrimOfMinority(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {

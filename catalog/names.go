@@ -3,6 +3,8 @@ package catalog
 import (
 	"context"
 	"errors"
+	"fmt"
+	"hash/fnv"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -43,7 +45,8 @@ func (n Names) Stream(ctx context.Context, name string) (d state.Desc, ok bool, 
 }
 
 // Confirm returns a snapshot with every change of some names, and of their definitions, that had succeeded on any node
-// when the call began. Unlike that of Catalog.Refresh, it may be old in all other respects, including rights.
+// when the call began. Unlike that of Catalog.Refresh, it may be old in all other respects, including the
+// members of roles.
 func (n Names) Confirm(ctx context.Context, names ...state.Ref) (*state.Snapshot, error) {
 	return n.confirm(ctx, func(s *state.Snapshot) ([]state.Desc, bool) { return s.Witnesses(names...) })
 }
@@ -132,6 +135,9 @@ func (n Names) askMembers(ctx context.Context, s *state.Snapshot, logs []state.D
 	for _, d := range logs {
 		asking.Go(func() error {
 			request := rpc.Encode(uint64(s.Lineage()), uint64(s.Version()), uint64(d.ID), uint64(d.Config.Number))
+			if s.ClusterVersion() >= state.Version14 {
+				request = append(request, rpc.Encode(accessDigest(d))...)
+			}
 			q := question{rpc.Unchanged, request, n.isUnchanged}
 			if !q.ask(ctx, &n.catalog.cfg, d.Config.Nodes(), d.Config.Majority) {
 				return errUnconfirmed
@@ -155,5 +161,15 @@ func (n Names) isUnchanged(_ context.Context, request []uint64) bool {
 	log, config := replication.StreamID(request[2]), replication.ConfigNumber(request[3])
 	moved := n.catalog.cfg.Engine.Moved(log) > config
 	s, reliable := n.reliableSnapshot()
+	if d, _ := s.StreamByID(log); len(request) > 4 && s.Version() > version && accessDigest(d) != request[4] {
+		return false // or a node that has missed a REVOKE would begin a new claim with the old grants
+	}
 	return reliable && s.Lineage() == lineage && !moved && !s.ChangedSince(log, version)
+}
+
+// accessDigest sums up the owner and the grants of a log.
+func accessDigest(d state.Desc) uint64 {
+	h := fnv.New64a()
+	fmt.Fprint(h, d.Access)
+	return h.Sum64()
 }

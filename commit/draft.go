@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 )
@@ -16,8 +17,8 @@ type Draft struct {
 
 // notes is what the statements of a draft have told its commit, apart from their changes.
 type notes struct {
-	// TakesRights says that a statement has taken rights away, so its client has to learn of nodes that miss the commit.
-	TakesRights bool
+	// Revoked has the scopes of the statements that take rights away. Their client has to learn of nodes that miss the commit.
+	Revoked []rights.Scope
 
 	forced []replication.StreamID // see NoteForce. Savepoints share the list, so it is never changed in place
 }

@@ -47,6 +47,7 @@ const (
 	KindNameReserved = api.KindNameReserved
 	KindChanged      = api.KindChanged
 	KindRecovered    = api.KindRecovered
+	KindDenied       = api.KindDenied
 )
 
 // KindOf returns the kind of the first *Error in err's chain; KindInternal if there is none.

@@ -96,7 +96,10 @@ func (s *conversation) bindMessage(body []byte) error {
 		}
 	}
 	args, err := s.bindArgs(p, formats, &m)
-	if err != nil {
+	if plan, inserts := p.plan.(*insert.Plan); inserts && err != nil { // the parameters have the types of its columns
+		defer s.beginPlanning(p.stmt)()
+		return plan.JudgeRefusal(err)
+	} else if err != nil {
 		return err
 	}
 	results := m.Int16s(nil)

@@ -78,10 +78,15 @@ func (q *sequencer) dispatchAll(d Dispatcher, batch []job) error {
 		if j.inlet.ended.Load() {
 			continue
 		}
-		if why := j.refuse(name); why != nil {
-			refused = append(refused, decision{inlet: j.inlet, refusal: why})
-		} else {
-			calls, taken = append(calls, j.Rows[0]), append(taken, decision{inlet: j.inlet})
+		next := decision{inlet: j.inlet, refusal: j.refuse(name)}
+		switch {
+		case next.refusal != nil:
+			refused = append(refused, next)
+		case q.isDenied(j): // S18. Each call has a Session of its own, so the pipe need not end
+			next.Err = denied()
+			taken = append(taken, next)
+		default:
+			calls, taken = append(calls, j.Rows[0]), append(taken, next)
 		}
 	}
 	round, err := d.Decide(q.ctx, calls)
@@ -93,7 +98,9 @@ func (q *sequencer) dispatchAll(d Dispatcher, batch []job) error {
 		q.ring()
 	}
 	for i := range taken {
-		taken[i].Reply = round.Replies[i]
+		if taken[i].Err == nil {
+			taken[i].Reply, round.Replies = round.Replies[0], round.Replies[1:]
+		}
 	}
 	q.appendRound(round.Record, append(taken, refused...))
 	return nil

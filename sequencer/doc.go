@@ -26,13 +26,14 @@
 //	S9  Once a Writer has settled its name, no sequencer appends a request of another Writer with that name.
 //	S10 The sequencer refuses the rows of a statement that began after a change of columns, and has missed it.
 //	S11 A request that needs the archive is set aside, with the later ones of its session and of its keys. It is not
-//	    taken until it resumes, and passes S5 to S10 again.
+//	    taken until it resumes, and passes S5 to S10 and S18 again.
 //	S12 A version that an abandoned entry may have is issued only on demand.
 //	S13 A dry run whose keys have no entry in flight sees only what is committed, so its answer may leave at once.
 //	S14 A table's numbers come from the newest block in the catalog, and only from the process that has reserved it.
 //	S15 A request without an answer has succeeded if the log has its group, with a value that was generated for it alone.
 //	S16 A request waits for a transaction block that has checked one of its keys, but no decision rests on that.
 //	S17 A trim frees a key only when it is durable on a majority.
+//	S18 A sequencer that knows newer rights than those which have allowed a request checks the role's privilege again.
 //
 // # Requests in doubt
 //
@@ -102,6 +103,7 @@
 //	readers.go    steady reads start one for an idle stream; caretaker.go hands that over, and streak.go counts for both
 //	expiry.go     deadlines, and awaitTaken
 //	writer.go     names of writers, and their fences
+//	authority.go  roles that have lost their privileges
 //	columns.go    rows that were made with outdated columns
 //	counter.go    the numbers of serial and identity columns; counter_kept.go keeps a block between claims,
 //	              and counter_idle.go reads a counter without a claim

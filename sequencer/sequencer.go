@@ -257,6 +257,9 @@ func (j *job) refuse(name string) (why *engine.Error) {
 
 // decide decides a job and starts its append, or returns errAside.
 func (q *sequencer) decide(j *job) error {
+	if q.isDenied(j) { // S18
+		return q.fail(j.decision(), denied())
+	}
 	if j.draw != nil { // S14
 		return q.answerDraw(j)
 	}
@@ -323,7 +326,7 @@ func (q *sequencer) endAfterFailure(in *inlet) error {
 	if in.ended.Swap(true) {
 		return nil
 	}
-	why := refusal(engine.KindNoQuorum, "Another append has failed, because of a fence, outdated columns, or the archive.")
+	why := refusal(engine.KindNoQuorum, "Another append has failed, because of a fence, a privilege, outdated columns, or the archive.")
 	why.Node = q.service.cfg.Self
 	return q.flight.add(decision{inlet: in, refusal: why})
 }

@@ -33,6 +33,9 @@ func sampleJobs() (jobs []job, message []byte) {
 		{Request: Request{Name: "t", Rows: [][]byte{{3}}, Unchanged: new(replication.EntryID(4))}, version: 9},
 		{Request: Request{Name: "t", Rows: [][]byte{{3}}, MustCompare: true, NeedsHistories: true}, version: 9},
 		{Request: Request{Name: "t", Rows: [][]byte{{3}}, DryRun: true, Early: true}, version: 9},
+		{Request: Request{Name: "t", Rows: [][]byte{{4}}, Authority: Authority{User: 16384, Role: 16385, Version: 8}}, version: 9},
+		{Request: Request{Name: "t", Rows: [][]byte{{5}}, Authority: Authority{User: 16384, Role: 16385, Version: 8}}, version: 9},
+		{Request: Request{Name: "t", Rows: [][]byte{{6}}}, version: 9},
 	}
 	var e encoder
 	for i := range jobs {

@@ -40,6 +40,9 @@ type Edit struct {
 	now     *State
 	streams StreamList
 	access  map[replication.StreamID]Access // what has changed
+
+	namedStreams []replication.StreamID // see Scope
+	namedRoles   []OID                  // likewise
 }
 
 // NewEdit begins an edit by a role of s.

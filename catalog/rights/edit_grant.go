@@ -34,6 +34,9 @@ func (e *Edit) Grant(g Grant) error {
 	if err != nil {
 		return err
 	}
+	if g.Kind != Streams {
+		e.namedRoles = append(e.namedRoles, m.to...)
+	}
 	switch g.Kind {
 	case Schemas:
 		access, err := e.grantOn(&e.now.Schema, "schema", "public", m)
@@ -45,6 +48,7 @@ func (e *Edit) Grant(g Grant) error {
 		return err
 	}
 	for _, s := range streams {
+		e.namedStreams = append(e.namedStreams, s.ID)
 		access, err := e.grantOn(&s.Access, "table", quote.Line(s.Name), m)
 		if err != nil {
 			return err

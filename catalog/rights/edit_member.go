@@ -91,6 +91,7 @@ func (e *Edit) GrantRoles(m Membering) error {
 // RevokeRoles is REVOKE role FROM role.
 func (e *Edit) RevokeRoles(m Membering) error {
 	return e.each(m, func(role, member *Role, _ OID) error {
+		e.namedRoles = append(e.namedRoles, role.OID)
 		old, is := member.Membership(role.OID)
 		switch {
 		case !is:

@@ -112,6 +112,9 @@ func (e *Edit) AlterRole(name string, o RoleOptions) error {
 	if err := e.mayAlter(old, o); err != nil {
 		return err
 	}
+	if !o.Clear.Has(Superuser) { // otherwise it concerns every stream, also when it is repeated
+		e.namedRoles = append(e.namedRoles, old.OID)
+	}
 	r := *old
 	if err := r.setOptions(o); err != nil {
 		return err
@@ -253,6 +256,7 @@ func (e *Edit) DropRoles(names []string, ifExists bool) error {
 		if err := e.mayDrop(r); err != nil {
 			return err
 		}
+		e.namedRoles = append(e.namedRoles, r.OID)
 		e.edit(Change{Dropped: []OID{r.OID}})
 		if r.HasHadPassword() {
 			e.refuseUnknownNames()

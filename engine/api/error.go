@@ -49,6 +49,7 @@ const (
 	KindNameReserved             // consumers may still know another stream by the name
 	KindChanged                  // a conditional append: the stream now ends at Error.Tail; surely not applied
 	KindRecovered                // the stream was recovered during a read, so its ids may mean other entries
+	KindDenied                   // the role has lost the privilege for the request; surely not applied
 )
 
 var kindNames = map[Kind]string{
@@ -61,6 +62,7 @@ var kindNames = map[Kind]string{
 	KindMoving: "members are changing", KindNotMoving: "members are not changing", KindQuota: "too many streams",
 	KindStale: "stale attempt", KindForeignToken: "token of another role", KindConsumed: "has consumers",
 	KindNameReserved: "name is reserved", KindChanged: "stream has changed", KindRecovered: "stream was recovered",
+	KindDenied: "permission denied",
 }
 
 func (k Kind) String() string {

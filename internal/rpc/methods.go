@@ -74,7 +74,7 @@ const (
 	// Reached is answered once the node's snapshot of the catalog has a version.
 	Reached = "catalog/reached" // the version, as a uvarint →
 	// Unchanged asks a member of an independent log whether it knows no more of that log than the caller.
-	Unchanged = "catalog/unchanged" // the lineage and version of the caller's catalog, stream, configuration → 1 if so, else 0
+	Unchanged = "catalog/unchanged" // the lineage and version of the caller's catalog, stream, configuration[, access] → 1 if so, else 0
 	// Informed is like Reached, but a node that has not caught up since its start says no.
 	Informed = "catalog/informed" // lineage, version → 1 if the node's catalog has that version, else 0
 	// Saved asks for the version of the catalog that a node has on disk.
@@ -149,7 +149,7 @@ var requests = map[string]sizes{
 
 	Append: changeSize, Relay: changeSize, Announce: changeSize, Reached: changeSize, ReachedOn: words(2, 2),
 	System: anySize, Saved: anySize, Fetch: anySize, Copies: anySize, Discard: anySize,
-	Unchanged: words(4, 4), Informed: words(2, 2),
+	Unchanged: words(4, 5), Informed: words(2, 2),
 
 	KeySegment: words(3, 3), KeyFile: {min: wordSize, max: 1 << 10, unit: 1},
 	IndexSegment: words(4, 4), IndexLookUp: anySize, IndexProgress: anySize, KeyProgress: anySize, Purge: anySize,

@@ -4,8 +4,11 @@ import (
 	"context"
 	"sync"
 
+	"github.com/jackc/pgerrcode"
+
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // Node is what the sessions of a node share. It ends the waits of their permits when rights change. Any goroutine may
@@ -21,6 +24,25 @@ type Node struct {
 
 // NewNode returns a Node whose owner has to call Set after each change of the catalog.
 func NewNode(c *catalog.Catalog) *Node { return &Node{catalog: c} }
+
+// mayGiveRows returns an error if a role needs SELECT, and this node has not reached the catalog since its start. The node
+// may have been down during a REVOKE, or during a change of the role's password. A superuser may still read, since that is
+// how an operator rescues the data of the last node.
+func (n *Node) mayGiveRows(a *rights.Actor, needs rights.Privileges) error {
+	if a.Super() || needs&rights.Select == 0 {
+		return nil
+	}
+	select {
+	case <-n.catalog.CaughtUp():
+		return nil
+	default:
+		return errRightsUnconfirmed
+	}
+}
+
+var errRightsUnconfirmed = pgerror.Newf(pgerrcode.CannotConnectNow, "cannot tell whether the role may still read").
+	WithDetail("This node has not reached the catalog since its start, and may have missed a REVOKE.").
+	WithHint("Try again, or on another node. A superuser can read what this node has, with SET read_consistency = 'local'.")
 
 // unchanged returns a context that ends with the next change.
 func (n *Node) unchanged() context.Context {

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/jackc/pgerrcode"
@@ -89,10 +90,13 @@ func (s *Session) MayFind(d *state.Desc, exists bool) bool {
 // MayUse returns an error unless the session has some privileges on a stream.
 func (s *Session) MayUse(d *state.Desc, p rights.Privileges) error {
 	a, err := s.Actor()
-	if err != nil || a.MayStream(&d.Access, p) {
+	switch {
+	case err != nil:
 		return err
+	case !a.MayStream(&d.Access, p):
+		return ErrNoPrivilege(d.Name)
 	}
-	return ErrNoPrivilege(d.Name)
+	return s.node.mayGiveRows(a, p)
 }
 
 // MustOwn returns an error unless the session may alter and drop a stream or a consumer. The owner of a stream may do so
@@ -163,7 +167,7 @@ func (s *Session) MayRun(d *state.Desc, p rights.Privileges, last **rights.Actor
 	if err != nil || a == *last {
 		return err
 	}
-	err = mayStill(s.known(), a, d.ID, d.Name, p)
+	err = cmp.Or(mayStill(s.known(), a, d.ID, d.Name, p), s.node.mayGiveRows(a, p))
 	if err == nil {
 		*last = a
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/sequencer"
 )
 
 // Permit is a privilege on a stream that a role needs as long as something goes on: a scan, a follower, a claim,
@@ -70,6 +71,15 @@ func (s *Session) PermitToRead(d *state.Desc, granted *rights.Actor) Permit {
 // Role returns the role that needs the privilege.
 func (p *Permit) Role() rights.OID { return p.role }
 
+// Authority is Check for a request to a sequencer or a dispatcher, whose node may know newer rights. That node does not
+// know what the transaction has granted. But the commit of such a transaction checks the permit in a fresh catalog.
+func (p *Permit) Authority() (sequencer.Authority, error) {
+	if err := p.Check(); err != nil || p.draft.ChangesRights() {
+		return sequencer.Authority{}, err
+	}
+	return sequencer.Authority{User: p.user, Role: p.role, Version: p.seen.Version}, nil
+}
+
 // IgnoreLease makes Check stop returning LeaseCapped.
 func (p *Permit) IgnoreLease() { p.lease = 0 }
 
@@ -89,6 +99,9 @@ func (p *Permit) Check() error {
 		err = mayConsume(snapshot, a, &d)
 	} else if err == nil {
 		err = mayStill(snapshot, a, p.stream, p.name, p.needs)
+	}
+	if err == nil {
+		err = p.node.mayGiveRows(a, p.needs)
 	}
 	if err == nil && !d.AllowsLease(p.lease) {
 		err = errLeaseCapped(cluster.Noun(d), p.name, p.lease, d.MaxLease)

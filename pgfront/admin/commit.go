@@ -45,8 +45,8 @@ func commitDraft(ctx context.Context, s Session, d *commit.Draft, rows commit.Ro
 		return Committed{}, explainOccupied(s, err, addForce)
 	}
 	done := Committed{Unappended: r.Unappended, Unconfirmed: cmp.Or(judgeLostName(s, r.Lost, r.Forced), judgeUnheard(r.Redefined))}
-	if d.TakesRights {
-		done.Unconfirmed = cmp.Or(done.Unconfirmed, judgeUnheardRights(s, r.Unheard))
+	if len(d.Revoked) > 0 {
+		done.Unconfirmed = cmp.Or(done.Unconfirmed, judgeUnheardRights(s, r.Unheard, d.Revoked...))
 	}
 	return done, nil
 }

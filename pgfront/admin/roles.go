@@ -23,10 +23,11 @@ import (
 // that yet.
 func changeRights(ctx context.Context, s Session, takes bool, edit func(*rights.Edit) error) error {
 	var notices []*rights.Error
+	var scope rights.Scope
 	unheard, err := s.Statements().ChangeRights(ctx, s.Role(), func(e *rights.Edit) error {
 		e.SessionUser, e.WithoutCertificates = s.SessionUser(), s.Cluster().WithoutCertificates
 		err := edit(e)
-		notices = e.Notices
+		notices, scope = e.Notices, e.Scope()
 		return err
 	})
 	if refused, ok := errors.AsType[*rights.Error](err); ok {
@@ -42,10 +43,10 @@ func changeRights(ctx context.Context, s Session, takes bool, edit func(*rights.
 		}
 		s.Notice(severity, rightsError(n))
 	}
-	if d := s.Draft(); d != nil {
-		d.TakesRights = d.TakesRights || takes
+	if d := s.Draft(); d != nil && takes {
+		d.Revoked = append(d.Revoked, scope)
 	} else if takes {
-		return judgeUnheardRights(s, unheard)
+		return judgeUnheardRights(s, unheard, scope)
 	}
 	return nil
 }

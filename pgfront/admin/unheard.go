@@ -3,11 +3,13 @@ package admin
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/query/pgerror"
@@ -23,11 +25,11 @@ func judgeUnheard(err error) error {
 	if !ok {
 		return err
 	}
-	return errNotInForce(fmt.Sprintf("%s, so some sessions may still use \"%s\" as it was", whyUnheard(unheard), quote.Line(unheard.Stream)))
+	return errNotInForce("drop/alter", fmt.Sprintf("%s, so some sessions may still use \"%s\" as it was", whyUnheard(unheard), quote.Line(unheard.Stream)))
 }
 
-func errNotInForce(reason string) error {
-	return &engine.Error{Op: "drop/alter", Stream: replication.SystemStream, Kind: engine.KindUnknown,
+func errNotInForce(op, reason string) error {
+	return &engine.Error{Op: op, Stream: replication.SystemStream, Kind: engine.KindUnknown,
 		Detail: "The catalog has the change, but " + reason + ".",
 		Hint:   "Do not rely on the change until walle.nodes shows all nodes alive, or you have stopped the others."}
 }
@@ -45,12 +47,12 @@ func whyUnheard(unheard *catalog.UnheardError) string {
 	return fmt.Sprintf("node \"%s\" cannot be reached", unheard.Node)
 }
 
-// judgeUnheardRights returns the outcome of a statement that takes rights away. Nodes that have no majority of any stream
-// serve neither appends nor default reads without a node that has the change, so they only need a warning.
-func judgeUnheardRights(s Session, unheard catalog.UnheardNodes) error {
+// judgeUnheardRights returns the outcome of statements that take rights away. Unless the unheard nodes have a majority of a
+// stream that is concerned, new appends and default reads meet a node that has the change. Then a warning is enough.
+func judgeUnheardRights(s Session, unheard catalog.UnheardNodes, scopes ...rights.Scope) error {
 	nodes := strings.Join(unheard.Names, ", ")
-	if unheard.CanServe {
-		return errNotInForce(fmt.Sprintf("the nodes that have not confirmed it (%s) can serve a stream by themselves, with the old rights", nodes))
+	if slices.ContainsFunc(scopes, func(scope rights.Scope) bool { return scope.HasAny(unheard.Served) }) {
+		return errNotInForce("change", fmt.Sprintf("the nodes that have not confirmed it (%s) can serve a stream by themselves, with the old rights", nodes))
 	}
 	if nodes != "" {
 		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "not all nodes know of the change yet").

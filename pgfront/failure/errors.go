@@ -32,7 +32,7 @@ var (
 	ErrShutdown         = &pgerror.Error{Code: pgerrcode.AdminShutdown, Message: "terminating connection due to administrator command", Hint: "Connect to another node."}
 	ErrIdle             = &pgerror.Error{Code: pgerrcode.IdleSessionTimeout, Message: "terminating connection due to idle-session timeout"}
 	ErrIdleInBlock      = &pgerror.Error{Code: pgerrcode.IdleInTransactionSessionTimeout, Message: "terminating connection due to idle-in-transaction timeout"}
-	ErrNoOverview       = &pgerror.Error{Code: pgerrcode.CannotConnectNow, Message: "cannot tell the state of the cluster", Detail: ErrOldList.Detail,
+	ErrNoOverview       = &pgerror.Error{Code: pgerrcode.CannotConnectNow, Message: "cannot tell the state of the cluster", Detail: detailOldCatalog,
 		Hint: "Try again, or on another node. /readyz names the nodes that do not answer."}
 	ErrClientGone = &pgerror.Error{Code: pgerrcode.ConnectionFailure, Message: "connection to client lost"}
 	ErrInFailed   = &pgerror.Error{Code: pgerrcode.InFailedSQLTransaction, Message: "current transaction is aborted, commands ignored until end of transaction block"}
@@ -51,8 +51,7 @@ func ErrDoubt(name string, why error) *pgerror.Error {
 		return told // the statement has been cancelled
 	}
 	return &pgerror.Error{Code: pgerrcode.CannotConnectNow, Message: fmt.Sprintf("cannot tell whether relation \"%s\" exists", name),
-		Detail: "This node could not find out whether its catalog is up to date.",
-		Hint:   HintLocal}
+		Detail: detailOldCatalog, Hint: HintLocal}
 }
 
 // ErrNeedsCatalog takes the place of ErrDoubt for an independent stream, which other statements go on finding.
@@ -68,7 +67,7 @@ func ErrUnsure(name string, why error) error {
 		return told
 	}
 	return pgerror.Newf(pgerrcode.CannotConnectNow, "cannot tell whether consumer \"%s\" exists", name).
-		WithDetail("%s", ErrOldList.Detail).WithHint("Try again, or on another node.")
+		WithDetail(detailOldCatalog).WithHint("Try again, or on another node.")
 }
 
 // ErrTrimUnheard is the error of a trim that default reads on the writer's node may still miss. It also stands for a
@@ -79,10 +78,11 @@ func ErrTrimUnheard(stream string) error {
 		WithHint("Repeat the statement to wait longer.")
 }
 
+// ErrDoubtfulColumns takes the place of a failure that a change of the columns may have made untrue.
 func ErrDoubtfulColumns(failure error) error {
 	told, _ := errors.AsType[*pgerror.Error](failure)
 	return pgerror.Newf(pgerrcode.CannotConnectNow, "cannot tell whether the statement fits the present columns").
-		WithDetail("This node could not find out whether its catalog is up to date. By that catalog, %s.", told.Message).
+		WithDetail(detailOldCatalog+" By that catalog, %s.", told.Message).
 		WithHint("Try again, or on another node.")
 }
 
@@ -100,10 +100,16 @@ func ErrClockInDoubt(ahead time.Duration) error {
 			"After a jump, walle.health says when the doubt ends.")
 }
 
-// ErrOldList is the warning with a list of streams when this node could not find
-// out whether its catalog is up to date.
-var ErrOldList = &pgerror.Error{Code: pgerrcode.Warning, Message: "the list of streams may be out of date",
-	Detail: "This node could not find out whether its catalog is up to date.", Hint: HintLocal}
+// detailOldCatalog is the reason of each answer that a node cannot give for sure.
+const detailOldCatalog = "This node could not find out whether its catalog is up to date."
+
+// ErrOldList takes the place of a list that may lack a table. A program would conclude that there is none.
+var ErrOldList = &pgerror.Error{Code: pgerrcode.CannotConnectNow, Message: ErrNoOverview.Message,
+	Detail: detailOldCatalog, Hint: "Try again, or on another node. SET read_consistency = 'recent' lists what this node knows."}
+
+// WarnOldList comes with a list that this node has made of what it knows.
+var WarnOldList = &pgerror.Error{Code: pgerrcode.Warning, Message: "the list of streams and nodes may be out of date",
+	Detail: detailOldCatalog + " Recent streams, entries and writers may be missing.", Hint: HintLocal}
 
 // HintLocal is the hint when a node cannot tell what there is elsewhere.
 const HintLocal = "Try again, or on another node. SET read_consistency = 'local' reads what this node has."
@@ -189,7 +195,8 @@ var conditions = map[engine.Kind]condition{
 	engine.KindRecovered: {pgerrcode.SerializationFailure, says("could not serialize access due to concurrent update"),
 		says("Stream %s was recovered after the transaction had read it.", described.name),
 		says("Repeat the transaction. Entries that it has read may be lost, and their ids may belong to new ones.")},
-	engine.KindQuota: {pgerrcode.ConfigurationLimitExceeded, says("too many streams for one role"), nil, nil},
+	engine.KindDenied: {pgerrcode.InsufficientPrivilege, described.denied, nil, nil},
+	engine.KindQuota:  {pgerrcode.ConfigurationLimitExceeded, says("too many streams for one role"), nil, nil},
 	engine.KindStale: {pgerror.StaleAttempt, says("the attempt to claim stream %s is stale", described.name),
 		described.attemptDetail, says("Give each CLAIM a greater attempt, and each run of a program its own token.")},
 	engine.KindForeignToken: {pgerrcode.InsufficientPrivilege,
@@ -218,13 +225,24 @@ func (e described) entry() string          { return fmt.Sprint(uint64(e.Entry)) 
 func (e described) firstID() string        { return fmt.Sprint(uint64(e.First)) }
 func (e described) noDetail() string       { return "" }
 
+// denied is worded like the error of a node that knows the rights itself.
+func (e described) denied() string {
+	if e.Consumer {
+		return "permission denied for consumer " + quote.Line(e.Name)
+	}
+	return "permission denied for table " + quote.Line(e.Name)
+}
+
 // attempt names the operation: an append, or a change of the catalog. That is an append to the system
 // stream, which clients do not know.
 func (e described) attempt() string {
-	if e.Stream == replication.SystemStream {
-		return strings.ToUpper(e.Op) + " STREAM"
+	switch {
+	case e.Stream != replication.SystemStream:
+		return "the append to stream " + e.stream
+	case e.Op == "change":
+		return "the change of tables or rights"
 	}
-	return "the append to stream " + e.stream
+	return strings.ToUpper(e.Op) + " STREAM"
 }
 
 // ending is what a client did to an attempt that it did not wait for.

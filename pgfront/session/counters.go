@@ -30,7 +30,11 @@ type Counters struct {
 
 // Draw takes count consecutive numbers, and returns the first.
 func (c *Counters) Draw(ctx context.Context, d *state.Desc, count int) (int64, error) {
-	before, err := c.take(ctx, d, count)
+	return c.draw(ctx, d, count, sequencer.Authority{}) // the sequencer checks the role when the rows arrive
+}
+
+func (c *Counters) draw(ctx context.Context, d *state.Desc, count int, by sequencer.Authority) (int64, error) {
+	before, err := c.take(ctx, d, count, by)
 	if err != nil {
 		return 0, err
 	}
@@ -49,10 +53,10 @@ func (c *Counters) Draw(ctx context.Context, d *state.Desc, count int) (int64, e
 
 // take gets count numbers from those that were drawn ahead, or else from the sequencer. It returns the number before
 // them.
-func (c *Counters) take(ctx context.Context, d *state.Desc, count int) (before int64, err error) {
+func (c *Counters) take(ctx context.Context, d *state.Desc, count int, by sequencer.Authority) (before int64, err error) {
 	if !c.hasAhead(d, count) {
 		c.ahead = drawnAhead{} // using them later would put them behind greater numbers
-		return c.ask(ctx, d, count)
+		return c.ask(ctx, d, count, by)
 	}
 	before = c.ahead.before
 	c.ahead.before, c.ahead.count = before+int64(count), c.ahead.count-count
@@ -71,7 +75,7 @@ func (c *Counters) DrawAhead(ctx context.Context, d *state.Desc, count int, foll
 	}
 	more, until := following()
 	count += more
-	before, err := c.ask(ctx, d, count)
+	before, err := c.ask(ctx, d, count, sequencer.Authority{})
 	if err == nil && before <= math.MaxInt64-int64(count) { // otherwise the sequencer has handed out none
 		c.ahead = drawnAhead{table: d.ID, before: before, count: count, until: until}
 	}
@@ -79,13 +83,13 @@ func (c *Counters) DrawAhead(ctx context.Context, d *state.Desc, count int, foll
 }
 
 // ask draws count numbers at the table's sequencer, and returns the number before them. count may be 0.
-func (c *Counters) ask(ctx context.Context, d *state.Desc, count int) (before int64, err error) {
+func (c *Counters) ask(ctx context.Context, d *state.Desc, count int, by sequencer.Authority) (before int64, err error) {
 	s := c.session
 	if IsNew(d) {
 		return s.tx.draft.tables.draw(d, int64(count)), nil
 	}
 	s.life.Turns().Pause()
-	req := sequencer.Request{Stream: d.ID, Name: s.tx.draft.committedName(d), Timeout: s.settings.AppendTimeout()}
+	req := sequencer.Request{Stream: d.ID, Name: s.tx.draft.committedName(d), Timeout: s.settings.AppendTimeout(), Authority: by}
 	if count == 0 {
 		before, err = s.node.cfg.Sequencer.LastDrawn(ctx, req)
 	} else {
@@ -162,10 +166,12 @@ func (c *Counters) NextValue(ctx context.Context, table query.OID) (int64, error
 	if err != nil {
 		return 0, err
 	}
-	if err := c.session.access.MayUse(&d, rights.Insert); err != nil {
+	permit := c.session.access.PermitInTransaction(&d, rights.Insert)
+	authority, err := permit.Authority()
+	if err != nil {
 		return 0, err
 	}
-	return c.Draw(ctx, &d, 1)
+	return c.draw(ctx, &d, 1, authority)
 }
 
 // SetValue is setval().
@@ -208,7 +214,7 @@ func (c *Counters) CounterState(ctx context.Context, table query.OID) (value int
 	if err := c.session.access.MayUse(&d, rights.Select); err != nil {
 		return 0, false, err
 	}
-	last, err := c.ask(ctx, &d, 0)
+	last, err := c.ask(ctx, &d, 0, sequencer.Authority{})
 	if err != nil {
 		return 0, false, err
 	}

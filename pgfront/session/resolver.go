@@ -29,6 +29,8 @@ type Resolver struct {
 	refreshed bool
 	// listed: it is for a list, as fresh as this node could get it.
 	listed bool
+	// confirmed has the independent streams for which it is as fresh as a list needs.
+	confirmed map[state.Ref]bool
 	// running: the plan is made, so a name that is looked up now is a value, such as a parameter of tail().
 	running bool
 	// askedCatalog: the catalog has been asked about such a name, which serves for all others.
@@ -40,7 +42,7 @@ type Resolver struct {
 	// hasRowType: the plan uses a relation as a type.
 	hasRowType bool
 	// doubt is what to say in place of "does not exist" about a stream that this
-	// node does not know, if it could not ask.
+	// node does not know, and in place of a list of streams, if it could not ask.
 	doubt *pgerror.Error
 	// lacking is a name for which walle.read() has found no stream, and so does not know the columns.
 	lacking string
@@ -62,7 +64,7 @@ func (r *Resolver) HasRowType() bool { return r.hasRowType }
 
 // AsksOthers reports whether the plan has needed other nodes for its names or columns, or will for each run.
 func (r *Resolver) AsksOthers() bool {
-	return r.refreshed || r.listed || r.follows || r.NeedsFreshColumns()
+	return r.refreshed || r.listed || r.confirmed != nil || r.follows || r.NeedsFreshColumns()
 }
 
 // UseConsumer notes that the plan has found a stream through a consumer.
@@ -201,7 +203,7 @@ func (r *Resolver) Relations() []relation.Relation {
 
 // Find is relation.Resolver's.
 func (r *Resolver) Find(oids []query.OID, names []string) []relation.Relation {
-	r.refreshList()
+	r.refreshFound(oids, names)
 	var list []relation.Relation
 	for _, rel := range r.systemRelations() {
 		if d := rel.Desc(); slices.Contains(oids, d.OID) || slices.Contains(names, d.Name) {
@@ -215,11 +217,8 @@ func (r *Resolver) Find(oids []query.OID, names []string) []relation.Relation {
 		}
 	}
 	for _, oid := range oids {
-		if id, ok := pgcatalog.CreatedIndexID(oid); ok {
-			add(r.Now().StreamOfIndexID(state.IndexID(id)))
-		} else if oid >= state.FirstOID {
-			add(r.findByOID(oid))
-		}
+		desc, found, _ := r.streamOwning(oid)
+		add(desc, found)
 	}
 	for _, name := range names {
 		add(r.find(name))
@@ -229,6 +228,18 @@ func (r *Resolver) Find(oids []query.OID, names []string) []relation.Relation {
 		}
 	}
 	return list
+}
+
+// streamOwning finds the stream that has an OID, or an index with that OID. isOfStream is false if no stream can have it.
+func (r *Resolver) streamOwning(oid query.OID) (desc state.Desc, found, isOfStream bool) {
+	if id, ok := pgcatalog.CreatedIndexID(oid); ok {
+		desc, found = r.Now().StreamOfIndexID(state.IndexID(id))
+		return desc, found, true
+	}
+	if oid >= state.FirstOID {
+		desc, found = r.findByOID(oid)
+	}
+	return desc, found, oid >= state.FirstOID
 }
 
 // RelationByOID is relation.Resolver's.

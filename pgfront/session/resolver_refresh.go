@@ -12,15 +12,56 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/failure"
 	"github.com/walle-log/walle/pgfront/reading"
+	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/pgerror"
 )
 
 // A node's copy of the catalog may lag behind. This file decides when a plan needs a fresh one.
 
-// mayBeOfColumns reports whether outdated names or types of columns can have caused an error of planning.
+// mayBeOfColumns reports whether outdated names, types or rules of columns can have caused an error. That leaves out
+// conflicts of keys, versions and ids, which the stream's writer has decided.
 func mayBeOfColumns(err error) bool {
 	told, ok := errors.AsType[*pgerror.Error](err)
-	return ok && pgerrcode.IsSyntaxErrororAccessRuleViolation(told.Code) && told.Code != pgerrcode.InsufficientPrivilege
+	if !ok {
+		return false
+	}
+	switch told.Code {
+	case pgerrcode.NotNullViolation, pgerrcode.CheckViolation:
+		return true
+	case pgerrcode.InsufficientPrivilege, pgerrcode.InvalidParameterValue:
+		return false
+	}
+	return pgerrcode.IsSyntaxErrororAccessRuleViolation(told.Code) || pgerrcode.IsDataException(told.Code)
+}
+
+// JudgeRefusal returns the error for a row that this node has refused by the columns in target. An append asks no other node
+// for the columns, so they may have been widened, or have lost a check. A program would discard a valid row because of
+// such an error. So the error stands only if the stream's members or the catalog confirm the columns.
+func (r *Resolver) JudgeRefusal(target *state.Desc, refusal error) error {
+	s := r.session
+	if !mayBeOfColumns(refusal) || IsNew(target) || s.settings.ReadsLocal() {
+		return refusal
+	}
+	ctx := s.life.Running()
+	deps := []Dependency{{Name: s.tx.draft.committedName(target), ID: target.ID}}
+	var unconfirmed, verdict error
+	if targets := s.TargetsOf(deps); len(targets) == 0 || !s.node.cfg.Engine.Ends.ConfirmDefinitions(ctx, targets...) {
+		_, unconfirmed = r.Confirm(LookupTimeout, deps)
+	}
+	switch now, exists := s.Catalog().Stream(target.Name); {
+	case unconfirmed != nil && ctx.Err() != nil:
+		return unconfirmed
+	case unconfirmed != nil:
+		verdict = failure.ErrDoubtfulColumns(refusal)
+	case !exists:
+		verdict = s.node.errNameLost(target.Name)
+	case !now.Schema.Equal(target.Schema):
+		verdict = errRowsOutdated(target.Name)
+	default:
+		return refusal
+	}
+	// The client is going to send the row again, so the later rows of its pipeline must not overtake it.
+	return s.pipeline.ConfirmFor(target, func() error { return verdict })
 }
 
 // NewerCatalog returns a fresh catalog if a statement was planned with an old one, and that may be why it failed, or it
@@ -115,7 +156,7 @@ func isRedated(planned, now *state.Schema) bool {
 	return planned != now && planned.ChangedAt() != now.ChangedAt()
 }
 
-// Doubt lets regclass and to_regclass fail for a name that this node could not look up.
+// Doubt lets regclass, to_regclass and the relations of pg_catalog fail if this node could not confirm its catalog.
 func (r *Resolver) Doubt() error {
 	if r.doubt == nil {
 		return nil
@@ -142,25 +183,47 @@ func (n *Node) freshCatalog(ctx context.Context) (*state.Snapshot, error) {
 	return fresh, failure.Ended(ctx, err)
 }
 
-// ListTimeout is how long a list of streams waits for others that do not answer:
-// after that it shows what this node knows.
+// ListTimeout limits a question to the catalog if a statement can go on with what this node knows.
 const ListTimeout = time.Second
 
-// refreshList prepares for a list of streams, which should have all that was changed on any node before the call. If
-// this node cannot find that out, the client is warned.
-func (r *Resolver) refreshList() {
+// refreshList prepares for a list of streams, which must have all that was changed on any node before the call. If this
+// node cannot find that out, Doubt says so. A list of only some independent streams needs only their members.
+func (r *Resolver) refreshList(only ...state.Ref) {
 	if r.snapshot == nil || r.refreshed || r.listed {
 		return
 	}
-	r.listed = true
+	if _, independent := r.snapshot.Witnesses(only...); len(only) == 0 || !independent {
+		only, r.listed = nil, true
+	} else if only = slices.DeleteFunc(only, func(name state.Ref) bool { return r.confirmed[name] }); len(only) == 0 {
+		return
+	}
 	s := r.session
-	if !s.settings.ReadsLocal() {
-		ctx := s.life.Running()
-		if _, err := s.node.RefreshWithin(ctx, ListTimeout); err != nil && ctx.Err() == nil {
-			s.out.Notice("WARNING", failure.ErrOldList)
+	if _, err := (systemSession{s}).ConfirmedCatalog(s.life.Running(), only...); err != nil {
+		r.doubt, r.listed = s.node.Explain(err), true
+	}
+	for _, name := range only {
+		if r.confirmed == nil {
+			r.confirmed = make(map[state.Ref]bool)
 		}
+		r.confirmed[name] = true
 	}
 	r.snapshot = s.Catalog()
+}
+
+// refreshFound is refreshList for the arguments of Find. The OIDs of system objects need no question.
+func (r *Resolver) refreshFound(oids []query.OID, names []string) {
+	var wanted []state.Ref
+	for _, name := range names {
+		wanted = append(wanted, state.Ref{Name: name})
+	}
+	for _, oid := range oids {
+		if desc, _, isOfStream := r.streamOwning(oid); isOfStream {
+			wanted = append(wanted, desc.Ref()) // the name of a missing stream is empty, so the catalog is asked
+		}
+	}
+	if len(wanted) > 0 {
+		r.refreshList(wanted...)
+	}
 }
 
 func (s *Session) TargetsOf(deps []Dependency) (targets []engine.Target) {

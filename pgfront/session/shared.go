@@ -56,10 +56,16 @@ type SharedStream struct {
 }
 
 func (to *SharedStream) mayAppend() error {
+	_, err := to.authority()
+	return err
+}
+
+// authority checks the permit, and returns what the sequencer needs to check it again.
+func (to *SharedStream) authority() (sequencer.Authority, error) {
 	if to.isAdmitted {
-		return nil
+		return sequencer.Authority{}, nil
 	}
-	return to.permit.Check()
+	return to.permit.Authority()
 }
 
 // open prepares the session for appends to a stream, in the name of its current role.
@@ -134,10 +140,12 @@ func (all *SharedStreams) request(g *Group) sequencer.Request {
 func (all *SharedStreams) start(ctx context.Context, g *Group, req sequencer.Request, done func(sequencer.Result)) error {
 	s, to, rules := all.session, g.shared, g.rules
 	meters, began := s.node.cfg.Metrics, time.Since(s.since)
-	if err := cmp.Or(to.mayAppend(), all.mustBeExpected(&to.desc)); err != nil {
+	authority, denied := to.authority()
+	if err := cmp.Or(denied, all.mustBeExpected(&to.desc)); err != nil {
 		countFailedAppend(meters, err)
 		return err
 	}
+	req.Authority = authority
 	refusal := g.repeats.refuseNew(&to.desc, s.node.cfg.Catalog)
 	// Even if this node refuses the group, it asks the sequencer in a dry run. An error of the sequencer takes
 	// precedence, because it is based on newer entries and has more detail.

@@ -69,7 +69,7 @@ func (q *QuerySession) CheckPublications(ctx context.Context, names []string) er
 
 func (q *QuerySession) Slots(ctx context.Context) ([]pgcatalog.Slot, error) {
 	s := q.session
-	now, err := systemSession{s}.KnownCatalog(ctx)
+	now, err := systemSession{s}.ConfirmedCatalog(ctx)
 	if err != nil {
 		return nil, err
 	}

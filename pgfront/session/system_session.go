@@ -15,23 +15,27 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Operators ask the relations of schema walle what is wrong, and take no rows for good news. So these relations use a
-// fresh catalog. If the node cannot get one, each answers only as far as that does not mislead.
+// Operators ask the relations of schema walle what is wrong, and take no rows for good news. Programs ask them, and
+// pg_catalog, whether a table exists. So these relations use a fresh catalog. If the node cannot get one, each answers only as
+// far as that does not mislead.
 
-// freshness says which catalog is good enough for a relation if there is no fresh one. The client is warned of it.
+// freshness says when a relation may use a catalog that this node could not confirm. The client is warned of it.
 type freshness int
 
 const (
-	// onlyFresh is for relations whose emptiness tells an operator to go on.
+	// onlyFresh is for relations that are of no use unless they are complete.
 	onlyFresh freshness = iota
+	// freshByDefault accepts what the node has read if the session's read_consistency accepts lag.
+	freshByDefault
 	// anyRead accepts whatever the node has read. The relation must show by itself that nodes do not answer.
 	anyRead
 )
 
-// overview returns the catalog for a relation of schema walle. With names, it need be fresh only for those.
+// overview returns the catalog for a system relation. With names, it need be fresh only for those.
 func (s systemSession) overview(ctx context.Context, enough freshness, names ...state.Ref) (*state.Snapshot, error) {
 	known := s.node.cfg.Catalog.Snapshot()
-	usable := enough == anyRead && known.Version() > 0
+	acceptsLag := enough == anyRead || (enough == freshByDefault && s.Consistency() == engine.Recent)
+	usable := acceptsLag && known.Version() > 0
 	if usable && s.settings.ReadsLocal() {
 		return known, nil
 	}
@@ -44,8 +48,10 @@ func (s systemSession) overview(ctx context.Context, enough freshness, names ...
 	case err == nil || ctx.Err() != nil:
 		return fresh, failure.Ended(ctx, err)
 	case usable:
-		s.out.Notice("WARNING", errOldOverview)
+		s.out.Notice("WARNING", failure.WarnOldList)
 		return s.node.cfg.Catalog.Snapshot(), nil
+	case enough == freshByDefault && known.Version() > 0:
+		return nil, failure.ErrOldList
 	}
 	return nil, failure.ErrNoOverview
 }
@@ -59,7 +65,7 @@ func (s systemSession) confirmWithin(ctx context.Context, timeout time.Duration,
 	if len(names) == 0 || slices.ContainsFunc(names, hidden) {
 		return s.node.RefreshWithin(ctx, timeout)
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, s.node.cfg.Engine.Patience.For(timeout))
 	defer cancel()
 	return s.node.cfg.Catalog.Names.Confirm(ctx, names...)
 }
@@ -69,9 +75,6 @@ func (n *Node) RefreshWithin(ctx context.Context, timeout time.Duration) (*state
 	defer cancel()
 	return n.cfg.Catalog.Refresh(ctx)
 }
-
-var errOldOverview = &pgerror.Error{Code: pgerrcode.Warning, Message: "the list of streams and nodes may be out of date",
-	Detail: failure.ErrOldList.Detail + " Recent streams, entries and writers may be missing.", Hint: failure.HintLocal}
 
 // systemSession is a session as package system sees it.
 type systemSession struct{ *Session }
@@ -93,6 +96,10 @@ func (s systemSession) WarnSilent(node, consequence string) {
 
 func (s systemSession) FreshCatalog(ctx context.Context) (*state.Snapshot, error) {
 	return s.overview(ctx, onlyFresh)
+}
+
+func (s systemSession) ConfirmedCatalog(ctx context.Context, names ...state.Ref) (*state.Snapshot, error) {
+	return s.overview(ctx, freshByDefault, names...)
 }
 
 func (s systemSession) KnownCatalog(ctx context.Context, names ...state.Ref) (*state.Snapshot, error) {

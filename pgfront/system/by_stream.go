@@ -49,7 +49,11 @@ func (t *streamTable) Scan(ctx context.Context, spec relation.ScanSpec) (relatio
 	if spec.Follow {
 		return nil, pgerror.Unsupported("following %s.%s", t.desc.Schema, t.desc.Name)
 	}
-	snapshot, err := t.session.KnownCatalog(ctx, namesIn(spec.Keys, ofStreams)...)
+	catalog := t.session.ConfirmedCatalog
+	if t.desc == replicasDesc {
+		catalog = t.session.KnownCatalog
+	}
+	snapshot, err := catalog(ctx, namesIn(spec.Keys, ofStreams)...)
 	if err != nil {
 		return nil, err
 	}

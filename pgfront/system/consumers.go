@@ -59,7 +59,7 @@ func (consumerTable) HasIndex(column int) bool {
 
 func (t consumerTable) Scan(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
 	return relation.TableFunc(consumersDesc, func(ctx context.Context) ([][]query.Value, error) {
-		snapshot, err := t.session.KnownCatalog(ctx, namesIn(spec.Keys, ofConsumers)...)
+		snapshot, err := t.session.ConfirmedCatalog(ctx, namesIn(spec.Keys, ofConsumers)...)
 		if err != nil {
 			return nil, err
 		}

@@ -30,7 +30,7 @@ func (deliveryTable) Desc() *relation.Desc { return deliveriesDesc }
 func (deliveryTable) HasIndex(column int) bool { return column == consumerName }
 
 func (t deliveryTable) Scan(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
-	snapshot, err := t.session.KnownCatalog(ctx, namesIn(spec.Keys, ofConsumers)...)
+	snapshot, err := t.session.ConfirmedCatalog(ctx, namesIn(spec.Keys, ofConsumers)...)
 	if err != nil {
 		return nil, err
 	}

@@ -21,7 +21,7 @@ func (w *schema) listPurges(ctx context.Context) (rows [][]query.Value, err erro
 	if err != nil {
 		return nil, err
 	}
-	snapshot, err := w.session.KnownCatalog(ctx)
+	snapshot, err := w.session.ConfirmedCatalog(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -34,7 +34,7 @@ func (t roleTable) list(ctx context.Context, l listing) (rows [][]query.Value, e
 	if err != nil {
 		return nil, err
 	}
-	snapshot, err := t.session.KnownCatalog(ctx)
+	snapshot, err := t.session.ConfirmedCatalog(ctx)
 	if err != nil {
 		return nil, err
 	}

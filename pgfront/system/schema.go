@@ -35,8 +35,11 @@ type Session interface {
 	MaySelect(*state.Desc) bool
 	// FreshCatalog returns the catalog with all changes up to now, or an error.
 	FreshCatalog(context.Context) (*state.Snapshot, error)
-	// KnownCatalog falls back to what this node knows, and warns the client of that. If a query asks only about
+	// ConfirmedCatalog is FreshCatalog, or KnownCatalog if the session's reads accept lag. If a query asks only about
 	// some names, the catalog need be fresh only for those.
+	ConfirmedCatalog(ctx context.Context, names ...state.Ref) (*state.Snapshot, error)
+	// KnownCatalog falls back to what this node knows, and warns the client of that. It is for the relations that tell
+	// an operator which nodes do not answer.
 	KnownCatalog(ctx context.Context, names ...state.Ref) (*state.Snapshot, error)
 	// Consistency says which appends the session's reads have to see.
 	Consistency() engine.Consistency

@@ -96,7 +96,7 @@ func (cat Catalog) sequenceStates(desc *relation.Desc, session SessionCounters) 
 			}
 			rows = append(rows, rowOf(desc, rec, nil))
 		}
-		return rows, nil
+		return rows, cat.doubt()
 	})
 }
 

@@ -54,7 +54,8 @@ func (t *systemTable) Scan(ctx context.Context, spec relation.ScanSpec) (relatio
 		}
 	}
 	return relation.TableFunc(t.desc, func(context.Context) ([][]Value, error) {
-		return layOut(t.desc, t.list(cat), spec.Columns), nil
+		list := t.list(cat)
+		return layOut(t.desc, list, spec.Columns), t.cat.doubt()
 	}).Scan(ctx, spec)
 }
 

@@ -144,6 +144,14 @@ type doubter interface {
 	Doubt() error
 }
 
+// doubt returns an error if the relations that the resolver has found so far may not be all that there are.
+func (cat Catalog) doubt() error {
+	if r, ok := cat.Resolver.(doubter); ok {
+		return r.Doubt()
+	}
+	return nil
+}
+
 func (cat Catalog) classOID(parts []string) (OID, error) {
 	full := strings.Join(parts, ".")
 	if len(parts) > 3 {
@@ -173,8 +181,8 @@ func (cat Catalog) classOID(parts []string) (OID, error) {
 	if index := cat.indexByName(schema, name); index != nil {
 		return index.OID, nil
 	}
-	if r, ok := cat.Resolver.(doubter); ok && r.Doubt() != nil {
-		return 0, r.Doubt()
+	if err := cat.doubt(); err != nil {
+		return 0, err
 	}
 	return 0, pgerror.Newf(pgerrcode.UndefinedTable, "relation \"%s\" does not exist", strings.Join(parts, "."))
 }

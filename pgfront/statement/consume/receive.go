@@ -37,7 +37,12 @@ const batchMax = 10_000
 func findTarget(ctx context.Context, s *session.Session, name string) (dispatch.Target, error) {
 	s.Claims().NoteConsumer()
 	log, err := claim.FindConsumer(ctx, s, name)
-	return dispatch.Target{Log: log, Timeout: s.Settings().AppendTimeout()}, err
+	t := dispatch.Target{Log: log, Timeout: s.Settings().AppendTimeout()}
+	if err == nil && log.HasWorkers() {
+		permit := s.Access().PermitInTransaction(&log, rights.Select)
+		t.Authority, err = permit.Authority()
+	}
+	return t, err
 }
 
 // receiver runs a RECEIVE.

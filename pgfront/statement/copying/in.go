@@ -72,7 +72,7 @@ func (p *Plan) copyFrom(ctx context.Context) error {
 		in.noteMarker(lines.Marker)
 		in.warnLineEnds(lines)
 	}
-	return in.finish(ctx, err)
+	return in.finish(ctx, s.NewResolver(nil).JudgeRefusal(&p.desc, err))
 }
 
 // inputColumns names the columns of the input in their order.

@@ -253,7 +253,7 @@ func (p *Plan) Run(ctx context.Context, args []query.Value) (*session.Result, er
 	}
 	in := new(insertion)
 	if _, err := statement.RepeatOvertaken(s, p.query, func() (int64, error) { return 0, p.addRows(ctx, in, args) }); err != nil {
-		return nil, err
+		return nil, p.JudgeRefusal(err)
 	}
 	if err := s.Tx().CheckCopies(); err != nil {
 		return nil, err
@@ -263,6 +263,11 @@ func (p *Plan) Run(ctx context.Context, args []query.Value) (*session.Result, er
 		return in.sharedResult(ctx, args)
 	}
 	return in.result(ctx, args)
+}
+
+// JudgeRefusal is session.Resolver's, for a row or a parameter of the statement.
+func (p *Plan) JudgeRefusal(err error) error {
+	return p.session.NewResolver(nil).JudgeRefusal(&p.desc, err)
 }
 
 // addRows adds all rows of the statement to the transaction's group, or none.

@@ -7,6 +7,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/internal/statelog"
 )
 
 const (
@@ -95,9 +96,7 @@ func sampleState(ctx context.Context, e *engine.Engine, req engine.ReadRequest) 
 	return s
 }
 
-// isOfState recognizes the stored formats of docs/internals/client.md and of failover/ledger. The bytes fe and ff
-// count only alone, because they also begin JPEG and UTF-16.
+// isOfState recognizes the stored formats of package statelog and of failover/ledger.
 func isOfState(data []byte) bool {
-	isReplicated := len(data) > 0 && data[0] >= 0xf8 && (data[0] <= 0xfd || len(data) == 1)
-	return isReplicated || bytes.HasPrefix(data, []byte(postgresMagic))
+	return statelog.Parse(data).Kind != statelog.Foreign || bytes.HasPrefix(data, []byte(postgresMagic))
 }

@@ -33,6 +33,7 @@ var Load = sync.OnceValue(func() *Table {
 		boolFunctions(), extractFunctions(), trigFunctions(), realFunctions(), tocharFunctions(), jsonpathFunctions(),
 		rowFunctions(), bucketFunctions(), jsonEditFunctions(), identFunctions(), regexpPositionFunctions(), encodingFunctions(),
 		walFunctions(), jsonRecordFunctions(), sequenceFunctions(), replicationFunctions(), validityFunctions(), inetFunctions(),
+		commandFunctions(),
 	} {
 		maps.Copy(t.scalars, list)
 	}

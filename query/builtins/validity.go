@@ -15,7 +15,7 @@ import (
 
 func validityFunctions() map[string]any {
 	return map[string]any{
-		"pg_input_is_valid(text,text)": inputIsValid, "walle.json(bytea)": jsonOrNull, "walle.json(text)": jsonOrNull,
+		"pg_input_is_valid(text,text)": inputIsValid, "walle.json(bytea)": entryAsJSON, "walle.json(text)": jsonOrNull,
 	}
 }
 

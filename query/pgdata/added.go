@@ -13,4 +13,6 @@ func (c *Catalog) addProcs() {
 	add("pg_input_is_valid", 's', "bool", "text", "text")
 	add("walle.json", 'i', "jsonb", "bytea")
 	add("walle.json", 'i', "jsonb", "text")
+	add("walle.command", 'i', "bytea", "bytea")
+	add("walle.command_name", 'i', "text", "bytea")
 }

@@ -1,23 +1,20 @@
 package backup
 
 import (
-	"bytes"
 	"context"
-	"encoding/binary"
 	"fmt"
 	"time"
 
+	"github.com/walle-log/walle/internal/statelog"
 	"github.com/walle-log/walle/replication"
 )
 
 // The log of a state machine, as the Go client's Replicate writes it, is of use only from its first entry or from a
-// snapshot on. Nothing declares such a stream, so it is recognized by its entries: see docs/internals/client.md.
+// snapshot on. Such a stream need not be declared, so it is recognized by its entries: see package statelog.
 const (
-	leastStateKind   = 0xf8
-	snapshotEnd      = "\xfd"
-	snapshotEndBytes = 73
-	referenceHeader  = "\xfc\x00\x00\x00\x00\x00\x00\x00\x00"
-	referenceBytes   = 49 // at least
+	// The sizes of the fields of a mark.
+	snapshotFieldBytes  = 72
+	referenceFieldBytes = 40 // at least
 
 	checkpointsGuide = "docs/guide/checkpoints.md#back-up"
 )
@@ -32,18 +29,19 @@ type stateLog struct {
 func newStateLog(s *stream) stateLog { return stateLog{foreign: s.Schema != nil || s.Shared} }
 
 func (l *stateLog) add(e *replication.Entry) {
-	contained := func(header string) replication.EntryID {
-		id := replication.EntryID(binary.BigEndian.Uint64(e.Data[len(header)+8:]))
+	parsed := statelog.Parse(e.Data)
+	contained := func() replication.EntryID {
+		id := replication.EntryID(parsed.Contains())
 		l.foreign = id >= e.ID
 		return id
 	}
 	switch {
-	case l.foreign, len(e.Data) == 0, e.Data[0] < leastStateKind:
+	case l.foreign, parsed.Kind == statelog.Foreign:
 		l.foreign = true
-	case len(e.Data) == snapshotEndBytes && bytes.HasPrefix(e.Data, []byte(snapshotEnd)):
-		l.snapshot = contained(snapshotEnd)
-	case len(e.Data) >= referenceBytes && bytes.HasPrefix(e.Data, []byte(referenceHeader)):
-		l.reference = contained(referenceHeader)
+	case parsed.Kind == statelog.SnapshotEnd && len(parsed.Body) == snapshotFieldBytes:
+		l.snapshot = contained()
+	case parsed.Kind == statelog.Checkpoint && len(parsed.Body) >= referenceFieldBytes:
+		l.reference = contained()
 	}
 }
 

@@ -82,7 +82,11 @@ func TestLedger_Slow(t *testing.T) {
 	last.exits(0)
 
 	t.Log("an instance refuses a stream that has lost its snapshot")
-	b.sql("TRIM STREAM ledger TO " + b.sql("CLAIM STREAM ledger", "INSERT INTO ledger (payment) VALUES ('{}') RETURNING entry_id"))
+	const join = "SET walle_client.service = 'ledger'"
+	if service := b.sql("SELECT service FROM walle.streams WHERE name = 'ledger'"); service != "ledger" {
+		t.Errorf("the stream belongs to the service %q", service)
+	}
+	b.sql(join, "TRIM STREAM ledger TO "+b.sql(join, "CLAIM STREAM ledger", "INSERT INTO ledger (payment) VALUES ('{}') RETURNING entry_id"))
 	b.open().exits(1)
 	t.Log(b.rounds*tellers, "payments")
 }

@@ -123,7 +123,8 @@ class Ledger:
                 print("snapshot at entry", self.last_snapshot, flush=True)
         if previous:  # Standbys that are a little behind still need the entries after the previous snapshot.
             with suppress(walle.UnknownOutcome, walle.Unavailable):  # the next trim makes up for this one
-                self.client.execute("TRIM STREAM ledger TO %s", previous, stop=self.stop)
+                trim = f"SET walle_client.service = 'ledger'; TRIM STREAM ledger TO {previous}"
+                self.client.execute(trim, stop=self.stop)
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -151,11 +152,15 @@ class Handler(BaseHTTPRequestHandler):
 stop = walle.stop_on_signals()
 with walle.Client(os.environ.get("CLUSTER_URL", "")) as client, ThreadPoolExecutor(3) as threads:
     with suppress(psycopg.errors.InsufficientPrivilege):  # then an administrator has to create the stream
-        client.query("CREATE STREAM IF NOT EXISTS ledger (payment jsonb, snapshot jsonb)")
+        create = "CREATE STREAM IF NOT EXISTS ledger (payment jsonb, snapshot jsonb)"
+        try:
+            client.query(f"{create} WITH (service = 'ledger')")  # so that no other program claims or trims it
+        except (psycopg.errors.FeatureNotSupported, psycopg.errors.InvalidParameterValue):  # a node runs WALLE 0.11
+            client.query(create)
     ledger, server = Ledger(client, stop), ThreadingHTTPServer(("127.0.0.1", int(sys.argv[1])), Handler)
     print("listening on port", server.server_port, flush=True)
     tasks = [threads.submit(ledger.follow), threads.submit(server.serve_forever)]
-    tasks.append(threads.submit(client.lead, "ledger", ledger.lead, lease=5, stop=stop))
+    tasks.append(threads.submit(client.lead, "ledger", ledger.lead, lease=5, service="ledger", stop=stop))
     for task in tasks:
         task.add_done_callback(lambda _: stop.set())  # an error in any thread ends the program
     stop.wait()

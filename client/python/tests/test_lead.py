@@ -3,6 +3,7 @@
 import asyncio
 import threading
 
+import psycopg
 from scene import Scene
 
 
@@ -31,6 +32,26 @@ class Lead(Scene):
         replay(None)
         await replay_async(None)
         self.assertEqual(ends, ["quietly"] * 2)
+
+    async def test_service(self):
+        self.sql("CREATE STREAM @ (n int) WITH (service = 'it''s 100%')")
+        for service in "", "other":
+            with self.assertRaisesRegex(psycopg.errors.ObjectNotInPrerequisiteState, "only service"):
+                self.client.lead(self.name, print, service=service)
+
+        def move_and_append(claim):
+            with claim._turn:
+                claim._session.close()
+            claim.append({"n": 1})
+
+        with self.assertLogs("walle", "INFO") as logs:
+            self.client.lead(self.name, move_and_append, service="it's 100%")
+        self.assertEqual([line for line in logs.output if "the leader" in line], [
+            "INFO:walle:now the leader of 'service', in term 1",
+            "INFO:walle:no longer the leader of 'service': it was resigned",
+        ])
+        await self.aio.lead(self.name, lambda claim: claim.append({"n": 2}), service="*")
+        self.assertEqual(self.sql("SELECT n FROM @"), [(1,), (2,)])
 
     async def test_observe_a_cancelled_leader(self):
         self.sql("CREATE STREAM @ (n int)")

@@ -118,6 +118,7 @@ class AsyncClient:
         *,
         name: str = "",
         lease: float | None = None,
+        service: str = "",
         stop: Stop | None = None,
     ) -> None:
         """See Client.lead. The leader's task is cancelled once its claim is not active."""
@@ -127,7 +128,7 @@ class AsyncClient:
         def reign(claim: Claim) -> None:
             tasks.start(claim, lambda: leader(AsyncClaim(claim))).result()
 
-        await tasks.run(lambda: self._client.lead(stream, reign, name=name, lease=lease, stop=tasks))
+        await tasks.run(lambda: self._client.lead(stream, reign, name=name, lease=lease, service=service, stop=tasks))
 
     async def publish(self, stream: str, *rows: Row, idempotent: bool = False, timeout: float = 30) -> Receipt:
         """See Client.publish. If it is cancelled, the rows may or may not be appended."""

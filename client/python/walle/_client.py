@@ -54,15 +54,18 @@ class Client:
         *,
         name: str = "",
         lease: float | None = None,
+        service: str = "",
         stop: Stop | None = None,
     ) -> None:
         """Call leader whenever this program is elected. It must return once its claim is not active.
 
         After a lost claim, lead waits for the next. Otherwise it releases the stream, and ends as leader has. Others
         see the name (by default program@host:pid), and wait for the lease (by default the stream's) after a crash.
+        If the stream belongs to a service, name that.
         """
         refuse_async(leader)
-        while reign(Candidate(Session(self._nodes), stream, name, lease), leader, self._stopping(stop)):
+        stopping = self._stopping(stop)
+        while reign(Candidate(Session(self._nodes), stream, name, lease, service=service), leader, stopping):
             pass
 
     def publish(self, stream: str, *rows: Row, idempotent: bool = False, timeout: float = 30) -> Receipt:

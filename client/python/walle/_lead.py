@@ -1,3 +1,4 @@
+import logging
 import secrets
 import threading
 import time
@@ -47,11 +48,15 @@ class Grant(NamedTuple):
 class Candidate:
     """What all attempts to get and keep one claim share. With its token, none waits for the lease of an earlier one."""
 
-    def __init__(self, session: Session, stream: str, name: str, lease: float | None, kind: str = "STREAM") -> None:
+    def __init__(
+        self, session: Session, stream: str, name: str, lease: float | None, kind: str = "STREAM", service: str = ""
+    ) -> None:
         self.session, self.stream, self.name = session, stream, name or default_name()
         self.quoted, self.object = quote(stream), f"{kind} {quote(stream)}"
         self.lease = None if lease is None else f"{round(lease * 1000)}ms"
         self.token, self.attempt = secrets.token_hex(16), 0
+        escaped = service.replace("'", "''").replace("%", "%%")
+        self.settings = f"SET walle_client.service = '{escaped}'" if service else ""  # for each of its sessions
 
     def await_grant(self, stopping: Predicate) -> Grant | None:
         """Return None after a stop."""
@@ -70,6 +75,7 @@ class Candidate:
         self.session.open()
         self.attempt += 1
         options = "renew = 'client', token = %s, attempt = %s, writer = %s, lease = %s"
+        row = None
         try:
             sql = f"CLAIM {self.object} {mode} WITH ({options})"
             [row] = self.session.query(sql, self.token, self.attempt, self.name, self.lease)
@@ -81,7 +87,8 @@ class Candidate:
             if sqlstate(error) == "55P03":
                 return None
             stream_renamed = sqlstate(error) == "42P01" and self.object.startswith("CONSUMER")
-            if stream_renamed or sqlstate(error) in ("WA001", "WA002", "55000"):
+            of_other_service = row is None and self.object.startswith("STREAM") and sqlstate(error) == "55000"
+            if stream_renamed or (sqlstate(error) in ("WA001", "WA002", "55000") and not of_other_service):
                 raise self.session.fail(error) from error
             raise
 
@@ -107,7 +114,7 @@ class Claim(Lease):
         self._in_doubt = 0  # rows after the tail that may be in the stream
         self._reason = "its lease has expired"
         self._scout = Scout(self._session, grant.lease, lambda: self.remaining)
-        self._session.overrides = MOVE_SETTINGS
+        self._session.overrides = f"{MOVE_SETTINGS}; {candidate.settings}"
 
     def append(self, *rows: Row, timeout: float = 30) -> int:
         """Append rows atomically and exactly once, and return the id of the last.
@@ -236,7 +243,7 @@ def absorb(error: Exception, claim: Claim, stopping: bool) -> bool:
 
 def reign(candidate: Candidate, leader: Callable[[Claim], object], stopping: Predicate) -> bool:
     """Wait for the claim, and call the leader. Return whether the claim was lost."""
-    candidate.session.overrides = LEADER_SETTINGS
+    candidate.session.overrides = f"{LEADER_SETTINGS}; {candidate.settings}"
     with closing(candidate.session):
         grant = candidate.await_grant(stopping)
         if not grant:
@@ -244,6 +251,7 @@ def reign(candidate: Candidate, leader: Callable[[Claim], object], stopping: Pre
         claim, outside = Claim(candidate, grant, stopping), LEADING.set(True)
         try:
             spawn(claim._keep)
+            log.info("now the leader of %r, in term %d", candidate.stream, claim.term)
             if claim.active:
                 require_sync(leader(claim))
         except Exception as error:
@@ -253,6 +261,6 @@ def reign(candidate: Candidate, leader: Callable[[Claim], object], stopping: Pre
             LEADING.reset(outside)
             lost = not claim.remaining
             claim._resign()
-        if lost:
-            log.warning("no longer the leader of %r: %s", candidate.stream, claim._reason)
+            level = logging.WARNING if lost else logging.INFO
+            log.log(level, "no longer the leader of %r: %s", candidate.stream, claim._reason)
         return lost

@@ -9,7 +9,7 @@ import { type Claim, Client, formatPosition, type Job, Park, parsePosition, Post
 import { startNode } from "walle-client/testing";
 
 const node = await startNode();
-const client = new Client(node.url, { warn: () => {} });
+const client = new Client(node.url, { warn: () => {}, info: () => {} });
 const value = async (sql: string): Promise<unknown> => Object.values((await client.query(sql))[0])[0];
 const fill = (name: string, count: number, options: string): Promise<unknown> => client.execute(`
   CREATE STREAM ${name} (n int) WITH (writers = 'any'); CREATE CONSUMER ${name} ON ${name} WITH (${options});
@@ -34,6 +34,18 @@ void suite("verbs", { concurrency: true }, () => {
       await (stopped = replay(stop, 1n));
     }, { signal: stop.signal });
     await rejects(stopped, Stopped);
+  });
+
+  void test("only its service leads a stream, and says so", async () => {
+    await client.execute("CREATE STREAM seats (n int) WITH (service = 'it''s')");
+    await rejects(client.lead("seats", () => {}), /only service/);
+    const lines: string[] = [];
+    const own = new Client(node.url, { info: (line) => lines.push(line) });
+    await own.lead("seats", (claim) => claim.append({ n: 1 }), { service: "it's" }).finally(() => own.close());
+    deepEqual(lines, [
+      'walle: now the leader of "seats", in term 1',
+      'walle: no longer the leader of "seats": it was resigned',
+    ]);
   });
 
   void test("a deposed leader's aborted request ends only its reign", async () => {

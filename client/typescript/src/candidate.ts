@@ -12,6 +12,7 @@ export type Grant = { stream: Stream; term: bigint; tail: bigint; leaseMs: numbe
 /** What all attempts to get and keep one claim share. With its token, none waits for the lease of an earlier one. */
 export class Candidate {
   readonly object: string; // as statements name it
+  readonly settings: string; // for each of its sessions
   readonly #token = randomUUID();
   readonly #name: string;
   #leaseMs?: number;
@@ -21,9 +22,10 @@ export class Candidate {
     readonly session: Session,
     readonly kind: "STREAM" | "CONSUMER",
     readonly target: string,
-    { name = PROGRAM_NAME, leaseMs }: LeadOptions,
+    { name = PROGRAM_NAME, leaseMs, service }: LeadOptions,
   ) {
     this.object = `${kind} ${quote(target)}`;
+    this.settings = service ? `SET walle_client.service = '${service.replaceAll("'", "''")}'` : "";
     [this.#name, this.#leaseMs] = [name, leaseMs];
   }
 
@@ -41,8 +43,9 @@ export class Candidate {
     const options = "renew = 'client', token = $1, attempt = $2, writer = $3, lease = $4";
     const sql = `CLAIM ${this.object} ${mode} WITH (${options})`;
     const lease = this.#leaseMs === undefined ? null : `${this.#leaseMs}ms`;
+    let row: ClaimRow | undefined;
     try {
-      const row = (await this.session.query<ClaimRow>(sql, [this.#token, ++this.#attempt, this.#name, lease]))[0]!;
+      row = (await this.session.query<ClaimRow>(sql, [this.#token, ++this.#attempt, this.#name, lease]))[0]!;
       this.#leaseMs = Number(row.lease_ms); // a shorter one would have to wait for the lease that it succeeds
       const name = this.kind === "STREAM" ? this.target : row.stream;
       const stream = known && (await keepsName(this.session, known)) ? known : await describe(this.session, name);
@@ -50,6 +53,7 @@ export class Candidate {
       return { stream, term: row.term, tail: row.tail_entry_id, leaseMs: this.#leaseMs, renewal: await this.renew() };
     } catch (error) {
       if (hasCode(error, "55P03")) return undefined;
+      if (!row && this.kind === "STREAM" && hasCode(error, "55000")) throw error; // it is another service's
       const streamRenamed = this.kind === "CONSUMER" && hasCode(error, "42P01");
       throw streamRenamed || hasCode(error, "WA001", "WA002", "55000") ? this.session.fail(error) : error;
     }

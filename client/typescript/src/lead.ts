@@ -38,7 +38,7 @@ class MovingClaim extends RenewedLease implements Claim {
     [this.term, this.tail, this.#stream] = [grant.term, grant.tail, grant.stream];
     [this.#candidate, this.#session] = [candidate, candidate.session];
     this.#scout = new Scout(this.#session, grant.leaseMs, () => this.remainingMs);
-    this.#session.overrides = MOVING;
+    this.#session.overrides = `${MOVING}; ${candidate.settings}`;
   }
 
   append(given: object | object[], { timeoutMs = 30_000 }: Timed = {}): Promise<bigint> {
@@ -160,7 +160,7 @@ class MovingClaim extends RenewedLease implements Claim {
 /** Waits for the claim, and calls the leader. Returns whether the claim was lost. */
 export async function reign(candidate: Candidate, leader: (c: Claim) => unknown, stop: AbortSignal): Promise<boolean> {
   const { nodes } = candidate.session;
-  candidate.session.overrides = LEADING;
+  candidate.session.overrides = `${LEADING}; ${candidate.settings}`;
   const grant = await candidate.campaign(stop);
   if (!grant) return false;
   const claim = new MovingClaim(candidate, grant);
@@ -169,6 +169,7 @@ export async function reign(candidate: Candidate, leader: (c: Claim) => unknown,
   const call = { running: true };
   let lost: boolean;
   try {
+    nodes.info(`now the leader of "${candidate.target}", in term ${claim.term}`);
     if (claim.active) await leaderCall.run(call, leader, claim);
   } catch (error) {
     // Libraries have errors of their own for an aborted request, so any error may come from the loss of the claim.
@@ -181,7 +182,7 @@ export async function reign(candidate: Candidate, leader: (c: Claim) => unknown,
     [lost, call.running] = [!claim.remainingMs, false];
     forget();
     await claim.resign();
+    nodes[lost ? "warn" : "info"](`no longer the leader of "${candidate.target}": ${claim.reason}`);
   }
-  if (lost) nodes.warn(`no longer the leader of "${candidate.target}": ${claim.reason}`);
   return lost;
 }

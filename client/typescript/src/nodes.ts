@@ -60,6 +60,10 @@ export class Nodes {
     (this.options.warn ?? console.warn)(`walle: ${message}`, ...cause);
   }
 
+  info(message: string): void {
+    (this.options.info ?? console.error)(`walle: ${message}`);
+  }
+
   /** Repeats an attempt until its error is not Temporary. Throws Unavailable once giveUp is true. */
   async retry<T>(attempt: () => Promise<T>, giveUp: () => boolean): Promise<T> {
     let last = "the time is up";

@@ -10,6 +10,8 @@ export interface ClientOptions {
   ssl?: boolean | ConnectionOptions;
   /** Is told of failed jobs, lost claims, and a cluster that stays unreachable. The default is console.warn. */
   warn?: (message: string, cause?: unknown) => void;
+  /** Is told when this program becomes a leader, and when it resigns. The default writes to standard error. */
+  info?: (message: string) => void;
 }
 
 export interface Timed {
@@ -29,9 +31,11 @@ export interface LeadOptions extends Stoppable {
   name?: string;
   /** How long the others wait if this program crashes. The default is the stream's lease. */
   leaseMs?: number;
+  /** The service to which the stream belongs, if it has that option. */
+  service?: string;
 }
 
-export interface ConsumeOptions extends LeadOptions {
+export interface ConsumeOptions extends Omit<LeadOptions, "service"> {
   /** Returns at the end of the stream, instead of waiting for new entries. */
   untilEmpty?: boolean;
 }

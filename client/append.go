@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
@@ -29,6 +30,7 @@ type Pending struct {
 
 	done     chan struct{}
 	position Position
+	appended time.Time // the appended_at of its last entry
 	err      error
 }
 
@@ -154,7 +156,8 @@ func (c *Claim) settle(p *Pending, at Position, err error) {
 	c.room.notify()
 }
 
-// commit settles the oldest append, which has been committed with this term.
-func (c *Claim) commit(p *Pending, term int64) {
+// commit settles the oldest append, which has been committed with this term and time.
+func (c *Claim) commit(p *Pending, term int64, appended time.Time) {
+	p.appended = appended
 	c.settle(p, Position{c.identity.fingerprint(), c.tail.Load() + int64(p.entries()), term}, nil)
 }

@@ -19,6 +19,13 @@ type Options struct {
 	Lease time.Duration
 	// Create creates the stream if it does not exist. A replica does so only for an empty state.
 	Create bool
+	// Service is the service to which the stream belongs, if it has that option: then only that service may claim and trim it.
+	// Create sets the option, unless the cluster is too old for it.
+	//
+	// Campaign claims and trims in that name, or with [AnyService] in every name. Replicate, ReplicatePartitions and Import
+	// use it only for Create, where the default is the name that you pass to them. They fit any service, because they read
+	// the log before they claim it.
+	Service string
 
 	// NoWait makes Campaign fail with ErrNotLeader if another program leads, and give up after it has tried each node
 	// once. Replicate ignores it.
@@ -157,7 +164,7 @@ func (c *candidate) campaign(ctx context.Context) (g *grant, columns []pgconn.Fi
 	// Nothing relies on the claim yet, so it is released if it is granted just as ctx ends.
 	stop := context.AfterFunc(ctx, conn.terminate)
 	if c.opts.Create {
-		err = c.stream.create(conn)
+		err = c.stream.create(conn, c.opts.Service)
 	}
 	if err == nil {
 		g, err = c.wait(conn)
@@ -219,7 +226,7 @@ func (c *conn) receiveGrant() (*grant, error) {
 
 // claim makes one attempt.
 func (c *candidate) claim(conn *conn, mode string) (*grant, error) {
-	if err := conn.declare(); err != nil {
+	if err := conn.declare(c.opts.Service); err != nil {
 		return nil, err
 	}
 	c.sendClaim(conn, mode)

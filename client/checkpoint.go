@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+
+	"github.com/walle-log/walle/internal/statelog"
 )
 
 // A checkpoint is a snapshot whose data the program keeps. The log has only its mark, with a reference:
@@ -113,7 +115,7 @@ func (r *Replica) checkReached(ctx context.Context, asked, at Position) error {
 		return r.stream.diverged("%+v is not one of its positions", at)
 	}
 	e, err := r.client.Get(ctx, string(r.stream), at)
-	if err == nil && len(e.Data) > 0 && (e.Data[0] == kindFirstPart || e.Data[0] == kindMiddlePart) {
+	if kind := statelog.Parse(e.Data).Kind; err == nil && (kind == statelog.FirstPart || kind == statelog.MiddlePart) {
 		return r.stream.diverged("entry %d lies within a command", at.Entry)
 	}
 	return err

@@ -2,6 +2,7 @@ package client
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -18,6 +19,22 @@ type CheckpointStatus struct {
 	// Err is the instance's last failure to take one, to trim the log, or to fetch the newest. The instance tries again,
 	// and Err is nil after a success.
 	Err error
+}
+
+// MarshalJSON gives Err as its text, or as null.
+func (s CheckpointStatus) MarshalJSON() ([]byte, error) {
+	type fields CheckpointStatus // without this method
+	return json.Marshal(struct {
+		fields
+		Err *string
+	}{fields(s), errorText(s.Err)})
+}
+
+func errorText(err error) *string {
+	if err == nil {
+		return nil
+	}
+	return new(err.Error())
 }
 
 // CheckpointStatus describes the stream's checkpoints or snapshots, as this instance sees them. It makes no request.

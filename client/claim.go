@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
 )
 
 // Claim is the leadership of a stream. It renews its lease, and moves to another node if its node fails. It ends when
@@ -177,6 +178,10 @@ func (c *Claim) trimExactly(ctx context.Context, first int64) error {
 		if !c.Valid() {
 			return c.whyInvalid()
 		}
+		if service := c.candidate.opts.Service; service != "" { // only for this transaction, since others borrow the session
+			conn.wire.SendParse(&pgproto3.Parse{Query: "SELECT set_config('walle_client.service', $1, true)"})
+			conn.execute("", service)
+		}
 		_, err := conn.query(sql, first, c.stream, c.identity.id)
 		return err
 	})
@@ -222,11 +227,29 @@ func (c *Claim) renewed(r renewal) {
 	}
 }
 
+// logLeadership logs that this program leads, and the end of that as soon as it comes. A loss is a warning. The result waits
+// for the second message.
+func (c *Claim) logLeadership() (wait func()) {
+	log, about := c.candidate.client.log(), []any{"stream", string(c.stream), "term", c.term}
+	log.Info("walle: this program leads", about...)
+	logged := make(chan struct{})
+	context.AfterFunc(c.ctx, func() {
+		defer close(logged)
+		if cause := context.Cause(c.ctx); errors.Is(cause, errResigned) {
+			log.Info("walle: this program has resigned", about...)
+		} else {
+			log.Warn("walle: this program no longer leads", append(about, "reason", cause)...)
+		}
+	})
+	return func() { <-logged }
+}
+
 // run serves the claim on one connection after another, until it ends.
 func (c *Claim) run(conn *conn) {
 	defer close(c.finished)
 	defer c.expiry.Stop()
 	client := c.candidate.client
+	defer c.logLeadership()()
 	defer context.AfterFunc(client.ctx, func() { _ = c.resignSoon() })()
 	if route := c.candidate.route; route != nil {
 		route.pool.held.Add(1)

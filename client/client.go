@@ -19,8 +19,9 @@ import (
 // Client talks to one cluster. Each claim and observer has a connection of its own, and so has each stream that it
 // publishes to. The followers of a stream share a few connections, and so do the replicas of [Partitions].
 type Client struct {
-	// Logger receives a warning when the cluster stays unreachable or background work fails, the reason when a claim
-	// leaves its node, and a debug message for each retry. If it is nil, slog.Default is used. Set it before you use the Client.
+	// Logger receives a message when a claim begins, ends or leaves its node, a warning when the cluster stays unreachable
+	// or background work fails, and a debug message for each retry. If it is nil, slog.Default is used. Set it before you use
+	// the Client.
 	Logger *slog.Logger
 	// BatchInterval lets a node collect new entries for up to this long before it sends them to a follower. On a busy
 	// stream that saves processor time on both sides. For [Partitions], zero means 100 ms.

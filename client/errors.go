@@ -30,6 +30,10 @@ var (
 	ErrRebuild = errors.New("the state must be rebuilt")
 	// ErrNotEmpty means that [Client.Import] has found commands or a snapshot in the stream.
 	ErrNotEmpty = errors.New("the stream already has a state")
+	// ErrNotEnabled means that the log has not enabled the name of a command: see [Replica.Upgrade].
+	ErrNotEnabled = errors.New("the command is not enabled")
+	// ErrOutdated means that an instance lacks a name in State.Commands: one that the log has enabled, or that Upgrade would.
+	ErrOutdated = errors.New("the program is outdated")
 	// ErrClosed means that the Client or the Replica was closed.
 	ErrClosed = errors.New("closed")
 )

@@ -63,7 +63,9 @@ func ExampleClient_Replicate() {
 
 	var visits atomic.Int64
 	state := client.State{
-		Apply: func(client.Position, []byte) (any, error) { return visits.Add(1), nil },
+		Commands: map[string]func(client.Command) (any, error){
+			"visit": func(client.Command) (any, error) { return visits.Add(1), nil },
+		},
 		Snapshot: func() (func(io.Writer) error, error) {
 			captured := visits.Load()
 			return func(w io.Writer) error { _, err := fmt.Fprint(w, captured); return err }, nil
@@ -85,11 +87,11 @@ func ExampleClient_Replicate() {
 	if _, err := replica.Lead(ctx); err != nil {
 		log.Fatal(err)
 	}
-	result, err := replica.Propose(ctx, []byte("visit"))
+	result, err := replica.Call(ctx, "visit", nil)
 	if err != nil {
 		log.Fatal(err)
 	}
-	fmt.Println("Apply has returned", result)
+	fmt.Println("the command has returned", result)
 
 	// After Sync, a read of the local state is linearizable on any instance.
 	if err := replica.Sync(ctx); err != nil {
@@ -97,7 +99,7 @@ func ExampleClient_Replicate() {
 	}
 	fmt.Println("visits:", visits.Load())
 	// Output:
-	// Apply has returned 1
+	// the command has returned 1
 	// visits: 1
 }
 
@@ -114,7 +116,9 @@ func ExampleClient_ReplicatePartitions() {
 	states := make(map[string]client.State)
 	for i := range likes {
 		states[fmt.Sprint("likes_", i)] = client.State{
-			Apply: func(client.Position, []byte) (any, error) { return likes[i].Add(1), nil },
+			Commands: map[string]func(client.Command) (any, error){
+				"like": func(client.Command) (any, error) { return likes[i].Add(1), nil },
+			},
 		}
 	}
 	partitions, err := c.ReplicatePartitions(ctx, "likes", states, client.Options{Name: "10.0.0.1:8080", Create: true})
@@ -128,7 +132,7 @@ func ExampleClient_ReplicatePartitions() {
 	if _, err := replica.Lead(ctx); err != nil {
 		log.Fatal(err)
 	}
-	fmt.Println(replica.Propose(ctx, []byte("like")))
+	fmt.Println(replica.Call(ctx, "like", nil))
 	// Output: 1 <nil>
 }
 

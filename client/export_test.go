@@ -52,6 +52,11 @@ func (ps *Partitions) WaitsForSnapshot() bool {
 	})
 }
 
+// CommandsAfter is what a leader counts towards its next snapshot, after a restart.
+func (r *Replica) CommandsAfter(ctx context.Context, entry int64) (int64, error) {
+	return r.commandsAfter(ctx, entry)
+}
+
 // LoadLast is what a replica does when it has found its next entry trimmed.
 func (r *Replica) LoadLast(ctx context.Context) error {
 	_, err := r.loadLast(ctx, func(mark) bool { return true })

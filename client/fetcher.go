@@ -153,5 +153,8 @@ func (f *fetcher) call(ctx context.Context, asked Position, reference string) (P
 	if err != nil {
 		return Position{}, fmt.Errorf("%w of entry %d: %v", errNotFetched, asked.Entry, err)
 	}
-	return at, nil
+	if at != asked { // a later state may be beyond names that were enabled during the Fetch
+		err = r.recallNames(ctx)
+	}
+	return at, err
 }

@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"io"
 	"sync"
+
+	"github.com/walle-log/walle/internal/statelog"
 )
 
 // Import makes existing data the first state of a stream, before any instance replicates it. write writes the data as a
 // snapshot, which each instance then gets through State.Restore. An instance that has the data already can pass the
-// returned position as State.Applied instead.
+// returned position as State.Applied instead. The log is no longer empty then, so the service's names wait for Upgrade.
 //
 // Import fails with ErrNotEmpty if the stream has a command or a complete import, and with ErrNotLeader while another
 // program holds it. After any other error, call it again: the data is imported whole or not at all. With Options.Create it
@@ -34,8 +36,8 @@ func (c *Client) ImportCheckpoint(ctx context.Context, name string, reference []
 }
 
 func (c *Client) importFrom(ctx context.Context, name string, source State, opts Options) (Position, error) {
-	source.Apply = func(Position, []byte) (any, error) { return nil, ErrNotEmpty }
 	r := newReplica(c, stream(name), source, opts)
+	r.machine.vocabulary.knowsAll = true
 	r.opts.NoWait, r.opts.SnapshotBytes = true, -1
 	r.ctx, r.stop = context.WithCancelCause(ctx)
 	defer r.stop(errReplicaClosed)
@@ -48,7 +50,7 @@ func (c *Client) importFrom(ctx context.Context, name string, source State, opts
 
 // runImport lets a replica lead for the time of one import.
 func runImport(r *Replica, create bool) (mark, error) {
-	err := r.client.ask(r.ctx, r.stream, func(conn *conn) error { return r.stream.ensureBytes(conn, create) })
+	err := r.client.ask(r.ctx, r.stream, func(conn *conn) error { return r.ensureBytes(conn, create) })
 	if err != nil {
 		return mark{}, err
 	}
@@ -72,12 +74,12 @@ func runImport(r *Replica, create bool) (mark, error) {
 	r.reign.Store(g)
 	reigning.Go(func() { g.run(claim.Context()) })
 	if r.machine.state.Checkpoint != nil {
-		return g.importState(r.ctx, []byte{kindImportReference})
+		return g.importState(r.ctx, []byte(statelog.ImportReferenceHeader))
 	}
-	return g.importState(r.ctx, []byte{kindImport})
+	return g.importState(r.ctx, []byte(statelog.ImportHeader))
 }
 
-// checkEmpty reads the log, which may only have the remains of imports that have failed.
+// checkEmpty reads the log, which may only have the remains of imports that have failed, and names.
 func checkEmpty(r *Replica) error {
 	err := r.consume(r.ctx, present)
 	if errors.Is(err, ErrTrimmed) || errors.Is(err, ErrNotEmpty) {

@@ -57,13 +57,14 @@ type details struct {
 	Version string           `json:"version,omitempty"`
 	Leads   []stream         `json:"leads,omitempty"`
 	Lags    map[stream]int64 `json:"lags"` // those that are not zero
+	Names   nameReport       `json:"names,omitzero"`
 	needs
 	checkpointReport
 }
 
 func (ps *Partitions) details(behind []stream) details {
 	status := ps.Status()
-	d := details{Version: ps.opts.Version, Lags: make(map[stream]int64)}
+	d := details{Version: ps.opts.Version, Lags: make(map[stream]int64), Names: ps.upgrader.report(ps.list())}
 	d.needs, d.checkpointReport = needsOf(ps.list(), setOf(behind)), reportCheckpoints(status)
 	for _, s := range status {
 		if s.Leading {

@@ -47,7 +47,7 @@ type request struct {
 }
 
 // Appends that are waiting together are sent as one group, up to this cost. The node then handles one transaction and
-// returns one term for all of them.
+// returns one term and one time for all of them.
 const sharedGroupCost = 128 << 10
 
 // nextGroup returns how many appends go into the next group. A row goes alone, since the node may refuse its values.
@@ -109,7 +109,9 @@ func (c *Claim) watch(conn *conn, times time.Duration) {
 	if seat, shared := conn.socket.(*seat); shared {
 		seat.claim.Store(c)
 	} else {
-		conn.scout = &scout{client: conn.client, lease: c.Lease(), deadline: c.moveBy, noteStep: c.candidate.noteStep}
+		conn.scout = &scout{
+			client: conn.client, service: c.candidate.opts.Service, lease: c.Lease(), deadline: c.moveBy, noteStep: c.candidate.noteStep,
+		}
 	}
 }
 
@@ -297,7 +299,7 @@ func (l *link) prepare(columns []pgconn.FieldDescription, returning bool) string
 	}
 	sql.WriteString(")")
 	if returning {
-		sql.WriteString(" RETURNING term")
+		sql.WriteString(" RETURNING term, appended_at")
 	}
 	name := fmt.Sprint(l.conn.prefix, "insert", len(l.prepared))
 	l.prepared[kind] = name
@@ -307,9 +309,10 @@ func (l *link) prepare(columns []pgconn.FieldDescription, returning bool) string
 
 // answer is what the node has said about a request.
 type answer struct {
-	term  int64
-	valid time.Duration
-	err   error
+	term     int64
+	appended time.Time // of all entries of the group
+	valid    time.Duration
+	err      error
 }
 
 func (l *link) receiveAll() error {
@@ -324,8 +327,8 @@ func (l *link) receiveAll() error {
 		}
 		switch msg := msg.(type) {
 		case *pgproto3.DataRow:
-			if len(msg.Values) == 1 {
-				a.term = bigint(msg.Values[0])
+			if len(msg.Values) == 2 {
+				a.term, a.appended = bigint(msg.Values[0]), timestamp(msg.Values[1])
 			} else {
 				a.term, a.valid = bigint(msg.Values[termColumn]), milliseconds(msg.Values[validColumn])
 			}
@@ -367,7 +370,7 @@ func (l *link) answered(a answer) error {
 		return l.refusedLocked(r, a.err)
 	case r.appends != nil:
 		for _, p := range r.appends {
-			l.commit(p, a.term)
+			l.commit(p, a.term, a.appended)
 		}
 	case r.release:
 		return errReleased

@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/walle-log/walle/internal/statelog"
 )
 
 // mark is the entry that completes a snapshot or a checkpoint.
@@ -43,18 +45,20 @@ func (m mark) statePosition(fingerprint int64) Position {
 	return Position{fingerprint, m.Entry, m.Term}
 }
 
-func (m mark) partHeader() []byte { return binary.BigEndian.AppendUint64([]byte{kindSnapshot}, m.ID) }
+func (m mark) partHeader() []byte {
+	return binary.BigEndian.AppendUint64([]byte(statelog.SnapshotHeader), m.ID)
+}
 
 // anchor returns an entry that changes no state: an empty part of no snapshot. It gives a snapshot a position where no
 // command does.
-func anchor() []byte { return mark{}.partHeader() }
+func anchor() []byte { return []byte(statelog.AnchorHeader) }
 
 // format returns the beginning of a mark's entry, and the fields of fixed size that follow.
 func (m *mark) format(checkpoint bool) (header []byte, fields []any) {
 	if checkpoint {
 		return anchor(), []any{&m.ID, &m.Entry, &m.Term, &m.StateEntry, &m.StateTerm}
 	}
-	return []byte{kindSnapshotEnd}, []any{&m.ID, &m.Entry, &m.Term, &m.Parts, &m.Size, &m.Hash}
+	return []byte(statelog.SnapshotEndHeader), []any{&m.ID, &m.Entry, &m.Term, &m.Parts, &m.Size, &m.Hash}
 }
 
 func (m mark) encode() []byte {
@@ -65,9 +69,9 @@ func (m mark) encode() []byte {
 	return append(data, m.Reference...)
 }
 
-func decodeMark(data []byte) (m mark, err error) {
-	header, fields := m.format(data[0] == kindSnapshot)
-	rest := bytes.NewBuffer(data[len(header):])
+func decodeMark(e statelog.Entry) (m mark, err error) {
+	_, fields := m.format(e.Kind == statelog.Checkpoint)
+	rest := bytes.NewBuffer(e.Body)
 	for _, field := range fields {
 		if binary.Read(rest, binary.BigEndian, field) != nil {
 			return mark{}, errors.New("is too short for the end of a snapshot")
@@ -77,26 +81,25 @@ func decodeMark(data []byte) (m mark, err error) {
 	return m, nil
 }
 
-func isMark(data []byte) bool {
-	body, anchored := bytes.CutPrefix(data, anchor())
-	return data[0] == kindSnapshotEnd || (anchored && len(body) > 0)
+// beginsWith is the condition for the entries with a header.
+func beginsWith(header string) string {
+	return fmt.Sprintf(`substr(data, 1, %d) = '\x%x'::bytea`, len(header), header)
 }
 
 // Expressions with which a node tells entries apart.
-const (
-	kindOfEntry   = "substr(data, 1, 1)"
-	headerOfEntry = "substr(data, 1, 9)"
-	anchorLiteral = `'\xfc0000000000000000'::bytea`
-	entryIsMark   = "(" + kindOfEntry + ` = '\xfd'::bytea OR ` + headerOfEntry + " = " + anchorLiteral + " AND length(data) > 9)"
+var (
+	entryIsMark = fmt.Sprintf("(%s OR %s OR %s AND length(data) > %d)", beginsWith(statelog.SnapshotEndHeader),
+		beginsWith(statelog.NamedMarkHeader), beginsWith(statelog.AnchorHeader), len(statelog.AnchorHeader))
+	entryIsOfCommand = fmt.Sprintf(`(substr(data, 1, 1) < '\x%x'::bytea OR %s)`, statelog.SnapshotHeader, beginsWith(statelog.NamedHeader))
 
 	// withoutParts is an entry's data for a state that needs no snapshot: of their parts it has only the first byte.
-	withoutParts = "CASE WHEN " + kindOfEntry + ` = '\xfc'::bytea AND ` + headerOfEntry + " <> " + anchorLiteral +
-		" THEN " + kindOfEntry + " ELSE data END"
+	withoutParts = fmt.Sprintf("CASE WHEN %s AND NOT %s THEN substr(data, 1, 1) ELSE data END",
+		beginsWith(statelog.SnapshotHeader), beginsWith(statelog.AnchorHeader))
 )
 
 // onlyParts is an entry's data if that is a part of this snapshot, and otherwise null.
 func (m mark) onlyParts() string {
-	return fmt.Sprintf(`CASE WHEN %s = '\x%x'::bytea THEN data END`, headerOfEntry, m.partHeader())
+	return "CASE WHEN " + beginsWith(string(m.partHeader())) + " THEN data END"
 }
 
 // olderThan is the condition for entries of at least that age.
@@ -115,7 +118,7 @@ func (r *Replica) lastMark(ctx context.Context, conditions ...string) (mark, err
 	if err != nil || row == nil {
 		return mark{}, err
 	}
-	m, err := decodeMark(row[1])
+	m, err := decodeMark(statelog.Parse(row[1]))
 	if err != nil {
 		return mark{}, fmt.Errorf("%w: entry %d of stream %q %v", ErrCorrupt, bigint(row[0]), string(r.stream), err)
 	}
@@ -126,8 +129,8 @@ func (r *Replica) lastMark(ctx context.Context, conditions ...string) (mark, err
 
 // commandsAfter returns the bytes of the commands that follow an entry.
 func (r *Replica) commandsAfter(ctx context.Context, entry int64) (int64, error) {
-	const sql = `SELECT sum(length(data) + %d)::bigint FROM %s WHERE entry_id > %d AND %s < '\x%x'::bytea`
-	row, err := r.search(ctx, fmt.Sprintf(sql, entryOverhead, r.stream.sql(), entry, kindOfEntry, kindSnapshot))
+	const sql = `SELECT sum(length(data) + %d)::bigint FROM %s WHERE entry_id > %d AND %s`
+	row, err := r.search(ctx, fmt.Sprintf(sql, entryOverhead, r.stream.sql(), entry, entryIsOfCommand))
 	if err != nil {
 		return 0, err
 	}

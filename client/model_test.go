@@ -170,7 +170,7 @@ func (s *modelSession) execute(sql string, params [][]byte) {
 		s.grant(words[2], s.held[words[2]])
 	case verb == "INSERT":
 		s.reply.at = s.write()
-		s.sayRow(1)
+		s.sayRow(1, 0) // term and appended_at
 	case strings.Contains(sql, "walle.step_ms"): // as in package step
 		if !s.busy.Load() && s.lastSync.Load() == 0 {
 			s.runUntil(s.write())

@@ -35,7 +35,7 @@ func (c *Claim) move(conn *conn) error {
 // reclaim is like claim, for a move, which has only the rest of a lease. So nothing but the CLAIM waits for other nodes.
 // Its row does not say which stream the name has meant. The node's own catalog does, if it is the same before and after.
 func (c *candidate) reclaim(conn *conn) (*grant, error) {
-	if err := conn.declare(); err != nil {
+	if err := conn.declare(c.opts.Service); err != nil {
 		return nil, err
 	}
 	asked, alone := now(), !conn.isShared()
@@ -91,7 +91,7 @@ func (c *Claim) reconcile(g *grant) error {
 			}
 			matched++
 			if matched == c.inDoubt[0].entries() {
-				c.commit(c.inDoubt[0], e.Term)
+				c.commit(c.inDoubt[0], e.Term, e.Time)
 				c.inDoubt, matched = c.inDoubt[1:], 0
 			}
 			return nil

@@ -77,7 +77,7 @@ func (p *partition) start() {
 func (p *partition) open() error {
 	var d description
 	err := p.client.askInTurn(p.ctx, p.stream, func(conn *conn) (err error) {
-		if err := p.stream.ensureBytes(conn, p.group.opts.Create && p.machine.state.mayCreate()); err != nil {
+		if err := p.ensureBytes(conn, p.group.opts.Create && p.machine.state.mayCreate()); err != nil {
 			return err
 		}
 		d, err = p.stream.describe(conn)
@@ -89,11 +89,20 @@ func (p *partition) open() error {
 	if d.hasRetention {
 		return p.stream.errRetention()
 	}
-	if err := p.machine.tieTo(d.last.Stream); err != nil {
+	if err := p.tieTo(p.ctx, d.last.Stream); err != nil {
 		return err
 	}
 	p.recoveries.Store(d.recoveries)
 	return p.noteExtent(d.extent)
+}
+
+func (p *partition) isOpen() bool {
+	select {
+	case <-p.opened:
+		return true
+	default:
+		return false
+	}
 }
 
 func (p *partition) isCompared() bool { return p.compared.Load() == p.recoveries.Load() }

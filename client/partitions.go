@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -21,6 +22,7 @@ type Partitions struct {
 	opts          Options
 	batchInterval time.Duration
 	presence      *presence
+	upgrader      upgrader
 
 	claims, listeners *sessionPool
 	campaigns         chan struct{} // has an element for each partition that is claiming its stream
@@ -38,6 +40,7 @@ type Partitions struct {
 	mu     sync.RWMutex // guards what follows, and orders additions to running before the end
 	byName map[stream]*partition
 	sorted []*partition // nil if it has to be rebuilt
+	known  *names       // of each partition's State.Commands; nil before the first Add
 }
 
 const (
@@ -61,11 +64,14 @@ func (c *Client) ReplicatePartitions(
 	if service == "" {
 		return nil, errors.New("the service needs a name")
 	}
+	var known *names
 	for name, state := range states {
-		if err := checkPartition(name, state); err != nil {
+		if err := checkPartition(name, state, known); err != nil {
 			return nil, err
 		}
+		known = new(state.names())
 	}
+	opts.Service = cmp.Or(opts.Service, service)
 	ps := &Partitions{
 		client: c, opts: opts, batchInterval: cmp.Or(max(c.BatchInterval, 0), defaultBatchInterval),
 		presence: newPresence(c, service, opts), campaigns: make(chan struct{}, maxCampaigns), replays: newGate(2),
@@ -91,7 +97,12 @@ func (c *Client) ReplicatePartitions(
 	return ps, nil
 }
 
-func checkPartition(name string, state State) error {
+// checkPartition takes the names of the service's other partitions, or nil if there are none.
+func checkPartition(name string, state State, known *names) error {
+	if known != nil && !slices.Equal(*known, state.names()) {
+		return fmt.Errorf("partition %q has other names in State.Commands than the other partitions, but a service is "+
+			"upgraded as a whole: give all of them the same names, or use two services", name)
+	}
 	if err := cmp.Or(stream(name).check(), state.check()); err != nil {
 		return fmt.Errorf("partition %q: %w", name, err)
 	}
@@ -116,13 +127,14 @@ func (ps *Partitions) run() {
 // after that; [Replica.Sync] waits for it. An error, such as a missing stream, stops this replica alone: it is logged,
 // ends the replica's Context, and shows in Status until you remove the partition.
 //
-// Instances need not have the same partitions. Each partition is led by one of those that have it.
+// Instances need not have the same partitions. Each partition is led by one of those that have it. All partitions
+// must have the same names in State.Commands.
 func (ps *Partitions) Add(name string, state State) (*Replica, error) {
-	if err := checkPartition(name, state); err != nil {
-		return nil, err
-	}
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
+	if err := checkPartition(name, state, ps.known); err != nil {
+		return nil, err
+	}
 	if ps.ctx.Err() != nil {
 		return nil, context.Cause(ps.ctx)
 	}
@@ -130,7 +142,7 @@ func (ps *Partitions) Add(name string, state State) (*Replica, error) {
 		return nil, fmt.Errorf("this instance already has partition %q: remove it first", name)
 	}
 	p := newPartition(ps, stream(name), state)
-	ps.byName[p.stream], ps.sorted = p, nil
+	ps.byName[p.stream], ps.sorted, ps.known = p, nil, &p.machine.vocabulary.known
 	ps.running.Go(func() {
 		p.start()
 		if err := p.Close(); err != nil {
@@ -180,6 +192,15 @@ type PartitionStatus struct {
 	Err     error  // why the replica has stopped; nil while it runs
 
 	Checkpoint CheckpointStatus
+}
+
+// MarshalJSON gives Err as its text, or as null.
+func (s PartitionStatus) MarshalJSON() ([]byte, error) {
+	type fields PartitionStatus // without this method
+	return json.Marshal(struct {
+		fields
+		Err *string
+	}{fields(s), errorText(s.Err)})
 }
 
 // Status describes all partitions of this instance, in the order of their names. It makes no request.
@@ -246,8 +267,12 @@ func (ps *Partitions) report() (streams, behind []stream) {
 	return streams, behind
 }
 
-// noteRoster shows a new roster to the partitions without a leader, and to those whose checkpoint cannot be fetched.
+// noteRoster shows a new roster to the upgrader, to the partitions without a leader, and to those whose checkpoint cannot
+// be fetched.
 func (ps *Partitions) noteRoster() {
+	if ps.upgrader.noteRoster(ps.presence.roster.Load()) {
+		ps.presence.announceSoon() // Upgrade waits to hear of the progress
+	}
 	for _, p := range ps.list() {
 		if p.vacantSince.Load() != 0 {
 			signal(p.wake)

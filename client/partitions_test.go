@@ -303,7 +303,7 @@ func TestPartitionSnapshotIsReplaced_Slow(t *testing.T) {
 	a := f.join("anna", 1, long).replicas[0]
 	f.awaitLead(a)
 	f.propose(a, "a", "b")
-	f.part(0).exec("TRIM STREAM %s TO 3")
+	f.part(0).exec("SET walle_client.service = '*'", "TRIM STREAM %s TO 3")
 	ben := f.join("ben", 1, long) // it has to wait for the new snapshot
 	f.wantState(ben.replicas[0], ben.texts[0], "ab")
 }

@@ -66,7 +66,7 @@ func (p *presence) open(ctx context.Context) error {
 	err := p.client.ask(ctx, p.stream, func(conn *conn) error {
 		columns, err := p.stream.columns(conn)
 		if hasCode(err, codeNoStream) && p.create {
-			return p.stream.createIndependent(conn, "writers = 'any'", "retention = '10min'")
+			return p.stream.createIndependent(conn, "", "writers = 'any'", "retention = '10min'")
 		}
 		if err != nil {
 			return err

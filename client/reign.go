@@ -7,29 +7,55 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
-	"time"
+
+	"github.com/walle-log/walle/internal/statelog"
 )
 
-// Propose appends a command of any size, waits until it is committed and applied here, and returns the result of Apply.
-// Concurrent calls are pipelined. Only the leader can propose; other instances get ErrNotLeader.
+// Call appends a command of any size, waits until it is committed and applied here, and returns the result of its function
+// in State.Commands. Concurrent calls are pipelined. Only the leader can call; other instances get ErrNotLeader. A name that
+// the log has not enabled gives ErrNotEnabled.
 //
-// With ErrUnknown the command may be in the log, and then every instance applies it. With any other error it is not.
+// With ErrUnknown the command may be in the log, and then every instance applies it. With any other error it has no effect.
+func (r *Replica) Call(ctx context.Context, name string, data []byte) (any, error) {
+	g, err := r.leading()
+	if err != nil {
+		return nil, err
+	}
+	if err := r.checkCall(name); err != nil {
+		return nil, err
+	}
+	return g.call(ctx, name, data)
+}
+
+// Propose is like [Replica.Call] for a command without a name, which State.Apply gets. Prefer Call: nothing keeps an older
+// version of your program from misreading such a command.
 func (r *Replica) Propose(ctx context.Context, command []byte) (any, error) {
 	g, err := r.leading()
 	if err != nil {
 		return nil, err
 	}
-	last, err := g.submit(ctx, new(series), frame(command)...)
+	if r.machine.state.Apply == nil {
+		return nil, errNoApply
+	}
+	return g.call(ctx, "", command)
+}
+
+func (g *reign) call(ctx context.Context, name string, data []byte) (any, error) {
+	last, err := g.submit(ctx, new(series), statelog.Frame(name, data)...)
 	if err != nil {
 		return nil, err
 	}
-	return last.wait(ctx)
+	result, err := last.wait(ctx)
+	if refused, ok := result.(refusal); ok {
+		return nil, refused.err
+	}
+	return result, err
 }
 
 // Update is for a state that makes a change first and derives the command from it, as a database with transactions does.
 // It calls change on the leader, under a valid lease, after all earlier commands were applied. No other command is
 // proposed or applied until change returns. ctx limits only the wait for that turn. Update returns the error of change.
-// So each commit takes a round trip of its own, while concurrent calls of Propose share one.
+// So each commit takes a round trip of its own, while concurrent calls of Call share one.
 //
 // change calls commit for each command, and commit returns when that is durable. Apply is not called for it on this
 // instance. If commit fails, change must undo its work; should the command be in the log after all, Apply gets it later.
@@ -42,6 +68,9 @@ func (r *Replica) Update(ctx context.Context, change func(commit func(command []
 	g, err := r.leading()
 	if err != nil {
 		return err
+	}
+	if r.machine.state.Apply == nil {
+		return errNoApply
 	}
 	if err := g.lock(ctx); err != nil {
 		return err
@@ -137,6 +166,9 @@ func (g *reign) run(ctx context.Context) {
 	workers.Go(func() { g.trimmer.trimLater(ctx) })
 	workers.Go(func() { g.trimmer.trimWhenFull(ctx) })
 	workers.Go(func() { g.guardSnapshot(ctx) })
+	if p, isPartition := g.replica.driver.(*partition); isPartition {
+		workers.Go(func() { p.group.upgrader.serve(ctx, g) })
+	}
 	<-ctx.Done()
 	_ = g.claim.resignSoon() // otherwise its lease expires
 	g.turn <- struct{}{}
@@ -188,9 +220,13 @@ func (g *reign) submit(ctx context.Context, s *series, entries ...[]byte) (*prop
 	return g.submitInTurn(ctx, s, entries...)
 }
 
-// submitInTurn is submit for a caller that has the turn.
+// submitInTurn is submit for a caller that has the turn. Marks get the enabled names here, since those cannot change
+// during a turn.
 func (g *reign) submitInTurn(ctx context.Context, s *series, entries ...[]byte) (*proposal, error) {
 	for _, data := range entries {
+		if statelog.IsPlainMark(data) {
+			data = statelog.WithNames(data, g.replica.machine.vocabulary.enabledNames())
+		}
 		pending, err := g.send(ctx, s, data)
 		if err != nil {
 			return nil, err
@@ -215,7 +251,7 @@ func (g *reign) applyAll() {
 		<-p.pending.done
 		if p.err = p.pending.err; p.err == nil {
 			if broken == nil {
-				p.result, broken = g.replica.machine.consume(p.pending.position, time.Time{}, p.data)
+				p.result, broken = g.replica.machine.consume(p.pending.position, p.pending.appended, p.data)
 			}
 			if broken != nil {
 				g.replica.stop(broken)
@@ -231,7 +267,7 @@ func (g *reign) applyAll() {
 func (g *reign) commitLocked(s *series, command []byte) (Position, error) {
 	var parts []*Pending
 	var unsent error
-	for _, data := range frame(command) {
+	for _, data := range statelog.Frame("", command) {
 		var part *Pending
 		if part, unsent = g.send(context.Background(), s, data); unsent != nil {
 			break

@@ -32,6 +32,7 @@ func TestBesideReleasedInstances_Slow(t *testing.T) {
 	}
 	for name, test := range map[string]func(*fixture, releasedProgram){
 		"snapshots": testReleasedSnapshots, "checkpoints": testReleasedCheckpoints, "partitions": testReleasedPartitions,
+		"names": testReleasedNames,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -44,12 +45,13 @@ func TestBesideReleasedInstances_Slow(t *testing.T) {
 type releasedProgram struct {
 	path        string
 	checkpoints bool
+	settings    string // follow the connection string
 }
 
 // startReleased starts an instance. The result waits for its end, and returns its state or its error.
 func (f *fixture) startReleased(program releasedProgram, service ...string) (wait func() string) {
 	var state, log strings.Builder
-	released := exec.CommandContext(f.ctx, program.path, append([]string{cluster.URL(), f.stream}, service...)...)
+	released := exec.CommandContext(f.ctx, program.path, append([]string{cluster.URL() + program.settings, f.stream}, service...)...)
 	released.Stdout, released.Stderr = &state, &log
 	if program.checkpoints {
 		released.Env = append(os.Environ(), "CHECKPOINTS=1")
@@ -131,6 +133,8 @@ func testReleasedSnapshots(service *fixture, program releasedProgram) {
 	f := service.part(0)
 	_, err := f.client().Import(f.ctx, f.stream, writing("old", nil), client.Options{Create: true})
 	f.ok(err)
+	f.wantOutput(f.startReleased(program), "only service") // this release has created the stream
+	program.settings = "&walle_client.service=*"
 	anna := service.join("anna", 1, long)
 	a := anna.replicas[0]
 	takeTurn := func(want string) {
@@ -147,9 +151,39 @@ func testReleasedSnapshots(service *fixture, program releasedProgram) {
 	}
 	f.awaitLead(a)
 	takeTurn("oldaR")
-	f.exec("TRIM STREAM %s BEFORE now()")
+	f.exec("SET walle_client.service = '*'", "TRIM STREAM %s BEFORE now()")
 	f.awaitSnapshot()
 	takeTurn("oldaRaR")
 	ben := service.join("ben", 1, long)
 	f.wantState(ben.replicas[0], ben.texts[0], "oldaRaR")
+}
+
+// testReleasedNames fails if a released instance cannot run beside a version with names, if Upgrade overlooks it, or if it
+// goes on afterwards.
+func testReleasedNames(f *fixture, program releasedProgram) {
+	f.wantOutput(f.startReleased(program), "R")
+	var first, second text
+	leader := f.run(first.named(first.state(), "add"), client.Options{}) // unlike a partition, it hands nothing over
+	f.propose(leader, "a")
+	f.refusesCall(leader, "add")
+	f.ok(leader.Snapshot(f.ctx))
+	anna, _ := f.instance("anna", client.Options{})
+	f.add(anna, second.named(second.state(), "add"))
+	released := f.startReleased(program, f.stream)
+	f.until("anna lists it", func() bool { all := anna.Instances(); return len(all) == 2 && len(all[1].Partitions) == 1 })
+	f.fails(anna.Upgrade(f.ctx), client.ErrOutdated, `instance "released" lacks "add"`)
+	f.ok(anna.Remove(f.stream))
+	f.ok(leader.Close())
+	f.wantOutput(released, "RaR")
+
+	a := f.add(anna, second.named(second.state(), "add"))
+	f.awaitLead(a)
+	follower := f.startReleased(program)
+	f.awaitStandbys(1)
+	f.until("the released instance no longer counts", func() bool { return anna.Upgrade(f.ctx) == nil })
+	f.wantOutput(follower, "was not written by Replicate")
+	f.call(a, "add", "b")
+	f.ok(a.Snapshot(f.ctx))
+	f.wantOutput(f.startReleased(program), "no snapshot covers them")
+	f.wantState(a, &second, "RaRb")
 }

@@ -82,7 +82,11 @@ func (r *Replica) loadLast(ctx context.Context, helps func(mark) bool) (mark, er
 		return m, err
 	case !helps(m):
 		return m, errUncovered
-	case m.isCheckpoint():
+	}
+	if err := r.recallNames(ctx); err != nil { // after the choice, so that it finds at least the names of that mark
+		return m, err
+	}
+	if m.isCheckpoint() {
 		place.keep(checkpointStall)
 		return m, r.fetcher.fetch(ctx, m)
 	}

@@ -288,6 +288,12 @@ func TestStoredFormat(t *testing.T) {
 		"snapshot":         {[]string{"\xf8a", "\xf8b", "\xfc" + one + "x", a, "\xf8c", b, end}, 2, "abc", nil},
 		"checkpoint":       {[]string{"\xf8a", "\xf8b", "\xf8c", reference}, 2, "ABc", nil},
 		"untrimmed import": {[]string{"\xff", "\xfc" + anyone, reference, "\xf8c"}, 1, "ABc", nil},
+		"named":            {[]string{"\xff\x01add", "\xff\x02add\x00\xf8a", "\xf8b", "\xff\x02add\x00\xf9c", "\xfbd"}, 1, "abcd", nil},
+		"named snapshot":   {[]string{"\xff\x01add", "\xf8x", a, b, "\xff\x03add\x00" + end}, 2, "ab", nil},
+		"named checkpoint": {[]string{"\xff\x01add", "\xf8x", "\xff\x03add\x00" + reference}, 2, "AB", nil},
+		"unknown name":     {[]string{"\xf8a", "\xff\x01add new"}, 1, `"new"`, client.ErrOutdated},
+		"unknown command":  {[]string{"\xff\x02new\x00\xf8a"}, 1, `"new"`, client.ErrOutdated},
+		"unknown form":     {[]string{"\xff\x04"}, 1, "entry 1", client.ErrCorrupt},
 		"short reference":  {[]string{"\xf8a", reference[:20]}, 1, "too short", client.ErrCorrupt},
 		"wrong hash":       {[]string{"\xf8a", "\xf8b", b, a, end}, 2, "its hash", client.ErrCorrupt},
 		"missing part":     {[]string{"\xf8a", "\xf8b", a, end}, 2, "its hash", client.ErrCorrupt},
@@ -305,7 +311,7 @@ func TestStoredFormat(t *testing.T) {
 			claim := f.campaign(walle)
 			f.append(claim, c.entries...)
 			f.ok(claim.Trim(f.ctx, c.first))
-			_, err := walle.Replicate(f.ctx, f.stream, s.checkpointed(), client.Options{ReadOnly: true})
+			_, err := walle.Replicate(f.ctx, f.stream, s.named(s.checkpointed(), "add"), client.Options{ReadOnly: true})
 			if c.err != nil {
 				f.fails(err, c.err, c.want)
 			} else {

@@ -24,9 +24,11 @@ type row struct {
 // epoch is 2000-01-01, from which PostgreSQL counts, in microseconds since 1970.
 const epoch = 946_684_800_000_000
 
+func timestamp(value []byte) time.Time { return time.UnixMicro(epoch + bigint(value)) }
+
 // entryOf copies a row that begins with all columns of a stream.
 func (c *conn) entryOf(columns []pgconn.FieldDescription, values [][]byte) Entry {
-	e := Entry{Time: time.UnixMicro(epoch + bigint(values[2]))}
+	e := Entry{Time: timestamp(values[2])}
 	e.Entry, e.Term = bigint(values[0]), bigint(values[1])
 	if holdsBytes(columns[systemColumns:]) {
 		e.Data = slices.Clone(values[systemColumns])

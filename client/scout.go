@@ -17,6 +17,7 @@ import (
 // if need be until the lease ends: the silent node may yet answer, while a move that ends too late loses the claim for certain.
 type scout struct {
 	client   *Client
+	service  string // of the claims that would move
 	lease    time.Duration
 	deadline func() time.Duration // when a move has to end, by now(); forever if no claim has been granted yet
 	noteStep func(time.Duration)
@@ -87,7 +88,7 @@ func (s *scout) prefers(ctx context.Context, next *conn, silent suspect) bool {
 // its step, that wait counts as the move's first step, since the CLAIM then finds no sync under way.
 func (s *scout) movePays(ctx context.Context, next *conn, silent suspect) bool {
 	began := now()
-	if next.declare() != nil {
+	if next.declare(s.service) != nil {
 		return false
 	}
 	asked := now()

@@ -48,7 +48,7 @@ func newClaimPool(c *Client, lease time.Duration) *sessionPool {
 		if _, err := conn.query("SET walle_client.shares_session = on"); err != nil {
 			return err
 		}
-		return conn.declare()
+		return conn.declare(AnyService)
 	}
 	p.lease.Store(int64(lease))
 	p.ctx, p.stop = context.WithCancel(context.Background())
@@ -104,7 +104,7 @@ func (p *sessionPool) watch(s *sharedSession) {
 	slowest := max(time.Duration(p.slowest.Load()), p.steps.recent())
 	conn.watchWithin(p.probeAfter(), max(p.leaseShare(10), 4*slowest), max(lease*2/5, p.leaseShare(4)))
 	if conn.scout == nil || conn.scout.lease != lease {
-		conn.scout = &scout{client: p.client, lease: lease, deadline: s.moveBy, noteStep: p.steps.note}
+		conn.scout = &scout{client: p.client, service: AnyService, lease: lease, deadline: s.moveBy, noteStep: p.steps.note}
 	}
 }
 

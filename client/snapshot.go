@@ -10,6 +10,8 @@ import (
 	"io"
 	"math/rand/v2"
 	"slices"
+
+	"github.com/walle-log/walle/internal/statelog"
 )
 
 // Snapshot takes a snapshot or a checkpoint now, and trims the log up to it, as far as Options.KeepLog allows. Only the
@@ -114,7 +116,7 @@ func (g *reign) writeParts(w *snapshotWriter) error {
 	if err != nil {
 		return fmt.Errorf("take a snapshot: %w", err)
 	}
-	buffered := bufio.NewWriterSize(w, partBytes)
+	buffered := bufio.NewWriterSize(w, statelog.PartBytes)
 	if err := cmp.Or(write(buffered), buffered.Flush()); err != nil {
 		return fmt.Errorf("write a snapshot: %w", err)
 	}
@@ -163,7 +165,7 @@ func (w *snapshotWriter) commit(entries ...[]byte) (Position, error) {
 
 func (w *snapshotWriter) Write(p []byte) (n int, err error) {
 	defer w.place.keep(snapshotStall)
-	for data := range slices.Chunk(p, partBytes) {
+	for data := range slices.Chunk(p, statelog.PartBytes) {
 		w.place.keep(transferStall)
 		previous := w.last
 		if w.last, err = w.submit(w.ctx, &w.series, append(w.mark.partHeader(), data...)); err != nil {

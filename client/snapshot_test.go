@@ -102,7 +102,7 @@ func TestCloseAfterTrim(t *testing.T) {
 	} {
 		f.awaitLead(instance.replica)
 		f.propose(instance.replica, "a", "b")
-		f.exec("TRIM STREAM %s TO 3")
+		f.exec("SET walle_client.service = '*'", "TRIM STREAM %s TO 3")
 		f.ok(instance.close(instance.replica))
 		var next text
 		f.wantState(f.replicate(&next, client.Options{}), &next, "ab")

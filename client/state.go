@@ -6,27 +6,48 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/walle-log/walle/internal/statelog"
 )
 
-// State is a deterministic state machine. Apply, Snapshot, Restore, Fetch, Sync and the function passed to
+// Command is a committed command of [Replica.Call].
+type Command struct {
+	Name     string
+	Data     []byte   // yours to keep
+	Position Position // of its last entry
+	// Time is that entry's appended_at, in UTC. It is the same on every instance, so use it in place of time.Now.
+	Time time.Time
+}
+
+// State is a deterministic state machine. Commands, Apply, Snapshot, Restore, Fetch, Sync and the function passed to
 // [Replica.Update] never run at the same time, and must not wait for the Replica. Your own reads do run beside them, as do
 // Checkpoint and Release, and need your own lock.
 //
 // The log is trimmed only if the state has Snapshot, which copies it into the log, or Checkpoint, which keeps it elsewhere.
 type State struct {
-	// Applied is the position of a state that has survived a restart: the last one that Apply, Restore, Fetch or the
+	// Applied is the position of a state that has survived a restart: the last one that a command, Restore, Fetch or the
 	// commit of Update gave it. Store it atomically with the state. Neither needs to be synced, since an older state with
 	// its older position is as good, unless checkpoints rely on this copy: see Sync. The zero Position means that the state
 	// is empty: to begin with existing data, use [Client.Import].
 	Applied Position
 
-	// Apply applies a committed command, which is yours to keep. It is called on every instance, in the order of the log.
-	// On the leader, Propose returns the result, so that is the place for a refusal, such as a failed compare-and-swap.
-	// An error stops this replica.
+	// Commands has a function for each name. It is called on every instance, in the order of the log. On the leader, Call
+	// returns the result, so that is the place for a refusal, such as a failed compare-and-swap. An error stops this replica,
+	// unless it is one of [Requests.Do].
+	//
+	// A name has up to 64 ASCII letters, digits and characters of "_-.:/", and all together take at most 4 KiB. A new name
+	// works after [Replica.Upgrade]. Never remove a name, and never change what it does: add one such as "reserve.2". A name
+	// whose function is nil stands for a new format of snapshots or of Update: see [Replica.Enabled].
+	Commands map[string]func(Command) (result any, err error)
+
+	// Apply is like a function of Commands, for the commands of Propose and Update, which have no names. It may be nil if the
+	// log has none. Nothing tells the replica that Apply does not know a command of a later version, so Apply must return an
+	// error then: any result would lose the command with the next snapshot.
 	Apply func(at Position, command []byte) (result any, err error)
 
 	// Snapshot captures the state, for example by cloning it or by opening a read transaction. Commands wait meanwhile.
@@ -74,51 +95,21 @@ func (s State) loads() bool { return s.Restore != nil || s.Fetch != nil }
 
 func (s State) check() error {
 	switch {
-	case s.Apply == nil:
-		return errors.New("State.Apply is nil")
+	case s.Apply == nil && len(s.Commands) == 0:
+		return errors.New("State.Commands is empty, and State.Apply is nil")
 	case s.Snapshot != nil && s.Restore == nil:
 		return errors.New("State.Snapshot needs State.Restore")
 	case s.Checkpoint != nil && s.Fetch == nil:
 		return errors.New("State.Checkpoint needs State.Fetch")
 	}
-	return nil
-}
-
-// The first byte of each entry says what it is. These bytes never occur in UTF-8, so other programs' text is noticed.
-// They are a stored format: see docs/internals/client.md.
-const (
-	kindCommand         = 0xf8 // a whole command
-	kindFirstPart       = 0xf9 // of a large command, whose parts follow each other directly
-	kindMiddlePart      = 0xfa
-	kindLastPart        = 0xfb
-	kindSnapshot        = 0xfc // a part of a snapshot, an anchor, or the mark of a checkpoint
-	kindSnapshotEnd     = 0xfd
-	kindImport          = 0xfe // begins an import
-	kindImportReference = 0xff // begins the import of a checkpoint
-)
-
-// partBytes is the size of the parts of large commands and of snapshots.
-const partBytes = 256 << 10
-
-// frame returns the entries of a command.
-func frame(command []byte) [][]byte {
-	entry := func(kind byte, data []byte) []byte {
-		return append(append(make([]byte, 0, 1+len(data)), kind), data...)
-	}
-	if len(command) <= partBytes {
-		return [][]byte{entry(kindCommand, command)}
-	}
-	var entries [][]byte
-	for kind := byte(kindFirstPart); len(command) > partBytes; kind = kindMiddlePart {
-		entries, command = append(entries, entry(kind, command[:partBytes])), command[partBytes:]
-	}
-	return append(entries, entry(kindLastPart, command))
+	return s.names().check()
 }
 
 // machine feeds the entries of a log to a State.
 type machine struct {
 	stream      stream
 	fingerprint int64
+	vocabulary  vocabulary
 
 	mu        sync.Mutex // held while a function of the state runs; guards the next block
 	state     State
@@ -126,7 +117,7 @@ type machine struct {
 	applied   Position  // of the last command, or of a later snapshot
 	known     Position  // the last one that the state was given; it lacks the anchors that applied has
 	appliedAt time.Time // when the last command was applied
-	partial   []byte    // the parts so far of a large command
+	partial   *Command  // the parts so far of a large command
 	invalid   bool      // the state must be rebuilt
 	previous  mark      // see lastButOne
 	resumed   bool      // the state has come with its position, so it may have passed a snapshot unseen
@@ -241,15 +232,18 @@ func (m *machine) publishLocked() {
 // withdrawLocked makes Sync wait until the state is published again.
 func (m *machine) withdrawLocked() { m.reached.Store(-1) }
 
-// consume takes the next entry. If that completes a command, it returns the result of Apply. The leader's own entries
-// have no time.
+// consume takes the next entry. If that completes a command, it returns the command's result.
 func (m *machine) consume(at Position, appended time.Time, data []byte) (result any, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	raise(&m.tail, at.Entry)
-	command, complete, err := m.decodeLocked(data)
-	if err == nil && !complete && isMark(data) {
-		err = m.noteSnapshotLocked(data, cmp.Or(appended, time.Now()))
+	e := statelog.Parse(data)
+	command, complete, err := m.decodeLocked(e)
+	if err == nil && e.Names != nil {
+		err = m.vocabulary.learn(m.stream, e.Names)
+	}
+	if err == nil && e.Kind.IsMark() {
+		err = m.noteSnapshotLocked(e, appended)
 	}
 	if err == errImported || isStateError(err) {
 		return nil, err
@@ -258,14 +252,35 @@ func (m *machine) consume(at Position, appended time.Time, data []byte) (result 
 		return nil, fmt.Errorf("%w: entry %d of stream %q %v", ErrCorrupt, at.Entry, string(m.stream), err)
 	}
 	if complete {
-		if result, err = m.state.Apply(at, command); err != nil {
+		command.Position, command.Time = at, appended.UTC()
+		if result, err = m.applyLocked(command); err != nil {
 			return nil, m.breakLocked(stateError{fmt.Sprintf("apply entry %d", at.Entry), err})
 		}
-		m.appliedLocked(at, len(command))
+		m.appliedLocked(at, len(command.Data))
 	}
 	m.at = at
 	m.publishLocked()
 	return result, nil
+}
+
+// applyLocked calls the function of a command.
+func (m *machine) applyLocked(c Command) (result any, err error) {
+	switch apply := m.state.Commands[c.Name]; {
+	case apply != nil:
+		result, err = apply(c)
+	case m.vocabulary.knowsAll:
+		err = ErrNotEmpty
+	case c.Name != "":
+		err = fmt.Errorf("%w: State.Commands has no function for %q", ErrOutdated, c.Name)
+	case m.state.Apply == nil:
+		err = errors.New("its command has no name, and State.Apply is nil: keep Apply while the log has such commands")
+	default:
+		result, err = m.state.Apply(c.Position, c.Data)
+	}
+	if isRefusedRequest(err) {
+		return refusal{err}, nil
+	}
+	return result, err
 }
 
 func (m *machine) appliedLocked(at Position, size int) {
@@ -274,33 +289,32 @@ func (m *machine) appliedLocked(at Position, size int) {
 }
 
 // decodeLocked drops the parts of a large command if anything else follows them: its leader has given up, or died.
-func (m *machine) decodeLocked(data []byte) (command []byte, complete bool, err error) {
-	if len(data) == 0 || data[0] < kindCommand || (data[0] == kindImportReference && len(data) > 1) {
-		return nil, false, errors.New("was not written by Replicate")
-	}
-	kind, body, before := data[0], data[1:], m.partial
+func (m *machine) decodeLocked(e statelog.Entry) (command Command, complete bool, err error) {
+	before := m.partial
 	m.partial = nil
-	switch kind {
-	case kindCommand:
-		return body, true, nil
-	case kindFirstPart:
-		m.partial = append([]byte{}, body...)
-	case kindMiddlePart, kindLastPart:
+	switch e.Kind {
+	case statelog.Foreign:
+		return Command{}, false, errors.New("was not written by Replicate")
+	case statelog.Command:
+		return Command{Name: e.Name, Data: e.Body}, true, nil
+	case statelog.FirstPart:
+		m.partial = &Command{Name: e.Name, Data: slices.Clone(e.Body)}
+	case statelog.MiddlePart, statelog.LastPart:
 		if before == nil {
-			return nil, false, errors.New("continues a command that has not begun")
+			return Command{}, false, errors.New("continues a command that has not begun")
 		}
-		m.partial = append(before, body...)
-		return m.partial, kind == kindLastPart, nil
+		before.Data, m.partial = append(before.Data, e.Body...), before
+		return *before, e.Kind == statelog.LastPart, nil
 	}
-	return nil, false, nil
+	return Command{}, false, nil
 }
 
 // errImported says that the state must be restored, like one whose next entries were trimmed.
 var errImported = fmt.Errorf("%w: the log begins with imported data", ErrTrimmed)
 
 // noteSnapshotLocked takes a mark. A snapshot that no command precedes has data from elsewhere.
-func (m *machine) noteSnapshotLocked(data []byte, appended time.Time) error {
-	end, err := decodeMark(data)
+func (m *machine) noteSnapshotLocked(e statelog.Entry, appended time.Time) error {
+	end, err := decodeMark(e)
 	if err != nil {
 		return err
 	}

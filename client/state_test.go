@@ -18,7 +18,7 @@ func TestHalfAppliedState(t *testing.T) {
 	r.reign.Store(g)
 
 	captured := g.capture(new(mark), func() error { return nil })
-	if _, err := r.machine.consume(Position{Entry: 1}, time.Time{}, frame(nil)[0]); captured != nil || !errors.Is(err, failure) {
+	if _, err := r.machine.consume(Position{Entry: 1}, time.Time{}, []byte("\xf8")); captured != nil || !errors.Is(err, failure) {
 		t.Fatalf("capture: %v; consume: %v", captured, err)
 	}
 	captured = g.capture(new(mark), func() error { return nil })

@@ -128,7 +128,7 @@ func TestClaimAppendTimeout(t *testing.T) {
 		defer c.Close()
 		var shown result
 		err = c.borrow(t.Context(), func(conn *conn) (err error) {
-			if err := conn.declare(); err != nil {
+			if err := conn.declare(""); err != nil {
 				return err
 			}
 			shown, err = conn.query("SHOW append_timeout")

@@ -3,6 +3,8 @@ package client
 import (
 	"testing"
 	"time"
+
+	"github.com/walle-log/walle/internal/statelog"
 )
 
 // TestWindow fails where a backlog would delay a renewal for too long on a slow link, or leave a long link idle.
@@ -17,16 +19,16 @@ func TestWindow(t *testing.T) {
 		var queue []time.Duration // when each part was sent
 		var clock, free time.Duration
 		for range 1000 {
-			for w.take(partBytes) {
+			for w.take(statelog.PartBytes) {
 				queue = append(queue, clock)
 			}
-			free = max(free, queue[0]) + time.Duration(partBytes*int64(time.Second)/link.bytesPerSecond)
+			free = max(free, queue[0]) + time.Duration(statelog.PartBytes*int64(time.Second)/link.bytesPerSecond)
 			clock = free + link.roundTrip
 			delay := clock - queue[0]
 			if delay > 3*prompt { // half of the time for which a renewal is valid
 				t.Fatalf("%+v: an answer took %v", link, delay)
 			}
-			w.answered(partBytes, delay > prompt)
+			w.answered(statelog.PartBytes, delay > prompt)
 			queue = queue[1:]
 		}
 		if w.window.limit < link.least {

@@ -28,6 +28,7 @@ func TestLead_Slow(t *testing.T) {
 		"command":  leadTest.command,
 		"refusals": leadTest.refusals,
 		"signals":  leadTest.signals,
+		"service":  leadTest.service,
 		"force":    leadTest.force,
 		"killed":   func(l leadTest) { l.takeover(syscall.SIGKILL) },
 		"frozen":   func(l leadTest) { l.takeover(syscall.SIGSTOP) },
@@ -104,6 +105,13 @@ func (l leadTest) command() {
 	if !want.Match(out) || cmd.ProcessState.ExitCode() != 7 {
 		l.Fatalf("%v, and said:\n%s", cmd.ProcessState, out)
 	}
+}
+
+// service fails where a stream that was created for a service admits another program, or not that service.
+func (l leadTest) service() {
+	l.lead("exit 7", "--service", "cron").wantExit(7)
+	l.lead("exit 7").wantExit(75, `only service "cron"`)
+	l.lead("exit 7", "--service", "cron").wantExit(7)
 }
 
 // refusals fails where a command that cannot run waits, or ends with a misleading code.

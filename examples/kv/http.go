@@ -88,7 +88,7 @@ func (p *partition) write(w http.ResponseWriter, r *http.Request, fill func(*peb
 	var batch pebble.Batch
 	err := fill(&batch)
 	if err == nil {
-		_, err = p.replica.Propose(r.Context(), batch.Repr())
+		_, err = p.replica.Call(r.Context(), "batch", batch.Repr())
 	}
 	if err != nil {
 		p.fail(w, r, err)

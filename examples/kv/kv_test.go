@@ -121,7 +121,7 @@ func TestRestore(t *testing.T) {
 	set := func(entry int64, key string) {
 		var b pebble.Batch
 		err := b.Set(s.key(userStart+key), nil, nil)
-		if _, applyErr := s.apply(client.Position{Entry: entry}, b.Repr()); err != nil || applyErr != nil {
+		if _, applyErr := s.apply(client.Command{Position: client.Position{Entry: entry}, Data: b.Repr()}); err != nil || applyErr != nil {
 			t.Fatal(err, applyErr)
 		}
 	}

@@ -44,7 +44,8 @@ func openStore(dir string) (*store, error) {
 // state describes the store to Replicate.
 func (s *store) state() (client.State, error) {
 	at, err := s.position(s.db)
-	return client.State{Applied: at, Apply: s.apply, Snapshot: s.snapshot, Restore: s.restore}, err
+	commands := map[string]func(client.Command) (any, error){"batch": s.apply}
+	return client.State{Applied: at, Commands: commands, Snapshot: s.snapshot, Restore: s.restore}, err
 }
 
 func (s *store) position(from pebble.Reader) (at client.Position, err error) {
@@ -64,13 +65,13 @@ func encodePosition(at client.Position) []byte {
 	return encoded
 }
 
-func (s *store) apply(at client.Position, command []byte) (any, error) {
+func (s *store) apply(c client.Command) (any, error) {
 	batch := s.db.NewBatch()
 	defer batch.Close()
-	if err := batch.SetRepr(bytes.Clone(command)); err != nil { // Pebble reuses a batch's memory
+	if err := batch.SetRepr(bytes.Clone(c.Data)); err != nil { // Pebble reuses a batch's memory
 		return nil, err
 	}
-	if err := batch.Set(s.key(positionKey), encodePosition(at), nil); err != nil {
+	if err := batch.Set(s.key(positionKey), encodePosition(c.Position), nil); err != nil {
 		return nil, err
 	}
 	return nil, batch.Commit(pebble.NoSync)

@@ -12,12 +12,18 @@ import (
 
 // State adapts an empty FSM for Replicate. A command's Index is its entry_id plus lastIndex, which must be the same on
 // all instances: 0 for a new service, or the index of the Raft snapshot that was imported.
-func State(fsm raft.FSM, lastIndex uint64) client.State {
+//
+// names are those that you pass to Call. The FSM gets the data of each. Add a name whenever it learns a new kind of command.
+func State(fsm raft.FSM, lastIndex uint64, names ...string) client.State {
+	commands := map[string]func(client.Command) (any, error){}
+	for _, name := range names {
+		commands[name] = func(c client.Command) (any, error) {
+			index, term := lastIndex+uint64(c.Position.Entry), uint64(c.Position.Term)
+			return fsm.Apply(&raft.Log{Type: raft.LogCommand, Index: index, Term: term, Data: c.Data, AppendedAt: c.Time}), nil
+		}
+	}
 	return client.State{
-		Apply: func(at client.Position, command []byte) (any, error) {
-			index := lastIndex + uint64(at.Entry)
-			return fsm.Apply(&raft.Log{Type: raft.LogCommand, Index: index, Term: uint64(at.Term), Data: command}), nil
-		},
+		Commands: commands,
 		Snapshot: func() (func(io.Writer) error, error) {
 			snapshot, err := fsm.Snapshot()
 			return func(w io.Writer) error {

@@ -77,12 +77,13 @@ func TestMove(t *testing.T) {
 	check(t, err)
 	want := "raft"
 	for _, command := range []string{"1", "!", "2"} {
-		replica, err := c.Replicate(ctx, "text", State(new(text), meta.Index), client.Options{Lease: time.Minute})
+		replica, err := c.Replicate(ctx, "text", State(new(text), meta.Index, "add"), client.Options{Lease: time.Minute})
 		check(t, err)
 		_, err = replica.Lead(ctx)
 		check(t, err)
+		check(t, replica.Upgrade(ctx)) // an imported log has no names yet
 		want += command
-		if got, err := replica.Propose(ctx, []byte(command)); got != want {
+		if got, err := replica.Call(ctx, "add", []byte(command)); got != want {
 			t.Fatalf("the result is %v (%v), want %s", got, err, want)
 		}
 		if err := replica.Snapshot(ctx); (err != nil) != (command == "!") {

@@ -33,9 +33,11 @@ func newCache(dir string) (*cache, error) {
 	return c, c.restore(client.Position{}, strings.NewReader(""))
 }
 
-// state describes the cache to Replicate.
+// state describes the cache to Replicate. The commands of Update have no names, so a name without a function stands for
+// their format. A version with another format adds a name, and writes that format once the name is enabled.
 func (c *cache) state() client.State {
-	return client.State{Apply: c.apply, Snapshot: c.snapshot, Restore: c.restore}
+	formats := map[string]func(client.Command) (any, error){"pages": nil}
+	return client.State{Commands: formats, Apply: c.apply, Snapshot: c.snapshot, Restore: c.restore}
 }
 
 func (c *cache) newDraft() (*draft, error) {

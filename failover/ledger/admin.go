@@ -86,6 +86,9 @@ func quotaLeft(ctx context.Context, conn *pgx.Conn, stream string) (left int64, 
 // Its session holds the ledger's claim meanwhile, so it never takes the streams away from a running primary.
 func (a Admin) SetAside(ctx context.Context) (aside string, err error) {
 	err = a.Session(ctx, func(conn *pgx.Conn) error {
+		if _, err := conn.Exec(ctx, "SET walle_client.service = '*'"); err != nil {
+			return err
+		}
 		var tail int64
 		claim := conn.QueryRow(ctx, "CLAIM STREAM "+quote.Delimited(a.Name)+" NOWAIT")
 		switch err := claim.Scan(nil, nil, nil, &tail, nil, nil); {
@@ -115,18 +118,28 @@ func (a Admin) SetAside(ctx context.Context) (aside string, err error) {
 	return aside, err
 }
 
+// replaceStream declares a service only if the old stream has one, since a server of release 0.11 may be going to use the
+// new stream. It reads that column through JSON, because the nodes of that release lack it.
 func replaceStream(ctx context.Context, conn *pgx.Conn, name, aside string) error {
 	var options string
+	var service *string
 	err := conn.QueryRow(ctx, `SELECT concat_ws(', ', 'replicas = ' || replication_factor,
 		       'regions = ' || quote_literal(nullif(regions::text, '{}')),
-		       'local_retention = ' || quote_literal(local_retention_ms || 'ms'), 'local_bytes = ' || quote_literal(local_bytes || 'B'))
-		  FROM walle.streams WHERE name = $1`, name).Scan(&options)
+		       'local_retention = ' || quote_literal(local_retention_ms || 'ms'), 'local_bytes = ' || quote_literal(local_bytes || 'B')),
+		       to_jsonb(s) ->> 'service'
+		  FROM walle.streams s WHERE name = $1`, name).Scan(&options, &service)
 	if err != nil {
 		return err
 	}
 	if _, err := conn.Exec(ctx, "ALTER STREAM "+quote.Delimited(name)+" RENAME TO "+quote.Delimited(aside)); err != nil {
 		return err
 	}
+	if service != nil {
+		options += ", service = " + quote.Literal(*service)
+	}
 	_, err = conn.Exec(ctx, "CREATE STREAM IF NOT EXISTS "+quote.Delimited(name)+" WITH ("+options+")")
+	if err == nil && service != nil { // or else the running service would seem to have a stream without a leader
+		_, err = conn.Exec(ctx, "ALTER STREAM "+quote.Delimited(aside)+" SET (service = "+quote.Literal(aside)+")")
+	}
 	return err
 }

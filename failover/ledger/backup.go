@@ -24,18 +24,31 @@ const MaxName = 63 - len(backupSuffix)
 
 func (l *Ledger) backupStream() string { return l.name + backupSuffix }
 
+// create creates a stream if it is missing. Each stream is a service of its own: the backups are claimed only now and then,
+// and would look like a part of the service that has lost its leader.
+func (l *Ledger) create(ctx context.Context, stream string) error {
+	return l.client.Create(ctx, stream, client.StreamOptions{Service: stream})
+}
+
+// campaign claims the ledger or its backups. A restored ledger has a new name and its old service, so any service will do:
+// the entries tell whether a stream is a ledger.
+func (l *Ledger) campaign(ctx context.Context, stream string, opts client.Options) (*client.Claim, error) {
+	opts.Service = client.AnyService
+	return l.client.Campaign(ctx, stream, opts)
+}
+
 // Prepare creates the streams that are missing, and fails if one holds something else.
 func (l *Ledger) Prepare(ctx context.Context) error {
 	// If a stream that was seen before is missing, it was dropped. A new one would be in the way of its restore.
 	if l.Seen().Entry == 0 {
-		if err := l.client.Create(ctx, l.name, client.StreamOptions{}); err != nil {
+		if err := l.create(ctx, l.name); err != nil {
 			return err
 		}
 	}
 	if _, err := l.State(ctx); err != nil {
 		return err
 	}
-	if err := l.client.Create(ctx, l.backupStream(), client.StreamOptions{}); err != nil {
+	if err := l.create(ctx, l.backupStream()); err != nil {
 		return err
 	}
 	return l.checkBackupStream(ctx)

@@ -112,8 +112,10 @@ func (w *Writer) list(ctx context.Context, b decide.Backup) error {
 }
 
 func (l *Ledger) claimBackups(ctx context.Context, opts client.Options) (*client.Claim, error) {
-	opts.Create = true
-	claim, err := l.client.Campaign(ctx, l.backupStream(), opts)
+	if err := l.create(ctx, l.backupStream()); err != nil {
+		return nil, err
+	}
+	claim, err := l.campaign(ctx, l.backupStream(), opts)
 	if err != nil {
 		return nil, err
 	}

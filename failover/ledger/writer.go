@@ -63,7 +63,7 @@ func (l *Ledger) Vacant(ctx context.Context) bool {
 }
 
 func (l *Ledger) claim(ctx context.Context, opts client.Options) (*Writer, error) {
-	claim, err := l.client.Campaign(ctx, l.name, opts)
+	claim, err := l.campaign(ctx, l.name, opts)
 	if err != nil {
 		return nil, err
 	}

@@ -63,8 +63,8 @@ func TestImportDirection(t *testing.T) {
 
 // TestClientImports fails where the client would make its users build more than pgx, or need a C compiler.
 func TestClientImports(t *testing.T) {
-	// Package client imports pghost, and clienttest also the others in internal.
-	light := []string{"client", "client/clienttest", "internal/launch", "internal/pghost", "internal/port"}
+	// Package client imports pghost and statelog, and clienttest also the others in internal.
+	light := []string{"client", "client/clienttest", "internal/launch", "internal/pghost", "internal/port", "internal/statelog"}
 	for _, f := range goFiles(t) {
 		if !slices.Contains(light, f.dir()) || f.test() {
 			continue
@@ -73,7 +73,7 @@ func TestClientImports(t *testing.T) {
 			host, _, _ := strings.Cut(p, "/")
 			standard := !strings.Contains(host, ".") && p != "C"
 			own := strings.TrimPrefix(p, module+"/")
-			helper := own == "internal/pghost" || f.dir() != "client" && slices.Contains(light, own)
+			helper := own == "internal/pghost" || own == "internal/statelog" || f.dir() != "client" && slices.Contains(light, own)
 			if !standard && !helper && !under(p, "github.com/jackc/pgx/v5") {
 				t.Errorf("%s imports %s: the client needs only pgx and the standard library", f.name, p)
 			}

@@ -31,6 +31,7 @@ const (
 // questions are in the words of someone who has not read the manual.
 var questions = []struct{ words, page string }{
 	{"dead letter", "guide/workers"},
+	{"rolling deployment", "guide/deploy"},
 	{"split brain", "operations/leaders"},
 	{"high availability", "operations/production"},
 	{"disaster recovery", "operations/recovery"},

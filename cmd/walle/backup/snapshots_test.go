@@ -24,7 +24,7 @@ func TestStateMachines(t *testing.T) {
 	ok(c, err)
 	defer c.Close()
 	state := client.State{
-		Apply: func(client.Position, []byte) (any, error) { return nil, nil },
+		Commands: map[string]func(client.Command) (any, error){"set": func(client.Command) (any, error) { return nil, nil }},
 		Snapshot: func() (func(io.Writer) error, error) {
 			return func(w io.Writer) error { _, err := io.WriteString(w, "state"); return err }, nil
 		},
@@ -34,10 +34,9 @@ func TestStateMachines(t *testing.T) {
 	r, err := c.Replicate(ctx, "db", state, client.Options{Create: true})
 	ok(r, err)
 	ok(r.Lead(ctx))
-	ok(r.Propose(ctx, nil))
-	ok(r.Propose(ctx, nil))
+	ok(r.Call(ctx, "set", nil))
 	between := now()
-	ok(nil, r.Snapshot(ctx)) // 2 command │ 3 part │ 4 end
+	ok(nil, r.Snapshot(ctx)) // 1 names │ 2 command │ 3 part │ 4 end
 	ok(c.ImportCheckpoint(ctx, "elsewhere", []byte("s3://bucket/1"), client.Options{Create: true}))
 	n.exec("CREATE STREAM other WITH (lease = '1min')", "CLAIM STREAM other")
 	for range 3 {
@@ -62,8 +61,8 @@ func TestStateMachines(t *testing.T) {
 	ok(c.Replicate(ctx, "whole", state, client.Options{}))
 
 	// A retention that the source has must not be refused as a new one.
-	ok(r.Propose(ctx, nil))
-	n.exec("ALTER STREAM db SET (retention = '1d') FORCE")
+	ok(r.Call(ctx, "set", nil))
+	n.exec("ALTER STREAM db RESET (service)", "ALTER STREAM db SET (retention = '1d') FORCE")
 	n.backup(dir)
 	n.restore(dir, "--stream", "db", "--as", "limited", "--until", "5")
 	n.want("SELECT retention_ms FROM walle.streams WHERE name = 'limited'", "86400000")

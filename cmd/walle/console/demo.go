@@ -3,6 +3,7 @@ package console
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"net/http"
 	"strings"
@@ -132,6 +133,7 @@ func (w *sampleWriter) start(cluster *pgx.ConnConfig) {
 	ctx, w.cancel = context.WithCancel(context.Background())
 	w.done.Go(func() {
 		c := client.NewFromConfig(cluster)
+		c.Logger = slog.New(slog.DiscardHandler) // the demo's terminal is for the user
 		defer c.Close()
 		for backoff.Sleep(ctx, sampleInterval) {
 			claim, err := c.Campaign(ctx, sampleStream, client.Options{Name: "sample-shop", Lease: sampleLease})

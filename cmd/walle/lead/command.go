@@ -20,6 +20,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"strings"
 	"syscall"
 	"time"
 
@@ -81,6 +82,7 @@ lost, 126 if the command cannot be started, and 127 if it does not exist.`,
 	f.StringVar(&o.claim.Name, "name", "", "`text` that others see as the writer (default: the host name)")
 	o.claim.Name = host
 	f.BoolVar(&o.claim.Create, "create", false, "create the stream if it does not exist")
+	f.StringVar(&o.claim.Service, "service", "", "`name` of the service to which the stream belongs; --create declares it")
 	f.DurationVar(&o.claim.Lease, "lease", 0, "how long the others wait if this machine fails (default: the stream's)")
 	f.DurationVar(&o.grace, "grace", 0, "time between SIGTERM and SIGKILL; at most half the lease (default: a quarter)")
 	f.BoolVar(&o.claim.NoWait, "nowait", false, "exit with 75 if another program holds the stream")
@@ -142,7 +144,7 @@ func (o *options) run(stream string, argv []string, stderr io.Writer) error {
 		return &exit.Error{Code: exitCannotRun, Err: err}
 	}
 	c := walle.NewFromConfig(config)
-	c.Logger = slog.New(slog.NewTextHandler(stderr, nil))
+	c.Logger = slog.New(withoutLeadership{slog.NewTextHandler(stderr, nil)})
 	defer func() {
 		guard.dismiss()
 		terminal.reclaim()
@@ -161,6 +163,17 @@ func (o *options) run(stream string, argv []string, stderr io.Writer) error {
 		"WALLE_STREAM=" + stream, fmt.Sprint("WALLE_TERM=", claim.Term()), fmt.Sprint("WALLE_TAIL_ENTRY_ID=", claim.Tail()),
 	}
 	return newSupervisor(claim, guard, terminal, o.grace).run(argv, env, signals)
+}
+
+// withoutLeadership drops the client's messages that a claim begins or ends. A run that goes well prints nothing of its
+// own, since cron would mail it, and the supervisor reports a loss.
+type withoutLeadership struct{ slog.Handler }
+
+func (h withoutLeadership) Handle(ctx context.Context, r slog.Record) error {
+	if strings.HasPrefix(r.Message, "walle: this program ") {
+		return nil
+	}
+	return h.Handler.Handle(ctx, r)
 }
 
 // received is a signal that has ended the wait for the claim.

@@ -91,7 +91,7 @@ func TestBadInput_Slow(t *testing.T) {
 		d.admin("DROP STREAM " + stream)
 	}
 	for _, stream := range []string{"$s", "$s_backups"} {
-		d.admin("ALTER STREAM " + stream + " SET (retention = '7d')")
+		d.admin("ALTER STREAM "+stream+" RESET (service)", "ALTER STREAM "+stream+" SET (retention = '7d')")
 		a.start().refuses("RESET (retention, retention_bytes)")
 		d.admin("ALTER STREAM " + stream + " RESET (retention, retention_bytes)")
 	}
@@ -122,7 +122,7 @@ func TestClonedAgain_Slow(t *testing.T) {
 	// The primary repairs a stream that someone else has trimmed.
 	a.sql("INSERT INTO t VALUES (4)")
 	d.must(os.Truncate(a.data+".log", 0))
-	d.admin("TRIM STREAM $s TO (SELECT max(entry_id) FROM $s)")
+	d.admin("SET walle_client.service = '$s'; TRIM STREAM $s TO (SELECT max(entry_id) FROM $s)")
 	a.awaitLog("took a base backup")
 	b.start().shows(values, "1,3,4")
 }

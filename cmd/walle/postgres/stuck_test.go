@@ -27,7 +27,7 @@ func TestSubtransactions_Slow(t *testing.T) {
 
 	a.session(overflow)
 	d.must(os.Truncate(a.data+".log", 0))
-	d.admin("TRIM STREAM $s_backups TO (SELECT max(entry_id) FROM $s_backups)")
+	d.admin("SET walle_client.service = '$s_backups'; TRIM STREAM $s_backups TO (SELECT max(entry_id) FROM $s_backups)")
 	a.awaitLog("took a base backup")
 	a.sql("INSERT INTO t VALUES (3)")
 	d.does("restore", "--data", d.machine("copy").data)

@@ -142,7 +142,7 @@ func TestUploadResumes_Slow(t *testing.T) {
 
 	s = &memorySpool{yields: 1}
 	u.leaves(u.backUp(s), errCut, 9, 2)
-	resuming, err := u.client.Campaign(u.ctx, u.stream+"_backups", client.Options{Lease: time.Minute})
+	resuming, err := u.client.Campaign(u.ctx, u.stream+"_backups", client.Options{Lease: time.Minute, Service: u.stream + "_backups"})
 	u.must(err)
 	u.leaves(u.writer.Expire(u.ctx, ledger.Retention{}), nil, 9, 2) // it does not wait
 	u.must(resuming.Resign(u.ctx))

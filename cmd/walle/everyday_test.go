@@ -120,11 +120,38 @@ func TestEverydayCommands_Slow(t *testing.T) {
 		{"lost commit with a key", testLostCommitWithKey}, {"lost commit with a rival", testLostCommitWithRival},
 		{"renamed column", testRenamedColumn}, {"fenced append", testFencedAppend}, {"schema", testSchema},
 		{"table", testTable}, {"interrupted pipe", testInterruptedPipe},
-		{"table keys", testTableKeys}, {"long batch", testLongBatch},
+		{"table keys", testTableKeys}, {"commands", testCommands}, {"long batch", testLongBatch},
 		{"failover", testFailover}, // last, because it kills a node
 	} {
 		t.Run(c.name, func(t *testing.T) { c.test(shell{t, all}) })
 	}
+}
+
+// The commands of a service must be readable, and still come out as they went in.
+func testCommands(s shell) {
+	conn, err := pgx.Connect(s.Context(), "postgres://walle@"+servers.Hosts(s.nodes)+"/walle?walle_client.service=seats")
+	if err != nil {
+		s.Fatal(err)
+	}
+	defer conn.Close(s.Context())
+	for _, sql := range []string{"CREATE STREAM seats_0 WITH (service = 'seats')", "CLAIM STREAM seats_0",
+		`INSERT INTO seats_0 (data) VALUES ('\xff0161'), ('\xff026100f878'), ('\xf8ff'), ('\xfc01'), ('other')`} {
+		if _, err := conn.Exec(s.Context(), sql); err != nil {
+			s.Fatal(err)
+		}
+	}
+	const first = `{"entry_id":1,…,"data_base64":"/wFh","walle.decoded":{"kind":"names","names":["a"]}}`
+	s.want(first+`
+{"entry_id":2,…,"data_base64":"/wJhAPh4","walle.decoded":{"kind":"command","name":"a","command":"x"}}
+{"entry_id":3,…,"walle.decoded":{"kind":"command","command_base64":"/w=="}}
+{"entry_id":4,…,"walle.decoded":{"kind":"snapshot part"}}
+{"entry_id":5,…Z","data":"other"}`, "", "tail", "seats_0", "--json")
+	s.want("…a\x00…x", "", "tail", "seats_0", "--where", "walle.command_name(data) = 'a'") // a pipe gets the stored bytes
+
+	s.want("created stream seats_copy", "", "stream", "create", "seats_copy")
+	s.want("appended entry 1 to seats_copy", strings.Replace(first, "…", `"term":1,"appended_at":"2027-01-01T00:00:00Z"`, 1),
+		"append", "seats_copy", "--format", "jsonl")
+	s.want(`{"entry_id":1,…Z","data_base64":"/wFh"}`, "", "tail", "seats_copy", "--json")
 }
 
 // Bytes must come out as they went in.

@@ -33,6 +33,7 @@ type entry struct {
 // read returns at most limit entries of a search.
 func (t *table) read(ctx context.Context, s search, d display, limit int) (entries []entry, err error) {
 	declared := t.columns[entryColumns:]
+	d.decodes = t.decodes && d.view != "hex"
 	targets := []string{"entry_id", "term", "to_char(appended_at, 'YYYY-MM-DD HH24:MI:SS.US')"}
 	for _, c := range declared {
 		// concat prints a value as psql does. A cast to text would add /32 to an inet, and cut the blanks off a char(n).
@@ -40,7 +41,7 @@ func (t *table) read(ctx context.Context, s search, d display, limit int) (entri
 		if c.OID == pgtype.ByteaOID {
 			format = "substr(%s, 1, %d)"
 		}
-		targets = append(targets, fmt.Sprintf(format, identifier(c.Name), d.maxBytes+1))
+		targets = append(targets, fmt.Sprintf(format, identifier(c.Name), d.neededBytes()))
 	}
 	sql := fmt.Sprintf("%s LIMIT %d", t.query(strings.Join(targets, ", "), s), limit)
 	err = t.session.eachRow(ctx, sql, func(row [][]byte) error {

@@ -35,6 +35,7 @@ func TestBrowser(t *testing.T) {
 	w.run(t, "export", testExport)
 	w.run(t, "writes", testWrites)
 	w.run(t, "many deliveries", testManyDeliveries)
+	w.run(t, "commands", testCommands)
 	w.run(t, "bursts", testFollowBursts)
 	w.run(t, "live tail", testLiveTail)
 	w.run(t, "hung node", testHungNode)

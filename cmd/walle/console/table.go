@@ -65,6 +65,7 @@ type table struct {
 	key      *column // nil if there is none, or the page has no search
 	kept     span
 	local    bool // it reads the node's own copy
+	decodes  bool // it is a service's stream of bytes, whose entries may be those of the Go client's Replicate
 }
 
 // openTable prepares a session to read the stream of a page. The transaction cannot write, and its end undoes whatever
@@ -81,6 +82,11 @@ func openTable(ctx context.Context, s *session, q params) (*table, error) {
 	}
 	if t.columns, err = listColumns(ctx, s, q.Get("stream")); err != nil {
 		return nil, err
+	}
+	if len(t.columns) == entryColumns+1 && t.columns[entryColumns].OID == pgtype.ByteaOID {
+		if t.decodes, err = streamcmd.HasService(ctx, s.conn, q.Get("stream")); err != nil {
+			return nil, err
+		}
 	}
 	if strings.TrimSpace(q.Get("where")) != "" {
 		if t.key, err = keyColumn(ctx, s, q.Get("stream"), t.columns); err != nil {

@@ -8,10 +8,13 @@ import (
 	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/walle-log/walle/internal/statelog"
 )
 
 // value is one column of a row, as a page shows it. It has one of Text, Tokens and Members.
 type value struct {
+	Label              string // what an entry of a service is; the rest then shows its command
 	Text               string
 	Tokens             []token  // JSON on one line
 	Members            []member // JSON that can be folded
@@ -27,12 +30,24 @@ type display struct {
 	view     string // "text", "hex", or else JSON in colours where a value is JSON
 	maxBytes int    // of each value
 	oneLine  bool
+	decodes  bool // the values are entries of a service
+}
+
+// neededBytes is how much of a value tells what to show, and whether that is cut.
+func (d display) neededBytes() int {
+	if d.decodes {
+		return statelog.MaxHeaderBytes + d.maxBytes + 1
+	}
+	return d.maxBytes + 1
 }
 
 // value formats what a node has sent.
 func (d display) value(c column, sent []byte) value {
-	data := decoded(c, sent)
-	v := value{Null: sent == nil, Cut: len(data) > d.maxBytes, Numeric: c.Numeric(), Long: len(data) > shortBytes}
+	label, data := "", decoded(c, sent)
+	if d.decodes {
+		label, data = statelog.Decode(data)
+	}
+	v := value{Label: label, Null: sent == nil, Cut: len(data) > d.maxBytes, Numeric: c.Numeric(), Long: len(label)+len(data) > shortBytes}
 	inHex := d.view == "hex" && (c.OID == pgtype.ByteaOID || c.textual())
 	if inHex {
 		data = data[:min(len(data), d.maxBytes)]

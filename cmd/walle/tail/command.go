@@ -40,7 +40,10 @@ A terminal gets a table. A pipe gets each entry at once, on a line that "walle
 append" can read: its bytes, the value of its only column, or a JSON object of
 its columns. The command fails at a value that a plain line cannot hold, such as
 one with a line break. --json holds every value, and adds each entry's id, term
-and time.`,
+and time.
+
+On the stream of a service, a terminal and --json also show the commands of the
+Go client decoded, and label its snapshots.`,
 		Example: `  walle tail orders
   walle tail -f --since 15m --where 'amount > 100' orders
   walle tail --all --where "data LIKE '%timeout%'" log | wc -l

@@ -11,6 +11,7 @@ import (
 
 	"github.com/walle-log/walle/cmd/walle/internal/output"
 	"github.com/walle-log/walle/cmd/walle/internal/row"
+	"github.com/walle-log/walle/internal/statelog"
 	"github.com/walle-log/walle/query/copyformat"
 )
 
@@ -34,15 +35,21 @@ func newDisplay(printer output.Printer, raw bool) *display {
 	return &display{printer: printer, lines: output.NewLineBuffer(printer.Out), raw: raw}
 }
 
-// show prints an entry, which has all columns of its stream. A line may be held back until d.lines is flushed.
-func (d *display) show(entry output.Record) error {
+// show prints an entry, which has all columns of its stream. A line may be held back until d.lines is flushed. The
+// entries of a service are decoded, except in plain lines and with --raw.
+func (d *display) show(entry output.Record, ofService bool) error {
 	var line []byte
 	switch declared := row.Row(entry).Declared(); {
+	case d.printer.JSON && ofService:
+		line = row.Row(entry).AppendDecodedEntry(d.lines.AvailableBuffer())
 	case d.printer.JSON:
 		line = row.Row(entry).AppendEntry(d.lines.AvailableBuffer())
 	case d.printer.Terminal:
 		if len(declared.Fields) == 1 {
 			value, _ := declared.Line()
+			if ofService && !d.raw && declared.HoldsBytes() {
+				value = labelled(value)
+			}
 			declared.Values = [][]byte{value}
 		}
 		return d.addRow(entry, output.Record(declared))
@@ -53,6 +60,15 @@ func (d *display) show(entry output.Record) error {
 	}
 	_, err := d.lines.Write(line)
 	return err
+}
+
+// labelled returns an entry of the Go client's Replicate as its label in brackets, and the bytes of its command.
+func labelled(data []byte) []byte {
+	label, shown := statelog.Decode(data)
+	if label == "" {
+		return data
+	}
+	return fmt.Appendf(nil, "[%s] %s", label, shown)
 }
 
 // showPlain prints the only column of an entry, as COPY … (FORMAT lines) does.

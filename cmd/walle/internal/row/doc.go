@@ -14,5 +14,7 @@
 //
 //	{"k":1,"v":null,"walle.exact":{"v":"null"}}
 //
-// row.go, json.go and csv.go write these forms, and object.go reads JSON.
+// An entry of a service's log may end with "walle.decoded", which says what the bytes mean. Readers ignore that member.
+//
+// row.go, json.go, decoded.go and csv.go write these forms, and object.go reads JSON.
 package row

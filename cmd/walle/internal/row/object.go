@@ -54,6 +54,9 @@ func ParseObject(line string, isBytea func(column string) bool) (o Object, err e
 		return o, err
 	}
 	o.System, o.Members = o.Members[:systemColumns], o.Members[systemColumns:]
+	if len(o.Members) == 2 && o.Members[1].Name == decodedKey { // it only repeats the bytes
+		o.Members = o.Members[:1]
+	}
 	if len(o.Members) == 1 && o.Members[0].IsString() {
 		err = o.Members[0].takeBytes(isBytea)
 	}

@@ -65,7 +65,7 @@ func (r Row) AppendObject(to []byte) []byte {
 
 // AppendEntry is AppendObject for a row that has all columns of its stream.
 func (r Row) AppendEntry(to []byte) []byte {
-	if only := r.Fields[systemColumns]; len(r.Fields) == systemColumns+1 && only.DataTypeOID == pgtype.ByteaOID {
+	if only := r.Fields[systemColumns]; r.Declared().HoldsBytes() {
 		data, _ := r.Declared().Line()
 		only.DataTypeOID = pgtype.TextOID
 		if !utf8.Valid(data) {

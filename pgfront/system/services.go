@@ -18,7 +18,7 @@ var servicesDesc = relation.SystemDesc("services", firstOID+12,
 
 // listServices sums up the streams of each service that the session sees, and their writers.
 func (w *schema) listServices(ctx context.Context) ([][]query.Value, error) {
-	snapshot, err := w.session.KnownCatalog(ctx)
+	snapshot, err := w.session.ConfirmedCatalog(ctx)
 	if err != nil {
 		return nil, err
 	}

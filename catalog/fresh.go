@@ -82,7 +82,7 @@ const followDelay = 50 * time.Millisecond
 
 // waitVersion waits for a snapshot of version v or later; v must be committed.
 func (c *Catalog) waitVersion(ctx context.Context, v replication.EntryID) (*state.Snapshot, error) {
-	late := time.NewTicker(followDelay)
+	late := backoff.NewTicker(followDelay)
 	defer late.Stop()
 	for {
 		now := c.current.Load()

@@ -89,7 +89,7 @@ func (u *updater) tellLoss(ctx context.Context) error {
 	body := state.EncodeRecovery(u.lost.Request, &state.ClusterRecovered{
 		Survivor: u.catalog.cfg.Self.ID, System: u.lost.System, Lost: u.lost.Lost, ComparesCopies: true, Joined: u.lost.Joined, Archives: u.lost.Archives,
 	})
-	for attempt := newAttempt(); ; attempt.delay.Wait(ctx) {
+	for attempt := newAttempt(u.lost.Request); ; attempt.delay.Wait(ctx) {
 		// The last writer may still run, and renew its lease here, although it can commit nothing.
 		u.catalog.writer.setRoute(route{})
 		_ = u.catalog.claimSystem(ctx, engine.Force) // submit finds out whether it has worked

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -191,8 +192,8 @@ func (v *Vacancy) longestLease(ctx context.Context, d state.Desc) time.Duration 
 func (v *Vacancy) End(ctx context.Context, inDoubt bool) {
 	ctx, cancel := context.WithTimeout(ctx, reserveTimeout)
 	defer cancel()
-	for id, claim := range v.claims {
-		switch {
+	for _, id := range slices.Sorted(maps.Keys(v.claims)) { // so that a seed repeats its run
+		switch claim := v.claims[id]; {
 		case claim == nil:
 		case inDoubt, !v.statements.catalog.Snapshot().Has(id):
 			claim.Drop()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine/status"
+	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -59,7 +60,7 @@ const hostTimeout = 2 * time.Second
 func (e *Engine) claimHosted(ctx context.Context, req ClaimRequest) (*node.Writer, error) {
 	timeout := time.NewTimer(e.Patience.ForWrite(hostTimeout))
 	defer timeout.Stop()
-	tick := time.NewTicker(5 * time.Millisecond)
+	tick := backoff.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
 	for {
 		w, err := e.node.Claim(ctx, node.ClaimRequest{
@@ -392,7 +393,7 @@ func (c *Claim) Renew(ctx context.Context) error {
 	// The writer relies on three quarters of the lease, counted from its request.
 	want := c.engine.cfg.Clock.Now().Add(c.lease / 4 * 3)
 	c.writer.Renew()
-	again := time.NewTicker(max(replication.RenewAgain(c.lease), c.engine.Patience.Pace().Trips(1)/2))
+	again := backoff.NewTicker(max(replication.RenewAgain(c.lease), c.engine.Patience.Pace().Trips(1)/2))
 	defer again.Stop()
 	for {
 		changed := c.writer.Changed()

@@ -1,7 +1,9 @@
 package mover
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -85,12 +87,15 @@ func (m *Mover) due() (due []*move, wait time.Duration) {
 	for _, mv := range m.moves {
 		if left := mv.next.Sub(now); left > 0 {
 			wait = min(wait, left)
-			continue
+		} else {
+			due = append(due, mv)
 		}
+	}
+	slices.SortFunc(due, func(a, b *move) int { return cmp.Compare(a.id, b.id) }) // so that a seed repeats its run
+	for _, mv := range due {
 		// With equal pauses, two nodes whose claims have refused each other would collide again at each visit.
 		pause := mv.delay.Next()
 		mv.next = now.Add(pause - time.Duration(m.cfg.Random()%uint64(pause/8)))
-		due = append(due, mv)
 	}
 	return due, wait
 }

@@ -26,6 +26,10 @@ func (d *Delay) Reset() { d.last = 0 }
 // Wait sleeps for the next pause. It returns false if ctx ends first.
 func (d *Delay) Wait(ctx context.Context) bool { return Sleep(ctx, d.Next()) }
 
+// NewTicker returns a ticker for tries that a timeout limits. Its period is a microsecond longer than every, which mostly
+// divides that timeout. Otherwise the last tick would come with the timeout, and chance would decide about a useless try.
+func NewTicker(every time.Duration) *time.Ticker { return time.NewTicker(every + time.Microsecond) }
+
 // Sleep waits for a time. It returns false if ctx ends first.
 func Sleep(ctx context.Context, pause time.Duration) bool {
 	select {

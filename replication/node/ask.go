@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -58,7 +59,7 @@ func (n *Node) AskAs(ctx context.Context, id replication.ClaimID, stream replica
 		answers: make(Answers, len(config.Members)),
 		done:    make(chan struct{}),
 	}
-	again := time.NewTicker(max(askAgain, n.config.Pace().Trips(1)/2))
+	again := backoff.NewTicker(max(askAgain, n.config.Pace().Trips(1)/2))
 	defer again.Stop()
 	for open := s.inbox.putCall(func() { s.ask(a) }); open; {
 		select {

@@ -98,7 +98,7 @@ func (n *network) carryReply(ctx context.Context, from, to *host, bytes int) err
 	for ; n.world.weights.bandwidth.link > 0 && bytes > grpcnet.ReplyPart; bytes -= grpcnet.ReplyPart {
 		arrived := make(chan error, 1)
 		n.occupy(from, to, grpcnet.ReplyPart)
-		n.connection(from, to, func() { arrived <- nil }, func() { arrived <- errBroken })
+		n.connection(from, to, "part of a reply", nil, func() { arrived <- nil }, func() { arrived <- errBroken })
 		select {
 		case err := <-arrived:
 			if err != nil {

@@ -218,6 +218,7 @@ func TestSlowLinkLateAnswers(t *testing.T) {
 		_, err := writer.insert(s.Context(), "s", [][]byte{[]byte("1")}, func(engine.AppendResult) {})
 		s.must(err)
 		s.await("n2 has the entry", func() bool { return s.tail(2, d.ID) == 1 })
+		s.elapse(20 * time.Millisecond) // until n2 has synced it
 		s.crash(1)
 		if point, err := s.on(2).engine.ReadPoint(s.withTimeout(), d.ID, d.Config); err != nil || point != 1 {
 			s.Errorf("the read point is %d: %v", point, err)

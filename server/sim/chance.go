@@ -4,6 +4,8 @@ import (
 	"math"
 	"math/rand/v2"
 	"time"
+
+	"github.com/cespare/xxhash/v2"
 )
 
 // chance returns a source of random numbers for one purpose. The numbers depend on the
@@ -16,6 +18,9 @@ func (w *world) chance(purpose ...uint64) *rand.Rand {
 	}
 	return rand.New(rand.NewPCG(w.options.Seed, sum))
 }
+
+// sumOf turns a text into an argument of chance.
+func sumOf(text string) uint64 { return xxhash.Sum64String(text) }
 
 // The purposes. Further arguments of chance tell apart the sources of one purpose.
 const (

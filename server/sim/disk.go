@@ -77,7 +77,7 @@ func (d *disk) changedLocked(writes []replication.Write) *pending {
 		d.host.world.ledger.changed(d.host, d.states[len(d.states)-1].streams, writes)
 	}
 	d.changes++
-	d.ready = later(d.ready.Add(time.Nanosecond), time.Now().Add(d.host.syncTime()))
+	d.ready = later(d.ready.Add(nextSyncGap), time.Now().Add(d.host.syncTime()))
 	d.ready = d.ready.Add(d.host.world.weights.bandwidth.writeTime(writes))
 	return &pending{disk: d, change: d.changes, began: time.Now(), ready: d.ready}
 }

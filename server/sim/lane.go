@@ -69,7 +69,7 @@ func (l *lane) flushLocked() {
 func (l *lane) carryLocked(from, to *process, bytes int, arrived func()) {
 	net := from.host.world.net
 	net.occupy(from.host, to.host, bytes)
-	d, lost, _ := net.way(from.host, to.host)
+	d, lost, _ := net.way(from.host, to.host, "frame")
 	if lost || from.over.Err() != nil {
 		l.queue = nil
 		return

@@ -20,7 +20,8 @@ import (
 // network connects the nodes. Messages of the protocol may be lost. Calls use connections:
 // data for a blocked link are sent again until the connection times out.
 type network struct {
-	world *world
+	world      *world
+	departures departures
 
 	mu      sync.Mutex            // guards the rest
 	links   [][]link              // from one host to another
@@ -31,11 +32,12 @@ type network struct {
 }
 
 type link struct {
-	cuts int           // number of faults that block it
-	cut  time.Time     // when the first of them began
-	last time.Time     // arrival time of the last message
-	sent time.Duration // when the last message was sent
-	nth  uint64        // its number among those sent at the same time
+	cuts int       // number of faults that block it
+	cut  time.Time // when the first of them began
+	last time.Time // arrival time of the last message
+
+	sent  time.Duration     // when the last message was sent
+	kinds map[string]uint64 // how many of each kind were sent at that instant
 
 	busy    time.Time // when its buffer is empty: see bandwidth.go
 	carried int       // bytes
@@ -50,6 +52,7 @@ const (
 
 func newNetwork(w *world, hosts int) *network {
 	n := &network{world: w, changed: make(chan struct{})}
+	n.departures.waiting = make(map[time.Time][]departure)
 	for range hosts {
 		n.links = append(n.links, make([]link, hosts))
 	}
@@ -111,19 +114,20 @@ func (n *network) mend() {
 }
 
 // way returns the delay of a message that is sent now; ok is false if the link is blocked.
-// lost is true if the message is lost unless it is sent again.
-func (n *network) way(from, to *host) (d time.Duration, lost, ok bool) {
+// lost is true if the message is lost unless it is sent again. Both depend on the message's kind, and not on how many others
+// are sent now: a goroutine that finds its context ended and a timer expired may or may not make one more call.
+func (n *network) way(from, to *host, kind string) (d time.Duration, lost, ok bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	l, weights := &n.links[from.index][to.index], &n.world.weights
 	if l.cuts > 0 {
 		return 0, true, false
 	}
-	if now := n.world.now(); now != l.sent {
-		l.sent, l.nth = now, 0
+	if now := n.world.now(); now != l.sent || l.kinds == nil {
+		l.sent, l.kinds = now, make(map[string]uint64)
 	}
-	l.nth++
-	r := n.world.chance(forFrames, uint64(from.index), uint64(to.index), uint64(l.sent), l.nth)
+	l.kinds[kind]++
+	r := n.world.chance(forFrames, uint64(from.index), uint64(to.index), uint64(l.sent), sumOf(kind), l.kinds[kind])
 	d = between(r, weights.delay/10, weights.delay)
 	if weights.trip != nil {
 		d = weights.trip(from.index, to.index) / 2
@@ -134,9 +138,9 @@ func (n *network) way(from, to *host) (d time.Duration, lost, ok bool) {
 	if r.Float64() < weights.spikes {
 		d += about(r, 50*weights.delay)
 	}
-	at := later(l.busy, time.Now()).Add(d)
+	at := later(l.busy, time.Now().Add(-departAfter)).Add(d) // the delay counts from the instant of sending
 	if weights.inOrder && !at.After(l.last) {
-		at = l.last.Add(time.Nanosecond)
+		at = l.last.Add(nextFrameGap)
 	}
 	l.last = later(l.last, at)
 	return time.Until(at), r.Float64() < weights.loss, true
@@ -151,12 +155,13 @@ func (h *host) arrive(d time.Duration, f func()) {
 }
 
 // connection delivers something over a connection, which may take a while. It calls
-// arrived on delivery, or broken after a timeout.
-func (n *network) connection(from, to *host, arrived, broken func()) {
+// arrived on delivery, or broken after a timeout. kind is as for way, and content as in departure.
+func (n *network) connection(from, to *host, kind string, content []byte, arrived, broken func()) {
 	began := time.Now()
-	var try func()
-	try = func() {
-		d, lost, ok := n.way(from, to)
+	var leave func()
+	try := func() { n.departures.add(departure{from, to, kind, content, leave}) }
+	leave = func() {
+		d, lost, ok := n.way(from, to, kind)
 		switch {
 		case ok && !lost:
 			to.arrive(d, arrived)
@@ -173,13 +178,26 @@ func (n *network) connection(from, to *host, arrived, broken func()) {
 	try()
 }
 
-// Send implements node.Transport. Messages that are sent to the same node at once form one
-// frame.
+// Send implements node.Transport. Messages that are sent to the same node at one instant form one frame.
 func (p *process) Send(envelopes []replication.Envelope) {
-	w := p.host.world
 	if p.over.Err() != nil {
 		return
 	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.unsent) == 0 {
+		p.host.world.net.departures.add(departure{from: p.host, to: p.host, leave: p.sendFrames})
+	}
+	p.unsent = append(p.unsent, envelopes...)
+}
+
+// sendFrames sends the messages of an instant. Only those of one stream keep their order.
+func (p *process) sendFrames() {
+	p.mu.Lock()
+	w, envelopes := p.host.world, p.unsent
+	p.unsent = nil
+	p.mu.Unlock()
+	slices.SortStableFunc(envelopes, func(a, b replication.Envelope) int { return cmp.Compare(a.Stream, b.Stream) })
 	for _, to := range w.hosts {
 		var frame []replication.Envelope
 		for i := range envelopes {
@@ -194,7 +212,7 @@ func (p *process) Send(envelopes []replication.Envelope) {
 			p.sendInLanes(to, frame)
 			continue
 		}
-		d, lost, _ := w.net.way(p.host, to)
+		d, lost, _ := w.net.way(p.host, to, "frame")
 		if w.options.Logs {
 			w.tell("  %s to %s in %v, lost %t: %v", p, to, d, lost, frame)
 		}
@@ -220,7 +238,7 @@ func (p *process) holdsBack(env replication.Envelope, to *host) bool {
 	if !fetches || !env.Claim.IsZero() || slow == 0 {
 		return h.world.net.mutes(env.Msg)
 	}
-	if d, lost, _ := h.world.net.way(h, to); !lost && slow != stalled {
+	if d, lost, _ := h.world.net.way(h, to, "fetch"); !lost && slow != stalled {
 		m.MaxBytes = 100
 		env.Msg = m
 		to.arrive(d+slow, func() { to.deliver([]replication.Envelope{env}) })
@@ -249,7 +267,10 @@ type answer[T any] struct {
 }
 
 // ask sends a request to another node, and waits for the answer.
-func ask[T any](ctx context.Context, p *process, id replication.NodeID, serve func(context.Context, *process) (T, error)) (T, error) {
+func ask[T any](
+	ctx context.Context, p *process, id replication.NodeID, method string, request []byte,
+	serve func(context.Context, *process) (T, error),
+) (T, error) {
 	net, to := p.host.world.net, p.host.world.hostOf(id)
 	answers := make(chan answer[T], 1)
 	var none T
@@ -260,11 +281,14 @@ func ask[T any](ctx context.Context, p *process, id replication.NodeID, serve fu
 		}
 	}
 	broken := func() { tell(answer[T]{none, errBroken}) }
-	back := func(a answer[T]) { net.connection(to, p.host, func() { tell(a) }, broken) }
+	back := func(a answer[T]) { net.connection(to, p.host, "reply to "+method, request, func() { tell(a) }, broken) }
 	if p.over.Err() != nil {
 		return none, errRefused
 	}
-	net.connection(p.host, to, func() {
+	if err := ctx.Err(); err != nil {
+		return none, err
+	}
+	net.connection(p.host, to, method, request, func() {
 		at := to.running()
 		if at == nil {
 			back(answer[T]{none, errRefused})
@@ -282,10 +306,12 @@ func ask[T any](ctx context.Context, p *process, id replication.NodeID, serve fu
 	case a := <-answers:
 		return a.value, a.err
 	case <-ctx.Done():
-		return none, ctx.Err()
 	case <-p.over.Done():
+	}
+	if p.over.Err() != nil { // a crash ends both contexts, and select would choose one at random
 		return none, errBroken
 	}
+	return none, ctx.Err()
 }
 
 // sent returns the error of a handler as the caller receives it.
@@ -304,7 +330,7 @@ func sent(err error) error {
 func (p *process) Call(ctx context.Context, to replication.NodeID, method string, body []byte) ([]byte, error) {
 	w := p.host.world
 	w.net.occupy(p.host, w.hostOf(to), len(body))
-	out, err := ask(ctx, p, to, func(ctx context.Context, at *process) ([]byte, error) {
+	out, err := ask(ctx, p, to, method, body, func(ctx context.Context, at *process) ([]byte, error) {
 		out, err := engine.Answer(ctx, &at.calls, method, body)
 		return out, cmp.Or(err, w.net.carryReply(ctx, at.host, p.host, len(out)))
 	})
@@ -319,7 +345,7 @@ func (p *process) Scan(ctx context.Context, to replication.NodeID, req node.Scan
 	s := &scanner{done: make(chan struct{})}
 	go func() {
 		defer close(s.done)
-		s.entries, s.err = ask(ctx, p, to, func(ctx context.Context, at *process) ([]replication.Entry, error) {
+		s.entries, s.err = ask(ctx, p, to, "scan", fmt.Append(nil, req.Stream, req.From, req.To), func(ctx context.Context, at *process) ([]replication.Entry, error) {
 			entries, err := at.serveScan(ctx, req)
 			w := p.host.world
 			if err := w.net.carryReply(ctx, at.host, p.host, w.weights.bandwidth.sizeOf(req.Stream, entries...)); err != nil {

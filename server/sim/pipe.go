@@ -71,7 +71,7 @@ func (e *pipeEnd) send(message []byte, late time.Duration) {
 	e.mu.Unlock()
 	from, to := e.process.host, e.peer.process.host
 	from.world.net.occupy(from, to, len(message))
-	from.world.net.connection(from, to, func() {
+	from.world.net.connection(from, to, "pipe", message, func() {
 		time.Sleep(late)
 		e.peer.arrive(number, message)
 	}, func() {

@@ -277,9 +277,9 @@ func (c *client) beginShared(a *sharedAppend, told *sync.WaitGroup) bool {
 		var r sequencer.Result
 		select {
 		case r = <-result:
-			c.hear(p, a.statement)
 		case <-p.over.Done():
 		}
+		c.hear(p, a.statement)
 		if p.over.Err() != nil {
 			r = sequencer.Result{AppendResult: engine.AppendResult{Err: errHungUp}}
 		}

@@ -15,7 +15,7 @@ import (
 
 var (
 	seedsFlag = flag.String("seeds", "1..100", "run `these`: 42, or 1..100000")
-	timesFlag = flag.Int("times", 1, "run each so often: it may be another run")
+	timesFlag = flag.Int("times", 1, "run each so often: a few seeds give another run")
 	allFlag   = flag.Bool("all", false, "go on after a failure")
 	logsFlag  = flag.Bool("logs", false, "the story has what nodes log, and send each other")
 	onlyFlag  = flag.Bool("operated", false, "only the seeds with an operator")
@@ -122,6 +122,7 @@ func runSeed(t *testing.T, seed uint64, struck map[string]int) (same bool) {
 		if *logsFlag {
 			t.Logf("seed %d passes. The story is in %s", seed, keep(t, r))
 		}
+		slices.Sort(r.Story) // each line has its time, so this only ignores the order of the lines of one instant
 		same = same && (i == 0 || slices.Equal(r.Story, story))
 		story = r.Story
 	}

@@ -43,7 +43,7 @@ func (h *host) ping() {
 		}
 		for _, peer := range p.others() {
 			go func() {
-				if ok, _ := ask(p.over, p, peer, func(context.Context, *process) (bool, error) { return true, nil }); ok {
+				if ok, _ := ask(p.over, p, peer, "ping", nil, func(context.Context, *process) (bool, error) { return true, nil }); ok {
 					p.gauge.Observe(peer, time.Since(sent))
 				}
 			}()

@@ -33,9 +33,9 @@ func (c *client) do(s *statement, f func(context.Context, *statement) (state.Des
 	})
 	select {
 	case <-ended:
-		c.hear(p, s)
 	case <-p.over.Done():
 	}
+	c.hear(p, s)
 	if p.over.Err() != nil { // the statement may still run, but no answer comes
 		c.world.history.end(s, errHungUp, c.world.now())
 		return
@@ -50,10 +50,12 @@ func (c *client) do(s *statement, f func(context.Context, *statement) (state.Des
 	c.follow(s)
 }
 
-// hear waits for the delay of an answer. Each answer takes a different time, so that two
-// clients with answers at the same time continue one after the other.
+// hear waits for the delay of an answer, or of the news that the connection is gone. Each statement has another delay, so
+// that two clients with answers at the same time continue one after the other.
 func (c *client) hear(p *process, s *statement) {
-	p.host.sleepPaused()
+	if p.over.Err() == nil {
+		p.host.sleepPaused()
+	}
 	time.Sleep(between(c.world.chance(forAnswers, uint64(s.number)), 0, c.world.weights.delay/10))
 }
 
@@ -249,11 +251,13 @@ func (c *client) begin(s *statement, told *sync.WaitGroup) bool {
 	case <-started:
 	case <-p.over.Done():
 	}
+	time.Sleep(nextInsertGap)
 	failure := errHungUp
 	if p.over.Err() == nil { // otherwise the call may still set err
 		failure = err
 	}
 	if failure != nil {
+		c.hear(p, s)
 		c.world.history.end(s, failure, c.world.now())
 		c.follow(s)
 		return false
@@ -261,13 +265,14 @@ func (c *client) begin(s *statement, told *sync.WaitGroup) bool {
 	told.Add(1)
 	c.world.calls.start(s, func() {
 		defer told.Done()
+		r := engine.AppendResult{Err: errHungUp}
 		select {
-		case r := <-result:
-			c.hear(p, s)
-			if s.first, err = r.First, r.Err; err == nil {
-				c.world.ledger.told(d.ID, r.Last, r.Term)
-			}
+		case r = <-result:
 		case <-p.over.Done():
+		}
+		c.hear(p, s)
+		if s.first, err = r.First, r.Err; err == nil {
+			c.world.ledger.told(d.ID, r.Last, r.Term)
 		}
 		if p.over.Err() != nil {
 			s.first, err = 0, errHungUp

@@ -122,7 +122,9 @@ func (k *worker) create() {
 	k.addSelection(req.Workers, stream.Schema)
 	req.Name, req.Members, req.Lease = k.name, k.members(), time.Duration(1+r.IntN(5))*leaseStep
 	d, _, err := k.service.Create(ctx, req)
-	k.told(err, "create %d on stream %d with %+v", d.ID, stream.ID, *req.Workers)
+	shown := *req.Workers
+	shown.Filter = nil // its address differs from run to run
+	k.told(err, "create %d on stream %d with %+v and filter %v", d.ID, stream.ID, shown, req.Workers.Filter)
 }
 
 func (k *worker) restart(d state.Desc) {

@@ -1,0 +1,35 @@
+package sim
+
+import (
+	"runtime"
+	"time"
+)
+
+// instantDraws counts the random numbers that a process has drawn at one instant, by their callers.
+type instantDraws struct {
+	at       time.Duration
+	byCaller map[uint64]uint64
+}
+
+// draw is the Random of all parts of a process. A number depends on the time and on the functions that ask for it. So two
+// goroutines that draw at one instant get the same numbers, whichever of them runs first.
+func (p *process) draw() uint64 {
+	w, caller := p.host.world, callerSum()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if now := w.now(); p.drawn.byCaller == nil || now != p.drawn.at {
+		p.drawn = instantDraws{at: now, byCaller: make(map[uint64]uint64)}
+	}
+	p.drawn.byCaller[caller]++
+	return w.chance(forNonces, uint64(p.host.index), uint64(p.life), uint64(p.drawn.at), caller, p.drawn.byCaller[caller]).Uint64()
+}
+
+// callerSum is a hash of the names of the functions that have led to draw. It leaves out their lines, so that a run stays
+// the same when you add a line to debug it.
+func callerSum() (sum uint64) {
+	var calls [16]uintptr
+	for _, call := range calls[:runtime.Callers(3, calls[:])] {
+		sum = 31*sum + sumOf(runtime.FuncForPC(call-1).Name())
+	}
+	return sum
+}

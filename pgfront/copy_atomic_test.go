@@ -137,6 +137,29 @@ func TestLargeCopyChecksVersions(t *testing.T) {
 	})
 }
 
+// A large COPY must append nothing if one of its rows has a null that the table has begun to refuse meanwhile.
+func TestLargeCopyChecksNewNotNull(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 1)
+		conn, other := s.connect(0), s.connect(0)
+		for _, c := range []struct {
+			action, last string
+			rows         int
+		}{
+			{"ALTER n SET NOT NULL", "\\N\n", 0}, {"ADD CHECK (n IS NOT NULL)", "\\N\n", 0}, {"ALTER n SET NOT NULL", "", 70_000},
+		} {
+			exec(t, other, "DROP TABLE IF EXISTS s", "CREATE TABLE s (n int)")
+			end := beginCopy(t, conn, "s", numberLines(1, 70_000))
+			<-time.After(time.Second)
+			exec(t, other, "ALTER TABLE s "+c.action)
+			if err := end(c.last); c.rows == 0 {
+				wantCopyError(t, err, "40001", "")
+			}
+			wantPrefix(t, other, "s", c.rows)
+		}
+	})
+}
+
 // The ids of a large COPY must be counted across its spool.
 func TestLargeCopyChecksIDs(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {

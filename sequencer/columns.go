@@ -100,25 +100,30 @@ func (r *Request) misses(columns *state.Schema) bool {
 	if columns == nil {
 		return false
 	}
-	for _, c := range columns.Checks {
-		if i, isNotNull := c.NotNullColumn(); isNotNull && !c.Dropped && r.hasNull(columns, i) {
-			return true
-		}
-	}
-	for i := 0; columns.Table && i < len(columns.Columns); i++ {
-		if columns.Columns[i].BecameNotNull() && r.hasNull(columns, i) {
-			return true
-		}
-	}
 	lacksTarget := func(c OnConflict) bool {
 		n := c.Further()
 		return n > 0 && (n > len(columns.Keys) || columns.FurtherKey(n).Dropped)
 	}
-	return r.Planned.Misses(columns) || slices.ContainsFunc(r.OnConflict, lacksTarget)
+	return HasRefusedNull(columns, r.Rows) || r.Planned.Misses(columns) || slices.ContainsFunc(r.OnConflict, lacksTarget)
 }
 
-func (r *Request) hasNull(columns *state.Schema, column int) bool {
-	return slices.ContainsFunc(r.Rows, func(data []byte) bool { return columns.IsNull(data, column) })
+// HasRefusedNull reports whether a row has a null that the sequencer refuses, because of a NOT NULL that was added later, or a
+// check that only refuses nulls.
+func HasRefusedNull(columns *state.Schema, rows [][]byte) bool {
+	hasNull := func(column int) bool {
+		return slices.ContainsFunc(rows, func(data []byte) bool { return columns.IsNull(data, column) })
+	}
+	for _, c := range columns.Checks {
+		if i, isNotNull := c.NotNullColumn(); isNotNull && !c.Dropped && hasNull(i) {
+			return true
+		}
+	}
+	for i := 0; columns.Table && i < len(columns.Columns); i++ {
+		if columns.Columns[i].BecameNotNull() && hasNull(i) {
+			return true
+		}
+	}
+	return false
 }
 
 func outdatedColumns() *engine.Error {

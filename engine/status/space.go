@@ -3,6 +3,7 @@ package status
 import (
 	"context"
 	"fmt"
+	"maps"
 	"sync"
 	"time"
 
@@ -37,11 +38,18 @@ type spaceSeen struct {
 func (in *Inspector) Spaces(ctx context.Context, nodes []replication.NodeID) []NodeSpace {
 	ctx, cancel := context.WithTimeout(ctx, spaceTimeout)
 	defer cancel()
-	return in.AwaitSpaces(ctx, nodes)
+	return in.spacesOf(ctx, nodes)
 }
 
-// AwaitSpaces is like Spaces, but waits until ctx ends.
+// AwaitSpaces is like Spaces, but waits until ctx ends, also for a node that has just been too slow for Spaces.
 func (in *Inspector) AwaitSpaces(ctx context.Context, nodes []replication.NodeID) []NodeSpace {
+	in.mu.Lock()
+	maps.DeleteFunc(in.spaces, func(_ replication.NodeID, seen spaceSeen) bool { return !seen.Known })
+	in.mu.Unlock()
+	return in.spacesOf(ctx, nodes)
+}
+
+func (in *Inspector) spacesOf(ctx context.Context, nodes []replication.NodeID) []NodeSpace {
 	list := make([]NodeSpace, len(nodes))
 	var asking sync.WaitGroup
 	for i, n := range nodes {

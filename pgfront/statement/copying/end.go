@@ -10,9 +10,11 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/failure"
 	"github.com/walle-log/walle/pgfront/keycheck"
+	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/query/memory"
+	"github.com/walle-log/walle/sequencer"
 )
 
 // A COPY appends nothing until all its input has arrived and passed its checks. Rows that fit the transaction's group
@@ -108,6 +110,9 @@ func (in *copyIn) appendSpooled(ctx context.Context, loan *memory.Loan) copyOutc
 	if err == nil && hasKeys {
 		err = copyKeys{s, bulk, in.spool}.check(ctx)
 	}
+	if err == nil {
+		err = in.checkNewRules()
+	}
 	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return copyOutcome{failed: err}
 	}
@@ -116,6 +121,26 @@ func (in *copyIn) appendSpooled(ctx context.Context, loan *memory.Loan) copyOutc
 		bulk.NoteDone()
 	}
 	return outcome
+}
+
+// checkNewRules returns an error if the spool's rows do not fit a rule that the stream has got since the COPY began. The
+// sequencer refuses a null only with its own group, when the earlier groups are in the stream.
+func (in *copyIn) checkNewRules() error {
+	planned := &in.plan.desc
+	now, _ := in.session.Catalog().StreamByID(planned.ID)
+	if err := in.plan.given.StillMeant(in.session); err != nil || now.Schema == nil || now.Schema.Equal(planned.Schema) {
+		return err
+	}
+	for _, chunk := range in.spool.chunks {
+		payloads, err := in.spool.read(chunk)
+		if err != nil {
+			return err
+		}
+		if sequencer.HasRefusedNull(now.Schema, payloads) {
+			return reading.ErrColumnsChanged(planned.Name)
+		}
+	}
+	return nil
 }
 
 // explain returns the error of a COPY.

@@ -2,7 +2,9 @@ package copying
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"time"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
@@ -30,24 +32,48 @@ func checkRoom(ctx context.Context, s *session.Session, d *state.Desc, spool *co
 		records += 2 // for its values, and for their ranges
 	}
 	need := int64(spool.bytes) + int64(spool.rows)*int64(records*storedOverhead)
-	code := failure.CodeOf(engine.KindDiskFull)
 	if excess, exceeds := s.Config().Quotas.WouldExceed(ctx, d.ID, need); exceeds {
-		return pgerror.Newf(code, "the rows would exceed the quota of the owner of stream \"%s\"", quote.Line(d.Name)).
+		return pgerror.Newf(failure.CodeOf(engine.KindDiskFull), "the rows would exceed the quota of the owner of stream \"%s\"", quote.Line(d.Name)).
 			WithDetail("They take up to %s. The streams of role \"%s\" take %s, and its max_stored_bytes is %s.",
 				size.Text(need), quote.Line(excess.Role), size.Text(excess.Stored), size.Text(excess.Limit)).
 			WithHint(failure.NothingAppended+"Trim a stream, or have a superuser run ALTER ROLE %s SET max_stored_bytes. "+hintCopyLess, quote.Name(excess.Role))
 	}
-	if !haveRoom(d.Config, s.Config().Engine.Status.Spaces(ctx, d.Config.Nodes()), uint64(need)) {
-		return pgerror.Newf(code, "the rows would fill the disks of stream \"%s\"", quote.Line(d.Name)).
-			WithDetail("They take up to %s, which a majority of the stream's members does not have beyond --min-free.", size.Text(need)).
-			WithHint(failure.NothingAppended + "Free some space: walle.nodes shows where. " + hintCopyLess)
-	}
-	return nil
+	return checkDisks(ctx, s.Config().Engine, d, need)
 }
 
-// haveRoom reports whether a majority can take so many bytes. A member that has not answered may.
-func haveRoom(config replication.Configuration, spaces []status.NodeSpace, need uint64) bool {
-	return config.Majority(func(n replication.NodeID) bool {
-		return !slices.ContainsFunc(spaces, func(s status.NodeSpace) bool { return s.Node == n && s.Reserve > 0 && s.Free < s.Reserve+need })
-	})
+// slowMemberTimeout is how long a COPY waits for a member whose answer decides whether it may begin.
+const slowMemberTimeout = 5 * time.Second
+
+// checkDisks returns an error unless a majority of a stream's members has said that it can take so many bytes. A member that
+// does not answer is likely to take none, and the groups would then stop halfway, when the disk of another one is full.
+func checkDisks(ctx context.Context, e *engine.Engine, d *state.Desc, need int64) error {
+	err := judgeDisks(d, e.Status.Spaces(ctx, d.Config.Nodes()), need)
+	if engine.KindOf(err) != engine.KindNoQuorum {
+		return err
+	}
+	ctx, cancel := e.Patience.WithTimeout(ctx, slowMemberTimeout)
+	defer cancel()
+	return judgeDisks(d, e.Status.AwaitSpaces(ctx, d.Config.Nodes()), need)
+}
+
+// judgeDisks is checkDisks for the answers of all members. Its error is of KindNoQuorum if the missing ones could decide.
+func judgeDisks(d *state.Desc, spaces []status.NodeSpace, need int64) error {
+	majority := func(counts func(status.NodeSpace) bool) bool {
+		return d.Config.Majority(func(n replication.NodeID) bool {
+			return slices.ContainsFunc(spaces, func(s status.NodeSpace) bool { return s.Node == n && counts(s) })
+		})
+	}
+	mayFit := func(s status.NodeSpace) bool { return s.Reserve == 0 || s.Free >= s.Reserve+uint64(need) }
+	switch {
+	case majority(func(s status.NodeSpace) bool { return s.Known && mayFit(s) }):
+		return nil
+	case majority(mayFit):
+		return &engine.Error{Op: "append", Kind: engine.KindNoQuorum, Stream: d.ID, Name: d.Name,
+			Detail: fmt.Sprintf("The rows take up to %s. Some members do not answer, and too few of the others have that much beyond --min-free.",
+				size.Text(need)),
+			Hint: failure.NothingAppended + "Bring those members back, or free some space on the others: walle.nodes shows both."}
+	}
+	return pgerror.Newf(failure.CodeOf(engine.KindDiskFull), "the rows would fill the disks of stream \"%s\"", quote.Line(d.Name)).
+		WithDetail("They take up to %s, which a majority of the stream's members does not have beyond --min-free.", size.Text(need)).
+		WithHint(failure.NothingAppended + "Free some space: walle.nodes shows where. " + hintCopyLess)
 }

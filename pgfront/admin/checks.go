@@ -65,7 +65,7 @@ func (e *columnsEdit) changeCheck(a sql.ColumnAction) error {
 		return e.changeKey(key, a)
 	case i < 0 && a.Name == keyName(e.stream, e.schema):
 		return pgerror.Newf(pgerrcode.FeatureNotSupported, "cannot change \"%s\", the key of relation \"%s\"", a.Name, e.stream).
-			WithHint("Create another table, and fill it with INSERT … SELECT.")
+			WithHint("Create another table. " + hintCopyRows)
 	case i < 0 && a.IfExists:
 		e.notices = append(e.notices, pgerror.Newf(pgerrcode.SuccessfulCompletion, missing+", skipping", a.Name, e.stream))
 	case i < 0:

@@ -119,6 +119,10 @@ type columnsEdit struct {
 	notices []*pgerror.Error // for the client, once the change is made
 }
 
+// hintCopyRows follows the advice to create another table or stream. INSERT … SELECT would fail beyond the limits of a group.
+const hintCopyRows = "Stop the writers of the old one. Then pipe COPY (SELECT … FROM old) TO STDOUT into COPY new FROM STDIN, " +
+	"as with two calls of psql."
+
 const hintOtherColumn = "Add another column, and drop this one."
 
 // applyAll changes schema.
@@ -239,7 +243,7 @@ func (e *columnsEdit) drop(i int) error {
 	if i+1 == e.schema.Key {
 		return pgerror.Newf(pgerrcode.FeatureNotSupported, "cannot drop column \"%s\", the key of stream \"%s\"", c.Name, e.stream).
 			WithDetail("The index, versions and consumers of a stream depend on its key.").
-			WithHint("Create another stream, and fill it with INSERT … SELECT.")
+			WithHint("Create another stream. " + hintCopyRows)
 	}
 	if err := e.mustBeInNoKey(i); err != nil {
 		return err

@@ -175,5 +175,5 @@ func planChecks(s Session, d state.Desc, checks []state.Check) (func(context.Con
 func errRowsMissing(table string) error {
 	return pgerror.Unsupported("adding a unique key or NOT NULL to a table with trimmed or abandoned rows").
 		WithDetail("Table \"%s\" has rows that cannot be tested, and a restore can bring them back.", table).
-		WithHint("Create another table with the constraint, fill it with INSERT … SELECT, and move any counter past the rows with setval().")
+		WithHint("Create another table with the constraint. " + hintCopyRows + " Move any counter past the rows with setval().")
 }

@@ -91,6 +91,9 @@ func readConstantDefault(ctx context.Context, s Session, c *state.Column, node *
 	if err != nil || values[0].IsNull() {
 		return err
 	}
+	if err := rowrule.CheckFinalOIDs(s.Snapshot(), t, values[0]); err != nil {
+		return err
+	}
 	shown := values[0]
 	if len(values) > 1 && datum.Compare(t, values[0], values[1]) != 0 {
 		shown = values[1]
@@ -287,7 +290,7 @@ func explainColumns(stream string, err error) error {
 		return errDefaultsTooLarge()
 	}
 	return pgerror.Newf(pgerrcode.WrongObjectType, "stream \"%s\" was created without columns", stream).
-		WithHint("Its entries stay plain bytes. Create another stream with a list of columns, and fill it with INSERT … SELECT.")
+		WithHint("Its entries stay plain bytes. Create another stream with a list of columns. " + hintCopyRows)
 }
 
 func errDefaultsTooLarge() error {

@@ -4,4 +4,5 @@
 //	define.go     from a statement to that text
 //	describe.go   from the catalog to the relation that queries see
 //	rules.go      from the relation to plans, and their evaluation
+//	oids.go       a rule of all columns: a stored OID must be final
 package rowrule

@@ -10,6 +10,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	rowformat "github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/pgfront/reading"
+	"github.com/walle-log/walle/pgfront/rowrule"
 	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/pgfront/wire"
@@ -29,6 +30,9 @@ type Columns struct {
 	id      int   // the index of entry_id in targets; -1 if it is not given, or the stream is shared
 	version int   // the place of the version in the layout; -1 if the stream has none
 
+	session   *session.Session
+	oidPlaces []int // of the columns that can name relations
+
 	defaults []query.Value // for each column of the layout
 	row      []query.Value // scratch space of the same size
 	named    rowformat.Set // the fields of the targets, once fields has computed them
@@ -44,7 +48,7 @@ func NewColumns(s *session.Session, desc state.Desc, stmt sql.Statement, list []
 	if err := checkPublishedVersion(s, desc, stmt); err != nil {
 		return nil, err
 	}
-	g := &Columns{desc: desc, layout: rowcodec.New(desc.Name, desc.Schema), id: -1, version: -1}
+	g := &Columns{session: s, desc: desc, layout: rowcodec.New(desc.Name, desc.Schema), id: -1, version: -1}
 	if place, ok := desc.Schema.VersionIndex(); ok {
 		g.version = place
 		if desc.Schema.Table {
@@ -53,6 +57,11 @@ func NewColumns(s *session.Session, desc state.Desc, stmt sql.Statement, list []
 	}
 	if g.generatedColumns, err = planGenerated(s, desc); err != nil {
 		return nil, err
+	}
+	for place, c := range g.layout.Columns() {
+		if rowrule.HoldsOIDs(c.Type) {
+			g.oidPlaces = append(g.oidPlaces, place)
+		}
 	}
 	g.defaults = g.layout.Defaults()
 	g.row = make([]query.Value, len(g.defaults))
@@ -164,6 +173,11 @@ func (g *Columns) Encode(ctx context.Context, codec *query.Codec, values []query
 }
 
 func (g *Columns) encodeRow(codec *query.Codec) ([]byte, error) {
+	for _, place := range g.oidPlaces {
+		if err := rowrule.CheckFinalOIDs(g.session.Catalog(), g.layout.Columns()[place].Type, g.row[place]); err != nil {
+			return nil, err
+		}
+	}
 	size := 0
 	for i := range g.row {
 		size += len(g.row[i].Str())

@@ -3,7 +3,6 @@ package catalog
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"golang.org/x/sync/errgroup"
 
@@ -21,6 +20,8 @@ type Draft struct {
 	Statements *Statements
 	// Role is the role of the running statement.
 	Role rights.OID
+	// User has signed in, and must stay a member of those roles until the commit. It is 0 if the draft has no client.
+	User rights.OID
 
 	catalog  *Catalog
 	view     *state.Snapshot     // on the newest catalog that the changes have fitted
@@ -41,7 +42,10 @@ func (d *Draft) Snapshot() *state.Snapshot {
 	if base := d.catalog.Snapshot(); base.Version() != d.tried {
 		var view *state.Snapshot
 		d.tried = base.Version()
-		if view, d.conflict = d.view.Draft().On(base); d.conflict == nil {
+		if view, d.conflict = d.Changes().On(base); d.conflict == nil && d.User != 0 {
+			d.conflict = d.Changes().CheckUser(base, d.User)
+		}
+		if d.conflict == nil {
 			d.view = view
 		}
 	}
@@ -93,6 +97,8 @@ func (d *Draft) Add(ctx context.Context, ch state.Change) (state.Outcome, error)
 		marked, isMarked := out.Err.(*state.MarkedError)
 		if errors.Is(out.Err, state.ErrRightsMovedOn) {
 			return out, &OvertakenError{&state.ConflictError{}}
+		} else if view.Draft().EntryBytes() > rpc.MaxChange {
+			return out, errTooManyChanges
 		} else if !isMarked {
 			d.view = view
 			return out, out.Err
@@ -236,10 +242,13 @@ func (d *Draft) checkEntry(ctx context.Context, entry state.Change) error {
 	return c.checkSize(entry)
 }
 
+var errTooManyChanges = &state.ListError{Of: "bytes of changed tables and rights in a transaction", Most: rpc.MaxChange,
+	Hint: "Make the changes in several transactions."}
+
 // checkSize returns an error if an entry of a commit is too large.
 func (c *Catalog) checkSize(entry state.Change) error {
-	if size := len(state.EncodeChange(c.Snapshot().ClusterVersion(), 0, entry)); size > rpc.MaxChange {
-		return state.Invalid(fmt.Sprintf("The changes of the transaction have %d bytes.", size), "Make them in several transactions.")
+	if len(state.EncodeChange(c.Snapshot().ClusterVersion(), 0, entry)) > rpc.MaxChange {
+		return errTooManyChanges
 	}
 	return nil
 }

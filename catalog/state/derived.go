@@ -10,6 +10,7 @@ import (
 
 // SQL finds a stream by its OID, and a table by the name of its counter. Both are derived from a Desc, and several
 // streams may share a key in their indexes: a slot after a recovery or from before Version12, and a name after a rename.
+// A third index has the names of checks and keys, which only have to differ within a table.
 
 // SequenceName returns the name that the counter of a table with these columns has; "" if there is none,
 // or the table is nameless.
@@ -30,7 +31,7 @@ func (s *Snapshot) WithSequence(name string) (tables []Desc) {
 	return tables
 }
 
-// listDerived adds d to both indexes, in place of its previous description, which byID must still have.
+// listDerived adds d to these indexes, in place of its previous description, which byID must still have.
 func (f *Fold) listDerived(d *Desc) {
 	if old, ok := f.now.byID.Get(d.ID); ok && old.Name == d.Name && old.Schema == d.Schema {
 		return
@@ -40,13 +41,39 @@ func (f *Fold) listDerived(d *Desc) {
 	if name := d.Schema.SequenceName(d.Name); name != "" {
 		addID(f.now.bySequence, name, d.ID)
 	}
+	for _, name := range d.Schema.ruleNames() {
+		addID(f.now.byRuleName, name, d.ID)
+	}
 }
 
 func (f *Fold) unlistDerived(id replication.StreamID) {
 	if d, ok := f.now.byID.Get(id); ok {
 		removeID(f.now.bySlot, oidSlot(id), id)
 		removeID(f.now.bySequence, d.Schema.SequenceName(d.Name), id)
+		for _, name := range d.Schema.ruleNames() {
+			removeID(f.now.byRuleName, name, id)
+		}
 	}
+}
+
+// ruleNames lists the names that were given to checks and keys, each once. s may be nil.
+func (s *Schema) ruleNames() (names []string) {
+	if s == nil {
+		return nil
+	}
+	if s.KeyName != "" {
+		names = append(names, s.KeyName)
+	}
+	for _, k := range s.FurtherKeys() {
+		names = append(names, k.Name)
+	}
+	for _, c := range s.Checks {
+		if !c.Dropped {
+			names = append(names, c.Name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // streamIDs is sorted, and never changed in place.

@@ -2,7 +2,6 @@ package state
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"time"
 
@@ -19,7 +18,7 @@ import (
 // A view is a Snapshot that only its transaction sees. Try applies an ordinary change to it, with the fold's own rules,
 // and notes what has become of the table.
 type Draft struct {
-	tables []DraftTable
+	tables draftTables
 	rights *draftRights // nil if no statement has changed any
 
 	lastNew replication.StreamID // the provisional id that was given last
@@ -34,8 +33,9 @@ type DraftTable struct {
 	// Cascade is that of its DROP.
 	Cascade bool
 
-	by      rights.OID     // the role of its last statement
-	created *StreamCreated // if it is new
+	by         rights.OID     // the role of its last statement
+	created    *StreamCreated // if it is new
+	entryBytes int            // its share of Draft.EntryBytes
 }
 
 // ID is provisional if the table is new.
@@ -70,10 +70,14 @@ func (t DraftTable) IsRedefined() bool {
 
 type draftRights struct {
 	before       *rights.State
-	change       rights.Change                          // without Streams
-	access       map[replication.StreamID]rights.Access // of existing streams
-	names        map[replication.StreamID]string        // by which the statements have found those
+	change       rights.Change                                // without Streams
+	streams      sortedMap[replication.StreamID, draftAccess] // existing ones
 	withinQuotas bool
+}
+
+type draftAccess struct {
+	access rights.Access
+	name   string // by which the statement has found the stream
 }
 
 // The provisional ids of new tables count down from endProvisional. No stream's id gets near them, and their OIDs are the
@@ -100,29 +104,9 @@ type Edition struct {
 // Edition is equal for snapshots with the same content.
 func (s *Snapshot) Edition() Edition { return Edition{s.version, s.draft} }
 
-// Tables lists the tables in the order of TablesChanged. The caller must not change the list.
-func (d *Draft) Tables() []DraftTable {
-	if d == nil {
-		return nil
-	}
-	return d.tables
-}
-
-// Table finds a table that the draft changes.
-func (d *Draft) Table(id replication.StreamID) (DraftTable, bool) {
-	if i := d.index(id); i >= 0 {
-		return d.tables[i], true
-	}
-	return DraftTable{}, false
-}
-
-func (d *Draft) index(id replication.StreamID) int {
-	return slices.IndexFunc(d.Tables(), func(t DraftTable) bool { return t.ID() == id })
-}
-
 // Bytes is about the memory of the draft and of all earlier ones, which savepoints may keep.
 func (d *Draft) Bytes() int64 {
-	const changeBytes, expansion = 2 << 10, 4
+	const changeBytes, expansion = 4 << 10, 4
 	if d == nil {
 		return 0
 	}
@@ -151,7 +135,7 @@ func (s *Snapshot) Try(ch Change, by rights.OID) (*Snapshot, Outcome) {
 	if s.draft != nil {
 		*d = *s.draft
 	}
-	d.tables, d.changes = slices.Clone(d.tables), d.changes+1
+	d.changes++
 	d.bytes += len(EncodeChange(s.cluster, 0, ch))
 	f, e := s.fork(d), &replication.Entry{ID: s.version}
 	if redefined, ok := ch.(*ColumnsRedefined); ok { // a later date would hide the changes that the rows have missed
@@ -194,42 +178,45 @@ func (d *Draft) noteTable(before, after *Snapshot, t DraftTable, ch Change, id r
 	case *StreamDropped:
 		t.Cascade = ch.Cascade
 	}
-	i := d.index(id)
-	switch {
-	case i < 0: // the view may differ from the catalog already: the drop of another table passes the names of keys on
+	if earlier, ok := d.Table(id); ok {
+		t.Before, t.created = earlier.Before, earlier.created
+	} else { // the view may differ from the catalog already: the drop of another table passes the names of keys on
 		t.Before, _ = after.base.byID.Get(id)
-		d.tables = append(d.tables, t)
-	case d.tables[i].Before == nil && t.After == nil:
-		d.tables = slices.Delete(d.tables, i, i+1)
-	default:
-		t.Before, t.created = d.tables[i].Before, d.tables[i].created
-		d.tables[i] = t
 	}
+	d.tables.set(id, t)
 	return true
 }
 
 func (d *Draft) noteRights(before, after *Snapshot, ch *RightsChanged) {
-	r := draftRights{before: before.rights, access: make(map[replication.StreamID]rights.Access), names: make(map[replication.StreamID]string)}
+	r := draftRights{before: before.rights}
 	if d.rights != nil {
 		r = *d.rights
-		r.access, r.names = maps.Clone(r.access), maps.Clone(r.names)
+	} else {
+		// From now on the entry states the access of each new table. The access that a table had at its CREATE may name a role
+		// that another transaction has dropped since.
+		for _, t := range d.Tables() {
+			d.noteAccess(after, t.ID())
+		}
 	}
 	r.change, r.withinQuotas = after.rights.Since(r.before), r.withinQuotas || ch.WithinQuotas
+	r.streams = copyOrNewMap(r.streams)
 	for _, changed := range ch.Streams {
 		for _, id := range changed.Streams {
 			if stream, exists := before.byID.Get(id); exists && !IsProvisional(id) {
-				r.access[id], r.names[id] = changed.Access, stream.Name
+				r.streams.Set(id, draftAccess{changed.Access, stream.Name})
 			}
-		}
-	}
-	// From now on the entry states the access of each new table. The access that a table had at its CREATE may name a role
-	// that another transaction has dropped since.
-	for i, t := range d.tables {
-		if t.Before == nil {
-			d.tables[i].After, _ = after.byID.Get(t.ID())
+			d.noteAccess(after, id)
 		}
 	}
 	d.rights = &r
+}
+
+// noteAccess gives a table the access that it has in a view, if it is a new one.
+func (d *Draft) noteAccess(view *Snapshot, id replication.StreamID) {
+	if t, ok := d.Table(id); ok && t.Before == nil {
+		t.After, _ = view.byID.Get(id)
+		d.tables.set(id, t)
+	}
 }
 
 // MeansSame reports whether the draft's statements, if they ran again on base, would find the existing streams that they
@@ -248,8 +235,8 @@ func (d *Draft) MeansSame(base *Snapshot) bool {
 	if !d.ChangesRights() {
 		return true
 	}
-	for _, id := range slices.Sorted(maps.Keys(d.rights.names)) {
-		if !hasName(id, d.rights.names[id]) {
+	for id, stream := range d.rights.streams.Scan {
+		if !hasName(id, stream.name) {
 			return false
 		}
 	}
@@ -281,7 +268,7 @@ func (d *Draft) checkOwners(base *Snapshot) error {
 	if d.rights != nil {
 		return nil
 	}
-	for _, t := range d.tables {
+	for _, t := range d.Tables() {
 		a, exists := base.rights.Actor(t.by)
 		now, _ := base.StreamByID(t.ID())
 		switch {
@@ -294,34 +281,58 @@ func (d *Draft) checkOwners(base *Snapshot) error {
 	return nil
 }
 
+// CheckUser returns an error if a signed-in user is no longer a member of a role in whose name it has changed a table. As for
+// checkOwners, a draft that changes rights needs no such check.
+func (d *Draft) CheckUser(base *Snapshot, user rights.OID) error {
+	if d.ChangesRights() {
+		return nil
+	}
+	member, exists := base.rights.Actor(user)
+	for _, t := range d.Tables() {
+		if !exists || (t.by != user && !member.Is(t.by)) {
+			return &ConflictError{}
+		}
+	}
+	return nil
+}
+
 // netEffect has the provisional ids and dates of the view.
 func (d *Draft) netEffect() *TablesChanged {
-	all := &TablesChanged{Tables: make([]TableChange, len(d.tables))}
-	for i, t := range d.tables {
-		c := TableChange{ID: t.ID(), Name: t.latest().Name, Dropped: t.After == nil, Cascade: t.Cascade}
-		if t.After != nil {
-			c.Indexes = t.After.Indexes
-		}
-		if t.Before != nil {
-			c.From = t.Before.tableSum()
-		} else {
-			c.Created, c.Counted = new(*t.created), Counted{Last: t.After.Counted.Last, Announced: t.After.Counted.Announced}
-			c.Created.Name, c.Created.Schema, c.Created.Owner = t.After.Name, t.After.Schema, t.After.Access.Owner
-		}
-		if t.Before == nil && d.rights != nil {
-			c.Access = &t.After.Access
-			c.BeyondQuota = t.After.Access.Owner != t.created.owner() && !d.rights.withinQuotas
-		}
-		if t.IsRedefined() {
-			c.Schema = t.After.Schema
-		}
-		all.Tables[i] = c
+	all := new(TablesChanged)
+	for _, t := range d.Tables() {
+		all.Tables = append(all.Tables, t.change(d.rights))
 	}
 	if r := d.rights; r != nil {
+		access := make(map[replication.StreamID]rights.Access)
+		for id, stream := range r.streams.Scan {
+			access[id] = stream.access
+		}
 		all.Rights = &RightsChanged{From: r.before.Version, Change: r.change, WithinQuotas: r.withinQuotas}
-		all.Rights.Streams = rights.GroupByAccess(r.access)
+		all.Rights.Streams = rights.GroupByAccess(access)
 	}
 	return all
+}
+
+// change is the part of netEffect for one table. r is nil if the draft changes no rights.
+func (t DraftTable) change(r *draftRights) TableChange {
+	c := TableChange{ID: t.ID(), Name: t.latest().Name, Dropped: t.After == nil, Cascade: t.Cascade}
+	if t.After != nil {
+		c.Indexes = t.After.Indexes
+	}
+	if t.Before != nil {
+		c.From = t.Before.tableSum()
+	} else {
+		c.Created, c.Counted = new(*t.created), Counted{Last: t.After.Counted.Last, Announced: t.After.Counted.Announced}
+		c.Created.Name, c.Created.Schema, c.Created.Owner = t.After.Name, t.After.Schema, t.After.Access.Owner
+	}
+	if t.Before == nil && r != nil {
+		c.Access = &t.After.Access
+		c.BeyondQuota = t.After.Access.Owner != t.created.owner() && !r.withinQuotas
+	}
+	if t.IsRedefined() {
+		c.Schema = t.After.Schema
+	}
+	return c
 }
 
 // Creation returns the new table as CommitPrepared asks for it.
@@ -336,7 +347,7 @@ func (t DraftTable) Creation() StreamCreated {
 func (d *Draft) Entry(commit CommitID, nameless map[replication.StreamID]replication.StreamID) *TablesChanged {
 	all := d.netEffect()
 	all.Commit = commit
-	for i, t := range d.tables {
+	for i, t := range d.Tables() {
 		c := &all.Tables[i]
 		c.Nameless = nameless[t.ID()]
 		if c.Created != nil && c.Created.Schema != nil {

@@ -56,7 +56,7 @@ func NewFold(founders []Node) *Fold {
 		moving:      btree.NewMap[replication.StreamID, *Desc](0),
 		fewer:       btree.NewMap[replication.StreamID, *Desc](0),
 		keyed:       btree.NewMap[replication.StreamID, *Desc](0),
-		constrained: btree.NewMap[replication.StreamID, *Desc](0),
+		byRuleName:  btree.NewMap[string, streamIDs](0),
 		indexNames:  btree.NewMap[string, *Desc](0),
 		indexIDs:    btree.NewMap[IndexID, *Desc](0),
 		backfilling: btree.NewMap[replication.StreamID, *Desc](0),
@@ -99,7 +99,7 @@ func (s Snapshot) copied(shared bool) Snapshot {
 	s.moving = copyMap(s.moving, shared)
 	s.fewer = copyMap(s.fewer, shared)
 	s.keyed = copyMap(s.keyed, shared)
-	s.constrained = copyMap(s.constrained, shared)
+	s.byRuleName = copyMap(s.byRuleName, shared)
 	s.indexNames = copyMap(s.indexNames, shared)
 	s.indexIDs = copyMap(s.indexIDs, shared)
 	s.backfilling = copyMap(s.backfilling, shared)
@@ -377,7 +377,6 @@ func (f *Fold) remove(d *Desc) {
 	f.now.moving.Delete(d.ID)
 	f.now.fewer.Delete(d.ID)
 	f.now.keyed.Delete(d.ID)
-	f.now.constrained.Delete(d.ID)
 	f.now.archived.Delete(d.ID)
 	f.now.backfilling.Delete(d.ID)
 	f.now.recovering.Delete(d.ID)
@@ -479,7 +478,6 @@ func (f *Fold) put(d *Desc) {
 	list(f.now.fewer, d, d.Config.Old == nil && (d.Recovery.TargetReplicas > 0 || d.PendingMove.Reverted))
 	_, keyed := d.Schema.KeyIndex()
 	list(f.now.keyed, d, isNamed && (keyed || d.Indexes != nil || d.HasTrial()))
-	list(f.now.constrained, d, isNamed && d.Schema != nil && (d.Schema.KeyName != "" || len(d.Schema.Checks)+len(d.Schema.Keys) > 0))
 	list(f.now.archived, d, d.Archived != nil)
 	list(f.now.backfilling, d, d.Backfill.Open || d.IsRecovering())
 	list(f.now.recovering, d, d.IsRecovering())

@@ -239,7 +239,7 @@ func (f *Fold) listIndexes(d *Desc) {
 		f.now.indexNames.Set(name, d)
 		for _, x := range parts {
 			x.Name = name
-			for next := IndexID(f.now.version); x.ID == 0 || has(f.now.indexIDs, x.ID); next++ {
+			for next := f.now.firstIndexID(); x.ID == 0 || has(f.now.indexIDs, x.ID); next++ {
 				x.ID = next % IndexIDs
 			}
 			f.now.indexIDs.Set(x.ID, d)
@@ -247,6 +247,15 @@ func (f *Fold) listIndexes(d *Desc) {
 		}
 	}
 	d.Indexes = kept
+}
+
+// firstIndexID is where the search for a free id begins. All changes of a draft have the same version, so each of its indexes
+// would have to pass all earlier ones.
+func (s *Snapshot) firstIndexID() IndexID {
+	if s.draft != nil {
+		return IndexID(s.version) + IndexID(s.indexIDs.Len())
+	}
+	return IndexID(s.version)
 }
 
 func (f *Fold) unlistIndexes(id replication.StreamID) {

@@ -43,12 +43,12 @@ func newPreparedLog(t *testing.T) preparedLog {
 	}
 	view, _ := l.fold.Snapshot().Try(fresh, rights.Bootstrap)
 	view, _ = view.Try(altered, rights.Bootstrap)
-	first := view.Draft().Tables()[0]
+	created := view.Draft().Tables()[1] // after the existing one
 	m := MarkingOf(&l.before, false)
 	check.Name, check.Fenced, key.Name = "c_trial", true, "k_trial"
 	m.Checks, m.Keys = []Check{check}, []UniqueKey{key}
-	l.nameless = l.must(&CommitPrepared{Commit: 7, Node: 11, Tables: []StreamCreated{first.Creation()}, Marks: []Marking{m}}).Tables[0].Desc
-	l.entry = view.Draft().Entry(7, map[replication.StreamID]replication.StreamID{first.ID(): l.nameless.ID})
+	l.nameless = l.must(&CommitPrepared{Commit: 7, Node: 11, Tables: []StreamCreated{created.Creation()}, Marks: []Marking{m}}).Tables[0].Desc
+	l.entry = view.Draft().Entry(7, map[replication.StreamID]replication.StreamID{created.ID(): l.nameless.ID})
 	l.saveAndLoad()
 	return l
 }

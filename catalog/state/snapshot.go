@@ -30,7 +30,7 @@ type Snapshot struct {
 	moving      sortedMap[replication.StreamID, *Desc] // the streams whose members change
 	fewer       sortedMap[replication.StreamID, *Desc] // those that lack replicas or have a reverted PendingMove, and do not move
 	keyed       sortedMap[replication.StreamID, *Desc] // those that have a key or an index
-	constrained sortedMap[replication.StreamID, *Desc] // those that have a check, or a name for their key
+	byRuleName  sortedMap[string, streamIDs]           // by the names of their checks and keys
 	indexNames  sortedMap[string, *Desc]               // the stream of each index
 	indexIDs    sortedMap[IndexID, *Desc]              // likewise
 	backfilling sortedMap[replication.StreamID, *Desc] // those whose Backfill is open, or that are Recovering
@@ -141,11 +141,12 @@ func (s *Snapshot) StreamsFrom(first string) iter.Seq[Desc] {
 // WithConstraint yields the streams that have given a name to a check or to a key.
 func (s *Snapshot) WithConstraint(name string) iter.Seq[Desc] {
 	return func(yield func(Desc) bool) {
-		s.constrained.Scan(func(_ replication.StreamID, d *Desc) bool {
-			_, isFurther := d.Schema.KeyNamed(name)
-			named := isFurther || d.Schema.KeyName == name || d.Schema.CheckIndex(name) >= 0
-			return !named || yield(*d)
-		})
+		ids, _ := s.byRuleName.Get(name)
+		for _, id := range ids {
+			if d, _ := s.byID.Get(id); !d.IsNameless() && !yield(*d) {
+				return
+			}
+		}
 	}
 }
 

@@ -43,8 +43,19 @@ func (s *Session) Permit(d *state.Desc, needs rights.Privileges) Permit {
 // granted the privilege.
 func (s *Session) PermitInTransaction(d *state.Desc, needs rights.Privileges) Permit {
 	p := s.Permit(d, needs)
-	p.draft = s.known().Draft()
+	p.includeDraft(s.known())
 	return p
+}
+
+// includeDraft lets the changes of a transaction count. It makes the first check at once, with the view that the session has:
+// Check would have to apply all changes to the catalog again, for each statement.
+func (p *Permit) includeDraft(view *state.Snapshot) {
+	if p.draft = view.Draft(); p.draft == nil {
+		return
+	}
+	if base := p.node.catalog.Snapshot(); base.Version() == view.Version() && p.checkIn(view) == nil {
+		p.seen = base.Rights()
+	}
 }
 
 // IsCurrent reports whether PermitInTransaction would return a permit for the same role and changes.
@@ -61,10 +72,11 @@ func (s *Session) PermitToClaim(d *state.Desc, lease time.Duration) Permit {
 
 // PermitToRead returns one for a scan. granted is the role that MayRun has accepted, or nil for the current one.
 func (s *Session) PermitToRead(d *state.Desc, granted *rights.Actor) Permit {
-	p := s.PermitInTransaction(d, rights.Select)
+	p := s.Permit(d, rights.Select)
 	if granted != nil {
 		p.role, p.seen = granted.Role.OID, granted.State
 	}
+	p.includeDraft(s.known())
 	return p
 }
 
@@ -93,6 +105,14 @@ func (p *Permit) Check() error {
 	if view, conflict := p.draft.On(snapshot); conflict == nil {
 		snapshot = view
 	}
+	err := p.checkIn(snapshot)
+	if err == nil {
+		p.seen = now
+	}
+	return err
+}
+
+func (p *Permit) checkIn(snapshot *state.Snapshot) error {
 	a, err := ActAs(snapshot.Rights(), p.user, p.role)
 	d, _ := snapshot.StreamByID(p.stream)
 	if err == nil && d.Consumer != nil {
@@ -105,9 +125,6 @@ func (p *Permit) Check() error {
 	}
 	if err == nil && !d.AllowsLease(p.lease) {
 		err = errLeaseCapped(cluster.Noun(d), p.name, p.lease, d.MaxLease)
-	}
-	if err == nil {
-		p.seen = now
 	}
 	return err
 }

@@ -27,6 +27,9 @@ type Batch struct {
 	explained bool
 
 	following []sql.Statement // the statements of the Query after the running one
+
+	restart  *restartPoint // nil unless the running transaction of a Query may be repeated
+	restarts int
 }
 
 // Continues reports whether another statement of the batch has arrived. rest is the input behind the current message.

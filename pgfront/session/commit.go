@@ -74,17 +74,33 @@ func (s *Session) appendRequest() engine.AppendRequest {
 
 // commitNow is commitImplicit for a reply that only the session can write. It waits for the outcome.
 func (s *Session) commitNow() {
-	ctx := s.life.Resume()
-	defer s.End()
-	inserts := s.tx.group.inserts
-	if _, err := s.commitWork(ctx); err != nil {
-		s.out.discard()
-		inserts.Failed()
+	if err := s.awaitCommit(); err != nil {
 		s.Fail(err)
 	}
 	s.finish(false)
-	s.out.release()
 	s.SendReady()
+}
+
+// CommitDraft commits an implicit transaction that has a draft, ahead of EndBatch. So the caller can Restart it.
+func (s *Session) CommitDraft() error {
+	if s.tx.block || s.tx.draft == nil {
+		return nil
+	}
+	return s.awaitCommit()
+}
+
+// awaitCommit commits the work of an implicit transaction after its last statement, and ends its reply.
+func (s *Session) awaitCommit() error {
+	ctx := s.life.Resume()
+	defer s.End()
+	inserts := s.tx.group.inserts
+	_, err := s.commitWork(ctx)
+	if err != nil {
+		s.out.discard()
+		inserts.Failed()
+	}
+	s.out.release()
+	return err
 }
 
 // queueReply ends the implicit transaction, and hands its reply to the outbox. It returns false if the client has gone.

@@ -36,7 +36,7 @@
 //	Transaction       BEGIN, COMMIT, ROLLBACK and savepoints              transaction.go, savepoint.go, isolation.go
 //	Group             the rows that the transaction is going to append    group*.go, close_group.go, retry.go
 //	draft             what it is going to change in tables and rights     draft*.go
-//	Batch             the statements since the last Sync                  batch.go
+//	Batch             the statements since the last Sync                  batch.go, restart.go
 //	Pipeline          whether the client has waited for its answers       pipeline.go
 //	Claims            the streams and consumers that the session holds    claim*.go, consumer_delivery.go
 //	SharedStreams     appends to shared streams                           shared*.go, presence.go

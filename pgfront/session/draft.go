@@ -3,7 +3,6 @@ package session
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 
 	"github.com/jackc/pgerrcode"
@@ -15,7 +14,6 @@ import (
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/query/memory"
 	"github.com/walle-log/walle/query/pgerror"
-	"github.com/walle-log/walle/replication"
 )
 
 // draft is what a transaction has done to tables, roles and rights. No other session sees it before the commit, and a
@@ -62,6 +60,7 @@ func (s *Session) RunDrafted(ctx context.Context, stmt sql.Statement, run func(c
 		if err := s.CloseGroup(ctx, stmt); err != nil {
 			return err
 		}
+		s.ForbidRestart()
 		return run(ctx, adminSession{s})
 	}
 	if s.tx.draft == nil {
@@ -105,6 +104,7 @@ func takenNames(stmt sql.Statement) []sql.Name {
 
 func newDraft(s *Session) *draft {
 	d := &draft{Draft: commit.NewDraft(s.node.cfg.Catalog), session: s, outcome: "rolled back"}
+	d.User = s.access.SignedIn
 	if s.tx.group.Empty() {
 		d.statements = []draftedStatement{}
 	}
@@ -133,7 +133,7 @@ func (d *draft) run(ctx context.Context, footprint int64, statement draftedState
 		d.statements, d.statementBytes = append(d.statements, statement), d.statementBytes+footprint
 	}
 	if err == nil {
-		err = d.kept.Keep(s.account, d.Changes().Bytes()+d.statementBytes)
+		err = explainKept(d.kept.Keep(s.account, d.Changes().Bytes()+d.statementBytes))
 	}
 	if d.Changes() == nil && err == nil && len(s.tx.savepoints) == 0 { // there was nothing to do, as with IF NOT EXISTS
 		s.tx.dropDraft()
@@ -177,6 +177,8 @@ type quietSession struct{ admin.Session }
 
 func (quietSession) Notice(string, *pgerror.Error) {}
 
+const messageOvertaken = "could not serialize access due to concurrent DDL"
+
 func explainOvertaken(err error) error {
 	overtaken, ok := errors.AsType[*catalog.OvertakenError](err)
 	if !ok {
@@ -188,18 +190,16 @@ func explainOvertaken(err error) error {
 	} else if ok {
 		detail = "Another transaction has changed relation \"" + conflict.Table + "\", or has taken one of its names."
 	}
-	return pgerror.Newf(pgerrcode.SerializationFailure, "could not serialize access due to concurrent DDL").
+	return pgerror.Newf(pgerrcode.SerializationFailure, messageOvertaken).
 		WithDetail("%s", detail).WithHint("Nothing was changed. Repeat the transaction.")
 }
 
 // checkIndependent refuses to take the name of an independent table. Its members may go on using that name for as long as
 // they are cut off, so neither could the transaction give it to another table, nor could its commit be all or nothing.
-func (d *draft) checkIndependent() error {
-	for _, t := range d.Changes().Tables() {
-		if t.LosesName() && t.Before.Independent == state.On {
-			return pgerror.Newf(pgerrcode.ActiveSQLTransaction, "cannot drop or rename independent table \"%s\" inside a transaction block", t.Before.Name).
-				WithHint("Send the statement by itself, with autocommit.")
-		}
+func checkIndependent(t state.DraftTable) error {
+	if t.LosesName() && t.Before.Independent == state.On {
+		return pgerror.Newf(pgerrcode.ActiveSQLTransaction, "cannot drop or rename independent table \"%s\" inside a transaction block", t.Before.Name).
+			WithHint("Send the statement by itself, with autocommit.")
 	}
 	return nil
 }
@@ -215,7 +215,7 @@ func (d *draft) committedName(desc *state.Desc) string {
 // draftSavepoint is a state of a draft to go back to. The zero value is from before its first statement.
 type draftSavepoint struct {
 	changes commit.Savepoint
-	rows    map[replication.StreamID]Group
+	rows    int // see newTables.savepoint
 }
 
 // savepoint may be called on nil. size is about the memory that the result keeps alive.
@@ -223,34 +223,25 @@ func (d *draft) savepoint() (p draftSavepoint, size int64) {
 	if d == nil {
 		return p, 0
 	}
-	const viewBytes, tableBytes, rowBytes = 64 << 10, 64, 24
-	p = draftSavepoint{changes: d.Savepoint(), rows: make(map[replication.StreamID]Group)}
-	size = viewBytes + tableBytes*int64(len(d.Changes().Tables()))
-	for id, g := range d.tables.rows {
-		saved := *g
-		saved.payloads = slices.Clip(saved.payloads)
-		p.rows[id], size = saved, size+noteBytes+rowBytes*int64(len(saved.payloads))
-	}
-	return p, size
+	const viewBytes = 64 << 10
+	return draftSavepoint{changes: d.Savepoint(), rows: d.tables.savepoint()}, viewBytes
 }
 
 // rollbackTo leaves the counters of the earlier tables as they are, like PostgreSQL. That includes a table that was dropped,
 // since an earlier savepoint can bring it back.
 func (d *draft) rollbackTo(p draftSavepoint) {
-	if d.Changes() != p.changes.View.Draft() {
+	undone, saved := d.Changes(), p.changes.View.Draft()
+	if undone != saved {
 		d.session.audit.Write("transaction", "outcome", "rolled back to a savepoint")
 	}
 	d.RollbackTo(p.changes)
-	for id, g := range d.tables.rows {
-		g.rollbackTo(p.rows[id])
-	}
-	maps.DeleteFunc(d.tables.counters, func(id replication.StreamID, _ state.Counted) bool {
-		remains := d.Changes().HasCreated(id)
-		if !remains {
+	d.tables.rollbackTo(p.rows)
+	for id := range undone.ChangedSince(saved) {
+		if _, moved := d.tables.counters[id]; moved && !saved.HasCreated(id) {
 			d.session.view.Counters.move(id, 0)
+			delete(d.tables.counters, id)
 		}
-		return !remains
-	})
+	}
 }
 
 // release ends the count of the draft's memory, and forgets its provisional ids.

@@ -46,7 +46,7 @@ func (d *draft) prepare(ctx context.Context) error {
 	if _, err := d.Refresh(ctx); err != nil {
 		return err
 	}
-	if err := cmp.Or(d.checkLoss(), s.checkReads(), s.out.box.AwaitAppends(ctx)); err != nil {
+	if err := cmp.Or(s.tx.CheckCopies(), s.checkReads(), s.out.box.AwaitAppends(ctx)); err != nil {
 		return err
 	}
 	var filled []*Group

@@ -13,7 +13,6 @@ import (
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/memory"
 	"github.com/walle-log/walle/query/pgerror"
-	"github.com/walle-log/walle/query/relation"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/sequencer"
 )
@@ -24,13 +23,24 @@ type newTables struct {
 	rows     map[replication.StreamID]*Group
 	counters map[replication.StreamID]state.Counted // those that have moved
 
+	// A savepoint copies no group, since there may be thousands. Instead the first change of a group after it does.
+	undo    []savedGroup
+	isSaved map[replication.StreamID]bool // since the latest savepoint, or the rollback to one
+
 	bytes int64 // of all rows so far, also of those that were rolled back
 	kept  memory.Charge
 }
 
+// savedGroup is a group as it was before a change. The two share their list of rows, which only grows between savepoints.
+type savedGroup struct {
+	group *Group
+	was   Group
+}
+
 func IsNew(d *state.Desc) bool { return state.IsProvisional(d.ID) }
 
-// GroupOf returns the group that takes the transaction's rows for a stream. It may have those of another one.
+// GroupOf returns the group that takes the transaction's rows for a stream, for a caller that may change it. It may have the
+// rows of another stream.
 func (t *Transaction) GroupOf(stream replication.StreamID) *Group {
 	if t.draft == nil || !state.IsProvisional(stream) {
 		return &t.group
@@ -42,7 +52,33 @@ func (t *Transaction) GroupOf(stream replication.StreamID) *Group {
 	if n.rows[stream] == nil {
 		n.rows[stream] = new(Group)
 	}
+	if len(t.savepoints) > 0 {
+		n.save(stream)
+	}
 	return n.rows[stream]
+}
+
+func (n *newTables) save(id replication.StreamID) {
+	if n.isSaved[id] {
+		return
+	}
+	if n.isSaved == nil {
+		n.isSaved = make(map[replication.StreamID]bool)
+	}
+	n.undo, n.isSaved[id] = append(n.undo, savedGroup{n.rows[id], *n.rows[id]}), true
+}
+
+// savepoint returns the argument for a rollbackTo the present rows.
+func (n *newTables) savepoint() int {
+	n.isSaved = nil
+	return len(n.undo)
+}
+
+func (n *newTables) rollbackTo(savepoint int) {
+	for _, saved := range slices.Backward(n.undo[savepoint:]) {
+		saved.group.rollbackTo(saved.was)
+	}
+	n.undo, n.isSaved = slices.Delete(n.undo, savepoint, len(n.undo)), nil
 }
 
 // rowsOf returns the group with the transaction's rows for a stream, or nil if there are none.
@@ -61,10 +97,11 @@ func (t *Transaction) rowsOf(stream replication.StreamID) *Group {
 func (n *newTables) count(a *memory.Account, payload []byte) error {
 	const step = 32 << 10
 	n.bytes += int64(len(payload) + RowOverhead)
-	if n.bytes < n.kept.Bytes()+step {
+	size := n.bytes + noteBytes*int64(len(n.undo))
+	if size < n.kept.Bytes()+step {
 		return nil
 	}
-	return n.kept.Keep(a, n.bytes)
+	return n.kept.Keep(a, size)
 }
 
 func (n *newTables) counter(d *state.Desc) state.Counted {
@@ -108,30 +145,43 @@ func (d *draft) mustFit(planned *state.Desc) error {
 // checkStatement returns an error if a statement has made a change that the transaction cannot commit. before is the view
 // that it has found.
 func (d *draft) checkStatement(before *state.Snapshot) error {
-	for _, t := range d.Changes().Tables() {
+	for id := range d.Changes().ChangedSince(before.Draft()) {
+		t, ok := d.Changes().Table(id)
+		if !ok {
+			continue
+		}
 		was := t.Before
-		if earlier, ok := before.Draft().Table(t.ID()); ok {
+		if earlier, ok := before.Draft().Table(id); ok {
 			was = earlier.After
 		}
-		switch g := d.session.tx.rowsOf(t.ID()); {
-		case g == nil, was == t.After:
-		case t.After == nil:
-			return errBehindRows("drop", t.Before.Name).WithHint("Leave the INSERT out, or COMMIT first.")
-		case t.Before == nil: // the statement has tested the rows
-			g.shared, g.keyed = new(*g.shared), nil
-			g.shared.desc.Schema, g.planned = t.After.Schema, sequencer.PlannedAt(d.session.tx.statementTime, t.After.Schema)
-		case t.After.Schema == nil:
-		case len(t.After.Schema.Checks) > len(was.Schema.Checks), !hasSameKeys(was.Schema, t.After.Schema),
-			len(commit.Unproven(was.Schema, t.After.Schema).NotNull) > 0:
-			return errBehindRows("add a constraint to, or drop a key of,", t.After.Name).
-				WithHint("Change the constraints before the first row, or after COMMIT.")
-		default:
-			if err := checkTrial(t); err != nil {
-				return err
-			}
+		if err := cmp.Or(d.fitRows(t, was), checkIndependent(t), d.checkLoss(t)); err != nil {
+			return err
 		}
 	}
-	return cmp.Or(d.checkIndependent(), d.checkLoss())
+	return nil
+}
+
+// fitRows makes the transaction's rows for a table follow a statement's change of it, or returns an error if they cannot. was
+// is the table before that statement.
+func (d *draft) fitRows(t state.DraftTable, was *state.Desc) error {
+	tx := &d.session.tx
+	switch {
+	case tx.rowsOf(t.ID()) == nil, was == t.After:
+	case t.After == nil:
+		return errBehindRows("drop", t.Before.Name).WithHint("Leave the INSERT out, or COMMIT first.")
+	case t.Before == nil: // the statement has tested the rows
+		g := tx.GroupOf(t.ID())
+		g.shared, g.keyed = new(*g.shared), nil
+		g.shared.desc.Schema, g.planned = t.After.Schema, sequencer.PlannedAt(tx.statementTime, t.After.Schema)
+	case t.After.Schema == nil:
+	case len(t.After.Schema.Checks) > len(was.Schema.Checks), !hasSameKeys(was.Schema, t.After.Schema),
+		len(commit.Unproven(was.Schema, t.After.Schema).NotNull) > 0:
+		return errBehindRows("add a constraint to, or drop a key of,", t.After.Name).
+			WithHint("Change the constraints before the first row, or after COMMIT.")
+	default:
+		return checkTrial(t)
+	}
+	return nil
 }
 
 func errBehindRows(verb, table string) *pgerror.Error {
@@ -156,45 +206,73 @@ func checkTrial(t state.DraftTable) error {
 		WithHint("COMMIT between the ALTER TABLE and the INSERT.")
 }
 
+// checkNulls is checkTrial for one row. The sequencer also refuses nulls for a CHECK (c IS NOT NULL) that the transaction has
+// dropped. It would answer 40001 at every attempt. d may be nil.
+func (d *draft) checkNulls(g *Group, payload []byte) error {
+	if d == nil || g.shared == nil {
+		return nil
+	}
+	t, _ := d.Changes().Table(g.desc().ID)
+	if t.Before == nil || t.Before.Schema == nil || !sequencer.HasRefusedNull(t.Before.Schema, [][]byte{payload}) {
+		return nil
+	}
+	return pgerror.Newf(pgerrcode.ActiveSQLTransaction,
+		"cannot insert a null into table \"%s\" in the transaction that drops the check against it", g.desc().Name).
+		WithHint("COMMIT between the ALTER TABLE and the INSERT.")
+}
+
 func hasSameKeys(a, b *state.Schema) bool {
 	return slices.EqualFunc(a.FurtherKeys(), b.FurtherKeys(), func(x, y state.FurtherKey) bool {
 		return x.Number == y.Number && x.NotValid == y.NotValid
 	})
 }
 
-// noteRead tells checkLoss of the relations that a statement reads. The draft may begin only later.
-func (t *Transaction) noteRead(tables []relation.Relation) {
-	for _, rel := range tables {
-		if t.read == nil {
-			t.read = make(map[query.OID]bool)
-		}
-		t.read[rel.Desc().OID] = true
+// noteRead tells checkLoss of a relation that a statement reads. The draft may begin only later.
+func (s *Session) noteRead(relation query.OID) {
+	desc, isStream := s.Catalog().StreamByOID(uint32(relation))
+	if !isStream || IsNew(&desc) {
+		return
 	}
+	if s.tx.read == nil {
+		s.tx.read = make(map[replication.StreamID]bool)
+	}
+	s.tx.read[desc.ID] = true
 }
 
-// checkLoss refuses a transaction whose rows may be a copy of what it drops or renames. Other sessions go on appending
+// checkLoss refuses a transaction whose rows may be a copy of a table that it drops or renames. Other sessions go on appending
 // until the commit, so the copy would lack the last rows of old here:
 //
 //	INSERT INTO new SELECT * FROM old; DROP TABLE old
-//
-// d may be nil.
-func (d *draft) checkLoss() error {
-	if d == nil {
+func (d *draft) checkLoss(t state.DraftTable) error {
+	if loses := t.LosesName() || t.LosesColumn(); !loses || !d.session.tx.read[t.ID()] || !d.hasRows() {
 		return nil
 	}
-	tx, tables := &d.session.tx, d.Changes().Tables()
-	fills := slices.ContainsFunc(tables, func(t state.DraftTable) bool { return t.Before == nil && tx.rowsOf(t.ID()) != nil })
-	for _, t := range tables {
-		mayBeCopied := (fills || !tx.group.Empty()) && tx.read[StreamOID(t.ID())]
-		if mayBeCopied && (t.LosesName() || t.LosesColumn()) {
-			return pgerror.Newf(pgerrcode.ActiveSQLTransaction,
-				"cannot drop or rename table \"%s\", or a column of it, in a transaction that may copy its rows", t.Before.Name).
-				WithDetail("Other sessions can append to it until COMMIT, and the copy would lack their rows.").
-				WithHint("COMMIT the rows in one transaction, and drop or rename in another.")
+	return pgerror.Newf(pgerrcode.ActiveSQLTransaction,
+		"cannot drop or rename table \"%s\", or a column of it, in a transaction that may copy its rows", t.Before.Name).
+		WithDetail("Other sessions can append to it until COMMIT, and the copy would lack their rows.").
+		WithHint("Stop the table's writers. Then COMMIT the rows in one transaction, and drop or rename in another.")
+}
+
+// hasRows reports whether the transaction's commit would append anything.
+func (d *draft) hasRows() bool {
+	for id, g := range d.tables.rows {
+		if _, exists := d.Changes().Table(id); exists && !g.Empty() {
+			return true
+		}
+	}
+	return !d.session.tx.group.Empty()
+}
+
+// CheckCopies is checkLoss for all tables, after new rows.
+func (t *Transaction) CheckCopies() error {
+	if t.draft == nil {
+		return nil
+	}
+	for id := range t.read {
+		table, _ := t.draft.Changes().Table(id)
+		if err := t.draft.checkLoss(table); err != nil {
+			return err
 		}
 	}
 	return nil
 }
-
-// CheckCopies is checkLoss after an INSERT.
-func (t *Transaction) CheckCopies() error { return t.draft.checkLoss() }

@@ -31,6 +31,7 @@ type Output struct {
 	gathering memory.Loan // for more rows than spillEarlyAt
 	spilled   bool        // the statement has sent some of its rows
 
+	flushes    int       // how often Flush has sent messages
 	quietSince time.Time // when a follower last got rows, or a heartbeat was due
 
 	reply *reply        // nil unless the last messages wait for an append that has yet to start
@@ -98,6 +99,7 @@ func (o *Output) Flush() {
 	}
 	_ = o.box.Send(o.buf.Bytes()) // the session's loop finds an error of the connection
 	o.buf.Reset()
+	o.flushes++
 	if o.reply != nil {
 		o.reply.from = 0
 		o.reply.expose()

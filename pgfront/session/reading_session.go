@@ -6,6 +6,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/reading"
+	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/pgfront/verify"
 	"github.com/walle-log/walle/query/relation"
 )
@@ -32,8 +33,11 @@ func NewStreamRelation(s *Session, desc state.Desc) *StreamRelation {
 	return &StreamRelation{s.reads.Stream(desc), s}
 }
 
-// mayRead is query.Env's.
+// mayRead is query.Env's. Every read passes here, also that of a tail or a page, which pins nothing.
 func (s *Session) mayRead(rel relation.Relation) error {
+	if _, inserts := s.tx.latest.(*sql.Insert); inserts || s.InAnyBlock() {
+		s.noteRead(rel.Desc().OID)
+	}
 	if r, ok := rel.(*StreamRelation); ok {
 		return r.Authorize()
 	}

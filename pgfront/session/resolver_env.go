@@ -3,7 +3,6 @@ package session
 import (
 	"context"
 
-	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/relation"
 )
@@ -18,8 +17,5 @@ func (s *Session) Env(r *Resolver, types []query.OID) query.Env {
 
 // PinStreams is query.Env's.
 func (s *Session) PinStreams(ctx context.Context, tables []relation.Relation, growing bool) (relation.Snapshot, error) {
-	if _, inserts := s.tx.latest.(*sql.Insert); inserts || s.InAnyBlock() {
-		s.tx.noteRead(tables)
-	}
 	return s.protocol.Pin(ctx, tables, growing)
 }

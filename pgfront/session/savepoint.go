@@ -59,6 +59,9 @@ func (t *Transaction) keepSavepoints(a *memory.Account, n int) {
 		_ = t.note(a, -p.size) // a smaller size is never refused
 	}
 	t.savepoints = slices.Delete(t.savepoints, n, len(t.savepoints))
+	if n == 0 && t.draft != nil {
+		t.draft.tables.undo = nil
+	}
 }
 
 // findSavepoint returns the index of the latest one with that name.

@@ -22,6 +22,7 @@ import (
 //
 //	shared_insert.go   applies the ON CONFLICT of an INSERT
 //	shared_trial.go    asks the sequencer about their conflicts before the commit
+//	shared_skipped.go  lets a transaction name a second stream, if ON CONFLICT skips the rows for one
 //	shared_marks.go    makes other transactions with the same keys wait until then
 //	protocol.go        lets statements that arrive together share that round trip
 //	shared_pending.go  shows the buffered rows to the transaction's queries
@@ -86,6 +87,10 @@ func (all *SharedStreams) open(desc *state.Desc) *SharedStream {
 // OpenGroup makes the transaction's group one for a shared stream. kept is what an earlier call has returned for the same
 // desc, or nil.
 func (all *SharedStreams) OpenGroup(desc *state.Desc, kept *SharedStream) (*SharedStream, error) {
+	return all.openGroup(all.session.tx.GroupOf(desc.ID), desc, kept)
+}
+
+func (all *SharedStreams) openGroup(g *Group, desc *state.Desc, kept *SharedStream) (*SharedStream, error) {
 	s := all.session
 	if err := all.mustBeExpected(desc); err != nil { // the setting may change before the commit
 		return kept, err
@@ -96,7 +101,7 @@ func (all *SharedStreams) OpenGroup(desc *state.Desc, kept *SharedStream) (*Shar
 	if kept == nil || !s.access.IsCurrent(&kept.permit) || kept.writer != all.writer {
 		kept = all.open(desc)
 	}
-	return kept, s.tx.GroupOf(desc.ID).openShared(kept, s.tx.statementTime)
+	return kept, g.openShared(kept, s.tx.statementTime)
 }
 
 // Admit returns an error if the client of an open group seems to be gone: see presence.go.

@@ -30,7 +30,13 @@ type SharedInsert interface {
 // TryInserted returns the result of an INSERT that has added the rows from start on to g, in a transaction block or for a
 // new table. The client may act on that result, so a trial looks for conflicts first.
 func (all *SharedStreams) TryInserted(ctx context.Context, p SharedInsert, args []query.Value, g *Group, start int) (*Result, error) {
-	if action, _ := p.ConflictAction(); action != sequencer.Fail {
+	action, _ := p.ConflictAction()
+	if tx := &all.session.tx; action != sequencer.Fail || !tx.deferred {
+		if err := all.session.indexKeys(g, start); err != nil {
+			return nil, err
+		}
+	}
+	if action != sequencer.Fail {
 		rows := slices.Clone(g.payloads[start:])
 		g.Cut(start)
 		return all.skipConflicts(ctx, p, args, rows)
@@ -106,9 +112,7 @@ func (all *SharedStreams) addAccepted(p SharedInsert, rows [][]byte, trial *Grou
 	action, _ := p.ConflictAction()
 	s, g := all.session, all.session.tx.GroupOf(desc.ID)
 	start := len(g.payloads)
-	_, hasVersion := desc.Schema.VersionIndex()
-	versioned := hasVersion && !desc.Schema.IsUnique()
-	if action == sequencer.SkipSame && versioned && g.repeats.index(desc.ID) < 0 {
+	if action == sequencer.SkipSame {
 		g.repeats = g.repeats.withFirst(desc, all.request(trial), r.Versions)
 	}
 	for i, version := range r.Versions[len(r.Versions)-len(rows):] {

@@ -89,9 +89,9 @@ func (p pendingRows) matching(ctx context.Context, spec relation.ScanSpec, commi
 	if p.count == 0 || spec.Entries.To <= int64(commit) {
 		return nil, nil
 	}
-	rows, some := p.withKeys(&spec)
+	rows, some, err := p.withKeys(&spec)
 	if len(rows) == 0 {
-		return nil, nil
+		return nil, err
 	}
 	if column := p.missingColumn(spec, rows); column != "" {
 		return nil, errUnassigned(p.stream.Planned().Name, column)
@@ -122,7 +122,7 @@ func (p pendingRows) missingColumn(spec relation.ScanSpec, rows [][]byte) string
 
 // withKeys returns the rows that are not skipped. If the reader wants only some values of a key, it leaves out the others,
 // and some is true.
-func (p pendingRows) withKeys(spec *relation.ScanSpec) (rows [][]byte, some bool) {
+func (p pendingRows) withKeys(spec *relation.ScanSpec) (rows [][]byte, some bool, err error) {
 	g := p.group
 	add := func(i int) {
 		if i >= len(g.rules) || !g.rules[i].skipped {
@@ -134,7 +134,10 @@ func (p pendingRows) withKeys(spec *relation.ScanSpec) (rows [][]byte, some bool
 		for i := range p.count {
 			add(i)
 		}
-		return rows, false
+		return rows, false, nil
+	}
+	if err := p.session.indexKeys(g, p.count); err != nil {
+		return nil, false, err
 	}
 	var found []int
 	byKey := g.rowsByKey(p.count)
@@ -145,7 +148,7 @@ func (p pendingRows) withKeys(spec *relation.ScanSpec) (rows [][]byte, some bool
 	for _, i := range slices.Compact(found) {
 		add(i)
 	}
-	return rows, true
+	return rows, true, nil
 }
 
 // decoded is matching, with the values of the rows.

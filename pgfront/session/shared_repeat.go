@@ -26,9 +26,12 @@ func (rows repeatedRows) index(stream replication.StreamID) int {
 	return slices.IndexFunc(rows, func(r repeatedRow) bool { return r.stream == stream })
 }
 
-// withFirst adds the first row of a request that was skipped as the retry of an entry, if there is one. versions are
-// those of the result.
+// withFirst adds the first row of a request that was skipped as the retry of an entry, if there is one and the stream has no
+// such row yet. versions are those of the result.
 func (rows repeatedRows) withFirst(desc *state.Desc, req sequencer.Request, versions []int64) repeatedRows {
+	if _, hasVersion := desc.Schema.VersionIndex(); !hasVersion || desc.Schema.IsUnique() || rows.index(desc.ID) >= 0 {
+		return rows
+	}
 	own := make(map[repeatedRow]bool) // a row may also repeat an earlier one of the request
 	for i, data := range req.Rows {
 		row := repeatedRow{desc.ID, string(FieldOf(data, desc.Schema.Key-1)), versions[i]}

@@ -18,36 +18,6 @@ import (
 // also marks its keys, so that another transaction with the same keys waits for a while (shared_marks.go). Without
 // such a wait, the second of the two transactions fails at its commit.
 
-// keyedRows finds the rows of a group by their keys.
-type keyedRows struct {
-	keys  [][]state.KeyValue       // of the group's first rows
-	byKey map[state.KeyValue][]int // the indexes of those rows, ascending
-}
-
-// truncate forgets all rows but the first n. A rollback to a savepoint calls it, before other rows get the same indexes.
-func (k *keyedRows) truncate(n int) {
-	for k != nil && len(k.keys) > n {
-		for _, key := range k.keys[len(k.keys)-1] {
-			k.byKey[key] = k.byKey[key][:len(k.byKey[key])-1]
-			if len(k.byKey[key]) == 0 {
-				delete(k.byKey, key)
-			}
-		}
-		k.keys = k.keys[:len(k.keys)-1]
-	}
-}
-
-// cover makes k describe exactly these rows, which are the first of the group.
-func (k *keyedRows) cover(schema *state.Schema, rows [][]byte) {
-	k.truncate(len(rows))
-	for i := len(k.keys); i < len(rows); i++ {
-		k.keys = append(k.keys, schema.KeyValues(rows[i]))
-		for _, key := range k.keys[i] {
-			k.byKey[key] = append(k.byKey[key], i)
-		}
-	}
-}
-
 func keyOf(schema *state.Schema, data []byte) []byte { return FieldOf(data, schema.Key-1) }
 
 // VersionOf returns the version that a row must get, or 0 if it takes the next one or the stream has no key.
@@ -60,15 +30,6 @@ func VersionOf(schema *state.Schema, data []byte) int64 {
 		return 1
 	}
 	return int64(binary.BigEndian.Uint64(FieldOf(data, column)))
-}
-
-// rowsByKey returns the indexes of the first n rows by their keys.
-func (g *Group) rowsByKey(n int) map[state.KeyValue][]int {
-	if g.keyed == nil {
-		g.keyed = &keyedRows{byKey: make(map[state.KeyValue][]int)}
-	}
-	g.keyed.cover(g.desc().Schema, g.payloads[:n])
-	return g.keyed.byKey
 }
 
 // trialFrom returns a group for a trial of the rows from start on. It begins with the earlier rows that share their
@@ -119,6 +80,11 @@ type runningTrial struct{ submission }
 func (all *SharedStreams) try(ctx context.Context, trial *Group) runningTrial {
 	req := all.request(trial)
 	if desc := trial.desc(); IsNew(desc) {
+		release, err := all.session.reserveKeys(trial)
+		if err != nil {
+			return runningTrial{submission{all: all, group: trial, err: err}}
+		}
+		defer release()
 		r, done := sequencer.TryOnEmpty(desc.Schema, req), make(chan sequencer.Result, 1)
 		r.Err = all.session.node.explainShared(desc, trial.rules, r.Err)
 		done <- r
@@ -158,17 +124,17 @@ func (t runningTrial) checkDuplicates(ctx context.Context) error {
 // CheckInserted returns an error if a row that a statement of a transaction block has added to g, from start on, has a
 // unique key or a version that exists.
 func (all *SharedStreams) CheckInserted(ctx context.Context, g *Group, start int) error {
-	if !all.needsCheck(g, start) {
+	if g.shared == nil || all.session.tx.deferred {
 		return nil
+	}
+	if err := all.session.indexKeys(g, start); err != nil || !all.needsCheck(g, start) {
+		return err
 	}
 	return all.try(ctx, g.trialFrom(start)).checkDuplicates(ctx)
 }
 
 // needsCheck reports whether CheckInserted has to ask the sequencer.
 func (all *SharedStreams) needsCheck(g *Group, start int) bool {
-	if g.shared == nil {
-		return false
-	}
 	_, keyed := g.desc().Schema.KeyIndex()
 	return !all.session.tx.deferred && (g.desc().Schema.HasFurtherKeys() || (keyed && g.mayConflict(start)))
 }

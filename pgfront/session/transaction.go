@@ -3,6 +3,7 @@ package session
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -11,7 +12,6 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/reading"
 	"github.com/walle-log/walle/pgfront/sql"
-	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/memory"
 	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/replication"
@@ -33,13 +33,15 @@ type Transaction struct {
 	reads         reading.Transaction
 	savepoints    []savepoint
 	channels      []channelChange
-	draft         *draft                 // nil until it changes a table or rights
-	read          map[query.OID]bool     // the relations whose rows it may append elsewhere: see checkLoss
-	rowTypes      []replication.StreamID // see ConfirmRowTypes
-	latest        sql.Statement          // that was last parsed, bound or run
+	draft         *draft                        // nil until it changes a table or rights
+	read          map[replication.StreamID]bool // the existing streams whose rows it may append elsewhere: see checkLoss
+	rowTypes      []replication.StreamID        // see ConfirmRowTypes
+	latest        sql.Statement                 // that was last parsed, bound or run
 
 	rowsKept  memory.Charge // of group
-	notesKept memory.Charge // of savepoints and channels
+	notesKept memory.Charge // of savepoints, channels and keysCounted
+	// keysCounted has the memory of the groups' keyedRows: see indexKeys.
+	keysCounted map[replication.StreamID]int64
 }
 
 // Block reports whether BEGIN was said.
@@ -82,14 +84,17 @@ func (s *Session) AddRow(g *Group, payload []byte) error {
 			count = s.tx.rowsKept.Keep
 		}
 		if err := count(s.account, int64(size)); err != nil {
-			return err
+			return explainKept(err)
 		}
 	}
 	if g == &s.tx.group {
 		s.batch.complete = false
+		if err := s.tx.draft.checkNulls(g, payload); err != nil {
+			return err
+		}
 	} else if d := s.tx.draft; d != nil {
 		if err := d.tables.count(s.account, payload); err != nil {
-			return err
+			return explainKept(err)
 		}
 	}
 	return g.add(payload)
@@ -100,7 +105,17 @@ const noteBytes = 512
 
 // note counts so many bytes more for the transaction.
 func (t *Transaction) note(a *memory.Account, bytes int64) error {
-	return t.notesKept.Keep(a, t.notesKept.Bytes()+bytes)
+	return explainKept(t.notesKept.Keep(a, t.notesKept.Bytes()+bytes))
+}
+
+// explainKept replaces the hint of a refusal of memory, which is meant for queries.
+func explainKept(err error) error {
+	told, ok := errors.AsType[*pgerror.Error](err)
+	if !ok {
+		return err
+	}
+	return new(*told).WithHint("A transaction keeps its rows, keys and changes in memory until it ends. Split it into smaller ones, " +
+		"or try again when other statements and cursors have ended.")
 }
 
 // release ends the count of the transaction's memory.

@@ -27,6 +27,9 @@ import (
 // copyFrom takes the rows that the client sends. end.go says what becomes of them.
 func (p *Plan) copyFrom(ctx context.Context) error {
 	s := p.session
+	if err := s.DropSkipped(ctx, &p.desc); err != nil {
+		return err
+	}
 	if err := s.Out().MustHaveNoGaps(); err != nil { // the request for the rows would have to wait behind that result
 		return err
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/walle-log/walle/query/relation"
 	"github.com/walle-log/walle/query/rowcodec"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/sequencer"
 )
 
 // Plan is INSERT: its rows come from direct, values or query.
@@ -241,6 +242,12 @@ func (p *Plan) Run(ctx context.Context, args []query.Value) (*session.Result, er
 	if err := s.CloseExplained(ctx, p.stmt, p.desc.Name); err != nil {
 		return nil, err
 	}
+	if err := s.DropSkipped(ctx, &p.desc); err != nil {
+		return nil, err
+	}
+	if p.desc.Shared && p.onConflict != sequencer.Fail && s.Tx().AppendsElsewhere(&p.desc) {
+		return p.runSkipped(ctx, args)
+	}
 	if err := p.openGroup(ctx); err != nil {
 		return nil, err
 	}
@@ -248,12 +255,9 @@ func (p *Plan) Run(ctx context.Context, args []query.Value) (*session.Result, er
 		s.Counters().NoteAppend(&p.desc)
 		return p.addBare(args[0])
 	}
-	if err := p.given.StillMeant(s); err != nil {
+	in, err := p.insertInto(ctx, s.Tx().GroupOf(p.desc.ID), args)
+	if err != nil {
 		return nil, err
-	}
-	in := new(insertion)
-	if _, err := statement.RepeatOvertaken(s, p.query, func() (int64, error) { return 0, p.addRows(ctx, in, args) }); err != nil {
-		return nil, p.JudgeRefusal(err)
 	}
 	if err := s.Tx().CheckCopies(); err != nil {
 		return nil, err
@@ -270,9 +274,21 @@ func (p *Plan) JudgeRefusal(err error) error {
 	return p.session.NewResolver(nil).JudgeRefusal(&p.desc, err)
 }
 
-// addRows adds all rows of the statement to the transaction's group, or none.
-func (p *Plan) addRows(ctx context.Context, in *insertion, args []query.Value) (err error) {
-	s, g := p.session, p.session.Tx().GroupOf(p.desc.ID)
+// insertInto adds all rows of the statement to a group, or none.
+func (p *Plan) insertInto(ctx context.Context, g *session.Group, args []query.Value) (*insertion, error) {
+	if err := p.given.StillMeant(p.session); err != nil {
+		return nil, err
+	}
+	in := new(insertion)
+	if _, err := statement.RepeatOvertaken(p.session, p.query, func() (int64, error) { return 0, p.addRows(ctx, in, g, args) }); err != nil {
+		return nil, p.JudgeRefusal(err)
+	}
+	return in, nil
+}
+
+// addRows is one attempt of insertInto.
+func (p *Plan) addRows(ctx context.Context, in *insertion, g *session.Group, args []query.Value) (err error) {
+	s := p.session
 	if p.reads {
 		if p.snapshot, err = s.PinStreams(ctx, p.tables, p.query != nil && p.query.ReadsAnew()); err != nil {
 			return err

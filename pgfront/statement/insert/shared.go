@@ -78,6 +78,23 @@ func (p *Plan) openShared() (err error) {
 	return err
 }
 
+// runSkipped is Run for a transaction that appends to another stream, so that ON CONFLICT has to skip all rows.
+func (p *Plan) runSkipped(ctx context.Context, args []query.Value) (*session.Result, error) {
+	shared := p.session.Shared()
+	spare, err := shared.OpenSpare(&p.desc)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := p.insertInto(ctx, spare, args); err != nil {
+		return nil, err
+	}
+	if err := shared.MustSkipAll(ctx, p, spare); err != nil {
+		return nil, err
+	}
+	p.session.Counters().NoteAppend(&p.desc)
+	return p.BufferedResult(ctx, args, nil)
+}
+
 // sharedResult is insertion.result for a shared stream.
 func (in *insertion) sharedResult(ctx context.Context, args []query.Value) (*session.Result, error) {
 	p, s, g := in.plan, in.plan.session, in.group

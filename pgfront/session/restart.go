@@ -1,0 +1,55 @@
+package session
+
+import (
+	"errors"
+
+	"github.com/walle-log/walle/query/pgerror"
+)
+
+// Programs that start side by side send the same script, which creates tables if they are missing and gives them first rows.
+// All but one of these transactions are overtaken. If a transaction has arrived in one Query, and its client has seen nothing
+// of it, the session can roll it back and run its statements again, as if the Query had arrived a moment later.
+//
+// A draft repeats its own statements too (draft.go). That also serves a client which has seen their tags, but only for DDL.
+
+// restartPoint is the beginning of a transaction within a Query.
+type restartPoint struct {
+	statement int // its first one
+	output    int // the length of the unsent messages
+	// While these stay the same, nothing has happened that a rollback leaves.
+	flushes, appends, slotChanges int
+}
+
+func (s *Session) restartPointAt(statement, output int) restartPoint {
+	return restartPoint{statement, output, s.out.flushes, s.batch.appends, s.slotChanges}
+}
+
+// OfferRestart precedes a statement of a Query. If that begins a transaction, Restart can return to it. afterIrrevocable says
+// that the statement before it has ended a transaction by committing early.
+func (s *Session) OfferRestart(statement int, afterIrrevocable bool) {
+	begins := !s.tx.isOpen() || (afterIrrevocable && !s.settings.HasLocal())
+	if begins && !s.tx.block && !s.tx.HasWork() && s.out.reply == nil {
+		s.batch.restart = new(s.restartPointAt(statement, s.out.Len()))
+	}
+}
+
+// ForbidRestart says that the transaction has done something which must not happen twice.
+func (s *Session) ForbidRestart() { s.batch.restart = nil }
+
+// Restart rolls the transaction back and removes its results, if err says that it was overtaken and the client has seen none of
+// them. It returns the statement of the Query with which to go on.
+func (s *Session) Restart(err error) (statement int, ok bool) {
+	p := s.batch.restart
+	told, _ := errors.AsType[*pgerror.Error](err)
+	if p == nil || told == nil || told.Message != messageOvertaken {
+		return 0, false
+	}
+	if *p != s.restartPointAt(p.statement, p.output) || s.batch.restarts == maxRepetitions {
+		return 0, false
+	}
+	s.batch.restarts++
+	s.out.release()
+	s.finish(true)
+	s.out.buf.Truncate(p.output) // only now: the client must get neither the report of a SET, nor that of its rollback
+	return p.statement, true
+}

@@ -89,8 +89,9 @@ func checkStored(
 		return err
 	}
 	if n, err = parse(nil, text); err == nil {
-		if stored, err := plan(session.Stored(), n); err == nil && stored.Same(stated) {
-			return nil
+		stored, err := plan(session.Stored(), n)
+		if pgerror.HasCode(err, pgerrcode.QueryCanceled) || (err == nil && stored.Same(stated)) {
+			return err
 		}
 	}
 	return pgerror.Newf(pgerrcode.InvalidObjectDefinition, "the expression would not mean the same in every session").

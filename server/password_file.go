@@ -80,8 +80,9 @@ func fits(verifier, secret string) bool {
 	return verifier == secret || ok && password.Matches(stored, secret)
 }
 
-// firstPassword gives the role walle the password of --password-file, unless it has one that is to be kept. All
-// nodes may do that at the same time.
+// firstPassword gives the role walle the password of --password-file, unless it has ever had one. The flag usually stays in
+// a node's configuration, so a restart would otherwise bring back a password that an operator has replaced and then removed.
+// All nodes may do that at the same time.
 type firstPassword struct {
 	secret   string // what the file has
 	verifier string
@@ -135,7 +136,7 @@ func (s *server) setPassword(ctx context.Context) error {
 		defer close(done)
 		p.retry(background)
 	})
-	if s.catalog.Snapshot().Rights().Walle().Verifier != "" && !p.reset {
+	if s.catalog.Snapshot().Rights().Walle().HasHadPassword() && !p.reset {
 		return nil
 	}
 	select {
@@ -164,12 +165,12 @@ func (p *firstPassword) retry(ctx context.Context) {
 }
 
 func (p *firstPassword) set(ctx context.Context) error {
-	var before string
+	var before *rights.Role
 	_, err := p.catalog.Statements.ChangeRights(ctx, rights.Bootstrap, func(e *rights.Edit) error {
 		options := rights.RoleOptions{Verifier: &p.verifier}
 		if p.reset {
 			options.Set, options.ValidUntil = rights.Login, &rights.Expiry{}
-		} else if before = e.By.Role.Verifier; before != "" {
+		} else if before = e.By.Role; before.HasHadPassword() {
 			return nil
 		}
 		return e.AlterRole(rights.BootstrapName, options)
@@ -178,9 +179,11 @@ func (p *firstPassword) set(ctx context.Context) error {
 	case err != nil:
 	case p.reset:
 		p.log.Warn("the password of the role walle is reset: remove --reset-password, or the next start resets it again")
-	case before == "":
+	case !before.HasHadPassword():
 		p.log.Info("the role walle has got the password of --password-file")
-	case !fits(before, p.secret):
+	case before.Verifier == "":
+		p.log.Warn("--password-file is ignored: the password of the role walle was removed; to set this one, add --reset-password")
+	case !fits(before.Verifier, p.secret):
 		p.log.Warn("--password-file is ignored: the role walle has another password; change it with ALTER ROLE, or add --reset-password")
 	}
 	return err

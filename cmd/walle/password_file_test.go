@@ -117,4 +117,16 @@ func TestPasswordFile_Slow(t *testing.T) {
 			t.Errorf("the log has the password: %s", p.out.String())
 		}
 	}
+
+	p := n.launch(t, start...)
+	n.wantServing(p)
+	launch(t, "sql", "--dsn", "walle:first-secret@"+n.sql, "-c", "ALTER ROLE walle PASSWORD NULL").wantExit(exitOK)
+	p.terminate()
+	p = n.launch(t, start...)
+	n.wantServing(p)
+	p.until("ignored the file", func() bool { return strings.Contains(p.out.String(), "--password-file is ignored") })
+	if connect("second-secret") == nil {
+		t.Error("a start has given walle a password after its own was removed")
+	}
+	p.terminate()
 }

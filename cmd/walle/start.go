@@ -87,7 +87,7 @@ Each flag can also be set by an environment variable: WALLE_DRAIN_TIME sets
 	f.StringVar(&cfg.Certs, "certs", "", "`directory` with the certificates of walle cert: clients and other nodes need TLS and a certificate (default: no TLS)")
 	f.BoolVar(&cfg.ForTests, "for-tests", false, "accept production's definitions: create the roles that they name, and ignore a placement or an archive that is missing")
 	f.BoolVar(&cfg.AcceptInsecure, "accept-insecure", false, "with --certs, also accept clients and nodes without TLS, while a cluster changes to it")
-	f.StringVar(&cfg.Password, "password-file", "", "`file` with the password that the role walle gets if it has none")
+	f.StringVar(&cfg.Password, "password-file", "", "`file` with the password that the role walle gets if it has never had one")
 	f.BoolVar(&cfg.ResetPassword, "reset-password", false, "give the role walle the password of --password-file even if it has one, and let it log in")
 	f.BoolVar(&cfg.AdmitLocalWalle, "admit-local-walle", false, "let any client on loopback log in as walle without a proof, if the password is lost and there is no majority to reset it")
 	f.DurationVar(&cfg.SlowStatement, "log-slow", 0, "log statements and appends that take this long: the default of log_min_duration_statement")

@@ -72,7 +72,7 @@ func errNoPassword(role *rights.Role) error {
 		err = err.WithDetail("Every login needs a proof once the role %s has had a password.", rights.BootstrapName)
 	}
 	if role.OID == rights.Bootstrap {
-		return err.WithHint("Restart a node with --password-file, and connect with that password.")
+		return err.WithHint("Restart a node with --password-file and --reset-password, and connect with that password.")
 	}
 	return err.WithHint("As a superuser, run ALTER ROLE %s PASSWORD '…', and connect with that password.", quote.Name(role.Name))
 }

@@ -14,7 +14,7 @@ imagePullSecrets: []
 tls:
   # A Secret with ca.crt, tls.crt and tls.key, which all nodes share. Required, unless insecure is true.
   secretName: ""
-  # A Secret whose key "password" the role walle gets if it has no password. It also works with insecure.
+  # A Secret whose key "password" the role walle gets if it has never had one. It also works with insecure.
   passwordSecretName: ""
 
 # Run without TLS: anyone who can reach a pod can read, write and drop everything. A password protects the ports

@@ -59,7 +59,8 @@ func (m monitorsOnly) check(r *http.Request) error {
 			return err
 		}
 	}
-	return mayMonitor(m.logins.CheckBasic(r.Context(), from, role, secret))
+	secure := r.TLS != nil && r.TLS.HandshakeComplete
+	return mayMonitor(m.logins.CheckBasic(r.Context(), from, secure, role, secret))
 }
 
 // checkCertificate is for a node with certificates. Its listener sets r.TLS even if the client comes without TLS.

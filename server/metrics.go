@@ -59,7 +59,7 @@ func (s *server) metrics() *prometheus.Registry {
 		counter := func(name, help string, value func() uint64) {
 			r.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, func() float64 { return float64(value()) }))
 		}
-		counter("walle_insecure_sessions_total", "Sessions of clients that --accept-insecure has let in without TLS, or without a certificate.", s.sql.front.Logins().Insecure)
+		counter("walle_insecure_sessions_total", "Sessions and HTTP requests that --accept-insecure has let in without TLS, or without a proof.", s.sql.front.Logins().Insecure)
 		counter("walle_insecure_peer_connections_total", "Connections with other nodes that --accept-insecure has allowed without TLS.", s.net.Insecure)
 	}
 	s.scrubMetrics(r)

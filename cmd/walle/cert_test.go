@@ -176,9 +176,10 @@ func TestAcceptInsecure_Slow(t *testing.T) {
 	conn := n.dial(t)
 	p.until("named the client", func() bool { return strings.Contains(p.out.String(), "without --accept-insecure\" user=app") })
 	plain := get(n.http, "/metrics")
-	if !strings.Contains(plain, "walle_insecure_sessions_total 1\n") {
+	if !strings.Contains(plain, "walle_insecure_sessions_total 2\n") { // the session, and this request
 		t.Errorf("metrics without TLS:\n%s", plain)
 	}
+	p.until("named the scrape", func() bool { return strings.Contains(p.out.String(), "the HTTP port without TLS") })
 	client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	defer client.CloseIdleConnections()
 	if code, body := fetchFrom(client, "https://"+n.http+"/readyz"); code != http.StatusOK {
@@ -195,6 +196,10 @@ func TestAcceptInsecure_Slow(t *testing.T) {
 				t.Errorf("%s%s: %d %s", scheme, page, code, body)
 			}
 		}
+	}
+	_, body := fetchFrom(client, "https://walle:secret@"+n.http+"/metrics")
+	if !strings.Contains(body, "walle_insecure_sessions_total 3\n") {
+		t.Errorf("of the requests with a password, only the one without TLS must count:\n%s", body)
 	}
 }
 

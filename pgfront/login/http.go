@@ -2,6 +2,7 @@ package login
 
 import (
 	"context"
+	"errors"
 	"net"
 	"time"
 
@@ -26,7 +27,7 @@ func (a *Authenticator) CheckCertified(from net.Addr, role string) (*rights.Acto
 
 // CheckBasic returns the role of a client without a certificate, if it may log in. role and secret are from basic
 // authentication, and are empty if the client has sent none.
-func (a *Authenticator) CheckBasic(ctx context.Context, from net.Addr, role, secret string) (*rights.Actor, error) {
+func (a *Authenticator) CheckBasic(ctx context.Context, from net.Addr, withTLS bool, role, secret string) (*rights.Actor, error) {
 	startup := Startup{User: clipName(role), Database: a.cfg.Database}
 	proof, err := a.authenticateBasic(ctx, from, startup.User, secret)
 	if err == errAnonymous { // a browser asks without a name first
@@ -36,8 +37,22 @@ func (a *Authenticator) CheckBasic(ctx context.Context, from net.Addr, role, sec
 	if err == nil {
 		actor, err = a.authorize(a.cfg.Catalog.Roles(), startup, proof)
 	}
+	if err == nil && a.cfg.AcceptInsecure {
+		a.noteTolerated(from, startup.User, strictHTTPRefusal(withTLS, proof))
+	}
 	a.auditRefusal(from, startup, err)
 	return actor, err
+}
+
+// strictHTTPRefusal returns why a strict node would refuse a request; nil if it would not.
+func strictHTTPRefusal(withTLS bool, proof Proof) error {
+	switch {
+	case !withTLS:
+		return errors.New("it uses the HTTP port without TLS")
+	case proof == ProofNone, proof == ProofName:
+		return errors.New("it uses the HTTP port without a certificate or a password")
+	}
+	return nil
 }
 
 func (a *Authenticator) authenticateBasic(ctx context.Context, from net.Addr, user, secret string) (Proof, error) {

@@ -34,7 +34,7 @@ func (i *insecureClients) add(who insecureClient) (news bool) {
 	return true
 }
 
-// Insecure counts the sessions that AcceptInsecure has let in.
+// Insecure counts the sessions and HTTP requests that AcceptInsecure has let in.
 func (a *Authenticator) Insecure() uint64 {
 	a.insecure.mu.Lock()
 	defer a.insecure.mu.Unlock()
@@ -53,14 +53,14 @@ func (p *Pending) tolerate(reason error) error {
 	return nil
 }
 
-// noteTolerated counts and logs a client that has got in, if a strict node would have refused it.
-func (p *Pending) noteTolerated(user string) {
-	if p.tolerated == nil {
+// noteTolerated counts and logs a client that has got in, if a strict node would have had a reason to refuse it.
+func (a *Authenticator) noteTolerated(from net.Addr, user string, reason error) {
+	if reason == nil {
 		return
 	}
-	host, _, _ := net.SplitHostPort(p.conn.RemoteAddr().String()) // "" for a connection that is not TCP
-	if p.auth.insecure.add(insecureClient{user, host}) {
-		p.auth.cfg.Logger.Warn("let a client in that will be refused without --accept-insecure",
-			"user", user, "client", host, "reason", p.tolerated)
+	host, _, _ := net.SplitHostPort(from.String()) // "" for a connection that is not TCP
+	if a.insecure.add(insecureClient{user, host}) {
+		a.cfg.Logger.Warn("let a client in that will be refused without --accept-insecure",
+			"user", user, "client", host, "reason", reason)
 	}
 }

@@ -65,7 +65,7 @@ func (p *Pending) login() (*Client, error) {
 		p.auth.auditRefusal(p.conn.RemoteAddr(), startup, err)
 		return nil, err
 	}
-	p.noteTolerated(startup.User)
+	p.auth.noteTolerated(p.conn.RemoteAddr(), startup.User, p.tolerated)
 	return client, nil
 }
 

@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -152,6 +154,20 @@ func TestChangeToTLS_Slow(t *testing.T) {
 	}
 	_, err := pgx.Connect(t.Context(), withPassword("sslmode=disable"))
 	wantCode(t, "a client without TLS at the end", err, "28000")
+}
+
+// TestRolesForTLS_Slow fails if the transaction of "Migrate a running cluster to TLS" does not hand a stream to its new role.
+func TestRolesForTLS_Slow(t *testing.T) {
+	longtest.Slow(t)
+	t.Parallel()
+	page, err := os.ReadFile("../docs/operations/certificates.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := cluster(t, 1)
+	transaction := regexp.MustCompile(`(?s)BEGIN;.*?COMMIT;`).Find(page)
+	mustExec(t, connect(t, c.DSN(1)), "CREATE STREAM orders", string(transaction))
+	mustExec(t, connect(t, "postgres://app@"+c.Addr(1)+"/walle"), "SET ROLE app", "SELECT * FROM orders")
 }
 
 // wantNothingOpen fails if a node of TestChangeToTLS_Slow admits a client without its password, or lets the writer read.

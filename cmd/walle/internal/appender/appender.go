@@ -65,6 +65,8 @@ func (a *Appender) Retry(ctx context.Context, try func() (progressed bool, err e
 		progressed, err := try()
 		nodeFailed := a.nodeFailed(err)
 		switch {
+		case errors.As(err, new(foreignError)):
+			return err
 		case !nodeFailed && !errors.As(err, new(LostError)) && !slices.Contains(a.Transient, client.Code(err)):
 			return err
 		case ctx.Err() != nil:

@@ -62,8 +62,17 @@ func (a *Appender) Claim(ctx context.Context, c *Claimant, wait bool) error {
 	row := []any{nil, &term, nil, &a.Stream.Tail, &leaseMillis, nil}
 	err := a.Conn.QueryRow(ctx, statement+", token = $1, attempt = $2)", c.token, c.attempt).Scan(row...)
 	a.Stream.Term, a.Stream.Lease = replication.Term(term), time.Duration(leaseMillis)*time.Millisecond
+	if client.Code(err) == "55000" {
+		return foreignError{err}
+	}
 	return err
 }
+
+// foreignError refuses a claim because the stream belongs to a service. Retry gives up at once, although an append that
+// fails with the same SQLSTATE may succeed in another session.
+type foreignError struct{ error }
+
+func (e foreignError) Unwrap() error { return e.error }
 
 // Identify finds out which stream has the name.
 func (a *Appender) Identify(ctx context.Context) error {

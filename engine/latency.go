@@ -53,7 +53,8 @@ func (l *latencies) recent(now time.Duration) (recent status.Latency) {
 		}
 	}
 	for bucket, n := range counts {
-		if seen += n; n == 0 {
+		seen += n
+		if n == 0 {
 			continue
 		}
 		middle := time.Duration(9+2*(bucket%4)) << (bucket/4 + latencyLeastBits - 3)

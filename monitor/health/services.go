@@ -87,7 +87,8 @@ func (w *serviceWatch) noteVacancy(now time.Time, id replication.StreamID, last 
 	if v.since.IsZero() || v.after != last.LastTerm {
 		v = vacancy{since: now, after: last.LastTerm}
 	}
-	if w.vacancies[id] = v; now.Sub(v.since) < vacantFor {
+	w.vacancies[id] = v
+	if now.Sub(v.since) < vacantFor {
 		return
 	}
 	w.found.Vacant = append(w.found.Vacant, id)

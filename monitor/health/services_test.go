@@ -95,7 +95,8 @@ func TestServiceCannotTrim(t *testing.T) {
 	for role, want := range map[string][]replication.StreamID{"walle": nil, "pg_monitor": {d.ID}} {
 		w := serviceWatch{reigns: func(replication.StreamID) (replication.ReignReport, bool) { return reignsAfter("held", role), true }}
 		found := chores{}
-		if w.look(time.Now(), snapshot, 1, found); !slices.Equal(found[ServiceCannotTrim], want) {
+		w.look(time.Now(), snapshot, 1, found)
+		if !slices.Equal(found[ServiceCannotTrim], want) {
 			t.Errorf("%s: %v", role, found)
 		}
 	}

@@ -26,7 +26,7 @@ var claimsDesc = relation.SystemDesc("claims", firstOID+11,
 	column("began", datum.TimestamptzOID), column("ended", datum.TimestamptzOID), text("cause"), text("detail"))
 
 // These are positions in claimsDesc.
-const claimsAddress, claimsFirstEntry, claimsLastEntry, claimsDetail = 5, 9, 10, 14
+const claimsAddress, claimsFirstEntry, claimsLastEntry, claimsCause, claimsDetail = 5, 9, 10, 13, 14
 
 // listClaims shows the reigns of each stream, the oldest first. One stream without a majority must not hide the others,
 // so that is an error only if the query names its streams.
@@ -46,7 +46,8 @@ func (w *schema) listClaims(ctx context.Context, l listing) ([][]query.Value, er
 	rows, errs := make([][][]query.Value, len(l.streams)), make([]error, len(l.streams))
 	if err := cluster.InParallel(ctx, len(l.streams), func(i int) {
 		d, history := l.streams[i], claimHistory{}
-		if history.reigns, errs[i] = w.cluster.Engine.Status.Reigns(ctx, d.ID, d.Config); ends != nil {
+		history.reigns, errs[i] = w.cluster.Engine.Status.Reigns(ctx, d.ID, d.Config)
+		if ends != nil {
 			history.end = ends[i]
 		}
 		if l.needs(claimsDetail, claimsDetail) {
@@ -102,7 +103,7 @@ func (h claimHistory) rows(snapshot *state.Snapshot, d state.Desc, showsAddresse
 			row[claimsFirstEntry], row[claimsLastEntry] = number(r.First), number(last)
 		}
 		if r.Ending != 0 {
-			row[claimsDetail-1] = datum.String(r.Ending.String())
+			row[claimsCause] = datum.String(r.Ending.String())
 		}
 		rows = append(rows, row)
 	}

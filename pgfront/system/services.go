@@ -36,7 +36,8 @@ func (w *schema) listServices(ctx context.Context) ([][]query.Value, error) {
 	}
 	counts, names := make(map[string]int), make(map[string][]string)
 	for i, d := range streams {
-		if counts[d.Service]++; led[i] {
+		counts[d.Service]++
+		if led[i] {
 			names[d.Service] = append(names[d.Service], writers[i].Name)
 		}
 	}

@@ -81,7 +81,8 @@ func (s *scene) must(err error) {
 // await returns within a millisecond after something has happened.
 func (s *scene) await(what string, happened func() bool) {
 	s.Helper()
-	for end := time.Now().Add(healing); !happened(); time.Sleep(time.Millisecond) {
+	const pause = time.Millisecond + 2 // messages take whole milliseconds, and a look at the instant of an arrival would race with it
+	for end := time.Now().Add(healing); !happened(); time.Sleep(pause) {
 		if time.Now().After(end) {
 			s.Fatalf("after %v it is still not true that %s", healing, what)
 		}

@@ -130,7 +130,7 @@ func (ps *Preparations) AwaitUnmarked(ctx context.Context, id replication.Stream
 	return ps.awaitUnmarked(ctx, id, func() { progress.Report(ctx) })
 }
 
-// awaitUnmarked calls answered whenever the catalog has confirmed the mark.
+// awaitUnmarked calls answered whenever the catalog has sent an entry, or answered a refresh.
 func (ps *Preparations) awaitUnmarked(ctx context.Context, id replication.StreamID, answered func()) error {
 	c := ps.catalog
 	for {
@@ -146,8 +146,8 @@ func (ps *Preparations) awaitUnmarked(ctx context.Context, id replication.Stream
 			if _, err := c.Refresh(ctx); err != nil {
 				return err
 			}
-			answered()
 		}
+		answered()
 	}
 }
 

@@ -212,6 +212,33 @@ func TestDDLDuringTrial(t *testing.T) {
 	}
 }
 
+// The wait for another commit must not time out, whether the catalog is idle or changes all the time.
+func TestDDLOutwaitsLongCommit(t *testing.T) {
+	for _, pause := range []time.Duration{400 * time.Millisecond, time.Minute} {
+		t.Run(pause.String(), func(t *testing.T) {
+			enginetest.Run(t, func(t *testing.T) {
+				s := serve(t, 1)
+				conn, rival := s.connect(0), s.connect(0)
+				exec(t, conn, "CREATE TABLE t (n int)", "CREATE STREAM other")
+				d, _ := s.catalogs[0].Snapshot().Stream("t")
+				long := s.catalogs[0].Preparations.Begin()
+				if _, err := long.Prepare(t.Context(), nil, []state.Marking{state.MarkingOf(&d, false)}); err != nil {
+					t.Fatal(err)
+				}
+				altered := outcomeOf(rival, "ALTER TABLE t ADD m int")
+				for n := range time.Minute / pause {
+					exec(t, conn, fmt.Sprintf("ALTER STREAM other SET (retention = '%d days')", n+1))
+					<-time.After(pause)
+				}
+				long.End(t.Context())
+				if code := <-altered; code != "" {
+					t.Errorf("ALTER gets %s", code)
+				}
+			})
+		})
+	}
+}
+
 // Whenever a row refutes the rule that replaces another, the former one must stay as it was. At no time may both be out of force.
 func TestReplacedRuleRacesWithRow(t *testing.T) {
 	const constraints = `SELECT string_agg(conname || ' ' || pg_get_constraintdef(oid), '; ') FROM pg_constraint WHERE conrelid = 't'::regclass`

@@ -67,6 +67,11 @@ type StreamAltered struct {
 	Commit  CommitID      // as in StreamDropped
 }
 
+// onlyMoves reports whether c leaves the name and the options as they are.
+func (c *StreamAltered) onlyMoves() bool {
+	return *c == StreamAltered{ID: c.ID, Named: c.Named, Place: c.Place, Commit: c.Commit}
+}
+
 // PlaceAltered changes where the replicas of a stream are. The whole change has no effect unless the
 // stream's configuration has number From.
 type PlaceAltered struct {

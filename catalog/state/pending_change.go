@@ -142,7 +142,7 @@ func (f *Fold) markAltered(c *StreamAltered, old, d *Desc) []PendingChange {
 	switch {
 	case d.Name != old.Name:
 		return f.markPending(d, old.Ref())
-	case *c == StreamAltered{ID: c.ID, Named: c.Named, Place: c.Place, Commit: c.Commit}:
+	case c.onlyMoves():
 		return nil
 	}
 	return f.markPending(d)

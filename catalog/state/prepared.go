@@ -190,7 +190,9 @@ func redefinedBy(c Change) (ids []replication.StreamID) {
 	case *StreamDropped:
 		ids = append(ids, c.ID)
 	case *StreamAltered:
-		ids = append(ids, c.ID)
+		if !c.onlyMoves() { // a planner that waited for one stream would repair no other meanwhile
+			ids = append(ids, c.ID)
+		}
 	case *StreamDefined:
 		ids = append(ids, c.Altered.ID)
 	case *ColumnsAltered:

@@ -187,6 +187,24 @@ func TestMarkHoldsChangesBack(t *testing.T) {
 	}
 }
 
+// The planner of moves must not wait for a long validation, and the commit must keep the members that it has chosen.
+func TestMovesPassMark(t *testing.T) {
+	l := newPreparedLog(t)
+	members := l.before.Config.Members[:1]
+	for _, d := range []Desc{l.before, l.nameless} {
+		l.must(d.retry(members))
+	}
+	out := l.apply(l.entry)
+	if out.Err != nil {
+		t.Fatal(out.Err)
+	}
+	for _, table := range out.Tables {
+		if d := table.Desc; d.Config.Number == 1 || !slices.Equal(d.Config.Members, members) {
+			t.Errorf("%q has %+v", d.Name, d.Config)
+		}
+	}
+}
+
 // max_streams counts the tables of a commit when it is published, after its drops. A superuser's gift does not count.
 func TestPublishedWithinQuota(t *testing.T) {
 	l := withQuota(t)

@@ -177,6 +177,11 @@ func (a *attempt) plan(ctx context.Context) error {
 			a.trials = append(a.trials, trial)
 		}
 	}
+	if len(a.trials) > 0 { // each abandoned trial uses up a table's limits, and a full quota can refuse a migration for hours
+		if err := a.tryRows(ctx); err != nil {
+			return err
+		}
+	}
 	switch {
 	case len(a.filled) > 0:
 		return a.Catalog.Versions.Requires(ctx, state.Version14, "Creating a table and inserting into it in one transaction")
@@ -272,6 +277,11 @@ func (a *attempt) work(ctx context.Context) error {
 	if err := a.validate(ctx); err != nil {
 		return err
 	}
+	return a.tryRows(ctx)
+}
+
+// tryRows returns the error that step 4 would get now.
+func (a *attempt) tryRows(ctx context.Context) error {
 	existing, err := a.Rows.Try(ctx)
 	if err != nil || existing == nil {
 		return err

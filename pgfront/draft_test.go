@@ -45,8 +45,9 @@ func TestDraftOnFullDisk(t *testing.T) {
 		nodes.Nodes[0].Wrap = func(s node.Storage) node.Storage { return lowDisk{s, isLow} }
 		nodes.Nodes[0].Stop()
 		nodes.Nodes[0].Start()
-		conn := serveNodes(t, nodes).connect(0)
-		exec(t, conn, "CREATE TABLE old (n int)", "CREATE STREAM log (n int)", "CLAIM STREAM log")
+		s := serveNodes(t, nodes)
+		conn := s.connect(0)
+		exec(t, conn, "CREATE TABLE old (n int)", "CREATE TABLE spare (n int)", "CREATE STREAM log (n int)", "CLAIM STREAM log")
 		for _, table := range []string{"fresh", "old", "log"} {
 			isLow.Store(false)
 			exec(t, conn, "BEGIN", "CREATE TABLE fresh (n int)", "INSERT INTO "+table+" VALUES (1)")
@@ -54,9 +55,18 @@ func TestDraftOnFullDisk(t *testing.T) {
 			refused(t, conn, "COMMIT", "53100")
 			refused(t, conn, "TABLE fresh", "42P01")
 		}
-		// A mark must neither need more room than a drop, nor outlast a commit that has failed for lack of it.
+		// A program may repeat such a migration for hours, so it must not use up the table's limit of former rules.
 		exec(t, conn, "BEGIN", "ALTER TABLE old ADD CHECK (n > 0)", "INSERT INTO old VALUES (1)")
 		refused(t, conn, "COMMIT", "53100")
+		if d, _ := s.catalogs[0].Snapshot().Stream("old"); len(d.Schema.Checks) > 0 {
+			t.Errorf("the refused commit has left %+v", d.Schema.Checks)
+		}
+		// A mark must neither need more room than a drop, nor outlast a commit that has failed for lack of it.
+		exec(t, conn, "BEGIN", "DROP TABLE spare CASCADE", "INSERT INTO old VALUES (1)")
+		refused(t, conn, "COMMIT", "53100")
+		if left := s.catalogs[0].Snapshot().Preparations(); len(left) > 0 {
+			t.Errorf("the refused commit has left %+v", left)
+		}
 		exec(t, conn, "DROP TABLE old CASCADE", "RELEASE STREAM log", "DROP STREAM log")
 	})
 }

@@ -148,7 +148,9 @@ func (m *migrator) test(ctx context.Context, d state.Desc, wanted commit.Rules) 
 }
 
 func (m *migrator) Try(context.Context) (*state.Desc, error) {
-	m.enter(publishing)
+	if slices.ContainsFunc(m.catalog.Snapshot().Preparations(), m.owns) { // there is another try before step 1
+		m.enter(publishing)
+	}
 	log, _ := m.catalog.Snapshot().Stream("log")
 	return &log, nil
 }
@@ -158,10 +160,11 @@ func (m *migrator) Append(ctx context.Context, _ map[replication.StreamID]state.
 	return appendNote(ctx, m.process, "log", m.name)
 }
 
+func (m *migrator) owns(p state.Preparation) bool { return p.Node == m.process.host.self.ID }
+
 func (m *migrator) reached() commitStep {
 	step := commitStep(m.step.Load())
-	isOwn := func(p state.Preparation) bool { return p.Node == m.process.host.self.ID }
-	if step == reserving && slices.ContainsFunc(m.process.host.world.newest().Preparations(), isOwn) {
+	if step == reserving && slices.ContainsFunc(m.process.host.world.newest().Preparations(), m.owns) {
 		return preparing
 	}
 	if _, applied := m.catalog.Snapshot().Stream("a_" + m.name); applied && step == publishing {

@@ -87,7 +87,7 @@ func dumpOfFirst(t *testing.T, n *servers.Node) {
 		out, err := cmd.CombinedOutput()
 		return string(out), err
 	}
-	if out, err := dump(""); err == nil || !strings.Contains(out, "majority") {
+	if out, err := dump(""); err == nil || !strings.Contains(out, "cannot tell the state of the cluster") {
 		t.Errorf("a default dump ends with %v:\n%s", err, out)
 	}
 	if out, err := dump("-c read_consistency=local"); err != nil || !strings.Contains(out, "early\n\\.\n") {

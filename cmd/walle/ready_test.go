@@ -48,7 +48,8 @@ func TestRegionalReadiness_Slow(t *testing.T) {
 	}
 	defer conn.Close(t.Context())
 	near.until("created the stream", func() bool {
-		_, err := conn.Exec(t.Context(), "CREATE STREAM IF NOT EXISTS s WITH (regions = '{eu}', replicas = 1, independent = true)")
+		const options = " WITH (regions = '{eu}', replicas = 1, independent = true)"
+		_, err := conn.Exec(t.Context(), "CREATE STREAM IF NOT EXISTS s"+options+"; CREATE TABLE IF NOT EXISTS t (a int, b text)"+options)
 		return err == nil
 	})
 	if err := far.cmd.Process.Kill(); err != nil {
@@ -62,4 +63,5 @@ func TestRegionalReadiness_Slow(t *testing.T) {
 	if _, err := conn.Exec(t.Context(), "CLAIM STREAM s; INSERT INTO s VALUES ('x')"); err != nil {
 		t.Error(err)
 	}
+	shell{T: t}.want("1 row…", "", "load", "t", inputFile(t, "rows.csv", "a,b\n1,x\n"), "--dsn", "walle@"+list[1].sql)
 }

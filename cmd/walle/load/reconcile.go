@@ -166,8 +166,8 @@ func (l *loader) isTrimmed(ctx context.Context, entry int64) (trimmed bool, err 
 		_, n, err := l.session.Count(ctx, appender.Span{First: entry, Last: entry})
 		return n > 0, err
 	}
-	const query = "SELECT count(*) > 0 FROM walle.streams WHERE stream_id = $1::bigint AND first_entry_id > $2::bigint"
-	err = l.appender.Conn.QueryRow(ctx, query, l.claim.ID, entry).Scan(&trimmed)
+	const query = "SELECT count(*) > 0 FROM walle.streams WHERE name = $1 AND stream_id = $2::bigint AND first_entry_id > $3::bigint"
+	err = l.appender.Conn.QueryRow(ctx, query, l.claim.Name, l.claim.ID, entry).Scan(&trimmed)
 	return trimmed, err
 }
 

@@ -71,7 +71,7 @@ func (r *Requests[R]) SetLimit(limit int) {
 // [Command.Time].
 func (r *Requests[R]) Do(id uuid.UUID, at time.Time, run func() R) (result R, err error) {
 	t := &r.table
-	i, known := slices.BinarySearchFunc(t.Results, id, func(r requestResult[R], id uuid.UUID) int { return r.ID.Compare(id) })
+	i, known := t.search(id)
 	made := time.UnixMilli(int64(binary.BigEndian.Uint64(id[:]) >> 16)).UTC()
 	switch {
 	case known:
@@ -84,9 +84,16 @@ func (r *Requests[R]) Do(id uuid.UUID, at time.Time, run func() R) (result R, er
 		return result, fmt.Errorf("%w: %v is from %v, which is in the future", ErrRequestID, id, made)
 	}
 	result = run()
-	t.Results = slices.Insert(t.Results, i, requestResult[R]{id, result})
-	r.evict()
+	// run may have changed the table, with SetLimit or with requests of its own.
+	if i, known = t.search(id); !known && id.Compare(t.Forgotten) > 0 {
+		t.Results = slices.Insert(t.Results, i, requestResult[R]{id, result})
+		r.evict()
+	}
 	return result, nil
+}
+
+func (t *requestTable[R]) search(id uuid.UUID) (index int, found bool) {
+	return slices.BinarySearchFunc(t.Results, id, func(r requestResult[R], id uuid.UUID) int { return r.ID.Compare(id) })
 }
 
 func (r *Requests[R]) evict() {

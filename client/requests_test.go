@@ -117,3 +117,29 @@ func TestRefusedRequest(t *testing.T) {
 		t.Errorf("the next leader gives %v, %v", result, err)
 	}
 }
+
+// TestRequestChangesTable fails if a request that sets the limit, or has requests of its own, lets any request run twice.
+func TestRequestChangesTable(t *testing.T) {
+	for limit := 1; limit <= 6; limit++ {
+		var r client.Requests[int]
+		runs := map[time.Duration]int{}
+		var request func(second time.Duration)
+		request = func(second time.Duration) {
+			_, _ = r.Do(idAt(second*time.Second), noon, func() int { // an expired request does not run
+				if runs[second]++; second == 3 {
+					request(0)
+					r.SetLimit(limit)
+				}
+				return 0
+			})
+		}
+		for _, second := range []time.Duration{1, 2, 4, 5, 3, 6, 5, 4, 3, 2, 1, 0} {
+			request(second)
+		}
+		for second, n := range runs {
+			if n > 1 {
+				t.Errorf("with a limit of %d, request %d has run %d times", limit, second, n)
+			}
+		}
+	}
+}

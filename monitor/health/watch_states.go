@@ -6,8 +6,8 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/internal/statelog"
+	"github.com/walle-log/walle/replication"
 )
 
 const (

@@ -96,7 +96,7 @@ func (v *vocabulary) learn(s stream, enabled []string) error {
 
 func (s stream) outdated(missing names) error {
 	return stateError{fmt.Sprintf("follow stream %q", string(s)),
-		fmt.Errorf("%w: the log has enabled %v, which State.Commands lacks. Run a version that has every enabled name", ErrOutdated, missing)}
+		fmt.Errorf("%w: the service has enabled %v, which State.Commands lacks. Run a version that has every enabled name", ErrOutdated, missing)}
 }
 
 // Enabled reports whether the log has enabled a name of State.Commands, as far as this instance knows. After true, no
@@ -159,12 +159,16 @@ func (g *reign) enable(ctx context.Context, wanted names) error {
 	return err
 }
 
-// enableFirst gives an empty log its first names, before the reign runs. If the log has no space, it waits for that.
+// enableFirst gives an empty log its first names, before the reign runs. If the log has no space, it waits for that. A
+// program that lacks one of the names stops, and leaves the log to a later version.
 func (g *reign) enableFirst(ctx context.Context) error {
 	r := g.replica
 	first, err := r.driver.firstNames(ctx, g.claim)
 	if err != nil || len(first) == 0 {
 		return err
+	}
+	if missing := r.machine.vocabulary.known.lacks(first); len(missing) > 0 { // other partitions have them
+		return r.stream.outdated(missing)
 	}
 	for data := statelog.Enable(first); ; sleep(ctx, time.Second) {
 		sent, err := g.send(ctx, new(series), data)

@@ -40,10 +40,14 @@ func (s *solo) upgrade(ctx context.Context) error {
 	return g.enable(ctx, known)
 }
 
-// firstNames leaves a log alone that a version without names may be following. That version has led before this one, and
-// this one has kept Apply for it.
+// mayBeUnnamed reports whether an empty log may be that of a version without names. That version has led before this one,
+// and this one has kept Apply for it.
+func (r *Replica) mayBeUnnamed(claim *Claim) bool {
+	return r.machine.state.Apply != nil && claim.Term() > 1
+}
+
 func (s *solo) firstNames(_ context.Context, claim *Claim) (names, error) {
-	if s.machine.state.Apply != nil && claim.Term() > 1 {
+	if s.mayBeUnnamed(claim) {
 		return nil, nil
 	}
 	return s.machine.vocabulary.known, nil
@@ -52,12 +56,13 @@ func (s *solo) firstNames(_ context.Context, claim *Claim) (names, error) {
 func (p *partition) upgrade(ctx context.Context) error { return p.group.Upgrade(ctx) }
 
 // firstNames waits until it is known whether the service's other logs are empty too.
-func (p *partition) firstNames(ctx context.Context, _ *Claim) (names, error) {
+func (p *partition) firstNames(ctx context.Context, claim *Claim) (names, error) {
 	for pause := 5 * time.Millisecond; ; pause = min(2*pause, time.Second) {
 		own := p.group.upgrader.report(p.group.list())
 		if len(own.Anywhere) > 0 {
 			return own.Anywhere, nil
 		}
+		own.Unnamed = own.Unnamed || p.mayBeUnnamed(claim)
 		others, err := p.group.presence.census(ctx)
 		if err != nil {
 			p.group.presence.warn(ctx, err)
@@ -148,14 +153,15 @@ func (u *upgrader) noteRoster(r *roster) bool {
 	return len(requested) > 0
 }
 
-// serve enables the requested names in the log of a leader, until ctx ends. A leader that has started since Upgrade made
-// its check may lack some. It enables them all the same, and stops.
+// serve enables the requested names in the log of a leader, until ctx ends. It leaves out those that the leader lacks: a
+// stray announcement must not stop the service for good. If the leader has started since Upgrade made its check, the next
+// check reports it.
 func (u *upgrader) serve(ctx context.Context, g *reign) {
-	r := g.replica
+	r, v := g.replica, &g.replica.machine.vocabulary
 	var missing names
 	isDue := func() bool {
 		if requested := u.requested.Load(); requested != nil {
-			missing = r.machine.vocabulary.enabledNames().lacks(*requested)
+			missing = v.enabledNames().lacks(v.known.intersection(*requested))
 		}
 		return len(missing) > 0
 	}

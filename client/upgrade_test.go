@@ -107,6 +107,50 @@ func TestFirstNames(t *testing.T) {
 	f.part(1).wantLog("\xff\x01add")
 }
 
+// TestIdlePartitionStaysUnnamed fails if the first version with names ends the rollback of a partition that has had no
+// command, because it runs that one before any other.
+func TestIdlePartitionStaysUnnamed(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	old := f.join("anna", 1, long)
+	f.awaitLead(old.replicas[0])
+	f.ok(old.Close())
+	var idle text
+	next := f.join("anna", 0, long)
+	f.awaitLead(f.part(0).add(next, idle.named(idle.state(), "add")))
+	f.part(0).wantLog()
+	f.ok(next.Upgrade(f.ctx))
+	f.part(0).wantLog("\xff\x01add")
+}
+
+// TestAnnouncedNames fails if a leader enables a name that its own program lacks, only because an announcement has it.
+func TestAnnouncedNames(t *testing.T) {
+	t.Parallel()
+	f, opts := newFixture(t), client.Options{Lease: long}
+	const stray = `{"instance":"stray","run":"1","valid_ms":7000,"streams":["x"],` +
+		`"names":{"known":["add","new","two words"],"anywhere":["two words"],"upgrading":true}}`
+	publisher := f.client()
+	announceUntil := func(what string, condition func() bool) {
+		f.until(what, func() bool {
+			_, err := publisher.Publish(f.ctx, f.stream+"_instances", client.Event{Data: []byte(stray)})
+			f.ok(err)
+			return condition()
+		})
+	}
+	anna := f.deploy("anna", version1, opts, 0)
+	f.awaitLead(anna.replicas[0])
+	f.ok(anna.Close())
+	ben := f.deploy("ben", version2, opts, 0).replicas[0]
+	f.awaitLead(ben)
+	announceUntil("ben follows the request", func() bool { return ben.Enabled("new") || ben.Context().Err() != nil })
+	f.part(0).wantLog("\xff\x01add", "\xff\x01add new")
+
+	carl := f.deploy("carl", version2, opts, 1).replicas[0]
+	announceUntil("carl stops", func() bool { return carl.Context().Err() != nil })
+	f.fails(context.Cause(carl.Context()), client.ErrOutdated, "two words")
+	f.part(1).wantLog()
+}
+
 // fleet is the running instances of a service under load, and the commands that they have acknowledged.
 type fleet struct {
 	*fixture

@@ -23,6 +23,7 @@ type compactor struct {
 	cancel  context.CancelFunc
 	runs    sync.WaitGroup
 	rushing atomic.Bool
+	hurried chan struct{} // run receives from it during its backoff: see hurry
 	// withdraw cancels the compaction of the first span, and waits until it has left Pebble's queue.
 	withdraw atomic.Pointer[func()]
 
@@ -33,7 +34,7 @@ type compactor struct {
 
 func newCompactor(db *pebble.DB, failure *failure, room *compactionRoom) *compactor {
 	ctx, cancel := context.WithCancel(context.Background())
-	return &compactor{db: db, failure: failure, room: room, ctx: ctx, cancel: cancel}
+	return &compactor{db: db, failure: failure, room: room, ctx: ctx, cancel: cancel, hurried: make(chan struct{})}
 }
 
 // add has a span compacted later. The caller must be a user of the store, or the merger.
@@ -72,6 +73,16 @@ func (c *compactor) rush(span pebble.KeyRange) {
 	})
 }
 
+// hurry ends the pauses that follow a failed compaction, those of the compactor and of the scheduler. It is for a write that
+// waits for a compaction. The pauses grow to a minute, and nothing else would notice that the disk works again.
+func (c *compactor) hurry() {
+	c.room.scheduler.resume()
+	select {
+	case c.hurried <- struct{}{}:
+	default:
+	}
+}
+
 // idle reports whether no span is being compacted.
 func (c *compactor) idle() bool {
 	c.mu.Lock()
@@ -85,7 +96,8 @@ func (c *compactor) stop() {
 	c.runs.Wait()
 }
 
-// run compacts until no span is left. A span that fails is tried again after the others.
+// run compacts until no span is left. A span that fails is tried again after the others, and after a backoff. Each failure
+// makes the scheduler pause all compactions, so without the backoff one damaged span would keep Pebble's own from running.
 func (c *compactor) run(span pebble.KeyRange) {
 	delay := backoff.Delay{Min: time.Second, Max: time.Minute}
 	for more := true; more && c.failure.first() == nil; {
@@ -97,11 +109,22 @@ func (c *compactor) run(span pebble.KeyRange) {
 			c.putOff()
 			c.room.yield()
 			return
-		case !delay.Wait(c.ctx): // Pebble has reported the error
+		case !c.backOff(delay.Next()): // Pebble has reported the error
 			return
 		}
 		span, more = c.next(err != nil)
 	}
+}
+
+// backOff waits for a time, or until hurry. It returns false if the store is closed first.
+func (c *compactor) backOff(pause time.Duration) bool {
+	select {
+	case <-time.After(pause):
+	case <-c.hurried:
+	case <-c.ctx.Done():
+		return false
+	}
+	return true
 }
 
 // compact compacts a span. It returns context.Canceled if the span was withdrawn, or the store closed.

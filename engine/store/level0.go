@@ -34,6 +34,8 @@ const (
 	fewSmallTables = 4
 	// stallPoll is how often a write that waits looks at level 0.
 	stallPoll = 10 * time.Millisecond
+	// stallRetry is how often such a write has failed compactions tried again.
+	stallRetry = 2 * time.Second
 )
 
 // admit holds a write back while level 0 is too deep. It asks for a compaction, and waits until that compaction has
@@ -54,8 +56,11 @@ func (l level0) admit() {
 	}
 	s.stalls.begin("level 0 is too deep")
 	defer s.stalls.end()
-	for mustWait() {
-		time.Sleep(stallPoll)
+	for hurried := time.Now(); mustWait(); time.Sleep(stallPoll) {
+		if time.Since(hurried) >= stallRetry {
+			s.compactor.hurry()
+			hurried = time.Now()
+		}
 	}
 }
 

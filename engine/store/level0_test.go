@@ -2,11 +2,13 @@ package store
 
 import (
 	"errors"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/walle-log/walle/replication"
 )
@@ -60,6 +62,42 @@ func TestScatteredCommitsAreCompacted(t *testing.T) {
 		}
 		if n := s.Metrics().Total().TablesCount; n > manySmallTables {
 			t.Errorf("%d tables are left", n)
+		}
+	})
+}
+
+// A write that waits for level 0 must go on soon after compactions work again, however long they have failed.
+func TestWriteResumesAfterFailedCompactions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var failing atomic.Bool
+		s, err := Open(Config{Dir: "data", FS: errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+			if op.Kind == errorfs.OpFileReadAt && failing.Load() {
+				return errorfs.ErrInjected
+			}
+			return nil
+		}))})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer mustClose(t, s)
+		s.scheduler.hold(true)
+		for stream := range replication.StreamID(maxSublevels + 1) {
+			s.stalls.flushed.Store(false) // so that no write waits yet
+			flushCommits(t, s, stream+1, stream+2)
+		}
+		failing.Store(true)
+		s.scheduler.hold(false)
+		level0{s}.compactIfDeep()
+		time.Sleep(5 * time.Minute) // the pauses reach their full length
+
+		const lastError = 3 * stallRetry / 2
+		time.AfterFunc(lastError, func() { failing.Store(false) })
+		began := time.Now()
+		if _, err := s.Apply([]replication.Write{{Stream: 1, Commit: 2}}, false); err != nil {
+			t.Fatal(err)
+		}
+		if waited := time.Since(began); waited < lastError || waited > lastError+stallRetry {
+			t.Errorf("the errors have ended after %v of simulated time, and the write has waited for %v", lastError, waited)
 		}
 	})
 }

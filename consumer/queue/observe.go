@@ -35,6 +35,12 @@ func (q *Queue) OwedItem(after time.Duration) replication.EntryID {
 	return 0
 }
 
+// IsBehindParked reports whether an entry after the cursor will have to wait for a parked entry of its key.
+func (q *Queue) IsBehindParked(e Entry) bool {
+	head := q.byKey[string(e.Key)]
+	return e.Due == 0 && head != nil && head.Phase == Parked
+}
+
 // Owes reports whether an entry that is no Item yet is due, and its key is free.
 func (q *Queue) Owes(e Entry) bool {
 	return q.Awaits(e) && e.Due <= q.Now.Wall && q.byKey[string(e.Key)] == nil

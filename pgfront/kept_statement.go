@@ -24,6 +24,7 @@ type keptStatement struct {
 	*prepared // without a plan if that is in spare, or the statement is an EXECUTE
 	conv      *conversation
 	kept      memory.Charge
+	query     memory.TextCharge
 	spare     *sparePlan // nil unless the plan can be dropped
 }
 
@@ -37,16 +38,17 @@ type sparePlan struct {
 
 // keepStatement makes a statement one that the client can use, if there is memory for it.
 func (s *conversation) keepStatement(p *prepared) error {
-	size := cmp.Or(p.source, p.stmt).Footprint() + int64(len(p.name))
+	parsed := cmp.Or(p.source, p.stmt)
+	size := sql.OwnFootprint(parsed) + int64(len(p.name))
 	named, executes := p.name != "", isExecute(p.stmt)
 	if named && !p.isRepeatable() && !executes {
 		size += p.price()
 	}
 	s.statements.remove(p.name)
 	k := keptStatement{prepared: p, conv: s}
-	if named || size > fewBytes {
+	if named || size+int64(len(parsed.WholeText())) > fewBytes {
 		s.Reserved().Release()
-		if err := k.kept.Keep(s.Account(), size); err != nil {
+		if err := k.count(size, parsed.WholeText()); err != nil {
 			return err
 		}
 	}
@@ -62,6 +64,17 @@ func (s *conversation) keepStatement(p *prepared) error {
 	}
 	s.statements[p.name] = k
 	return nil
+}
+
+// count charges the session for so many bytes of the statement, and for the query that the statement keeps alive.
+func (k *keptStatement) count(bytes int64, query string) (err error) {
+	if err := k.kept.Keep(k.conv.Account(), bytes); err != nil {
+		return err
+	}
+	if k.query, err = k.conv.Account().KeepText(query); err != nil {
+		k.kept.Release()
+	}
+	return err
 }
 
 // unplanned returns a copy of the statement without its plan.
@@ -120,6 +133,7 @@ func (k keptStatement) params() []query.OID {
 
 func (k keptStatement) release() {
 	k.kept.Release()
+	k.query.Release()
 	if k.spare != nil {
 		k.spare.Release()
 	}

@@ -2,6 +2,7 @@ package pgfront_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -38,4 +39,31 @@ func TestDroppedPlans(t *testing.T) {
 		t.Errorf("after a change of the columns: %q", got)
 	}
 	exec(t, anna, "DEALLOCATE p1")
+}
+
+// TestQueryIsCountedOnce fails if each statement of a long Query is charged for the whole text, or none of them is.
+func TestQueryIsCountedOnce(t *testing.T) {
+	p := servePeople(t, 1, "anna")
+	boss, anna := p.as("walle", 0), p.as("anna", 0)
+	exec(t, boss, "ALTER ROLE anna SET query_memory = '32MB'", "GRANT CREATE ON SCHEMA public TO anna")
+	const megabytes = "SELECT (memory_bytes / 1000000)::text FROM walle.roles WHERE name = 'anna'"
+	padded := func(format string) string {
+		query := "/*" + strings.Repeat(" ", 2_000_000) + "*/"
+		for i := range 20 {
+			query += fmt.Sprintf(format, i)
+		}
+		return query
+	}
+	exec(t, anna, padded("PREPARE p%d AS SELECT 1;"))
+	eventually(t, boss, "2", megabytes)
+	for i := range 19 {
+		exec(t, anna, fmt.Sprint("DEALLOCATE p", i))
+	}
+	eventually(t, boss, "2", megabytes)
+	exec(t, anna, "DEALLOCATE p19")
+	eventually(t, boss, "0", megabytes)
+	for _, format := range []string{"DECLARE c%d CURSOR FOR SELECT 1;", "CREATE TABLE t%d (n int);"} {
+		exec(t, anna, "BEGIN", padded(format), "ROLLBACK")
+		eventually(t, boss, "0", megabytes)
+	}
 }

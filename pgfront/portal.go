@@ -39,6 +39,7 @@ type portal struct {
 	declared sql.Statement // the DECLARE, if it was one
 	role     rights.OID    // that runs it
 	kept     memory.Charge
+	query    memory.TextCharge
 
 	checkAtStart bool // its plan is checked when it pins its streams: see plan_outdated.go
 
@@ -55,16 +56,24 @@ func (s *conversation) newPortal(name string, p *prepared) *portal {
 }
 
 // count charges the session for the portal, which was made from a message of so many bytes. Its query counts its own rows.
-func (p *portal) count(s *conversation, message int) error {
+func (p *portal) count(s *conversation, message int) (err error) {
 	if p.name == "" && p.declared == nil { // it is replaced by the next one, and has waited for its share
 		return p.kept.Count(s.Account(), int64(message))
 	}
-	return p.kept.Keep(s.Account(), int64(message)+p.prepared.stmt.Footprint()+reading.ScanBytes)
+	if err := p.kept.Keep(s.Account(), int64(message)+sql.OwnFootprint(p.prepared.stmt)+reading.ScanBytes); err != nil {
+		return err
+	}
+	p.query.Release()
+	if p.query, err = s.Account().KeepText(p.prepared.stmt.WholeText()); err != nil {
+		p.kept.Release()
+	}
+	return err
 }
 
 // close frees what the portal keeps.
 func (p *portal) close() {
 	p.kept.Release()
+	p.query.Release()
 	if p.suspended != nil {
 		p.suspended.Record()
 		p.suspended = nil

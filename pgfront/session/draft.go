@@ -34,6 +34,7 @@ type draft struct {
 	statements     []draftedStatement
 	statementBytes int64
 	kept           memory.Charge
+	queries        []memory.TextCharge // which the statements keep alive
 }
 
 type draftedStatement func(context.Context, admin.Session) error
@@ -61,12 +62,19 @@ func (s *Session) RunDrafted(ctx context.Context, stmt sql.Statement, run func(c
 			return err
 		}
 		s.ForbidRestart()
-		return run(ctx, adminSession{s})
+		err := run(ctx, adminSession{s})
+		s.batch.changed = s.batch.changed || err == nil // after the drop of an independent table, a later statement may fail
+		return err
 	}
 	if s.tx.draft == nil {
 		s.tx.draft = newDraft(s)
 	}
-	return s.tx.draft.run(ctx, stmt.Footprint(), run)
+	query, err := s.account.KeepText(stmt.WholeText())
+	if err != nil {
+		return err
+	}
+	s.tx.draft.queries = append(s.tx.draft.queries, query)
+	return s.tx.draft.run(ctx, sql.OwnFootprint(stmt), run)
 }
 
 // needsDraft reports whether a statement's change has to wait for the end of its transaction.
@@ -250,6 +258,9 @@ func (d *draft) release() {
 		d.session.audit.Write("transaction", "outcome", d.outcome)
 	}
 	d.kept.Release()
+	for i := range d.queries {
+		d.queries[i].Release()
+	}
 	d.tables.kept.Release()
 	for id := range d.tables.counters {
 		d.session.view.Counters.move(id, 0)

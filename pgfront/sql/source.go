@@ -37,6 +37,12 @@ func (s *Source) Footprint() int64 {
 	return int64(fixed + len(s.query) + copies*(s.end-s.offset) + perToken*s.tokens)
 }
 
+// WholeText is the query that the statement was read from. It may have secrets.
+func (s *Source) WholeText() string { return s.query }
+
+// OwnFootprint is Footprint without the query, which the statements of one query share.
+func OwnFootprint(s Statement) int64 { return s.Footprint() - int64(len(s.WholeText())) }
+
 // Params is the highest n of the $n in the statement.
 func (s *Source) Params() int { return s.params }
 

@@ -15,7 +15,9 @@ type Statement interface {
 	Normalized() string
 	// Offset is where Text begins in the query, in bytes.
 	Offset() int
-	// Footprint estimates how many bytes the statement takes in memory.
+	// WholeText is the query that the statement was read from, which may have other statements. It is not for display.
+	WholeText() string
+	// Footprint estimates how many bytes the statement takes in memory, with its WholeText.
 	Footprint() int64
 	// Params is the highest n of the $n that the statement refers to.
 	Params() int

@@ -25,7 +25,9 @@ type Account struct {
 	loans    map[*Loan]struct{} // that have bytes, or wait; lender.mu guards it
 	hasLoans atomic.Bool
 
-	running []*Ledger // that have offers, and are not parked; the session's goroutine owns it
+	// The session's goroutine owns these.
+	running []*Ledger               // that have offers, and are not parked
+	texts   map[textKey]*sharedText // see TextCharge
 
 	mu     sync.Mutex // guards what follows, and the Charges and Ledgers of the account
 	used   int64
@@ -36,7 +38,8 @@ type Account struct {
 
 // NewAccount begins to count for a session. The caller must close the account.
 func (r *Role) NewAccount() *Account {
-	a := &Account{role: r, loans: make(map[*Loan]struct{}), spares: make(map[droppable]int64)}
+	a := &Account{role: r, loans: make(map[*Loan]struct{}), spares: make(map[droppable]int64),
+		texts: make(map[textKey]*sharedText)}
 	r.node.accounts.Store(a, nil)
 	r.node.sessions.Add(1)
 	return a

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/walle-log/walle/sqltests"
 	"github.com/walle-log/walle/tools/longtest"
@@ -35,6 +36,33 @@ func ignores(sql string) habit {
 	}
 }
 
+// pausesCopy sends a query that ends with a COPY, and some messages of data, but not the end of the data.
+func pausesCopy(sql string, messages ...string) habit {
+	return func(_ context.Context, c *pgconn.PgConn) error {
+		c.Frontend().Send(&pgproto3.Query{String: sql})
+		for _, data := range messages {
+			c.Frontend().Send(&pgproto3.CopyData{Data: []byte(data)})
+			if err := c.Frontend().Flush(); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+// withholdsSync executes a statement, and does not end its implicit transaction.
+func withholdsSync(sql string) habit {
+	return func(_ context.Context, c *pgconn.PgConn) error {
+		for _, m := range []pgproto3.FrontendMessage{&pgproto3.Parse{Query: sql}, &pgproto3.Bind{}, &pgproto3.Execute{}} {
+			c.Frontend().Send(m)
+		}
+		return c.Frontend().Flush()
+	}
+}
+
+// tenMessages has 600 kB of rows for a COPY.
+var tenMessages = slices.Repeat([]string{strings.Repeat(strings.Repeat("x", 999)+"\n", 60)}, 10)
+
 func repeatNumbered(format string, n int) (sql string) {
 	for i := range n {
 		sql += fmt.Sprintf(format, i)
@@ -43,23 +71,28 @@ func repeatNumbered(format string, n int) (sql string) {
 }
 
 var habits = map[string]habit{
-	"followers":             runs("SELECT * FROM tail('small', 19000)"),
-	"followers of large":    runs("SELECT length(data) FROM tail('large', 8)"),
-	"stuck followers":       ignores("TAIL STREAM small FROM 1"),
-	"stuck on large":        ignores("TAIL STREAM large FROM 1"),
-	"stuck on a series":     ignores("SELECT repeat('x', 1000) FROM generate_series(1, 100000)"),
-	"stuck on built values": ignores("SELECT repeat(n::text, 1000000) FROM generate_series(1, 9) n"),
-	"cursors":               runs("BEGIN;" + repeatNumbered("DECLARE c%[1]d NO SCROLL CURSOR FOR TABLE small; MOVE 500 c%[1]d;", 3)),
-	"cursors on large":      runs("BEGIN; DECLARE c NO SCROLL CURSOR FOR TABLE large; MOVE c"),
-	"sorted cursors":        runs("BEGIN; DECLARE c NO SCROLL CURSOR FOR SELECT * FROM small WHERE entry_id < 1500 ORDER BY data; MOVE c"),
-	"stuck on a sort":       ignores("SELECT * FROM small WHERE entry_id < 3000 ORDER BY data"),
-	"transactions":          runs("BEGIN; INSERT INTO sink SELECT repeat(n::text, 300)::bytea FROM generate_series(1, 500) n"),
-	"plans":                 runs(repeatNumbered("PREPARE p%d AS TABLE wide;", 10)),
-	"sorts":                 runs("SELECT data FROM small WHERE entry_id < 3000 ORDER BY data OFFSET 2990"),
-	"groups":                runs("SELECT count(*) FROM small WHERE entry_id < 3000 GROUP BY data, entry_id OFFSET 2990"),
-	"joins":                 runs("SELECT count(*) FROM small a JOIN small b USING (data) WHERE a.entry_id < 3000 AND b.entry_id < 3000"),
-	"large rows":            runs("SELECT data FROM large WHERE entry_id = 1"),
-	"large appends":         runs("INSERT INTO sink VALUES ('" + strings.Repeat("x", 300_000) + "')"),
+	"followers":                runs("SELECT * FROM tail('small', 19000)"),
+	"followers of large":       runs("SELECT length(data) FROM tail('large', 8)"),
+	"stuck followers":          ignores("TAIL STREAM small FROM 1"),
+	"stuck on large":           ignores("TAIL STREAM large FROM 1"),
+	"stuck on a series":        ignores("SELECT repeat('x', 1000) FROM generate_series(1, 100000)"),
+	"stuck on built values":    ignores("SELECT repeat(n::text, 1000000) FROM generate_series(1, 9) n"),
+	"cursors":                  runs("BEGIN;" + repeatNumbered("DECLARE c%[1]d NO SCROLL CURSOR FOR TABLE small; MOVE 500 c%[1]d;", 3)),
+	"cursors on large":         runs("BEGIN; DECLARE c NO SCROLL CURSOR FOR TABLE large; MOVE c"),
+	"sorted cursors":           runs("BEGIN; DECLARE c NO SCROLL CURSOR FOR SELECT * FROM small WHERE entry_id < 1500 ORDER BY data; MOVE c"),
+	"stuck on a sort":          ignores("SELECT * FROM small WHERE entry_id < 3000 ORDER BY data"),
+	"transactions":             runs("BEGIN; INSERT INTO sink SELECT repeat(n::text, 300)::bytea FROM generate_series(1, 500) n"),
+	"open copies":              pausesCopy("COPY sink (data) FROM STDIN", tenMessages...),
+	"open copies of serials":   pausesCopy("COPY notes (body) FROM STDIN", tenMessages[:8]...),
+	"open copies of long rows": pausesCopy("COPY notes (body) FROM STDIN", strings.Repeat("x", 400_000)+"\n"),
+	"open copies behind rows":  pausesCopy("INSERT INTO sink VALUES ('x'); COPY sink (data) FROM STDIN", tenMessages...),
+	"batches without an end":   withholdsSync("INSERT INTO sink SELECT repeat(n::text, 300)::bytea FROM generate_series(1, 800) n"),
+	"plans":                    runs(repeatNumbered("PREPARE p%d AS TABLE wide;", 10)),
+	"sorts":                    runs("SELECT data FROM small WHERE entry_id < 3000 ORDER BY data OFFSET 2990"),
+	"groups":                   runs("SELECT count(*) FROM small WHERE entry_id < 3000 GROUP BY data, entry_id OFFSET 2990"),
+	"joins":                    runs("SELECT count(*) FROM small a JOIN small b USING (data) WHERE a.entry_id < 3000 AND b.entry_id < 3000"),
+	"large rows":               runs("SELECT data FROM large WHERE entry_id = 1"),
+	"large appends":            runs("INSERT INTO sink VALUES ('" + strings.Repeat("x", 300_000) + "')"),
 }
 
 // TestCrowds_Slow fails if sessions take a node beyond 512 MiB, sockets included, or make a small append fail.
@@ -104,6 +137,7 @@ func (cr crowd) prepare(t *testing.T) *sqltests.Cluster {
 	const options = " WITH (writers = 'any', members = '{n1}')"
 	mustExec(t, connect(t, c.DSN(1)), "SET append_timeout = '1min'",
 		"CREATE STREAM small"+options, "CREATE STREAM large"+options, "CREATE STREAM sink"+options,
+		"CREATE TABLE notes (id bigserial, body text) WITH (members = '{n1}')",
 		"CREATE STREAM wide ("+repeatNumbered("c%d int, ", 200)+"last int)"+options,
 		"INSERT INTO small SELECT repeat(md5(n::text), 16)::bytea FROM generate_series(1, 20000) n",
 		"INSERT INTO large SELECT repeat('x', 1000000)::bytea FROM generate_series(1, 7)",

@@ -33,6 +33,7 @@ var chores = []chore{
 	{"joins", 4, runs("SELECT count(*) FROM sales a JOIN sales b USING (note) WHERE a.shop < 50")},
 	{"followers", 100, runs("SELECT * FROM tail('sales', 1) LIMIT 5000")},
 	{"open transactions", 40, runs("BEGIN; INSERT INTO sink SELECT repeat(n::text, 300)::bytea FROM generate_series(1, 800) n")},
+	{"loads", 24, copies("COPY sink (data) FROM STDIN", strings.Repeat(strings.Repeat("x", 199)+"\n", 10_000))},
 	{"uploads", 8, repeats(5, "INSERT INTO sink VALUES ('"+strings.Repeat("x", 300_000)+"')")},
 }
 
@@ -41,6 +42,13 @@ func repeats(times int, sql string) habit {
 		for i := 0; i < times && err == nil; i++ {
 			err = runs(sql)(ctx, c)
 		}
+		return err
+	}
+}
+
+func copies(sql, data string) habit {
+	return func(ctx context.Context, c *pgconn.PgConn) error {
+		_, err := c.CopyFrom(ctx, strings.NewReader(data), sql)
 		return err
 	}
 }

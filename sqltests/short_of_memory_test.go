@@ -70,3 +70,38 @@ func TestShortOfMemory_Slow(t *testing.T) {
 		}
 	}
 }
+
+// TestCopiesShortOfMemory_Slow runs COPYs on a node that has them write their rows early, and drop their buffers. It fails if
+// one of them is refused, or loses, reorders or changes a row.
+func TestCopiesShortOfMemory_Slow(t *testing.T) {
+	longtest.Slow(t)
+	t.Parallel()
+	c := cluster(t, 1)
+	restartWith(t, c, "--query-memory", "4MiB")
+	var loaders sync.WaitGroup
+	for i, rows := range []int{300, 300, 5000, 5000, 5000, 70_000} { // the last has too many for one group
+		conn, format := connect(t, c.DSN(1)), []string{"text", "csv"}[i%2]
+		mustExec(t, conn, "SET append_timeout = '1min'", fmt.Sprintf("CREATE TABLE t%d (id serial PRIMARY KEY, body text)", i))
+		var input, want strings.Builder
+		for n := 1; n <= rows; n++ {
+			body := fmt.Sprint(n, strings.Repeat("é", n%40))
+			if n%(rows/5) == 7 {
+				body += strings.Repeat("x", 150_000)
+			}
+			fmt.Fprintln(&input, body)
+			fmt.Fprintf(&want, "%d\t%s\n", n, body)
+		}
+		loaders.Go(func() {
+			var got strings.Builder
+			_, err := conn.PgConn().CopyFrom(t.Context(), strings.NewReader(input.String()),
+				fmt.Sprintf("COPY t%d (body) FROM STDIN (FORMAT %s)", i, format))
+			if err == nil {
+				_, err = conn.PgConn().CopyTo(t.Context(), &got, fmt.Sprintf("COPY t%d TO STDOUT", i))
+			}
+			if err != nil || got.String() != want.String() {
+				t.Errorf("table %d differs from its input of %d rows: %v", i, rows, err)
+			}
+		})
+	}
+	loaders.Wait()
+}

@@ -20,6 +20,13 @@ func (s *Session) NoteSpooled(g *Group, rows int) {
 	g.payloads, g.bytes, g.spooled = g.payloads[:0], 0, rows
 }
 
+// FreeList frees the list that an empty group keeps for its next rows.
+func (g *Group) FreeList() {
+	if g.Empty() {
+		g.payloads = nil
+	}
+}
+
 // Spooled returns how many rows before its own a running COPY has in its spool.
 func (g *Group) Spooled() int { return g.spooled }
 

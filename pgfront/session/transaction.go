@@ -71,23 +71,12 @@ func (t *Transaction) HasDraft() bool { return t.draft != nil }
 // Depth returns the number of savepoints.
 func (t *Transaction) Depth() int { return len(t.savepoints) }
 
-// AddRow adds a row to a group. That of a transaction block stays in memory as long as the
-// client likes, so there has to be room on the heap.
+// AddRow adds a row to a group, if there is memory for it.
 func (s *Session) AddRow(g *Group, payload []byte) error {
-	step := 1 << 20
-	if s.tx.block {
-		step = 32 << 10
-	}
-	if size := g.bytes + len(payload); g == &s.tx.group && g.bytes/step != size/step {
-		count := s.tx.rowsKept.Count
-		if s.tx.block {
-			count = s.tx.rowsKept.Keep
-		}
-		if err := count(s.account, int64(size)); err != nil {
+	if g == &s.tx.group {
+		if err := s.countRow(payload); err != nil {
 			return explainKept(err)
 		}
-	}
-	if g == &s.tx.group {
 		s.batch.complete = false
 		if err := s.tx.draft.checkNulls(g, payload); err != nil {
 			return err
@@ -98,6 +87,34 @@ func (s *Session) AddRow(g *Group, payload []byte) error {
 		}
 	}
 	return g.add(payload)
+}
+
+// countRow returns an error if the transaction's group may not keep another row.
+//
+// The rows of a block stay in memory for as long as the client likes, so the heap must have room for them. Those of an
+// implicit transaction are usually appended at once, and must not fail because queries have filled the heap. But a client can
+// keep them too, by holding back its Sync or the end of its COPY. So they may use the node's headroom, and no more.
+func (s *Session) countRow(payload []byte) error {
+	const blockStep, headroomStep, quotaStep = 32 << 10, 64 << 10, 1 << 20
+	before := int64(s.tx.group.bytes + RowOverhead*s.tx.group.Len())
+	size := before + int64(len(payload)+RowOverhead)
+	crosses := func(step int64) bool { return before/step != size/step }
+	if !crosses(blockStep) {
+		return nil
+	}
+	if s.tx.block {
+		return s.tx.rowsKept.Keep(s.account, size)
+	}
+	if crosses(quotaStep) {
+		if err := s.tx.rowsKept.Count(s.account, size); err != nil {
+			return err
+		}
+	}
+	admitted := s.account.Borrowed(memory.Message) + s.account.Borrowed(memory.Read) + s.account.Borrowed(memory.Copy)
+	if crosses(headroomStep) && size > admitted {
+		return s.node.Memory().CheckHeadroom()
+	}
+	return nil
 }
 
 // noteBytes is about the size of a savepoint or a channelChange.

@@ -123,3 +123,5 @@ func (b *binaryReader) short(last bool) ([][]byte, int, error) {
 	}
 	return nil, 0, nil
 }
+
+func (b *binaryReader) FreeBuffers() { b.fields = nil }

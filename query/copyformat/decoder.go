@@ -88,3 +88,6 @@ func hintEncoding(err error) error {
 	}
 	return told.WithHint("If the input has another encoding, name it, as in ENCODING 'WIN1252'.")
 }
+
+// FreeBuffers frees the memory that the last parts have left.
+func (d *Decoder) FreeBuffers() { d.joined, d.text = nil, nil }

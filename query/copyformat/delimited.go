@@ -262,3 +262,5 @@ func (in *delimitedReader) add(field []byte) {
 		in.fields = append(in.fields, field)
 	}
 }
+
+func (in *delimitedReader) FreeBuffers() { in.fields, in.buf = nil, nil }

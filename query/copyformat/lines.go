@@ -119,3 +119,5 @@ func hasMarkOfUTF16(data []byte) bool {
 	_, err := unicode.UTF16(unicode.BigEndian, unicode.ExpectBOM).NewDecoder().Bytes(data[:min(len(data), 2)])
 	return len(data) > 0 && err == nil
 }
+
+func (in *LinesReader) FreeBuffers() { in.field[0] = nil }

@@ -19,6 +19,8 @@ type Reader interface {
 	// data, have bytes but no fields. With last set, nothing follows buf. After io.EOF the rest of the
 	// input is no data.
 	Row(buf []byte, last bool) (fields [][]byte, n int, err error)
+	// FreeBuffers frees the memory that the last rows have left, and lets go of their input.
+	FreeBuffers()
 }
 
 // NewReader returns a reader of rows with these columns. It keeps place up to date.

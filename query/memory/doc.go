@@ -10,7 +10,7 @@
 // taken it. As the account fills, the node does what harms least first:
 //
 //  1. It saves. From one half on, scans do not read ahead, operators spill before work_mem (Budget.Fits), and so do idle
-//     cursors (idle.go). Spares are dropped before anything is refused.
+//     cursors (idle.go) and open COPYs. Spares are dropped before anything is refused.
 //  2. It admits less. A Loan waits, unless it is within the floor of its purpose, and a Charge or a Budget is refused.
 //     That begins at three quarters for a role that keeps much, and at the limit for the others.
 //  3. It ends readers whose clients do not read, if they are the cause: see Limit.Excess.

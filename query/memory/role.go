@@ -75,6 +75,9 @@ func (r *Role) Crowded() bool {
 	return !r.node.Fits(r.node.quarter())
 }
 
+// ShouldYield reports whether the node saves memory, and the role keeps enough to help with that.
+func (r *Role) ShouldYield() bool { return r.Used() > r.node.little() && r.node.held() > r.node.half() }
+
 // Check is Limit.Check for this role.
 func (r *Role) Check() error {
 	r.makeRoom(0)

@@ -23,6 +23,9 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // NewSpool makes no file yet. limit is in bytes, less than 0 for none.
 func NewSpool(space *Space, limit int64) *Spool { return &Spool{file: NewFile(space, limit, nil)} }
 
+// HasRoom reports whether so many bytes more would stay well within the limits.
+func (s *Spool) HasRoom(bytes int64) bool { return s.file.HasRoom(s.size + bytes) }
+
 // Write adds data to the end of the file.
 func (s *Spool) Write(data []byte) (Extent, error) {
 	e, f := Extent{at: s.size, Size: int32(len(data)), sum: crc32.Checksum(data, castagnoli)}, s.file

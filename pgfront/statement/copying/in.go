@@ -20,6 +20,7 @@ import (
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/copyformat"
 	"github.com/walle-log/walle/query/datum"
+	"github.com/walle-log/walle/query/memory"
 	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/query/rowcodec"
 )
@@ -52,10 +53,9 @@ func (p *Plan) copyFrom(ctx context.Context) error {
 		return err
 	}
 	in.start, in.use = in.group.Len(), in.row
-	var columns *columnsIn
 	if p.desc.Schema != nil {
-		columns = newColumnsIn(in)
-		in.use = columns.row
+		in.typed = newColumnsIn(in)
+		in.use = in.typed.row
 	}
 	s.Counters().NoteAppend(&p.desc)
 
@@ -63,8 +63,8 @@ func (p *Plan) copyFrom(ctx context.Context) error {
 	s.Out().End(appendCopyFormats(buf, p.options.Format, p.width), mark)
 	s.Out().Flush()
 	err := in.receive(ctx)
-	if err == nil && columns != nil {
-		if err = columns.flush(ctx); err != nil {
+	if err == nil && in.typed != nil {
+		if err = in.typed.flush(ctx); err != nil {
 			err = in.at(err)
 		}
 	}
@@ -104,6 +104,10 @@ type copyIn struct {
 	columns []string                                         // of the input
 	block   []byte                                           // for payloads to come
 	use     func(ctx context.Context, fields [][]byte) error // takes a row: in.row, if rows are appended
+	typed   *columnsIn                                       // nil unless the stream has columns
+
+	kept         memory.Charge // see memory.go
+	largestInput int           // the most bytes that were cut into rows at once, since the buffers were last freed
 }
 
 func (in *copyIn) mayAppend() error {
@@ -132,6 +136,7 @@ func (in *copyIn) openGroup(ctx context.Context) error {
 // receive reads messages up to CopyDone.
 func (in *copyIn) receive(ctx context.Context) error {
 	s := in.session
+	defer in.kept.Release()
 	stop := context.AfterFunc(ctx, func() { _ = s.Life().SetReadDeadline(time.Unix(1, 0)) })
 	defer func() {
 		if !stop() {
@@ -143,8 +148,13 @@ func (in *copyIn) receive(ctx context.Context) error {
 			s.Reserved().Release()
 		}
 		refills := !s.Reader().Ready()
-		if refills && !s.Conn().HasInput() {
-			s.Life().Turns().Pause()
+		if refills {
+			if err := in.limitMemory(ctx); err != nil {
+				return err
+			}
+			if !s.Conn().HasInput() {
+				s.Life().Turns().Pause()
+			}
 		}
 		kind, body, err := s.Reader().Message()
 		if long, ok := errors.AsType[*wire.LongError](err); ok {
@@ -214,6 +224,7 @@ func (in *copyIn) readRows(ctx context.Context, data []byte, last bool) error {
 		buf = in.rest
 	}
 	whole := len(buf)
+	in.largestInput = max(in.largestInput, whole)
 	for {
 		in.steps.Tick(ctx)
 		fields, n, err := in.reader.Row(buf, last)

@@ -3,10 +3,12 @@ package copying
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
 	"sync"
 
 	"github.com/jackc/pgerrcode"
 
+	"github.com/walle-log/walle/internal/idle"
 	"github.com/walle-log/walle/pgfront/failure"
 	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/query/pgerror"
@@ -24,10 +26,10 @@ const (
 type copySpool struct {
 	file   *tempfile.Spool
 	chunks []copyChunk
-	buffer []byte
+	buffer idle.Buffer[[]byte]
 
-	// The last chunk is written while the session parses the next one. Until await, that goroutine owns file,
-	// buffer, failed and the extent of its chunk.
+	// The last part is written while the session parses the next one. Until await, that goroutine owns file,
+	// buffer, failed and the extent of its part.
 	writing sync.WaitGroup
 	failed  error // of a write
 
@@ -35,9 +37,15 @@ type copySpool struct {
 	largestChunk int
 }
 
-// copyChunk is some entries, each behind its length. A single one has no length, so a large one need not be copied.
+// copyChunk is the rows of one append. It has several parts if the COPY has written rows early, to save memory.
 type copyChunk struct {
-	extent *tempfile.Extent
+	parts       []*copyPart
+	rows, bytes int
+}
+
+// copyPart is some entries, each behind its length. A single one has no length, so a large one need not be copied.
+type copyPart struct {
+	extent tempfile.Extent
 	rows   int
 }
 
@@ -46,33 +54,49 @@ func newCopySpool(s *session.Session) *copySpool {
 	return &copySpool{file: tempfile.NewSpool(s.Temp(), s.Settings().TempFileLimit())}
 }
 
-// write adds a chunk, and keeps none of its memory. It may leave an error to the next write or read.
+// write adds at most a chunk's worth of rows, and keeps none of their memory. It may leave an error to the next write or read.
 func (sp *copySpool) write(payloads [][]byte) error {
 	if err := sp.await(); err != nil {
 		return err
 	}
-	data := payloads[0]
-	if len(payloads) > 1 {
-		data = sp.buffer[:0]
-		for _, p := range payloads {
-			data = append(binary.AppendUvarint(data, uint64(len(p))), p...)
-		}
-		sp.buffer = data
-	}
+	bytes := 0
 	for _, p := range payloads {
-		sp.bytes += len(p)
+		bytes += len(p)
 	}
-	chunk := copyChunk{new(tempfile.Extent), len(payloads)}
-	sp.chunks = append(sp.chunks, chunk)
-	sp.rows, sp.largestChunk = sp.rows+chunk.rows, max(sp.largestChunk, len(data))
+	part := sp.addPart(len(payloads), bytes)
+	if part.rows == 1 {
+		sp.writePart(part, payloads[0])
+		return sp.failed
+	}
+	var data []byte
+	sp.buffer.Take(&data)
+	data = slices.Grow(data[:0], bytes+binary.MaxVarintLen16*len(payloads))
+	for _, p := range payloads {
+		data = append(binary.AppendUvarint(data, uint64(len(p))), p...)
+	}
 	sp.writing.Go(func() {
-		e, err := sp.file.Write(data)
-		*chunk.extent, sp.failed = e, explainSpool(err)
+		sp.writePart(part, data)
+		sp.buffer.Put(&data)
 	})
-	if chunk.rows == 1 { // data is the caller's
-		return sp.await()
-	}
 	return nil
+}
+
+// addPart adds a part to the last chunk if it fits there, and otherwise to a new one.
+func (sp *copySpool) addPart(rows, bytes int) *copyPart {
+	last := len(sp.chunks) - 1
+	if last < 0 || sp.chunks[last].rows+rows > copyChunkRows || sp.chunks[last].bytes+bytes > copyChunkBytes {
+		sp.chunks, last = append(sp.chunks, copyChunk{}), last+1
+	}
+	chunk, part := &sp.chunks[last], &copyPart{rows: rows}
+	chunk.parts, chunk.rows, chunk.bytes = append(chunk.parts, part), chunk.rows+rows, chunk.bytes+bytes
+	sp.rows, sp.bytes = sp.rows+rows, sp.bytes+bytes
+	sp.largestChunk = max(sp.largestChunk, chunk.bytes+binary.MaxVarintLen16*chunk.rows)
+	return part
+}
+
+func (sp *copySpool) writePart(part *copyPart, data []byte) {
+	extent, err := sp.file.Write(data)
+	part.extent, sp.failed = extent, explainSpool(err)
 }
 
 // await returns once all chunks are in the file.
@@ -81,19 +105,28 @@ func (sp *copySpool) await() error {
 	return sp.failed
 }
 
+// hasRoom reports whether another chunk would stay well within the limits of temporary files.
+func (sp *copySpool) hasRoom() bool { return sp.await() == nil && sp.file.HasRoom(copyChunkBytes) }
+
 // read returns the entries of a chunk, which the caller owns.
 func (sp *copySpool) read(c copyChunk) ([][]byte, error) {
 	if err := sp.await(); err != nil {
 		return nil, err
 	}
-	data, err := sp.file.Read(*c.extent, nil)
-	if err != nil || c.rows == 1 {
-		return [][]byte{data}, err
-	}
-	payloads := make([][]byte, c.rows)
-	for i := range payloads {
-		size, n := binary.Uvarint(data)
-		payloads[i], data = data[n:][:size:size], data[n:][size:]
+	payloads := make([][]byte, 0, c.rows)
+	for _, part := range c.parts {
+		data, err := sp.file.Read(part.extent, nil)
+		if err != nil {
+			return nil, err
+		}
+		if part.rows == 1 {
+			payloads = append(payloads, data)
+			continue
+		}
+		for range part.rows {
+			size, n := binary.Uvarint(data)
+			payloads, data = append(payloads, data[n:][:size:size]), data[n:][size:]
+		}
 	}
 	return payloads, nil
 }

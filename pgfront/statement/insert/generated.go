@@ -151,6 +151,9 @@ func (u *UnnumberedRows) Add(row []query.Value) (full bool) {
 	return len(u.rows) >= maxRows || u.bytes >= maxBytes
 }
 
+// Bytes returns the memory of the rows.
+func (u *UnnumberedRows) Bytes() int64 { return u.bytes }
+
 // Flush draws the numbers, and passes the rows on with their indexes.
 func (u *UnnumberedRows) Flush(ctx context.Context, s *session.Session, given *Columns, use func(int, []query.Value) error) error {
 	rows := u.rows

@@ -1,0 +1,71 @@
+package copying
+
+import (
+	"context"
+	"slices"
+
+	"github.com/walle-log/walle/pgfront/session"
+	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/query/memory"
+)
+
+// Between two messages, a COPY keeps the rows of its next chunk, the rows that wait for their numbers, and buffers as large
+// as its largest message or row. That is about a megabyte with ordinary rows, and the client may leave the COPY open for as
+// long as it likes. So the COPY counts this memory before each read. If the node is short of memory, the COPY writes its
+// rows to the spool early and drops its buffers. It neither waits nor fails for that.
+//
+// Rows that have no spool stay in the transaction's group, which Session.AddRow counts and may refuse.
+
+// copyUncounted is how much a COPY keeps whatever the node's balance, so that a small one never needs a file.
+const copyUncounted = 32 << 10
+
+// limitMemory precedes a read that may wait for the client.
+func (in *copyIn) limitMemory(ctx context.Context) error {
+	account, bytes := in.session.Account(), in.freeableBytes()
+	if bytes <= copyUncounted {
+		return nil
+	}
+	yields := account.Role().ShouldYield() && (in.spool == nil || in.spool.hasRoom())
+	if !yields && (bytes <= in.kept.Bytes() || in.kept.Keep(account, bytes) == nil) {
+		return nil
+	}
+	return in.freeMemory(ctx)
+}
+
+// freeableBytes estimates what freeMemory would free. It leaves out the long row that is arriving, which has a loan.
+func (in *copyIn) freeableBytes() int64 {
+	const copies = 2 // the input, and the fields that were made of it
+	bytes := copies * int64(in.largestInput)
+	if len(in.rest) > wire.ShortMax {
+		bytes = max(0, bytes-in.session.Account().Borrowed(memory.Message))
+	}
+	if in.typed != nil {
+		bytes += in.typed.waiting.Bytes()
+	}
+	if in.spool != nil {
+		bytes += int64(in.group.Bytes() + session.RowOverhead*in.group.Len())
+	}
+	return bytes
+}
+
+func (in *copyIn) freeMemory(ctx context.Context) error {
+	if in.typed != nil {
+		if err := in.typed.flush(ctx); err != nil {
+			return in.at(err)
+		}
+		clear(in.typed.values)
+	}
+	if in.spool != nil {
+		if err := in.spoolGroup(); err != nil {
+			return in.at(err)
+		}
+		in.group.FreeList()
+		in.block = nil
+	}
+	in.reader.FreeBuffers()
+	in.decoder.FreeBuffers()
+	in.place.Text, in.place.Value = nil, nil
+	in.rest, in.largestInput = slices.Clone(in.rest), 0
+	in.kept.Release()
+	return nil
+}

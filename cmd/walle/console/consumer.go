@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,6 +19,8 @@ type consumerDetails struct {
 	MaxAttempts     *int64     `json:"max_attempts"`
 	OldestWaitingAt *time.Time `json:"oldest_waiting_at"`
 	Due, Filter     string
+	Owner           string
+	Grantees        []string
 	RetryForMS      *int64 `json:"retry_for_ms"`
 	MaxInFlight     *int64 `json:"max_in_flight"`
 }
@@ -60,9 +63,10 @@ func (d delivery) Condition() condition {
 }
 
 type deliveriesView struct {
-	Consumer   consumerDetails
-	Deliveries []delivery
-	Next       string // the entry after which the next page begins; "" on the last page
+	Consumer     consumerDetails
+	Deliveries   []delivery
+	Next         string // the entry after which the next page begins; "" on the last page
+	ErrorsHidden bool   // from the session's role
 }
 
 // loadDeliveries lists the entries that are with a worker, or wait for another attempt. It shares its page with
@@ -131,5 +135,20 @@ FROM walle.deliveries WHERE consumer = %s AND %s ORDER BY entry_id LIMIT %d`, li
 		view.Deliveries = view.Deliveries[:deliveriesPerPage]
 		view.Next = fmt.Sprint(view.Deliveries[deliveriesPerPage-1].Entry)
 	}
+	if err == nil && len(view.Deliveries) > 0 && !slices.ContainsFunc(view.Deliveries, func(d delivery) bool { return d.Error != "" }) {
+		view.ErrorsHidden, err = areErrorsHidden(ctx, s, view.Consumer)
+	}
 	return view, err
+}
+
+// areErrorsHidden reports whether walle.deliveries shows the session null in place of a consumer's errors. Errors often quote
+// entries, so only a role that could be a worker sees them.
+func areErrorsHidden(ctx context.Context, s *session, c consumerDetails) (hidden bool, err error) {
+	if c.Stream == "" {
+		return true, nil
+	}
+	sql := fmt.Sprintf(`SELECT NOT (has_table_privilege(%s, 'SELECT') AND bool_or(CASE r WHEN 'public' THEN true ELSE pg_has_role(r, 'USAGE') END))
+FROM unnest(%s) r`, literal(relationOf(c.Stream)), literals(append(c.Grantees, c.Owner)))
+	err = s.conn.QueryRow(ctx, sql).Scan(&hidden)
+	return hidden, err
 }

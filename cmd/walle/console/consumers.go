@@ -57,7 +57,17 @@ const byUrgency = `state IN ('lost', 'unavailable', 'unconfirmed') DESC,
   coalesce(parked, 0) > 0 DESC,
   coalesce(unfinished - scheduled, lag) DESC NULLS LAST, name`
 
+// BlockedIsExact reports whether Blocked is surely no estimate. The node samples a large backlog, and then always counts an
+// entry as waiting.
+func (c consumer) BlockedIsExact() bool { return orZero(c.Waiting) == 0 }
+
+// WorkersSilent reports whether entries are with workers that have not called since a restart or a failover.
+func (c consumer) WorkersSilent() bool { return c.State == "idle" && orZero(c.InFlight) > 0 }
+
 func (c consumer) Condition() condition {
+	if c.WorkersSilent() {
+		return condition{degraded, "Workers silent"}
+	}
 	if c.State == "idle" && orZero(c.Waiting) > 0 {
 		return condition{degraded, "No worker"}
 	}

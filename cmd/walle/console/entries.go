@@ -108,6 +108,7 @@ type entriesView struct {
 	Entries    []entry
 	Kept       span
 	ByKey      string // the condition, if the user has given a key
+	Until      string // the time at which the list starts, if it goes backwards from there
 	Next       int64  // the entry at which the next page starts; 0 if there is none
 	Unsearched int64  // entries that are left, if the search has stopped before the page was full
 	Cursor     string // the parameter "after" of the live tail's next poll
@@ -118,18 +119,39 @@ type entriesView struct {
 // MaxRows is how many rows the live tail keeps.
 func (entriesView) MaxRows() int { return followedEntries }
 
-// cursor names the stream's last entry, and the stream with its columns.
-func (t *table) cursor() string { return fmt.Sprint(t.shape(), t.kept.To) }
-
-func (t *table) shape() string {
-	return fmt.Sprintf("%d:%x:", t.oid, crc32.ChecksumIEEE(fmt.Append(nil, t.columns)))
+// cursor is how far the live tail has come.
+type cursor struct {
+	stream  uint32 // its oid
+	columns uint32 // their checksum
+	last    int64  // the stream's last entry
 }
 
-// maybeFollowed returns the entry of a cursor, unless newer entries do not fit to the rows that were shown with it.
-func (t *table) maybeFollowed(cursor string) (id int64, ok bool) {
-	digits, same := strings.CutPrefix(cursor, t.shape())
-	id, err := strconv.ParseInt(digits, 10, 64)
-	return id, same && err == nil && id <= t.kept.To
+const cursorFormat = "%d:%x:%d"
+
+func (c cursor) String() string { return fmt.Sprintf(cursorFormat, c.stream, c.columns, c.last) }
+
+func (t *table) cursor() cursor {
+	return cursor{stream: t.oid, columns: crc32.ChecksumIEEE(fmt.Append(nil, t.columns)), last: t.kept.To}
+}
+
+// followed is what the live tail has shown of a stream.
+type followed struct {
+	last int64 // the entries after this one are new
+	fits bool  // they can join the rows on the screen, which are of the same stream and have the same columns
+}
+
+// maybeFollowed reads the cursor of the last poll, if there is one.
+func (t *table) maybeFollowed(text string) (f followed, ok bool) {
+	var then cursor
+	if _, err := fmt.Sscanf(text, cursorFormat, &then.stream, &then.columns, &then.last); err != nil {
+		return f, false
+	}
+	now := t.cursor()
+	if then.stream != now.stream {
+		return followed{last: t.kept.From - 1}, true
+	}
+	behind := now.last < then.last // this node knows fewer entries than that of the last poll
+	return followed{last: then.last, fits: then.columns == now.columns && !behind}, true
 }
 
 // loadEntries shows a page of entries. "page" is the entry at which it begins. That is no part of the search, so an
@@ -143,6 +165,9 @@ func loadEntries(ctx context.Context, s *session, q params) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := t.locateEmpty(ctx, q.Get("stream")); err != nil {
+		return nil, err
+	}
 	wanted, err := t.searchOf(ctx, q)
 	if err != nil {
 		return nil, err
@@ -151,16 +176,20 @@ func loadEntries(ctx context.Context, s *session, q params) (any, error) {
 	if id, err := strconv.ParseInt(q.Get("page"), 10, 64); err == nil {
 		wanted.within = wanted.within.startingAt(id, wanted.oldestFirst)
 	}
-	after, following := t.maybeFollowed(q.Get("after"))
+	shown, following := t.maybeFollowed(q.Get("after"))
 	if following {
-		wanted.within.From, limit = max(oldest, after+1), followedEntries
+		limit = followedEntries
+	}
+	if shown.fits {
+		wanted.within.From = max(oldest, shown.last+1)
 	}
 	entries, rest, err := t.page(ctx, wanted, q.Get("view"), limit)
-	view := entriesView{Columns: t.columns[entryColumns:], Entries: entries, Kept: t.kept, Cursor: t.cursor()}
-	view.Joins = following && rest.To <= after
-	if following && !view.Joins && after > 0 {
-		view.Passed = &span{after + 1, rest.To}
+	view := entriesView{Columns: t.columns[entryColumns:], Entries: entries, Kept: t.kept, Cursor: t.cursor().String(),
+		Until: wanted.until}
+	if following && rest.To > shown.last {
+		view.Passed = &span{shown.last + 1, rest.To}
 	}
+	view.Joins = shown.fits && view.Passed == nil
 	if wanted.byKey {
 		view.ByKey = wanted.where
 	}

@@ -2,12 +2,16 @@ package console
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/walle-log/walle/internal/pghost"
 )
 
 // The search field takes a key as well as a condition, so that users can paste an id from a log or a ticket. The page
@@ -29,7 +33,7 @@ var (
 	// A quote counts only at the beginning of a word: O'Neil is a key.
 	signOfCondition = regexp.MustCompile(`(?i)[=<>~?()]|(^|\s)['"]|::|&&|[@^]@|--|/\*|^(true|false)$|` +
 		`(^|\s)(and|or|not|is|isnull|notnull|like|ilike|similar|between|case)([\s'"]|$)`)
-	quoted = regexp.MustCompile(`^'[^']*'$|^"[^"]*"$`)
+	quoted = regexp.MustCompile(`^'([^']|'')*'$|^"([^"]|"")*"$`)
 )
 
 // maybeKey returns the key that a text stands for, if it does not look like a condition on these columns.
@@ -41,7 +45,8 @@ func maybeKey(text string, columns []column) (key string, ok bool) {
 	case slices.ContainsFunc(columns, isCondition):
 		return "", false
 	case quoted.MatchString(text):
-		return text[1 : len(text)-1], true
+		mark := text[:1]
+		return strings.ReplaceAll(text[1:len(text)-1], mark+mark, mark), true
 	}
 	return text, !signOfCondition.MatchString(text)
 }
@@ -59,6 +64,17 @@ func (c column) equals(text string) string {
 		text = strings.ReplaceAll(text, `\`, `\\`)
 	}
 	return identifier(c.Name) + " = " + literal(text)
+}
+
+// hintAtKey adds to the node's refusal of a condition how to search for the same text as a key.
+func (t *table) hintAtKey(err error, text string) error {
+	refusal, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok || t.key == nil || pghost.NodeFailed(err) {
+		return err
+	}
+	hinted := *refusal
+	hinted.Hint = strings.TrimSpace(refusal.Hint + "\nThe text was taken for a condition. If it is a key, put it in quotes: " + literal(text))
+	return &hinted
 }
 
 // keyCondition returns the condition for the key that a text stands for, or "" if the text is a condition itself.

@@ -13,6 +13,7 @@ func TestMaybeKey(t *testing.T) {
 		"cart-17": "cart-17", "42": "42", "Anna Smith": "Anna Smith", "anna@example.com": "anna@example.com",
 		"2030-01-31 12:00:00+00": "2030-01-31 12:00:00+00", "order-in-1": "order-in-1", "cart": "cart",
 		`"a = b"`: "a = b", "'paid'": "paid", "O'Neil": "O'Neil", "D'Arcy O'Neil": "D'Arcy O'Neil", `disk 3.5"`: `disk 3.5"`,
+		"'O''Neil'": "O'Neil", `"3.5"" disk"`: `3.5" disk`, "'Cart and Co'": "Cart and Co",
 		"cart like'a%'": "", "cart^@'a'": "",
 		"paid": "", "PAID": "", `"paid"`: "", "NOT paid": "", "true": "", "crat = 1": "", "cart is null": "",
 		"cart IN ('a')": "", "'a' < 'b'": "", "version BETWEEN 1 AND 2": "", "version::bool": "",

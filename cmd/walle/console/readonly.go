@@ -1,9 +1,13 @@
 package console
 
 import (
+	"errors"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/walle-log/walle/pgfront"
+	"github.com/walle-log/walle/query/pgerror"
 )
 
 // The user's SQL is read-only because of three things together:
@@ -28,8 +32,20 @@ func commandOf(sql string) string {
 	return ""
 }
 
+// parseScript returns the statements of a text, or the problem that a node would have with it.
+func parseScript(sql string) ([]pgfront.ScriptStatement, error) {
+	statements, err := pgfront.ParseScript(sql)
+	if e, ok := errors.AsType[*pgerror.Error](err); ok {
+		return nil, &problem{Title: e.Message, Detail: e.Detail, Hint: e.Hint, Code: e.Code}
+	}
+	return statements, err
+}
+
 func checkReadOnly(sql string) error {
 	if !slices.Contains([]string{"SELECT", "WITH", "VALUES", "TABLE", "TAIL", "SHOW", "EXPLAIN"}, commandOf(sql)) {
+		if _, err := parseScript(sql); err != nil { // the switch would not help
+			return err
+		}
 		return &problem{
 			Title:  "The console is read-only",
 			Detail: "It runs only one SELECT, TAIL, SHOW or EXPLAIN.",

@@ -3,14 +3,10 @@ package console
 import (
 	"bytes"
 	"context"
-	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
-
-	"github.com/walle-log/walle/internal/pghost"
 )
 
 // Limits of the SQL page.
@@ -30,7 +26,7 @@ type result struct {
 	Rows    []resultRow
 	Tag     string
 	Cut     bool   // it has more rows
-	Undone  string // says what has become of an INSERT's rows, unless they are committed
+	Undone  string // says what has become of its change, unless that is committed: see script.go
 }
 
 // resultRow is a row on one line, and its whole values unless that line shows them.
@@ -70,78 +66,10 @@ func (r *results) query(ctx context.Context, s *session, sql string) error {
 	defer stop()
 	err := r.add(s.conn.PgConn().ExecParams(ctx, sql, nil, nil, nil, nil), stop)
 	if len(r.List) > 0 && r.List[0].Cut {
+		r.List[0].Tag = "" // it has one only if the query has ended before the cancellation
 		return nil
 	}
 	return err
-}
-
-// script runs any statements. It reads all their rows, because to stop early would cancel those that follow.
-func (r *results) script(ctx context.Context, s *session, sql string) error {
-	if commandOf(sql) == "COPY" {
-		return &problem{Title: "The console cannot run COPY", Hint: "Use Export on a stream's page, walle load, or psql."}
-	}
-	if err := s.exec(ctx, "SET read_consistency = 'default'; SET default_transaction_read_only = off"); err != nil {
-		return err
-	}
-	answers := s.conn.PgConn().Exec(ctx, sql)
-	for answers.NextResult() {
-		_ = r.add(answers.ResultReader(), func() {}) // Close returns it again
-	}
-	err := answers.Close()
-	if refusal, answered := errors.AsType[*pgconn.PgError](err); answered {
-		r.noteFailure(refusal)
-		return problemOf(err) // pool.read does not repeat this kind of error: earlier statements may have taken effect
-	}
-	if err != nil {
-		markInserts(r.afterLast("COMMIT"), perhapsRolledBack)
-		return &problem{
-			Title: "The outcome is unknown", Detail: "The node has not answered: " + err.Error() + ".",
-			Hint: "Check whether the statements took effect before you run them again.",
-		}
-	}
-	if s.conn.PgConn().TxStatus() != 'I' {
-		markInserts(r.afterLast("COMMIT"), perhapsRolledBack) // a statement such as CLAIM commits the rows before it
-		markInserts(r.afterLast("COMMIT", "BEGIN", "START TRANSACTION"), rolledBack)
-		return &problem{
-			Title: "The transaction was rolled back", Hint: "Each run is a session of its own. End it with COMMIT.",
-		}
-	}
-	return nil
-}
-
-// An INSERT gets its tag before its rows are committed, so the end of the run decides what the tag means.
-const (
-	rolledBack        = "was rolled back"
-	perhapsRolledBack = "may have been rolled back"
-)
-
-// noteFailure marks the INSERTs that an error has undone. Its fact batch_appended says which have stayed.
-func (r *results) noteFailure(e *pgconn.PgError) {
-	switch facts := strings.Fields(e.DataTypeName); {
-	case slices.Contains(facts, "batch_appended=all"):
-	case slices.Contains(facts, "batch_appended=some"), pghost.NodeFailed(e):
-		markInserts(r.afterLast("COMMIT"), perhapsRolledBack)
-	default:
-		markInserts(r.afterLast("COMMIT"), rolledBack)
-	}
-}
-
-// afterLast returns the results after the last one that has one of these tags, or else all.
-func (r *results) afterLast(tags ...string) []result {
-	for i, answer := range slices.Backward(r.List) {
-		if slices.Contains(tags, answer.Tag) {
-			return r.List[i+1:]
-		}
-	}
-	return r.List
-}
-
-func markInserts(list []result, undone string) {
-	for i := range list {
-		if strings.HasPrefix(list[i].Tag, "INSERT") {
-			list[i].Undone = undone
-		}
-	}
 }
 
 // add reads the answer to a statement. It calls full for each row that it has no room for.

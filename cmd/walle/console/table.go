@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
 
@@ -98,12 +99,25 @@ func openTable(ctx context.Context, s *session, q params) (*table, error) {
 	return t, s.conn.QueryRow(ctx, sql).Scan(&t.kept.From, &t.kept.To, &t.oid)
 }
 
+// locateEmpty gives the span of a stream without entries its place: behind those that were trimmed. Otherwise the live tail
+// could not tell which entries it has missed. Only a majority can confirm that place.
+func (t *table) locateEmpty(ctx context.Context, stream string) error {
+	if !t.kept.empty() || t.local || t.session.Lagging {
+		return nil
+	}
+	sql := "SELECT coalesce(max(first_entry_id), 1) FROM walle.streams WHERE name = " + literal(stream)
+	err := t.session.conn.QueryRow(ctx, sql).Scan(&t.kept.From)
+	t.kept.To = t.kept.From - 1
+	return err
+}
+
 // search says which entries are wanted, and in which order.
 type search struct {
 	within      span
 	where       string // a condition
 	byKey       bool   // the user has given a key, not the condition
 	oldestFirst bool
+	until       string // the time at which a search backwards starts, if the user has given one
 }
 
 // searchOf reads the parameters start, where and order.
@@ -116,7 +130,7 @@ func (t *table) searchOf(ctx context.Context, q params) (search, error) {
 	if condition != "" {
 		s.where, s.byKey = condition, true
 	} else if err := t.checkCondition(ctx, s.where); err != nil {
-		return s, err
+		return s, t.hintAtKey(err, s.where)
 	}
 	start := strings.TrimSpace(q.Get("start"))
 	if start == "" {
@@ -128,6 +142,12 @@ func (t *table) searchOf(ctx context.Context, q params) (search, error) {
 	}
 	id, err := strconv.ParseInt(strings.ReplaceAll(start, ",", ""), 10, 64)
 	if err != nil {
+		if !s.oldestFirst {
+			if _, err := time.Parse(time.DateOnly, start); err == nil { // backwards, a day starts at its end
+				start += " 23:59:59.999999"
+			}
+			s.until = start
+		}
 		id, err = t.entryAt(ctx, literal(start)+"::timestamptz", s.oldestFirst)
 	}
 	s.within = s.within.startingAt(id, s.oldestFirst)

@@ -9,6 +9,9 @@ import { onRowClick } from "./rows.js";
 /** Ends the request of the form that was sent last. */
 let sending = new AbortController();
 
+/** @type {Set<HTMLElement>} The panels that have had their first content. */
+const arrived = new Set();
+
 /**
  * Sends a form, and shows the answer in an element.
  * @param {HTMLFormElement} form
@@ -89,6 +92,16 @@ function onKey(event) {
   target.click();
 }
 
+/**
+ * Keeps the element that the URL's fragment names in view while the panels around it arrive, and so move it.
+ * @param {HTMLElement} panel has just been updated
+ */
+function keepTargetInView(panel) {
+  if (arrived.has(panel)) return;
+  arrived.add(panel);
+  document.querySelector(":target")?.closest(".card")?.scrollIntoView();
+}
+
 function switchTheme() {
   const root = document.documentElement;
   const dark = root.dataset.theme ? root.dataset.theme === "dark" : matchMedia("(prefers-color-scheme: dark)").matches;
@@ -109,6 +122,9 @@ addEventListener("resize", drawCharts);
 
 for (const panel of document.querySelectorAll("[data-panel]")) {
   if (!(panel instanceof HTMLElement)) continue;
-  const shown = keepFresh(panel, panel.id === "charts" ? drawCharts : undefined);
+  const shown = keepFresh(panel, () => {
+    if (panel.id === "charts") drawCharts();
+    keepTargetInView(panel);
+  });
   if (panel.id === "entries") offerFollow(panel, shown);
 }

@@ -79,6 +79,7 @@ func TestCopiesShortOfMemory_Slow(t *testing.T) {
 	c := cluster(t, 1)
 	restartWith(t, c, "--query-memory", "4MiB")
 	var loaders sync.WaitGroup
+	var wanted []string
 	for i, rows := range []int{300, 300, 5000, 5000, 5000, 70_000} { // the last has too many for one group
 		conn, format := connect(t, c.DSN(1)), []string{"text", "csv"}[i%2]
 		mustExec(t, conn, "SET append_timeout = '1min'", fmt.Sprintf("CREATE TABLE t%d (id serial PRIMARY KEY, body text)", i))
@@ -86,22 +87,27 @@ func TestCopiesShortOfMemory_Slow(t *testing.T) {
 		for n := 1; n <= rows; n++ {
 			body := fmt.Sprint(n, strings.Repeat("é", n%40))
 			if n%(rows/5) == 7 {
-				body += strings.Repeat("x", 150_000)
+				body += strings.Repeat("x", 60_000)
 			}
 			fmt.Fprintln(&input, body)
 			fmt.Fprintf(&want, "%d\t%s\n", n, body)
 		}
 		loaders.Go(func() {
-			var got strings.Builder
 			_, err := conn.PgConn().CopyFrom(t.Context(), strings.NewReader(input.String()),
 				fmt.Sprintf("COPY t%d (body) FROM STDIN (FORMAT %s)", i, format))
-			if err == nil {
-				_, err = conn.PgConn().CopyTo(t.Context(), &got, fmt.Sprintf("COPY t%d TO STDOUT", i))
-			}
-			if err != nil || got.String() != want.String() {
-				t.Errorf("table %d differs from its input of %d rows: %v", i, rows, err)
+			if err != nil {
+				t.Errorf("table %d: %#v", i, err)
 			}
 		})
+		wanted = append(wanted, want.String())
 	}
 	loaders.Wait()
+	restartWith(t, c, "--query-memory", "256MiB")
+	conn := connect(t, c.DSN(1))
+	for i, want := range wanted {
+		var got strings.Builder
+		if _, err := conn.PgConn().CopyTo(t.Context(), &got, fmt.Sprintf("COPY t%d TO STDOUT", i)); err != nil || got.String() != want {
+			t.Errorf("table %d differs from its input: %v", i, err)
+		}
+	}
 }

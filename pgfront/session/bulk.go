@@ -12,6 +12,12 @@ import (
 // A COPY that is alone in an implicit transaction may have more rows than a group. It then keeps them in a spool, and
 // appends them as a series of groups, which are not the transaction's.
 
+// AddRowForSpool is AddRow for such a COPY. It needs no admission: the COPY counts these rows, and spools them if need be.
+func (s *Session) AddRowForSpool(g *Group, payload []byte) error {
+	s.batch.complete = false
+	return g.add(payload)
+}
+
 // NoteSpooled empties the transaction's group, whose rows the COPY has written to its spool. That has so many rows now. The
 // group's witness stays, since the first row of any chunk can be one.
 func (s *Session) NoteSpooled(g *Group, rows int) {

@@ -39,6 +39,7 @@ type Transaction struct {
 	latest        sql.Statement                 // that was last parsed, bound or run
 
 	rowsKept  memory.Charge // of group
+	rowsLoan  *memory.Loan  // nil until borrowForRows needs it
 	notesKept memory.Charge // of savepoints, channels and keysCounted
 	// keysCounted has the memory of the groups' keyedRows: see indexKeys.
 	keysCounted map[replication.StreamID]int64
@@ -89,13 +90,10 @@ func (s *Session) AddRow(g *Group, payload []byte) error {
 	return g.add(payload)
 }
 
-// countRow returns an error if the transaction's group may not keep another row.
-//
-// The rows of a block stay in memory for as long as the client likes, so the heap must have room for them. Those of an
-// implicit transaction are usually appended at once, and must not fail because queries have filled the heap. But a client can
-// keep them too, by holding back its Sync or the end of its COPY. So they may use the node's headroom, and no more.
+// countRow returns an error if the transaction's group may not keep another row. The rows of a block stay in memory for as
+// long as the client likes, so the heap must have room for them.
 func (s *Session) countRow(payload []byte) error {
-	const blockStep, headroomStep, quotaStep = 32 << 10, 64 << 10, 1 << 20
+	const blockStep, borrowStep, quotaStep = 32 << 10, 64 << 10, 1 << 20
 	before := int64(s.tx.group.bytes + RowOverhead*s.tx.group.Len())
 	size := before + int64(len(payload)+RowOverhead)
 	crosses := func(step int64) bool { return before/step != size/step }
@@ -110,11 +108,28 @@ func (s *Session) countRow(payload []byte) error {
 			return err
 		}
 	}
-	admitted := s.account.Borrowed(memory.Message) + s.account.Borrowed(memory.Read) + s.account.Borrowed(memory.Copy)
-	if crosses(headroomStep) && size > admitted {
-		return s.node.Memory().CheckHeadroom()
+	if crosses(borrowStep) {
+		return s.borrowForRows(size)
 	}
 	return nil
+}
+
+// borrowForRows admits so many bytes of rows to an implicit transaction. Those are usually appended at once, and must not
+// fail because queries have filled the heap. But a client can keep them too, by holding back its Sync or the end of its COPY.
+// So rows that wait for more input are refused if they exceed the floor of their loans, and the node is well beyond its limit.
+func (s *Session) borrowForRows(size int64) error {
+	a := s.account
+	awaitsInput := !s.batch.isAtLast() || a.Borrowed(memory.Input) > 0 // a COPY has such a loan
+	if !awaitsInput || size <= a.Borrowed(memory.Message)+a.Borrowed(memory.Copy) {
+		return nil
+	}
+	if s.tx.rowsLoan == nil {
+		s.tx.rowsLoan = &memory.Loan{Account: a, Purpose: memory.Input}
+	}
+	if s.tx.rowsLoan.Try(size) {
+		return nil
+	}
+	return s.node.Memory().CheckOverdraft()
 }
 
 // noteBytes is about the size of a savepoint or a channelChange.
@@ -138,6 +153,9 @@ func explainKept(err error) error {
 // release ends the count of the transaction's memory.
 func (t *Transaction) release() {
 	t.rowsKept.Release()
+	if t.rowsLoan != nil {
+		t.rowsLoan.Repay()
+	}
 	t.notesKept.Release()
 	t.reads.Unpin()
 	t.dropDraft()

@@ -19,6 +19,8 @@ const (
 	period = 500 * time.Millisecond
 	// reviewEvery is how often waiting loans are compared with the balance, which changes without notice.
 	reviewEvery = 100 * time.Millisecond
+	// leastInput is the floor of Input on a small node. Clients hold those loans for long, so it has room for over a hundred.
+	leastInput = 32 << 20
 )
 
 var errSpent = &pgerror.Error{Code: pgerrcode.OutOfMemory, Message: "out of memory",
@@ -78,7 +80,8 @@ type line struct {
 
 func newLender(node *Limit, transit int64) *lender {
 	return &lender{node: node, created: time.Now(), promised: promises{}, messages: promises{}, desks: [purposes]desk{
-		Copy: {floor: transit / 2}, Message: {floor: transit}, Read: {floor: transit / 2}, Serve: {floor: transit / 4}, Ahead: {floor: transit / 4},
+		Input: {floor: max(transit/2, leastInput)}, Copy: {floor: transit / 2}, Message: {floor: transit},
+		Read: {floor: transit / 2}, Serve: {floor: transit / 4}, Ahead: {floor: transit / 4},
 		Work: {floor: max(node.quarter(), leastWorkspaces*WorkspaceBytes)}, Spill: {floor: leastWorkspaces * WorkspaceBytes},
 	}}
 }

@@ -75,6 +75,18 @@ func (l *Limit) Check() error {
 	return l.refusal()
 }
 
+// CheckOverdraft fails if the node is beyond its limit by more than the margin. Its refusal does not ask for a collection,
+// because it takes hundreds of sessions to get there.
+func (l *Limit) CheckOverdraft() error {
+	l.makeRoom(-l.margin())
+	if l.Fits(-l.margin()) {
+		return nil
+	}
+	return pgerror.Newf(pgerrcode.OutOfMemory, "out of memory").
+		WithDetail("All sessions of this node together keep more than %d bytes.", l.Bytes).
+		WithHint("Try again when other COPYs and transactions have ended, or start the node with a larger --memory.")
+}
+
 // NoteFreed allows the next collection at once: what is refused or ended now is garbage soon, and room for others.
 func (l *Limit) NoteFreed() {
 	l.mu.Lock()

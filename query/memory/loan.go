@@ -13,7 +13,8 @@ import (
 type Purpose int
 
 const (
-	Copy    Purpose = iota // the rows that a COPY reads back from its spool
+	Input   Purpose = iota // the buffers of a COPY, and the rows of a batch, while more input arrives
+	Copy                   // the rows that a COPY reads back from its spool
 	Message                // a large message of a client
 	Work                   // the buffers of a long statement: see Workspace
 	Spill                  // the same for any other statement that spills. Nothing waits for them
@@ -114,6 +115,15 @@ func (n *Loan) Confirm(ctx context.Context, more int64) error {
 	bytes := n.Bytes()
 	n.Repay()
 	return n.Await(ctx, bytes)
+}
+
+// Check is for a loan that lasts as long as its client likes, and whose borrower cannot wait again. It fails if the loan was
+// granted only because the node had room, and the node is now well beyond its limit.
+func (n *Loan) Check() error {
+	if !n.lender().isOverdrawn(n) {
+		return nil
+	}
+	return n.Account.role.node.CheckOverdraft()
 }
 
 // Repay ends the loan, or its wait. It can be used again.

@@ -89,8 +89,7 @@ func (r *Role) Check() error {
 
 // checkOverdraft returns an error if the node is beyond its limit by more than the margin.
 func (r *Role) checkOverdraft() error {
-	r.node.makeRoom(-r.node.margin())
-	if r.node.Fits(-r.node.margin()) {
+	if r.node.CheckOverdraft() == nil {
 		return nil
 	}
 	return r.refusal()

@@ -38,6 +38,11 @@ func (p *Plan) copyFrom(ctx context.Context) error {
 	if err := in.mayAppend(); err != nil {
 		return err
 	}
+	in.loan = &memory.Loan{Account: s.Account(), Purpose: memory.Input}
+	defer in.loan.Repay()
+	if err := in.borrowInput(ctx); err != nil {
+		return err
+	}
 	in.codec = p.codec()
 	in.decoder = copyformat.NewDecoder(p.options.Format, p.options.LineEncoding(s.Codec().Client))
 	in.place.Relation = p.desc.Name
@@ -106,8 +111,10 @@ type copyIn struct {
 	use     func(ctx context.Context, fields [][]byte) error // takes a row: in.row, if rows are appended
 	typed   *columnsIn                                       // nil unless the stream has columns
 
-	kept         memory.Charge // see memory.go
-	largestInput int           // the most bytes that were cut into rows at once, since the buffers were last freed
+	// See memory.go.
+	loan         *memory.Loan // nil for a restore
+	kept         memory.Charge
+	largestInput int // the most bytes that were cut into rows at once, since the buffers were last freed
 }
 
 func (in *copyIn) mayAppend() error {
@@ -308,7 +315,11 @@ func (in *copyIn) add(payload []byte) error {
 			return err
 		}
 	}
-	if err := in.session.AddRow(g, payload); err != nil {
+	addRow := (*session.Session).AddRow
+	if in.spool != nil {
+		addRow = (*session.Session).AddRowForSpool
+	}
+	if err := addRow(in.session, g, payload); err != nil {
 		return err
 	}
 	g.NoteGenerated(in.plan.given.Identifier(nil))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/walle-log/walle/pgfront/failure"
 	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/pgfront/wire"
 	"github.com/walle-log/walle/query/memory"
@@ -14,13 +15,31 @@ import (
 // long as it likes. So the COPY counts this memory before each read. If the node is short of memory, the COPY writes its
 // rows to the spool early and drops its buffers. It neither waits nor fails for that.
 //
+// What it cannot drop, such as the connection's buffer, adds up too when a thousand COPYs are open. So a COPY borrows that
+// much before it begins. The loans of over a hundred are within the floor, and so are granted whatever the node's balance. Any
+// further COPY waits for room, and fails if the node gets well beyond its limit later.
+//
 // Rows that have no spool stay in the transaction's group, which Session.AddRow counts and may refuse.
 
 // copyUncounted is how much a COPY keeps whatever the node's balance, so that a small one never needs a file.
 const copyUncounted = 32 << 10
 
+// copyInputBytes is the loan of an open COPY: the buffers of its connection and its socket, and the beginning of a row.
+const copyInputBytes = 256 << 10
+
+// borrowInput may wait. The caller must repay in.loan.
+func (in *copyIn) borrowInput(ctx context.Context) error {
+	in.session.Reserved().Release() // the COPYs that this one waits for may need that loan for a long row
+	return failure.Ended(ctx, in.loan.Await(ctx, copyInputBytes))
+}
+
 // limitMemory precedes a read that may wait for the client.
 func (in *copyIn) limitMemory(ctx context.Context) error {
+	if in.loan != nil {
+		if err := in.loan.Check(); err != nil {
+			return in.at(err)
+		}
+	}
 	account, bytes := in.session.Account(), in.freeableBytes()
 	if bytes <= copyUncounted {
 		return nil

@@ -75,8 +75,14 @@ func (r *Role) Crowded() bool {
 	return !r.node.Fits(r.node.quarter())
 }
 
-// ShouldYield reports whether the node saves memory, and the role keeps enough to help with that.
-func (r *Role) ShouldYield() bool { return r.Used() > r.node.little() && r.node.held() > r.node.half() }
+// ShouldYield reports whether the role should free what it can do without. That is so if it has used a quarter of its quota,
+// since its other statements need the rest. It is also so if the node saves memory, and the role keeps enough to help.
+func (r *Role) ShouldYield() bool {
+	if quota := r.quota().Bytes; quota >= 0 && r.used.Load() > quota/4 {
+		return true
+	}
+	return r.Used() > r.node.little() && r.node.held() > r.node.half()
+}
 
 // Check is Limit.Check for this role.
 func (r *Role) Check() error {

@@ -34,6 +34,19 @@ func TestReserve(t *testing.T) {
 	}
 }
 
+// Open COPYs keep their buffers until they should yield. They must not fill the quota, although the node has room.
+func TestYieldWithinQuota(t *testing.T) {
+	a := account(node(new(int64)), Quota{Bytes: 8 * mib})
+	for !a.Role().ShouldYield() {
+		if err := new(Charge).Keep(a, mib/2); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := new(Charge).Keep(a, 5*mib); err != nil {
+		t.Errorf("another statement of the role: %v", err)
+	}
+}
+
 // An operator that can use files must leave room for one that cannot, and one that starts again is counted once.
 func TestBudgetWithinQuota(t *testing.T) {
 	l := node(new(int64))

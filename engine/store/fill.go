@@ -61,7 +61,7 @@ func (f *filling) add(w *replication.Write) error {
 		return err
 	}
 	if w.State != nil {
-		last.state = format.EncodeState(w.Stream, w.State)
+		last.state = format.AppendState(last.state[:0], w.Stream, w.State)
 		return f.batch.Set(format.AppendStreamKey(nil, format.StateSpace, w.Stream), last.state, nil)
 	}
 	return nil

@@ -13,7 +13,8 @@ import (
 // keeps them in memory for all replicas that run. If a damaged block has states or commits,
 // they are written again from here: see valueCopier.
 //
-// nil means that there is no such value, and lostValue that it could not be read.
+// nil means that there is no such value, and lostValue that it could not be read. The next state reuses the memory
+// of the last one, so it may be read only while Store.writing is held.
 type lastValues struct{ state, commit []byte }
 
 // lostValue takes the place of a state or a commit that may have been lost with a damaged

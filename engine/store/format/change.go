@@ -66,6 +66,12 @@ func appendSized(b, field []byte) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(field))), field...)
 }
 
+// insertSize puts its length before the field that begins at b[start], and ends with b.
+func insertSize(b []byte, start int) []byte {
+	var size [binary.MaxVarintLen64]byte
+	return slices.Insert(b, start, binary.AppendUvarint(size[:0], uint64(len(b)-start))...)
+}
+
 func appendWrite(b []byte, w *replication.Write) []byte {
 	b = append(binary.AppendUvarint(b, uint64(w.Stream)), 0)
 	flags := len(b) - 1
@@ -83,7 +89,8 @@ func appendWrite(b []byte, w *replication.Write) []byte {
 	}
 	if w.State != nil {
 		b[flags] |= hasState
-		b = appendSized(b, EncodeState(w.Stream, w.State))
+		start := len(b)
+		b = insertSize(AppendState(b, w.Stream, w.State), start)
 	}
 	if len(w.Entries) > 0 {
 		b[flags] |= hasEntries

@@ -38,7 +38,7 @@ func TestStateFields(t *testing.T) {
 	listed := settled
 	listed.Reigns = st.Reigns
 	for _, want := range []replication.State{st, settled, frozen, alone, listed} {
-		got, err := DecodeState(5, EncodeState(5, &want))
+		got, err := DecodeState(5, AppendState(nil, 5, &want))
 		if err != nil || !reflect.DeepEqual(got, want) {
 			t.Fatalf("%v\n got %+v\nwant %+v", err, got, want)
 		}
@@ -67,7 +67,7 @@ func checkNoZero(t *testing.T, v reflect.Value, path string) {
 // Damage anywhere in a value must be detected, and so must a value under a wrong key.
 func TestDamagedState(t *testing.T) {
 	st := exampleState()
-	value := EncodeState(5, &st)
+	value := AppendState(nil, 5, &st)
 	for i := range value {
 		for bit := range 8 {
 			bad := bytes.Clone(value)
@@ -120,11 +120,11 @@ func TestDamagedValue(t *testing.T) {
 func FuzzDecodeState(tf *testing.F) {
 	f := fuzztest.Varied(tf)
 	st := exampleState()
-	f.Add(EncodeState(5, &st)[1:])
+	f.Add(AppendState(nil, 5, &st)[1:])
 	f.Add([]byte{})
 	// Later fields that are there, but have no value.
 	st.Config.Old, st.Config.Recovered, st.Frozen, st.Alone, st.Reigns = nil, 0, false, nil, ""
-	first := EncodeState(5, &st)[1:]
+	first := AppendState(nil, 5, &st)[1:]
 	first = first[:len(first)-sealSize]
 	for _, size := range []int{4, 4 + 8, 4 + 8 + 1, 4 + 8 + 1 + 4} {
 		f.Add(append(bytes.Clone(first), make([]byte, size+sealSize)...))
@@ -137,7 +137,7 @@ func FuzzDecodeState(tf *testing.F) {
 		if err != nil {
 			return
 		}
-		if again := EncodeState(5, &st); !bytes.Equal(again, value) {
+		if again := AppendState(nil, 5, &st); !bytes.Equal(again, value) {
 			t.Fatalf("%x decodes to %+v, which encodes to %x", value, st, again)
 		}
 	})

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -24,9 +25,10 @@ var (
 	errSeal     = errors.New("value does not match its checksum")
 )
 
-// EncodeState returns the value of a stream's state.
-func EncodeState(stream replication.StreamID, st *replication.State) []byte {
-	b := make([]byte, 0, 160+len(st.Holder)+8*len(st.Config.Members)+16*len(st.History)+16*len(st.Alone)+40*len(st.Gaps)+len(st.Reigns))
+// AppendState appends the value of a stream's state.
+func AppendState(b []byte, stream replication.StreamID, st *replication.State) []byte {
+	start := len(b)
+	b = slices.Grow(b, 160+len(st.Holder)+8*len(st.Config.Members)+16*len(st.History)+16*len(st.Alone)+40*len(st.Gaps)+len(st.Reigns))
 	b = append(b, stateVersion)
 	b = appendWord(b, st.Config.Number)
 	b = appendCount(b, len(st.Config.Members))
@@ -76,7 +78,7 @@ func EncodeState(stream replication.StreamID, st *replication.State) []byte {
 		b = appendCount(b, len(st.Reigns))
 		b = append(b, st.Reigns...)
 	}
-	return appendSeal(b, stream)
+	return binary.LittleEndian.AppendUint64(b, sealOf(stream, b[start:]))
 }
 
 func appendHistory(b []byte, h replication.History) []byte {
@@ -94,7 +96,7 @@ func decodeHistory(f *codec.Decoder) replication.History {
 	})
 }
 
-// DecodeState is the inverse of EncodeState. It keeps nothing of value.
+// DecodeState is the inverse of AppendState. It keeps nothing of value.
 func DecodeState(stream replication.StreamID, value []byte) (st replication.State, err error) {
 	body, err := checkSeal(stream, value, stateVersion)
 	if err != nil {

@@ -42,6 +42,7 @@ func (n *Node) RaiseTo(stream replication.StreamID, config replication.Configura
 	}
 	state.First, state.Base, state.BaseAt = floor.ID+1, floor.Position, floor.AppendedAt
 	state.History, state.Gaps = replication.History{{Term: floor.Term, Start: floor.ID}}, nil
+	state.Reigns = "" // its newest reign would get the entries of the writers that this copy has missed
 	n.config.Logger.Warn("a survivor ends before the archive does, and continues after it",
 		"stream", stream, "last_entry", c.Log.End().ID, "last_archived_entry", floor.ID)
 	return n.write(replication.Write{

@@ -68,6 +68,21 @@ func TestMoveBesideKeptCopy(t *testing.T) {
 	})
 }
 
+// A survivor that continues after the archive does not know who has written the entries that it skips.
+func TestRaiseForgetsReigns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := memoryWithLog()
+		m.streams[stream].state.Reigns = "old"
+		n := openOn(t, m)
+		recovered := replication.Configuration{Number: 2, Recovered: 2, Members: []replication.NodeID{1}}
+		archived := node.Mark{Position: replication.Position{ID: 9, Chain: 9}, Term: 2}
+		succeed(t, n.Freeze(stream), n.RaiseTo(stream, recovered, archived), n.Host(stream, recovered))
+		if report, hosted := n.Reigns(stream); !hosted || report.List != "" {
+			t.Errorf("hosted: %v; the list is %q", hosted, string(report.List))
+		}
+	})
+}
+
 // A move that cannot be completed must not begin: its part would leave no room for the appends of other streams.
 func TestMoveNeedsRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

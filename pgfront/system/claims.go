@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/jackc/pgerrcode"
-
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
@@ -15,7 +13,6 @@ import (
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/query"
 	"github.com/walle-log/walle/query/datum"
-	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/query/relation"
 	"github.com/walle-log/walle/replication"
 )
@@ -28,8 +25,8 @@ var claimsDesc = relation.SystemDesc("claims", firstOID+11,
 // These are positions in claimsDesc.
 const claimsAddress, claimsFirstEntry, claimsLastEntry, claimsCause, claimsDetail = 5, 9, 10, 13, 14
 
-// listClaims shows the reigns of each stream, the oldest first. One stream without a majority must not hide the others,
-// so that is an error only if the query names its streams.
+// listClaims shows the reigns of each stream, the oldest first. A stream without a majority is an error, because
+// no row could show that its rows are missing.
 func (w *schema) listClaims(ctx context.Context, l listing) ([][]query.Value, error) {
 	watcher, err := w.session.Actor()
 	if err != nil || l.snapshot.ClusterVersion() < state.Version14 {
@@ -58,15 +55,9 @@ func (w *schema) listClaims(ctx context.Context, l listing) ([][]query.Value, er
 		return nil, err
 	}
 	for i, d := range l.streams {
-		if errs[i] == nil || w.dropped(d) {
-			continue
-		}
-		if l.names != nil {
+		if errs[i] != nil && !w.dropped(d) {
 			return nil, d.Ref().Named(errs[i])
 		}
-		w.session.Warn(pgerror.Newf(pgerrcode.Warning, "could not find out who has claimed stream \"%s\"", d.Name).
-			WithDetail("No majority of its members answers. Its rows are missing, and those of later streams may be too."))
-		break
 	}
 	return slices.Concat(rows...), nil
 }

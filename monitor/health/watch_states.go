@@ -50,8 +50,9 @@ func (w *stateWatch) look(ctx context.Context, snapshot *state.Snapshot, self re
 		}
 		s := w.samples[d.ID]
 		if !s.settled && reads < samplesPerLook {
-			if known, _ := w.engine.Known(d.ID); known.Commit != s.commit {
-				s = sampleState(ctx, w.engine, engine.ReadRequest{Stream: d.ID, Config: d.Config, To: known.Commit, Local: true})
+			if known, _ := w.engine.Tiers.Local(d.ID); known.Commit != s.commit {
+				s = sampleState(ctx, w.engine, engine.ReadRequest{Stream: d.ID, Config: d.Config,
+					From: known.First, To: known.Commit, Local: true})
 				reads++
 			}
 		}
@@ -78,6 +79,8 @@ func HoldsState(ctx context.Context, e *engine.Engine, req engine.ReadRequest) b
 }
 
 // sampleState reads the last entries up to req.To. What it cannot read is left until the stream has grown.
+//
+// req.From must be set. A read without it pins the stream, whose trimmed entries then stay on the disks for ten minutes.
 func sampleState(ctx context.Context, e *engine.Engine, req engine.ReadRequest) stateSample {
 	ctx, cancel := context.WithTimeout(ctx, headTimeout)
 	defer cancel()

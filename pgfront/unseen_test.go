@@ -89,7 +89,7 @@ func TestUnseenInCatalogs(t *testing.T) {
 				}
 			}
 		}
-		if seen != 9 { // definitions, streams, replicas, writers, sessions, cluster_sessions, survival, and the two of statements
+		if seen != 10 { // definitions, streams, replicas, writers, claims, sessions, cluster_sessions, survival, and the two of statements
 			t.Errorf("pg_monitor sees the stream in %d relations of schema walle", seen)
 		}
 	})

@@ -46,10 +46,13 @@ class Lead(Scene):
 
         with self.assertLogs("walle", "INFO") as logs:
             self.client.lead(self.name, move_and_append, service="it's 100%")
-        self.assertEqual([line for line in logs.output if "the leader" in line], [
-            "INFO:walle:now the leader of 'service', in term 1",
-            "INFO:walle:no longer the leader of 'service': it was resigned",
-        ])
+        self.assertEqual(
+            [line for line in logs.output if "the leader" in line],
+            [
+                "INFO:walle:now the leader of 'service', in term 1",
+                "INFO:walle:no longer the leader of 'service': it was resigned",
+            ],
+        )
         await self.aio.lead(self.name, lambda claim: claim.append({"n": 2}), service="*")
         self.assertEqual(self.sql("SELECT n FROM @"), [(1,), (2,)])
 

@@ -126,10 +126,7 @@ func (s *Session) borrowForRows(size int64) error {
 	if s.tx.rowsLoan == nil {
 		s.tx.rowsLoan = &memory.Loan{Account: a, Purpose: memory.Input}
 	}
-	if s.tx.rowsLoan.Try(size) {
-		return nil
-	}
-	return s.node.Memory().CheckOverdraft()
+	return s.tx.rowsLoan.Demand(size)
 }
 
 // noteBytes is about the size of a savepoint or a channelChange.

@@ -42,7 +42,7 @@ type lender struct {
 	mu        sync.Mutex // guards what follows, and all loans
 	desks     [purposes]desk
 	promised  promises // all overdrafts
-	messages  promises // those for Message
+	messages  promises // those for Message and Input
 	copying   int64    // bytes of all loans for Copy
 	reviewing bool     // review is going to run
 }
@@ -146,20 +146,20 @@ func (l *lender) overdrawUpToLocked(bound int64, n *Loan, bytes int64) bool {
 	return true
 }
 
-// isInBurst reports whether many other messages have just begun.
+// isInBurst reports whether many other messages or COPYs have just begun.
 func (l *lender) isInBurst(n *Loan) bool {
 	now := l.period()
 	others := l.messages.recent(now)
 	if n.period >= now-1 {
 		others -= n.overdraft
 	}
-	return n.Purpose == Message && others > l.node.margin()
+	return n.Purpose.fillsSocket() && others > l.node.margin()
 }
 
 // promiseLocked enters the overdraft of a loan in the promises, or with negative bytes takes it out.
 func (l *lender) promiseLocked(n *Loan, bytes int64) {
 	l.promised.add(n.period, bytes)
-	if n.Purpose == Message {
+	if n.Purpose.fillsSocket() {
 		l.messages.add(n.period, bytes)
 	}
 }

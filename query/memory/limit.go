@@ -75,11 +75,11 @@ func (l *Limit) Check() error {
 	return l.refusal()
 }
 
-// CheckOverdraft fails if the node is beyond its limit by more than the margin. Its refusal does not ask for a collection,
-// because it takes hundreds of sessions to get there.
-func (l *Limit) CheckOverdraft() error {
-	l.makeRoom(-l.margin())
-	if l.Fits(-l.margin()) {
+// checkOverdraft fails if so many bytes more would take the node beyond its limit by more than the margin. Its refusal does
+// not ask for a collection, because it takes hundreds of sessions to get there.
+func (l *Limit) checkOverdraft(bytes int64) error {
+	l.makeRoom(bytes - l.margin())
+	if l.Fits(bytes - l.margin()) {
 		return nil
 	}
 	return pgerror.Newf(pgerrcode.OutOfMemory, "out of memory").

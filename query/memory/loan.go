@@ -27,6 +27,9 @@ const (
 // isOptional reports whether the borrower has another way if it is refused.
 func (p Purpose) isOptional() bool { return p == Ahead }
 
+// fillsSocket reports whether the client may go on sending while the borrower waits.
+func (p Purpose) fillsSocket() bool { return p == Message || p == Input }
+
 // Loan is memory that is admitted before it is filled, and repaid when its content has been passed on. One goroutine at
 // a time calls it. It must not be copied after its first use.
 type Loan struct {
@@ -117,13 +120,23 @@ func (n *Loan) Confirm(ctx context.Context, more int64) error {
 	return n.Await(ctx, bytes)
 }
 
+// Demand is Try for a borrower that would otherwise wait, or go on without the loan. It fails if it cannot raise the loan,
+// and the node would be well beyond its limit once the sockets of all clients have filled.
+func (n *Loan) Demand(bytes int64) error {
+	if n.Try(bytes) {
+		return nil
+	}
+	node := n.Account.role.node
+	return node.checkOverdraft(node.unfilledSockets())
+}
+
 // Check is for a loan that lasts as long as its client likes, and whose borrower cannot wait again. It fails if the loan was
 // granted only because the node had room, and the node is now well beyond its limit.
 func (n *Loan) Check() error {
 	if !n.lender().isOverdrawn(n) {
 		return nil
 	}
-	return n.Account.role.node.CheckOverdraft()
+	return n.Account.role.node.checkOverdraft(0)
 }
 
 // Repay ends the loan, or its wait. It can be used again.

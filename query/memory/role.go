@@ -77,11 +77,12 @@ func (r *Role) Crowded() bool {
 
 // ShouldYield reports whether the role should free what it can do without. That is so if it has used a quarter of its quota,
 // since its other statements need the rest. It is also so if the node saves memory, and the role keeps enough to help.
+// That memory cannot be taken back once the client pauses, so there must be room for the sockets of all other clients.
 func (r *Role) ShouldYield() bool {
 	if quota := r.quota().Bytes; quota >= 0 && r.used.Load() > quota/4 {
 		return true
 	}
-	return r.Used() > r.node.little() && r.node.held() > r.node.half()
+	return r.Used() > r.node.little() && r.node.held()+r.node.unfilledSockets() > r.node.half()
 }
 
 // Check is Limit.Check for this role.
@@ -95,7 +96,7 @@ func (r *Role) Check() error {
 
 // checkOverdraft returns an error if the node is beyond its limit by more than the margin.
 func (r *Role) checkOverdraft() error {
-	if r.node.CheckOverdraft() == nil {
+	if r.node.checkOverdraft(0) == nil {
 		return nil
 	}
 	return r.refusal()

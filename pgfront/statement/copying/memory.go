@@ -17,7 +17,7 @@ import (
 //
 // What it cannot drop, such as the connection's buffer, adds up too when a thousand COPYs are open. So a COPY borrows that
 // much before it begins. The loans of over a hundred are within the floor, and so are granted whatever the node's balance. Any
-// further COPY waits for room, and fails if the node gets well beyond its limit later.
+// further COPY waits for room, and fails if the node is or gets well beyond its limit.
 //
 // Rows that have no spool stay in the transaction's group, which Session.AddRow counts and may refuse.
 
@@ -30,6 +30,10 @@ const copyInputBytes = 256 << 10
 // borrowInput may wait. The caller must repay in.loan.
 func (in *copyIn) borrowInput(ctx context.Context) error {
 	in.session.Reserved().Release() // the COPYs that this one waits for may need that loan for a long row
+	// Some drivers send their rows without waiting for the node's request, so even a COPY that waits fills its socket.
+	if err := in.loan.Demand(copyInputBytes); err != nil {
+		return err
+	}
 	return failure.Ended(ctx, in.loan.Await(ctx, copyInputBytes))
 }
 

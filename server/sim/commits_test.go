@@ -544,7 +544,8 @@ func TestRemovalInShortPartition(t *testing.T) {
 					}
 				})
 			}
-			if led == 0 || removed == 0 {
+			// A claim that waits begins when the mark is on its way, so that claim may lose every time.
+			if (led == 0 && !c.waits) || removed == 0 {
 				t.Errorf("a leader has won %d times, and the statement %d times", led, removed)
 			}
 		})

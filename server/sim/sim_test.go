@@ -36,6 +36,7 @@ var (
 
 // TestMain leaves the scheduler few choices: see the package comment.
 func TestMain(m *testing.M) {
+	avoidPreemption()
 	runtime.GOMAXPROCS(1)
 	debug.SetGCPercent(-1)
 	debug.SetMemoryLimit(1 << 30)

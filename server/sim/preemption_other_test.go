@@ -1,0 +1,6 @@
+//go:build !linux
+
+package sim
+
+// avoidPreemption needs the timer slack of Linux.
+func avoidPreemption() {}

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
@@ -58,14 +59,20 @@ type reignsAnswer struct {
 	from replication.NodeID
 }
 
+// askReigns asks a member again while it has no replica: it may not have heard of a stream that has just been created.
 func (in *Inspector) askReigns(ctx context.Context, n replication.NodeID, id replication.StreamID) (a reignsAnswer) {
-	if n == in.cfg.Self {
-		a = in.answerReigns(ctx, id)
-	} else if got, err := rpc.CallJSON[reignsAnswer](ctx, in.cfg.Peers, n, rpc.Reigns, id); err == nil {
-		a = got
+	for delay := (backoff.Delay{Min: 2 * time.Millisecond, Max: 100 * time.Millisecond}); ; {
+		var err error
+		if n == in.cfg.Self {
+			a = in.answerReigns(ctx, id)
+		} else if a, err = rpc.CallJSON[reignsAnswer](ctx, in.cfg.Peers, n, rpc.Reigns, id); err != nil {
+			return reignsAnswer{from: n}
+		}
+		if a.Hosted || !delay.Wait(ctx) {
+			a.from = n
+			return a
+		}
 	}
-	a.from = n
-	return a
 }
 
 func (in *Inspector) answerReigns(_ context.Context, id replication.StreamID) reignsAnswer {

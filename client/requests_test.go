@@ -126,7 +126,8 @@ func TestRequestChangesTable(t *testing.T) {
 		var request func(second time.Duration)
 		request = func(second time.Duration) {
 			_, _ = r.Do(idAt(second*time.Second), noon, func() int { // an expired request does not run
-				if runs[second]++; second == 3 {
+				runs[second]++
+				if second == 3 {
 					request(0)
 					r.SetLimit(limit)
 				}

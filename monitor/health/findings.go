@@ -55,7 +55,7 @@ const (
 	TestNode           Problem = "test_node"
 	AcceptsInsecure    Problem = "accepts_insecure"
 	AdmitsLocalWalle   Problem = "admits_local_walle"
-	WalleUnprotected   Problem = "walle_unprotected"
+	OpenSuperuser      Problem = "open_superuser"
 	VersionsDiffer     Problem = "versions_differ"
 	VersionHeld        Problem = "version_held"
 	MixedLabels        Problem = "mixed_labels"

@@ -81,7 +81,7 @@ func (d *diagnosis) unprotectedWalle() {
 		return n.absence == "" && (n.report.CertificateLeft == nil || n.report.AcceptsInsecure)
 	}
 	if slices.ContainsFunc(d.nodes, admitsUnproven) {
-		d.add(Finding{Problem: WalleUnprotected,
+		d.add(Finding{Problem: OpenSuperuser,
 			Reason: "Only roles other than walle have had a password, so any client can log in as the superuser walle.",
 			NextStep: "Give a password to each role that logs in, and then run ALTER ROLE walle PASSWORD '…': " +
 				"see docs/operations/certificates.md#who-may-log-in."})

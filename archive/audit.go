@@ -12,26 +12,29 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Audit reads all that the archive has of one stream, past the cache, for walle verify. One goroutine uses it.
+// Audit reads all that the archive has of one stream, bypassing the cache, for walle verify. One goroutine uses
+// it.
 type Audit struct {
 	service  *Service
 	stream   *Stream
 	manifest object.Manifest
 	rest     object.Span          // the entries that are still to be read
 	before   replication.Position // the end of the last intact object
-	faults   []Run                // of the record and of the seam; they are reported first
+	// Faults in the record, or where the archive meets the replicas; Next reports these first.
+	faults []Run
 }
 
 // Run is the result of an Audit for some entries. An empty Span stands for the stream's record.
 type Run struct {
 	object.Span
-	Chain  replication.Chain // of Last, unless there is Damage
+	Chain  replication.Chain // the chain of entry Last, unless Damage is set
 	Damage error
 }
 
 // Audit begins to check the entries of a stream that are archived by now.
 func (s *Service) Audit(ctx context.Context, id replication.StreamID) (*Audit, error) {
-	local, _ := s.cfg.Engine.Tiers.Local(id) // before the catalog, which then has all that was evicted
+	// Read this before the catalog, so that the catalog covers every evicted entry.
+	local, _ := s.cfg.Engine.Tiers.Local(id)
 	snapshot, err := s.cfg.Catalog.Refresh(ctx)
 	if err != nil {
 		return nil, err
@@ -59,7 +62,7 @@ func (s *Service) Audit(ctx context.Context, id replication.StreamID) (*Audit, e
 // checkRecord looks for the record that a restore would need.
 func (a *Audit) checkRecord(ctx context.Context) error {
 	st := a.stream
-	if st.Archived.RecordedAt != st.Location.ID { // it is about to be written
+	if st.Archived.RecordedAt != st.Location.ID { // the record is about to be written
 		return nil
 	}
 	tree := timeline.NewTree()
@@ -115,7 +118,8 @@ func (a *Audit) replicaChain(ctx context.Context, id, local replication.EntryID)
 	return scan.Entry().Chain, nil
 }
 
-// Next checks the next object; ok is false when there is none. Damage is no error. It leaves out abandoned entries.
+// Next checks the next object, skipping abandoned entries; ok is false when no object is left. Damage is reported
+// in the Run, not as an error.
 func (a *Audit) Next(ctx context.Context) (r Run, ok bool, err error) {
 	if len(a.faults) > 0 {
 		r, a.faults = a.faults[0], a.faults[1:]

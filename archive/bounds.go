@@ -15,13 +15,13 @@ import (
 //  2. A stream gets local_retention. A archives its first 100 entries, and evicts them.
 //  3. C's replica now begins with entry 101, and C's catalog has no archived entries.
 //
-// If C took that for a trim, a query would silently lack 100 rows. So it first reads the catalog afresh (A4), once for
-// each trim. A cluster that has never had an archive is spared that: see Service.Set.
+// If C took that for a trim, a query would silently lack 100 rows. So it first reads the catalog afresh (A4), once
+// for each trim. A cluster that has never had an archive can skip that read: see Service.Set.
 
-// trimPoints has, for each stream, an entry below which all are known to be trimmed.
+// trimPoints remembers, for each stream, an entry id below which all entries are known to be trimmed, not evicted.
 type trimPoints struct {
-	points sync.Map   // of replication.StreamID to state.Position
-	mu     sync.Mutex // is held to change points
+	points sync.Map   // maps replication.StreamID to state.Position
+	mu     sync.Mutex // held while points is changed
 }
 
 func (t *trimPoints) of(d *state.Desc) replication.EntryID {
@@ -31,7 +31,9 @@ func (t *trimPoints) of(d *state.Desc) replication.EntryID {
 	return 0
 }
 
-// note takes the first entry of the replicas. It was seen after before was read, and before fresh was.
+// note records that the entries of a stream below local are trimmed, unless the catalog shows archived entries or
+// a recovery. local is the first entry of the replicas. The caller must have read the snapshot before, then local,
+// and then the snapshot fresh, in that order.
 func (t *trimPoints) note(before, fresh *state.Snapshot, id replication.StreamID, local replication.EntryID) {
 	old, known := before.StreamByID(id)
 	d, ok := fresh.StreamByID(id)
@@ -43,7 +45,8 @@ func (t *trimPoints) note(before, fresh *state.Snapshot, id replication.StreamID
 	t.points.Store(id, state.Position{Entry: max(local, t.of(&d)), Recovered: d.Config.Recovered})
 }
 
-// beginning returns where a stream begins whose replicas begin with local. sure is false if it may begin later.
+// beginning returns where a stream begins, given local, the first entry of its replicas. sure is false if the
+// stream may begin later than the result says.
 func (s *Service) beginning(snapshot *state.Snapshot, id replication.StreamID, local replication.EntryID) (a engine.Archived, sure bool) {
 	if snapshot.Archive().Newest == 0 {
 		return engine.Archived{First: local}, true
@@ -56,7 +59,7 @@ func (s *Service) beginning(snapshot *state.Snapshot, id replication.StreamID, l
 	if !x.Empty() {
 		return engine.Archived{First: x.First, Last: x.Last}, true
 	}
-	first := max(x.First, min(s.trims.of(&d), local)) // local falls if the node forgets a trim that has failed
+	first := max(x.First, min(s.trims.of(&d), local)) // local decreases if the node forgets a failed trim
 	return engine.Archived{First: first}, first >= local
 }
 
@@ -87,9 +90,11 @@ func (s *Service) Resolve(ctx context.Context, id replication.StreamID, local re
 	}
 }
 
-// withEvictions returns a catalog in which all entries that a stream has evicted so far are archived. The members of an
-// independent stream can confirm that it is not archived at all, because nothing is evicted while the change that begins
-// its archiving is pending.
+// withEvictions returns a catalog snapshot that lists as archived every entry that the stream has evicted so far.
+//
+// That usually takes a read of the catalog. For an independent stream that is not archived, it suffices that the
+// stream's members confirm its settings, because nothing is evicted while the change that turns archiving on is
+// pending.
 func (s *Service) withEvictions(ctx context.Context, id replication.StreamID) (*state.Snapshot, error) {
 	membersSuffice := func(snapshot *state.Snapshot) bool {
 		d, _ := snapshot.StreamByID(id)
@@ -123,15 +128,16 @@ func (s *Service) ResolveAll(ctx context.Context) {
 	if len(unsure) == 0 {
 		return
 	}
-	if fresh, err := s.cfg.Catalog.Refresh(ctx); err == nil { // otherwise the next call makes up for it
+	if fresh, err := s.cfg.Catalog.Refresh(ctx); err == nil { // after a failure, the next call tries again
 		for id, local := range unsure {
 			s.trims.note(before, fresh, id, local)
 		}
 	}
 }
 
-// Trim implements engine.Archive. It needs no request to the store. The catalog comes first, so that readers do not take
-// the trim of the replicas for an eviction. It is asked again afterwards, since archiving may have begun meanwhile.
+// Trim implements engine.Archive. It sends no request to the store. The trim is committed to the catalog before
+// the replicas are trimmed, so that readers do not mistake the trim for an eviction. Afterwards Trim checks the
+// catalog again, because archiving may have begun in the meantime.
 func (s *Service) Trim(ctx context.Context, req engine.TrimRequest, replicas func() error) error {
 	before := s.cfg.Catalog.Snapshot()
 	if err := s.commitTrim(ctx, before, req); err != nil {

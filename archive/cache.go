@@ -14,20 +14,20 @@ import (
 	"github.com/walle-log/walle/internal/progress"
 )
 
-// cache keeps what was read from the store, up to a number of bytes, and drops what was not used for longest. Readers
-// of the same key share one request. Failures are not kept.
+// cache is an LRU cache, limited in bytes, of the frames, indexes, pages and listings that were read from the
+// store. Concurrent readers of the same key share one request. Failures are not cached.
 type cache struct {
 	limit   int64
-	room    *semaphore.Weighted // for the requests under way: see weigh
-	closing context.Context     // ends at close
+	room    *semaphore.Weighted // limits the requests in progress: see weigh
+	closing context.Context     // is cancelled by close
 	stop    context.CancelFunc
 	loads   sync.WaitGroup
 
 	mu      sync.Mutex // guards what follows
 	items   map[any]*item
-	recent  list.List // of the items that are loaded, the last used first
-	bytes   int64     // of those
-	loading int       // the other items
+	recent  list.List // the loaded items, most recently used first
+	bytes   int64     // the size of the loaded items
+	loading int       // the number of items that are still loading
 	windows []*window
 	ahead   int64 // the bytes of all windows
 }
@@ -38,7 +38,7 @@ type item struct {
 	value   any
 	err     error
 	bytes   int64
-	holders int           // the windows that keep it in the cache
+	holders int           // the number of windows that pin the item in the cache
 	element *list.Element // nil while it is loading
 }
 
@@ -54,17 +54,18 @@ func (it *item) isReady() bool {
 // part is something that can be loaded from the store.
 type part struct {
 	key     any
-	entries object.Span // those that it has or leads to
-	bytes   int64       // about its size in memory; 0 if only those who wait for it get it
+	entries object.Span // the entries that the part contains or points to
+	bytes   int64       // approximate size in memory; 0 if the part is handed to its waiters but not cached
 	load    func(context.Context) (any, error)
 }
 
 const (
-	// loadsAtOnce limits a node's requests for readers. Further ones wait. Reading ahead may use aheadMax of them.
+	// loadsAtOnce limits how many requests a node has in progress for readers. Additional requests wait.
+	// Read-ahead may use up to aheadMax of them.
 	loadsAtOnce = 96
-	// leastLoadBytes is how much those requests may load together even if the cache is smaller.
+	// leastLoadBytes is how much the requests in progress may load together, even if the cache is smaller.
 	leastLoadBytes = 32 << 20
-	// loadTimeout limits the time without progress, including that wait.
+	// loadTimeout limits how long a load may go without progress, including the wait for its turn.
 	loadTimeout = 30 * time.Second
 	// itemOverhead is about the memory of an item without its value.
 	itemOverhead = 512
@@ -98,7 +99,8 @@ func (c *cache) size() int64 {
 	return c.bytes
 }
 
-// start returns the item of a part, and begins to load it if there is none. isNew says that it has.
+// start returns the item of a part, and begins to load it if there is none. isNew reports whether this call has
+// created the item.
 func (c *cache) start(ctx context.Context, p part) (it *item, isNew bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -128,7 +130,8 @@ func (c *cache) startLocked(ctx context.Context, p part) (it *item, isNew bool) 
 
 var errSlow = errors.New("the store has not answered in time")
 
-// load outlives the reader that has asked first: others may wait too, and that reader may try again.
+// load fetches a part. It continues even if the reader that asked first gives up, because other readers may be
+// waiting too, and the first one may try again.
 func (c *cache) load(ctx context.Context, it *item, p part) {
 	ctx, cancel := progress.WithTimeoutCause(ctx, loadTimeout, errSlow)
 	defer cancel()

@@ -6,11 +6,13 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// chainBefore returns the chain of the entry before e, which may be lost.
+// chainBefore computes the chain of the entry before e from e alone, so it works even if that earlier entry is
+// lost.
 //
-// Chain.Next is XXH64 of two words: the earlier chain, and the entry's sum. Each step of that hash is a bijection, so with
-// the second word known it can be run backwards. Otherwise the first intact entry behind damage would have to be given up
-// too, since no object and no backup could say what it follows.
+// Chain.Next is XXH64 of two words: the earlier chain, and the entry's sum. Each step of that hash is a bijection,
+// so the hash can be run backwards when the second word is known. Without this, the first intact entry after a
+// damaged range would have to be abandoned too, because no object or backup could record the chain that the entry
+// follows.
 func chainBefore(e *replication.Entry) replication.Chain {
 	h := uint64(e.Chain)
 	h = divide(h^h>>32, prime3)

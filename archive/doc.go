@@ -1,11 +1,23 @@
-// Package archive keeps the older entries of streams in an object store, and reads them for the engine. The job that
-// puts them there is control/archiver.
+// Package archive keeps the older entries of streams in an object store, and reads them for the engine. The job
+// that puts them there is control/archiver.
 //
 //	trimmed | First ............................. Last                       objects; the catalog has both ends
 //	                               local ........................ Commit     the members
 //
-// Entries below local are evicted. To a replica that is a trim, so the protocol, repair and changes of members know
-// nothing of the archive.
+// Entries below local are evicted. To a replica that is a trim, so the protocol, repair and changes of members
+// know nothing of the archive.
+//
+// # Terms
+//
+// A location is the directory or S3 bucket that holds an archive. An object is an immutable file of consecutive
+// entries. An entry's chain is a running checksum of the stream up to that entry. A page lists many objects, so
+// that readers need not list them in the store. A record is a JSON file that describes an archived stream, in case
+// the catalog is lost. A sweep deletes the objects of trimmed entries. If a trim splits an object, the entries
+// that are kept are copied to a new object, the remainder.
+//
+// A timeline is one period in the history of a cluster, and a line is a timeline with its ancestors. A rival is a
+// timeline of another copy of the cluster. A node's site identifies where that node runs, and a cluster's standing
+// says what the cluster may do at a location. Package timeline explains these words.
 //
 // # Rules
 //
@@ -49,4 +61,6 @@
 //	timeline/     the decisions about copies of a cluster
 //	object/       the format
 //	place/        directories and S3 buckets, also for backups
+//
+// To test it: go test ./archive/... ./control/archiver
 package archive

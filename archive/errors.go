@@ -23,11 +23,12 @@ func Failure(err error) *engine.Error {
 	return nil
 }
 
-// inStore begins the end of a detail, which may name buckets, endpoints and paths. It is a mark in the text because a
-// detail may cross several nodes before it reaches a session.
+// inStore separates the public part of an error's Detail from the rest, which may name buckets, endpoints and
+// paths. The separator is part of the text because a Detail may cross several nodes before it reaches a session.
 const inStore = " In the store: "
 
-// detail returns the Detail of an error: a sentence for every role, and a cause for those who watch over the cluster.
+// detail returns the Detail of an error: a sentence that every role may see, followed by a cause that only the
+// roles that monitor the cluster may see.
 func detail(sentence string, cause any) string { return fmt.Sprint(sentence, inStore, cause, ".") }
 
 // PublicDetail returns the part of an error's Detail that every role may see.
@@ -56,7 +57,7 @@ func (s *Service) NoteUnreadable(stream replication.StreamID, entry replication.
 	s.Findings.Set(stream, Unreachable, unreadableError{err, entry})
 }
 
-// RetryUnreadable ends the findings about entries that the store returns again, or that are not needed any more.
+// RetryUnreadable clears the findings about unreadable entries that can now be read, or that are no longer needed.
 func (s *Service) RetryUnreadable(ctx context.Context) {
 	for _, f := range s.Findings.List() {
 		unreadable, ok := errors.AsType[unreadableError](f.Err)
@@ -65,7 +66,8 @@ func (s *Service) RetryUnreadable(ctx context.Context) {
 		}
 		_, err := reading(ctx, s, f.Stream, unreadable.entry, func(r reader) (any, error) {
 			return fromAny(ctx, r, unreadable.entry, func(in source) (any, error) {
-				return r.stream.Folder.frame(ctx, in.name, in.index, in.index.Find(unreadable.entry)) // past the cache
+				// Read the frame directly, bypassing the cache.
+				return r.stream.Folder.frame(ctx, in.name, in.index, in.index.Find(unreadable.entry))
 			})
 		})
 		if engine.KindOf(err) != engine.KindIO && ctx.Err() == nil {

@@ -21,7 +21,7 @@ const (
 	Unswept                         // objects cannot be deleted; it concerns no stream in particular
 	Unregistered                    // the cluster's timeline or this node's registration cannot be read or written
 	ReadOnly                        // the current location is Foreign
-	AddOnly                         // it is Unconfirmed
+	AddOnly                         // the current location is Unconfirmed
 	Undecided                       // a recovery waits for an operator to judge the records of a stream, or where they are
 )
 
@@ -36,11 +36,12 @@ func (t Trouble) String() string {
 type Finding struct {
 	Stream  replication.StreamID
 	Trouble Trouble
-	Err     error     // the latest
-	Since   time.Time // without a break
+	Err     error     // the latest error
+	Since   time.Time // when the trouble began, counted from its last interruption
 }
 
-// Findings are those of one node: at most one for each stream and kind. Any goroutine may use them.
+// Findings holds the open findings of one node, at most one for each stream and kind. It is safe for concurrent
+// use.
 type Findings struct {
 	logger *slog.Logger
 

@@ -24,7 +24,7 @@ type Folder struct {
 // DamageError says that archived entries are missing from the store, or damaged there.
 type DamageError struct {
 	object.Span
-	Address string // of the object, or of its folder if it is not listed
+	Address string // the address of the object, or of its folder if the object is not listed
 	Problem string
 }
 
@@ -58,7 +58,7 @@ func (f Folder) Path(n object.Name) string { return f.entries() + n.String() }
 // Listing is what a store shows of a folder.
 type Listing struct {
 	Names []object.Name // in order
-	// Suspect has those whose size is not the one in their name.
+	// Suspect lists the objects whose size differs from the size in their name.
 	Suspect []object.Name
 }
 
@@ -67,7 +67,7 @@ func (f Folder) List(ctx context.Context, from replication.EntryID) (Listing, er
 	return f.ListWithin(ctx, object.Span{First: from, Last: math.MaxInt64})
 }
 
-// ListWithin lists the objects that begin with one of some entries.
+// ListWithin lists the objects whose first entry lies in s.
 func (f Folder) ListWithin(ctx context.Context, s object.Span) (all Listing, _ error) {
 	for batch, err := range f.Batches(ctx, s, BatchObjects) {
 		if err != nil {
@@ -88,7 +88,7 @@ const (
 	batchPages   = 20
 )
 
-// Batches is ListWithin for about size objects at a time. An error ends it.
+// Batches is like ListWithin, but yields about size objects at a time. It stops after an error.
 func (f Folder) Batches(ctx context.Context, s object.Span, size int) iter.Seq2[Listing, error] {
 	return func(yield func(Listing, error) bool) {
 		for after := object.Prefix(s.First); ; {
@@ -121,8 +121,9 @@ func (f Folder) Remove(ctx context.Context, n object.Name) error {
 	return f.Store.Remove(ctx, f.Path(n))
 }
 
-// OrRemainder calls read for an object whose entries from first on are needed. If a sweep has replaced the object since it
-// was listed (A3), it calls read again for the remainder.
+// OrRemainder calls read for object n, whose entries from first on are needed. A sweep may have deleted n since it
+// was listed, and replaced it by a remainder without the trimmed entries (A3). In that case OrRemainder calls read
+// again for the remainder.
 func (f Folder) OrRemainder(ctx context.Context, n object.Name, first replication.EntryID, read func(object.Name) error) error {
 	failed := read(n)
 	if damage, ok := errors.AsType[*DamageError](failed); !ok || damage.Problem != problemMissing || n.First >= first {

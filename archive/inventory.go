@@ -17,15 +17,15 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Holding is what an archive has of one stream, as far as that can be told without a catalog.
+// Holding describes what an archive holds of one stream, as far as that can be determined without a catalog.
 type Holding struct {
 	Folder      Folder
 	Line        timeline.Line
 	Dropped     bool
 	Elsewhere   bool          // only other timelines have records of it
 	Unconfirmed bool          // a cluster that may be a clone has written Record
-	Confirmed   state.Extent  // in that case, of the owner's last record; zero if there is none
-	Record      Record        // the newest; zero with Damage
+	Confirmed   state.Extent  // if Unconfirmed, the extent in the owner's last record; zero if there is none
+	Record      Record        // the newest record; zero if Damage is set
 	Damage      error         // why there is no usable record
 	Listed      []object.Name // ordered by their first entries
 }
@@ -43,7 +43,8 @@ func (r Root) Inventory(ctx context.Context, tree timeline.Tree, line timeline.L
 		if err := h.readRecord(ctx); err != nil {
 			return nil, err
 		}
-		listing, err := h.Folder.List(ctx, 0) // after the record, so it has all objects of that
+		// List after reading the record, so that the listing has all of the record's objects.
+		listing, err := h.Folder.List(ctx, 0)
 		if err != nil {
 			return nil, err
 		}
@@ -54,7 +55,7 @@ func (r Root) Inventory(ctx context.Context, tree timeline.Tree, line timeline.L
 				return nil, err
 			}
 		}
-		if !h.Dropped || !errors.Is(h.Damage, errNoRecord) { // else it was dropped before it was ever archived
+		if !h.Dropped || !errors.Is(h.Damage, errNoRecord) { // skip a stream that was dropped before it was ever archived
 			all = append(all, h)
 		}
 	}
@@ -96,7 +97,7 @@ func (h *Holding) readRecord(ctx context.Context) error {
 		case ok:
 			h.Record = record
 			if h.Unconfirmed {
-				confirmed, _, _ := records.confirmed().Newest(ctx) // it only serves for advice
+				confirmed, _, _ := records.confirmed().Newest(ctx) // only used for advice, so an error is ignored
 				h.Confirmed = confirmed.Extent
 			}
 			return nil
@@ -111,9 +112,11 @@ func (h *Holding) readRecord(ctx context.Context) error {
 	return nil
 }
 
-// Manifest returns the stream's objects, including those of trimmed entries that are not deleted yet. It goes on beyond
-// the record as far as objects follow it: they have committed entries, whose record is lost or was never written.
-// At a contested location they may be those of another history.
+// Manifest returns the stream's objects, including objects of trimmed entries that are not deleted yet.
+//
+// The result also includes objects that continue the stream beyond the record. Such objects hold committed entries
+// whose record is lost or was never written. They are left out at a contested location, where they may belong to
+// another history.
 func (h Holding) Manifest() object.Manifest {
 	r := h.Record
 	head := object.Name{Last: r.Last.ID, Chain: r.Last.Chain, Recovered: r.Recovered, Sum: r.Head}
@@ -132,8 +135,8 @@ func (h Holding) Manifest() object.Manifest {
 	return r.Manifest(h.Listed)
 }
 
-// Scan reads an object and passes its entries to use, a frame at a time, until that returns false. They are valid
-// during that call. before is the entry that the object must follow; zero if that is not known.
+// Scan reads an object and passes its entries to use, a frame at a time, until use returns false. The entries are
+// valid only during that call. before is the entry that the object must follow, or zero if that entry is unknown.
 func (f Folder) Scan(ctx context.Context, n object.Name, before replication.Position, use func([]replication.Entry) bool) error {
 	data, err := f.getRange(ctx, n, object.Range{Length: n.Size})
 	if err != nil {

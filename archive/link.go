@@ -10,12 +10,14 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A missing object takes with it the link to the one before. Where the history has forked, an object below that hole may
-// be the other history's, with the same ids. So the links have a second copy: a page has those of its objects, and a record
-// those after the last page. Each is a list of chains of one history. Whichever cluster has written it, if one of its
-// chains is the stream's, then so are all earlier ones.
+// Each object links to the previous one, so a missing object also loses that link. If the history has forked, an
+// object below the hole may belong to the other history and still have the same ids.
+//
+// The links are therefore stored a second time: a page lists the chains of its objects, and a record lists the
+// chains of the objects after the last page. Each such list comes from a single history. So if one chain in a list
+// is known to be the stream's, all earlier chains in the list are too, whichever cluster wrote it.
 
-// link picks the stream's objects from a listing. whole describes them as if they were one object.
+// link picks the stream's objects from a listing. whole describes those objects as if they were one object.
 func (st *Stream) link(ctx context.Context, listed []object.Name, whole object.Name) (m object.Manifest, err error) {
 	var own ancestry
 	trusted := func(n object.Name) bool { return own[n.Chain] || (!st.Contested && survives(st.Desc, n)) }
@@ -29,10 +31,10 @@ func (st *Stream) link(ctx context.Context, listed []object.Name, whole object.N
 	return m, err
 }
 
-// ancestry is chains that are proven to be a stream's.
+// ancestry is a set of chains that are proven to belong to a stream's history.
 type ancestry map[replication.Chain]bool
 
-// learn takes the chains of one history, in order.
+// learn takes the chains of one history, oldest first, and adds every chain that precedes an already proven one.
 func (a ancestry) learn(chains []replication.Chain) {
 	proven := false
 	for _, chain := range slices.Backward(chains) {
@@ -43,7 +45,8 @@ func (a ancestry) learn(chains []replication.Chain) {
 	}
 }
 
-// ancestryOf returns what records and pages prove of the objects below the linked ones; nil if none is listed there.
+// ancestryOf uses records and pages to prove which objects below the linked ones belong to the stream. It returns
+// nil if the listing has no such object.
 func (f Folder) ancestryOf(ctx context.Context, listed []object.Name, linked object.Manifest, whole object.Name) (ancestry, error) {
 	own, below := ancestry{whole.Chain: true}, whole.Span()
 	if len(linked) > 0 {
@@ -66,7 +69,8 @@ func (f Folder) ancestryOf(ctx context.Context, listed []object.Name, linked obj
 	return own, err
 }
 
-// learnFromRecords lists the records again if one is replaced meanwhile.
+// learnFromRecords adds the chains that the stream's records prove. It starts over if a record is replaced
+// meanwhile.
 func (f Folder) learnFromRecords(ctx context.Context, own ancestry) (err error) {
 	for range recordAttempts {
 		var records Records
@@ -95,7 +99,8 @@ func chainsOf(m object.Manifest) (chains []replication.Chain) {
 	return chains
 }
 
-// SetChains adds the links that no page of the stream's outline has. Release 0.4 would refuse them.
+// SetChains stores in the record the chains that no page of the stream's outline has. A record of timeline 0 gets
+// none, because release 0.4 would refuse such a record.
 func (r *Record) SetChains(outline object.Manifest) {
 	from := len(outline) - 1
 	for from > 0 && !outline[from].IsPage() {

@@ -13,7 +13,7 @@ import (
 // and registers this node for its next start.
 func (o *Ownership) Look(ctx context.Context, at state.Location) error {
 	cfg, t := &o.service.cfg, o.tenure(at)
-	if o.HasTimeline(cfg.Catalog.Snapshot().Archive()) && o.Standing(at) <= timeline.Foreign { // so never during a recovery
+	if o.HasTimeline(cfg.Catalog.Snapshot().Archive()) && o.Standing(at) <= timeline.Foreign { // never true during a recovery
 		o.service.saveMount()
 	}
 	root, err := o.service.Root(ctx, at)
@@ -24,8 +24,9 @@ func (o *Ownership) Look(ctx context.Context, at state.Location) error {
 	if err != nil {
 		return err
 	}
-	// The registration is read before the timelines. An adoption removes it after it has announced itself, so this node
-	// cannot take the removal for a loss, and undo it.
+	// Read the registration before the timelines. A cluster that adopts the archive first announces its timeline,
+	// and then removes the registrations. So if this node finds its registration gone, it also finds the adoption,
+	// and does not mistake the removal for a loss that it should repair.
 	found, err := root.registration(ctx, cfg.Self)
 	if err != nil {
 		return err
@@ -45,7 +46,8 @@ func (o *Ownership) Look(ctx context.Context, at state.Location) error {
 func (o *Ownership) judge(ctx context.Context, root Root, marker marker, a *state.Archive, t tenure) error {
 	at, id := t.Location, a.Timelines.Current()
 	before := o.Access(at)
-	// Only the records show that an ancestor has gone on. That matters until the timeline is adopted, or has a rival anyway.
+	// Only the records show whether an ancestor timeline has kept writing after the fork. They need not be listed
+	// once this timeline is adopted, or is already known to have a rival.
 	settled := before.Line.Last() == id && before.Judged == timeline.Owned || a.Disputed(at.ID)
 	tree, a, err := o.readTree(ctx, root, id, !settled)
 	if err != nil {
@@ -69,7 +71,8 @@ func (o *Ownership) judge(ctx context.Context, root Root, marker marker, a *stat
 		if err := root.publish(ctx, missing...); err != nil {
 			return err
 		}
-		if to, _ := a.Location(a.Current); at.ID < to.ID && !tree.Was(timeline.Moved, id) { // the statement may have failed to
+		// The statement that began the move may have failed to write the note.
+		if to, _ := a.Location(a.Current); at.ID < to.ID && !tree.Was(timeline.Moved, id) {
 			err = root.putNote(ctx, root.movedTo(id), to, a)
 		}
 	}
@@ -83,8 +86,8 @@ func (o *Ownership) judge(ctx context.Context, root Root, marker marker, a *stat
 	return err
 }
 
-// readTree lists the timelines at a location. It reads the catalog afterwards, and fails unless that is still on the
-// timeline own. A later timeline of this very cluster would look like a rival.
+// readTree lists the timelines at a location. It then reads the catalog, and fails if the cluster's current
+// timeline is no longer own. Otherwise a later timeline of this same cluster would look like a rival.
 func (o *Ownership) readTree(ctx context.Context, root Root, own timeline.ID, withRecords bool) (tree timeline.Tree, a *state.Archive, err error) {
 	tree = timeline.NewTree()
 	if withRecords {

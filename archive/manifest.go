@@ -13,7 +13,8 @@ import (
 // SpanOf returns the entries of an extent.
 func SpanOf(x state.Extent) object.Span { return object.Span{First: x.First, Last: x.Last.ID} }
 
-// survives reports whether the entries of an object are still those of the stream, after all its recoveries.
+// survives reports whether the entries of an object have survived all recoveries of the stream since it was
+// written.
 func survives(d state.Desc, n object.Name) bool {
 	return d.Surviving(state.Position{Entry: n.Last, Recovered: n.Recovered}) == n.Last
 }
@@ -22,16 +23,18 @@ func survives(d state.Desc, n object.Name) bool {
 //
 //	| page | page | page | object | object |
 //
-// It takes two listings, of the pages and of the objects after them. With a million objects, each is one request.
+// Loading an outline takes two listings: one of the pages, and one of the objects after the last page. Even with a
+// million objects, each listing is a single request.
 
-// outlineKey identifies an outline in the cache, and outlineLoad the listings for one.
+// outlineKey is the cache key of an outline, and outlineLoad is the cache key of the load that produces the
+// outline.
 type (
 	outlineKey struct {
 		location  state.LocationID
 		stream    replication.StreamID
 		recovered replication.ConfigNumber
 		contested bool
-		stored    bool // otherwise its pages may exist only in memory
+		stored    bool // if false, the outline's pages may exist only in memory
 	}
 	outlineLoad outlineKey
 )
@@ -43,13 +46,15 @@ func (st *Stream) outlineKey() outlineKey {
 // nameBytes is the size of an object.Name in memory.
 const nameBytes = 88
 
-// Manifest returns the outline of a stream, with the objects of the wanted entries in place of their pages. It asks the
-// store only if this node does not know those objects. If some are still missing, the store does not have them.
+// Manifest returns the outline of a stream, with the pages of the wanted entries expanded into their objects. It
+// asks the store only if this node does not know those objects. Any object that is missing from the result is
+// missing from the store.
 func (s *Service) Manifest(ctx context.Context, st *Stream, want object.Span) (object.Manifest, error) {
 	return s.ManifestStart(ctx, st, want, math.MaxInt)
 }
 
-// ManifestStart is Manifest for a caller that uses only the first few objects of the wanted entries. Later pages stay.
+// ManifestStart is like Manifest, for a caller that uses only the first few objects of the wanted entries. Later
+// pages are not expanded.
 func (s *Service) ManifestStart(ctx context.Context, st *Stream, want object.Span, few int) (object.Manifest, error) {
 	outline, err := s.outline(ctx, st, want)
 	if err != nil {
@@ -76,7 +81,8 @@ func (s *Service) Outline(ctx context.Context, st *Stream) (object.Manifest, err
 	})
 }
 
-// Relist is Manifest as the store lists the objects now. It also returns the Suspect ones of those listings.
+// Relist is like Manifest, but lists the objects in the store afresh. It also returns the objects that those
+// listings report as Suspect.
 func (s *Service) Relist(ctx context.Context, st *Stream, want object.Span) (m object.Manifest, suspect []object.Name, err error) {
 	outline, listing, err := s.listOutline(ctx, st)
 	if err != nil {
@@ -109,8 +115,9 @@ func (st *Stream) expand(outline object.Manifest, want object.Span, open func(pa
 	return append(m, outline[i:]...).Within(SpanOf(st.Extent())), nil
 }
 
-// outline returns the outline of a stream, from the cache if that has the wanted entries. All callers share one load,
-// which goes on if they give up: a stream without pages may take minutes to list.
+// outline returns the outline of a stream, from the cache if the cached outline has the wanted entries. All
+// callers share one load, which continues even if they give up, because a stream without pages may take minutes to
+// list.
 func (s *Service) outline(ctx context.Context, st *Stream, want object.Span) (m object.Manifest, err error) {
 	m, _ = s.cache.peek(st.outlineKey()).(object.Manifest)
 	for own := false; !own && err == nil && Holes(m, want, st.Lost()) != nil; { // another caller's load may be for an older catalog
@@ -128,7 +135,8 @@ func (s *Service) outline(ctx context.Context, st *Stream, want object.Span) (m 
 	return m.Within(SpanOf(st.Extent())), err
 }
 
-// loadOutline lists only the objects after the known ones, if no others are wanted.
+// loadOutline extends the known outline by listing only the later objects. It lists the whole outline if wanted
+// entries are missing from the known part, or if the later objects do not link to that part.
 func (s *Service) loadOutline(ctx context.Context, st *Stream, known object.Manifest, want object.Span) (object.Manifest, error) {
 	if n := len(known); n > 0 && Holes(known, object.Span{First: want.First, Last: known[n-1].Last}, st.Lost()) == nil {
 		if m, _, err := s.continued(ctx, st, known); m != nil || err != nil {
@@ -139,7 +147,7 @@ func (s *Service) loadOutline(ctx context.Context, st *Stream, known object.Mani
 	return m, err
 }
 
-// listOutline also returns the listing of the objects after the pages.
+// listOutline lists the outline in the store. It also returns the listing of the objects after the last page.
 func (s *Service) listOutline(ctx context.Context, st *Stream) (object.Manifest, Listing, error) {
 	if s.mayHavePages(st) {
 		listed, err := st.Folder.listPages(ctx)
@@ -147,7 +155,7 @@ func (s *Service) listOutline(ctx context.Context, st *Stream) (object.Manifest,
 			return nil, Listing{}, err
 		}
 		tree := object.NewPageTree(listed, SpanOf(st.Extent()))
-		for i := 0; i < len(tree.Pages); i = 2*i + 1 { // the last ones may be those of another history
+		for i := 0; i < len(tree.Pages); i = 2*i + 1 { // the last pages may belong to another history
 			if m, listing, err := s.continued(ctx, st, tree.UpTo(tree.Pages[i])); m != nil || err != nil {
 				return m, listing, err
 			}
@@ -156,7 +164,8 @@ func (s *Service) listOutline(ctx context.Context, st *Stream) (object.Manifest,
 	if m, listing, err := s.continued(ctx, st, nil); m != nil || err != nil {
 		return m, listing, err
 	}
-	listing, err := st.Folder.ListWithin(ctx, object.Span{Last: st.Extent().Last.ID}) // another history has misled the pages
+	// Objects of another history have misled the search by pages, so list all objects.
+	listing, err := st.Folder.ListWithin(ctx, object.Span{Last: st.Extent().Last.ID})
 	if err != nil {
 		return nil, listing, err
 	}
@@ -164,11 +173,12 @@ func (s *Service) listOutline(ctx context.Context, st *Stream) (object.Manifest,
 	return m, listing, err
 }
 
-// continued adds the later objects to the beginning of an outline, which may be empty. It returns nil unless links lead
-// from the catalog to that beginning (A1).
+// continued completes begun, the possibly empty beginning of an outline, with the later objects. It returns nil
+// unless the links lead from the catalog's Head back to begun (A1).
 //
-// An archive of release 0.4, or one that has just moved, may have millions of objects and no pages. So each batch of the
-// listing but the last is turned into pages at once. That bounds the memory, and a node that restarts goes on from there.
+// An archive of release 0.4, or one that has just moved, may have millions of objects and no pages. So each batch
+// of the listing except the last is turned into pages immediately. That bounds the memory, and lets a node that
+// restarts resume after those pages.
 func (s *Service) continued(ctx context.Context, st *Stream, begun object.Manifest) (_ object.Manifest, rest Listing, _ error) {
 	x := st.Extent()
 	if n := len(begun); n > 0 && begun[n-1].Last == x.Last.ID && begun[n-1].Sum == x.Head {
@@ -192,7 +202,7 @@ func (s *Service) continued(ctx context.Context, st *Stream, begun object.Manife
 	return slices.Concat(begun, later), rest, nil
 }
 
-// endFrom describes the archived entries from one on as if they were one object.
+// endFrom describes the archived entries from first on as if they were one object.
 func (st *Stream) endFrom(first replication.EntryID) object.Name {
 	x := st.Extent()
 	return object.Name{First: max(first, x.First), Last: x.Last.ID, Chain: x.Last.Chain, Sum: x.Head}

@@ -15,10 +15,12 @@ import (
 	"github.com/walle-log/walle/internal/backoff"
 )
 
-// During a move, neither location has all entries, and the former one never has again. A restore has no catalog, and a
-// recovered one may have missed the move. So a note at each location names the other.
+// While an archive moves, neither location has all entries, and the former location never has them all again. A
+// restore has no catalog that could tell it so, and a recovered catalog may have missed the move. So each of the
+// two locations gets a note that names the other.
 
-// MoveNote names the other location of a move. It has no URL if the cluster has left without one, or if it is damaged.
+// MoveNote names the other location of a move. It has no URL if the cluster has left without a new location, or if
+// the note is damaged.
 type MoveNote struct {
 	URL      string
 	Endpoint string   `json:",omitempty"`
@@ -47,7 +49,7 @@ func (r Root) movedTo(id timeline.ID) string {
 	return r.timelines() + timeline.Moved.File(id)
 }
 
-// departure returns the note that a timeline has left when it moved away from here, or nil.
+// departure returns the note that timeline id wrote when it moved away from this location, or nil.
 func (r Root) departure(ctx context.Context, tree timeline.Tree, id timeline.ID) (*MoveNote, error) {
 	if id != 0 && !tree.Was(timeline.Moved, id) {
 		return nil, nil
@@ -55,7 +57,8 @@ func (r Root) departure(ctx context.Context, tree timeline.Tree, id timeline.ID)
 	return r.moveNote(ctx, r.movedTo(id))
 }
 
-// OtherLocation returns the note of a location that may have entries of a line which this one lacks, or nil.
+// OtherLocation returns a note that names another location, which may have entries of the line that this location
+// lacks. It returns nil if there is no such note.
 func (r Root) OtherLocation(ctx context.Context, tree timeline.Tree, line timeline.Line) (*MoveNote, error) {
 	for _, id := range slices.Backward(line.From(0)) {
 		if note, err := r.departure(ctx, tree, id); err != nil || note != nil {
@@ -80,7 +83,7 @@ func (r Root) putNote(ctx context.Context, name string, other state.Location, a 
 	return r.Store.Put(ctx, name, append(data, '\n'))
 }
 
-// EndMove says that this location has all entries of a line.
+// EndMove removes the move notes, which declares that this location has all entries of the line.
 func (r Root) EndMove(ctx context.Context, line timeline.Line) error {
 	tree := timeline.NewTree()
 	err := r.ReadTimelines(ctx, tree)
@@ -97,11 +100,11 @@ const noteTimeout = 10 * time.Second
 
 // Departure is what an operator has decided about the location that the cluster leaves.
 type Departure struct {
-	Force    bool             // its objects are not moved, and it need not take a note, so it may be gone
+	Force    bool             // do not move the objects, and do not insist on writing a note: the location may be gone
 	OnNoNote func(*NoteError) // called if the cluster leaves it without a note; may be nil
 }
 
-// NoteError says that the location which the cluster would leave takes no note.
+// NoteError means that the move note cannot be written to the location that the cluster would leave.
 type NoteError struct {
 	At  state.Location
 	Err error
@@ -111,7 +114,8 @@ func (e *NoteError) Error() string {
 	return fmt.Sprintf("%s takes no note of the move: %v", e.At.URL, e.Err)
 }
 
-// noteMove writes both notes. If the former location takes none, Look tries again as long as the cluster uses it.
+// noteMove writes the notes at both locations. If writing to the former location fails, Look retries for as long
+// as the cluster uses that location.
 func (s *Service) noteMove(ctx context.Context, a *state.Archive, to state.Location, how Departure) error {
 	limited, cancel := context.WithTimeout(ctx, noteTimeout)
 	defer cancel()
@@ -131,19 +135,21 @@ func (s *Service) noteDeparture(ctx context.Context, a *state.Archive, to state.
 	})
 }
 
-// checkDeparture fails as noteDeparture would, while the statement has changed nothing yet.
+// checkDeparture tests whether noteDeparture would succeed, before the statement has changed anything.
 func (s *Service) checkDeparture(ctx context.Context, a *state.Archive, how Departure) error {
 	how.OnNoNote = nil
 	return s.writeAtFormer(ctx, a.InUse()[0], how, func(ctx context.Context, root Root) error {
 		name := root.Cluster + "/probes/" + probeName
-		defer func() { _ = root.Store.Remove(ctx, name) }() // it only takes space
+		defer func() { _ = root.Store.Remove(ctx, name) }() // a leftover file is harmless
 		return root.Store.Put(ctx, name, []byte(probeText))
 	})
 }
 
-// writeAtFormer calls write if the cluster may change the location that it leaves. Without a note, that location looks
-// complete to a recovery from earlier snapshots, so a failure is a *NoteError, unless the move is forced. A foreign
-// location needs no note either: its history goes on in the cluster that owns it, and a copy has to be able to leave it.
+// writeAtFormer calls write if the cluster may change the location that it is leaving.
+//
+// Without a note, that location would look complete to a recovery from earlier disk snapshots. So a failure is
+// returned as a *NoteError, with two exceptions. One is a forced move. The other is a Foreign location: its
+// history continues in the cluster that owns it, and a copy of that cluster must be able to leave it.
 func (s *Service) writeAtFormer(ctx context.Context, from state.Location, how Departure, write func(context.Context, Root) error) error {
 	o := s.Ownership
 	limited, cancel := context.WithTimeout(ctx, noteTimeout)

@@ -83,8 +83,9 @@ func (st *Stream) listPage(ctx context.Context, page object.Name) (object.Manife
 	return m, listing, err
 }
 
-// relistPage is listPage, and makes readers use the result. If that is complete and the page says otherwise, the page is
-// written again: it may be damaged, or an object may have been written again under another name.
+// relistPage calls listPage, and caches the result for readers. If the listing is complete and differs from the
+// stored page, the page is rewritten: the page may be damaged, or an object may have been rewritten under another
+// name.
 func (s *Service) relistPage(ctx context.Context, st *Stream, page object.Name) (object.Manifest, Listing, error) {
 	m, listing, err := st.listPage(ctx, page)
 	if err != nil {
@@ -94,7 +95,7 @@ func (s *Service) relistPage(ctx context.Context, st *Stream, page object.Name) 
 	kept := object.Span{First: max(page.First, st.Extent().First), Last: page.Last}
 	if m.Holes(kept) == nil && st.writesPages {
 		if stored, err := st.Folder.getPage(ctx, page); err == nil && !slices.Equal(stored.Within(kept), m.Within(kept)) {
-			_ = st.Folder.putPage(ctx, page, m) // otherwise readers go on listing
+			_ = st.Folder.putPage(ctx, page, m) // after a failure, readers keep listing the objects
 		}
 	}
 	return m, listing, nil
@@ -125,9 +126,12 @@ func (s *Service) WritePages(ctx context.Context, st *Stream) (done bool, err er
 	return err == nil, err
 }
 
-// pageAhead adds pages for the objects that are listed after the beginning of an outline, and reports whether they
-// continue it. It guesses that the last one is the stream's, or is from a failed upload that branches off within the last
-// page. A wrong guess only costs time, since no reader uses a page to which no links lead from the catalog.
+// pageAhead appends pages for the listed objects to begun, the beginning of an outline. It reports whether the
+// objects continue begun.
+//
+// The true end of the stream is not listed yet, so pageAhead guesses: it assumes that the last listed object
+// belongs to the stream, or comes from a failed upload that branches off within the last page. A wrong guess only
+// costs time, because readers use only pages to which links lead from the catalog.
 func (s *Service) pageAhead(ctx context.Context, st *Stream, begun object.Manifest, listed []object.Name) (_ object.Manifest, linked bool, _ error) {
 	guess := listed[len(listed)-1]
 	guess.First = max(begun.Next(), st.Extent().First)
@@ -142,8 +146,9 @@ func (s *Service) pageAhead(ctx context.Context, st *Stream, begun object.Manife
 // pagesAtOnce is how many pages are written at the same time.
 const pagesAtOnce = 10
 
-// addPages puts the objects that follow some pages into new ones, and stores these if the node may. It returns all pages
-// and at least spare remaining objects, also with an error.
+// addPages groups the objects in rest into new pages, appends those to pages, and stores them if this node may
+// write. It leaves at least spare objects ungrouped. It returns all pages and the remaining objects, even with an
+// error.
 func (s *Service) addPages(ctx context.Context, st *Stream, pages, rest object.Manifest, spare int) (_, _ object.Manifest, _ error) {
 	var writing errgroup.Group
 	writing.SetLimit(pagesAtOnce)

@@ -9,7 +9,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// past implements engine.PastArchive. It reads like a node whose catalog is behind.
+// past implements engine.PastArchive. It reads through an old catalog snapshot, as a lagging node would.
 type past struct {
 	service *Service
 	catalog *state.Snapshot

@@ -18,13 +18,13 @@ type reader struct {
 	*Service
 	stream *Stream
 	ahead  *lookahead // nil unless it reads ahead
-	relist bool       // an object was not where a page said, so pages are not believed
+	relist bool       // list the objects instead of trusting pages, because an object was not where its page said
 }
 
 type withoutStoreKey struct{}
 
-// WithoutStore returns a context for a goroutine that must not wait for the store. Its scans fail at their first
-// archived entry, with ErrNeedsStore as the cause and with that Entry.
+// WithoutStore returns a context for a goroutine that must not wait for the store. A scan with this context fails
+// at its first archived entry. The error has ErrNeedsStore as its cause, and names the entry in its Entry field.
 func WithoutStore(ctx context.Context) context.Context {
 	return context.WithValue(ctx, withoutStoreKey{}, true)
 }
@@ -47,7 +47,8 @@ func (s *Service) Scan(id replication.StreamID) engine.ArchiveScan {
 
 func (s *scan) Close() { s.window.close() }
 
-// framesAhead doubles with each read, so a short scan fetches nothing in vain.
+// framesAhead returns how many frames to read ahead. The number doubles with each read, so that a short scan
+// fetches nothing in vain.
 func (s *scan) framesAhead(run engine.ArchiveRun) int {
 	switch {
 	case len(run.Only) > 1:
@@ -88,7 +89,7 @@ func (s *scan) read(ctx context.Context, r reader, run engine.ArchiveRun) ([]rep
 	return entries, nil
 }
 
-// frame returns the trusted entries of a frame, which must have some.
+// frame returns the entries of a frame that lie within in.trusted. There must be at least one.
 func (r reader) frame(ctx context.Context, in source, frame int) ([]replication.Entry, error) {
 	entries, err := fetch[[]replication.Entry](ctx, r, r.stream.framePart(in.name, in.index, frame))
 	if err != nil {
@@ -116,7 +117,7 @@ func fetch[T any](ctx context.Context, r reader, p part) (T, error) {
 	return await[T](ctx, it)
 }
 
-// Before implements engine.Archive. Before an abandoned entry it knows only the id.
+// Before implements engine.Archive. If entry id is abandoned, only the ID of the result is set.
 func (s *Service) Before(ctx context.Context, stream replication.StreamID, id replication.EntryID) (replication.Entry, error) {
 	return reading(ctx, s, stream, id, func(r reader) (replication.Entry, error) {
 		if r.stream.Lost().Has(id) {
@@ -170,7 +171,8 @@ func (s *Service) FirstSince(ctx context.Context, stream replication.StreamID, f
 	})
 }
 
-// manifestAt returns the outline of some entries, with objects in place of the first page that reaches a time.
+// manifestAt returns the outline of the entries in all. The first page that reaches the time wall is expanded into
+// its objects.
 func (r reader) manifestAt(ctx context.Context, all object.Span, wall int64) (object.Manifest, error) {
 	m, err := r.outline(ctx, r.stream, all)
 	m = m.Within(all)
@@ -182,7 +184,7 @@ func (r reader) manifestAt(ctx context.Context, all object.Span, wall int64) (ob
 	return m.Within(all), err
 }
 
-// firstSince returns the first of some entries that is not older than wall, or else the one after them.
+// firstSince returns the first entry in rest that is not older than wall, or rest.Last+1 if there is none.
 func (r reader) firstSince(ctx context.Context, rest object.Span, wall int64) (replication.EntryID, error) {
 	for rest.First <= rest.Last {
 		entries, err := fromAny(ctx, r, rest.First, func(in source) ([]replication.Entry, error) {
@@ -201,8 +203,8 @@ func (r reader) firstSince(ctx context.Context, rest object.Span, wall int64) (r
 	return rest.First, nil
 }
 
-// find returns the manifest's object with an entry. If that is missing, the name that comes with the error describes the
-// hole: its entries, and its last chain if that is known.
+// find returns the object of the manifest that holds entry id. If that object is missing, find returns an error
+// together with a name that describes the hole: its range of entries and, if known, its last chain.
 func (r reader) find(ctx context.Context, id replication.EntryID) (n object.Name, err error) {
 	if err := errAbandoned(r.stream.Desc, id); err != nil {
 		return n, err
@@ -237,7 +239,8 @@ func (r reader) find(ctx context.Context, id replication.EntryID) (n object.Name
 	return n, r.stream.Folder.Missing(hole)
 }
 
-// page returns the objects of a page. It lists them if the page lacks wanted entries, whose object may have been put back.
+// page returns the objects of a page. If the page lacks wanted entries, it lists the objects in the store, because
+// an operator may have put the missing object back.
 func (r reader) page(ctx context.Context, page object.Name, want object.Span) (object.Manifest, error) {
 	m, err := fetch[object.Manifest](ctx, r, r.stream.pagePart(page))
 	if err == nil && (r.relist || Holes(m, want.Within(page.Span()), r.stream.Lost()) != nil) {
@@ -274,8 +277,9 @@ func (st *Stream) framePart(n object.Name, x *object.Index, frame int) part {
 	}}
 }
 
-// reading calls read for a stream that has an archived entry, and turns its errors into those of the engine. An object
-// may seem to be missing because this node's catalog or a page is old, so read gets a second try without them.
+// reading calls read for the stream that has the archived entry id, and converts failures to engine errors. An
+// object may seem to be missing only because this node's catalog or a page is out of date. So after damage, read
+// is called once more, with a fresh catalog and fresh listings.
 func reading[T any](ctx context.Context, s *Service, stream replication.StreamID, id replication.EntryID, read func(reader) (T, error)) (T, error) {
 	result, err := readingIn(ctx, s, s.cfg.Catalog.Snapshot(), stream, id, read)
 	if isDamage(err) {

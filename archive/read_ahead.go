@@ -19,7 +19,7 @@ type lookahead struct {
 	stream  *Stream
 	outline object.Manifest
 	run     engine.ArchiveRun
-	frames  int // how far it looks
+	frames  int // how many frames to read ahead
 }
 
 // advance adds parts to the window until that is full. It returns the first page or index that is still on its way, or nil.
@@ -42,9 +42,10 @@ func (a *lookahead) advance(ctx context.Context) (pending *item) {
 	return pending
 }
 
-// deepest holds the page, the index and the frame of an entry, as far as they can be requested, and returns the last of
-// them. If that is not the frame, frames says about how many it leads to. The item is nil if the window is full or
-// something is wrong, which the scan will find out when it gets there.
+// deepest adds the page, the index and the frame of entry id to the window, as far as each can be requested yet,
+// and returns the last part that it added. If that part is a page or an index, frames estimates how many frames it
+// leads to. The item is nil if the window is full, or after a failure, which the scan will see when it reaches the
+// entry.
 func (a *lookahead) deepest(ctx context.Context, id replication.EntryID) (p part, it *item, frames int) {
 	for names := a.outline; ; {
 		i, ok := names.Find(id)
@@ -71,7 +72,7 @@ func (a *lookahead) deepest(ctx context.Context, id replication.EntryID) (p part
 	}
 }
 
-// after returns the first entry that the scan wants beyond some others.
+// after returns the first entry beyond passed that the scan wants, in the scan's direction.
 func (a *lookahead) after(passed object.Span) (id replication.EntryID, ok bool) {
 	switch run := &a.run; {
 	case run.Only != nil:

@@ -20,21 +20,22 @@ import (
 // Record describes an archived stream, for the day when the catalog is lost. It is stored as JSON, and readers refuse
 // fields that they do not know. Each revision has a name of its own, so a delayed write cannot replace a later one.
 type Record struct {
-	Timeline timeline.ID `json:"-"` // it is in the name
+	Timeline timeline.ID `json:"-"` // stored in the file's name
 	Revision uint64
 	Stream   state.StreamDump
 	state.Extent
-	Recovered replication.ConfigNumber // of the stream's configuration
+	Recovered replication.ConfigNumber // the Recovered number of the stream's configuration
 	Rewinds   []state.Rewind           `json:",omitempty"`
-	Config    replication.ConfigNumber `json:",omitempty"` // the number of its configuration: see Term
+	Config    replication.ConfigNumber `json:",omitempty"` // the number of the stream's configuration: see Term
 	Contested bool                     `json:",omitempty"` // as in Stream
 	Branches  []uint64                 `json:",omitempty"` // see state.Branches
-	Chains    []replication.Chain      `json:",omitempty"` // with which the last page and each later object end: see link.go
+	// The final chains of the last page and of each later object: see link.go.
+	Chains []replication.Chain `json:",omitempty"`
 
-	proven ancestry // by Inventory
+	proven ancestry // set by Inventory
 }
 
-// RecordOf returns the record of a stream that has an Archived.
+// RecordOf returns the record of stream d. d.Archived must not be nil.
 func RecordOf(s *state.Snapshot, d state.Desc) Record {
 	at, _ := s.LocationOf(d)
 	stream := s.DumpStream(&d)
@@ -46,10 +47,11 @@ func RecordOf(s *state.Snapshot, d state.Desc) Record {
 	}
 }
 
-// Term returns a term that includes the leaps of the stream's recoveries and restores, even if no entry shows them.
+// Term returns a lower bound for the stream's term. Recoveries and restores make the term jump, and the result
+// includes those jumps even if no entry was written after them.
 func (r Record) Term() replication.Term { return max(r.Last.Term, replication.Term(r.Config)<<32) }
 
-// Recorded returns what the record, which is at a location, tells a recovered catalog.
+// Recorded converts the record, which was found at location at, into the form that a recovered catalog takes.
 func (r Record) Recorded(at state.LocationID) *state.Recorded {
 	s := &r.Stream
 	return &state.Recorded{
@@ -95,7 +97,7 @@ func (f Folder) PutRecord(ctx context.Context, r Record) (Records, error) {
 	return listed, err
 }
 
-// ErrRecordDamaged follows the address of a record.
+// ErrRecordDamaged means that a record is corrupt. Its text is meant to follow the record's address.
 var ErrRecordDamaged = errors.New("does not match its checksum")
 
 func (f Folder) getRecord(ctx context.Context, file recordFile) (r Record, err error) {

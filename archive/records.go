@@ -21,8 +21,8 @@ type recordFile struct {
 	name     string
 	timeline timeline.ID
 	revision uint64
-	sum      string // or droppedName
-	marked   bool   // as unconfirmed, by release 0.4
+	sum      string // the checksum, or droppedName
+	marked   bool   // release 0.4 has marked the record as unconfirmed
 }
 
 const droppedName = "dropped"
@@ -134,7 +134,8 @@ func (l Records) On(line timeline.Line) History {
 	return History{l.Folder, line, files}
 }
 
-// Dropped reports whether the stream was dropped. A recovery may undo that, and then records it on a later timeline.
+// Dropped reports whether the stream was dropped. A recovery may undo a drop, and then writes a record of the
+// stream on a later timeline.
 func (h History) Dropped() bool {
 	return slices.ContainsFunc(h.files, func(f recordFile) bool { return f.isDrop() && f.timeline == h.files[len(h.files)-1].timeline })
 }
@@ -173,7 +174,8 @@ func (h History) confirmed() History {
 	return h
 }
 
-// RemoveBefore deletes the records that a revision has replaced. Other clusters may need those of the ancestors (T2).
+// RemoveBefore deletes the records of the current timeline that are older than revision. It deletes the records of
+// ancestor timelines only if ofAncestors is set, because other clusters may need them (T2).
 func (h History) RemoveBefore(ctx context.Context, revision uint64, ofAncestors bool) error {
 	return h.folder.removeRecords(ctx, h.files, func(f recordFile) bool {
 		if f.timeline != h.line.Last() {

@@ -7,14 +7,16 @@ import (
 	"strings"
 )
 
-// Release 0.4 has no timelines. It writes only while its nodes have found no other cluster's signature, and marks each
-// record that a clone may have written. This file is what timeline 0 still needs of that.
+// Release 0.4 has no timelines. Its clusters leave signature files in the archive, and write only while they find
+// no signature of another cluster. They also mark each record that a clone may have written. This file reads those
+// signatures and marks, which timeline 0 still needs.
 
 const unconfirmedSuffix, disputedSuffix = ".unconfirmed", "-disputed"
 
 func (r Root) signatures() string { return r.Cluster + "/signatures/" }
 
-// Dispute returns the address of a signature which says that two histories have written to timeline 0; "" if there is none.
+// Dispute returns the address of a signature file that says that two histories have written to timeline 0, or ""
+// if there is none.
 func (r Root) Dispute(ctx context.Context) (string, error) {
 	sizes, err := r.listAll(ctx, r.signatures())
 	for _, name := range slices.Sorted(maps.Keys(sizes)) {

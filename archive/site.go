@@ -21,7 +21,7 @@ func (r Root) sitePath(n replication.NodeID) string {
 	return fmt.Sprintf("%s%016x", r.sites(), uint64(n))
 }
 
-// registration returns that of a node; the zero value if it is missing or damaged.
+// registration returns the registration of node n, or the zero value if it is missing or damaged.
 func (r Root) registration(ctx context.Context, n replication.NodeID) (found timeline.Registration, err error) {
 	data, err := r.Store.Get(ctx, r.sitePath(n))
 	if errors.Is(err, fs.ErrNotExist) || err == nil && json.Unmarshal(data, &found) != nil {
@@ -60,11 +60,12 @@ func (r Root) UnregisterExcept(ctx context.Context, keep ...replication.NodeID) 
 	return nil
 }
 
-// metaMount is the node's record of its Site.Mount. A Foreign cluster cannot register in the archive, so only this tells
-// its recovery that a disk is no snapshot, and has missed no move.
+// metaMount is the key under which a node saves its Site.Mount on its own disk. A Foreign cluster cannot register
+// in the archive. So only this value can tell that cluster's recovery that a disk is not a snapshot, and therefore
+// has missed no move.
 const metaMount = "archive-mount"
 
-// saveMount may fail: a recovery then asks the operator.
+// saveMount saves the node's Site.Mount. A failure is ignored: a later recovery then asks the operator.
 func (s *Service) saveMount() {
 	if mount := s.cfg.Site.Mount; mount != "" && !s.isAtSavedMount() {
 		_ = s.cfg.Meta.SetMeta(metaMount, []byte(mount))

@@ -27,7 +27,7 @@ type source struct {
 	trusted object.Span
 }
 
-// fromAny calls read for the objects with an entry, until one of them is not damaged.
+// fromAny calls read for each object that holds entry id, until it finds one that is not damaged.
 func fromAny[T any](ctx context.Context, r reader, id replication.EntryID, read func(source) (T, error)) (result T, failed error) {
 	linked, failed := r.find(ctx, id)
 	try := func(n object.Name) error {
@@ -64,7 +64,8 @@ type standInKey struct {
 	linked object.Name
 }
 
-// standIns returns the other objects with entries of a linked one. Only the second try of a read searches for them.
+// standIns returns the other objects that hold entries of linked, the object that the manifest has picked. It
+// searches the store only on the second try of a read. The first try uses the cached result.
 func (r reader) standIns(ctx context.Context, linked object.Name) ([]object.Name, error) {
 	key := standInKey{r.stream.outlineKey(), linked}
 	if !r.relist {
@@ -91,8 +92,9 @@ func (r reader) standIns(ctx context.Context, linked object.Name) ([]object.Name
 	return found, nil
 }
 
-// overlapping lists the other objects with ids of a linked one, in descending order of their last entries. Listing a long
-// stream takes minutes, so it looks back by batchPages, which is far more than one object spans.
+// overlapping lists the other objects whose ids overlap those of linked, in descending order of their last
+// entries. Listing a long stream takes minutes, so it looks back only batchPages pages, which is far more than one
+// object spans.
 func (r reader) overlapping(ctx context.Context, linked object.Name) ([]object.Name, error) {
 	outline, err := r.outline(ctx, r.stream, object.Span{First: linked.Last, Last: linked.Last})
 	if err != nil {

@@ -28,8 +28,8 @@ func (r Root) ReadTimelines(ctx context.Context, tree timeline.Tree) error {
 	return err
 }
 
-// Survey lists the records of all streams, and adds them and the timelines to a tree. It lists the timelines last, and so
-// finds that of every record (T1).
+// Survey lists the records of all streams, and adds them and the timelines to a tree. It lists the timelines last,
+// so the tree has the timeline of every listed record (T1).
 func (r Root) Survey(ctx context.Context, tree timeline.Tree) (map[replication.StreamID]Records, error) {
 	all, err := r.allRecords(ctx)
 	if err != nil {

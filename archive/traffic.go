@@ -14,10 +14,10 @@ import (
 
 // Traffic counts the use of the archive.
 type Traffic struct {
-	Gets, Puts, Lists, Removes atomic.Int64 // with each attempt, and each page of a listing
-	Failures                   atomic.Int64 // of operations, after all their attempts
+	Gets, Puts, Lists, Removes atomic.Int64 // count every attempt, and every page of a listing
+	Failures                   atomic.Int64 // operations that failed after all their attempts
 	BytesRead, BytesWritten    atomic.Int64
-	Entries                    atomic.Int64 // that scans have taken, from the store or the cache
+	Entries                    atomic.Int64 // the entries that scans have taken, from the store or the cache
 
 	loading atomic.Int64 // the loads of the cache that will add to the counts
 }
@@ -46,7 +46,7 @@ func (t *Traffic) Add(u Use) {
 
 type trafficKey struct{}
 
-// WithTraffic makes t count what the reads with the returned context cause, including what they read ahead.
+// WithTraffic returns a context whose reads, including their read-ahead, are counted in t.
 func WithTraffic(ctx context.Context, t *Traffic) context.Context {
 	return context.WithValue(ctx, trafficKey{}, t)
 }

@@ -69,8 +69,8 @@ func (s *Service) Verify(ctx context.Context, st *Stream, n object.Name) error {
 	return failed
 }
 
-// verifyOn has one node read an object back, for as long as that node advances. A call tells nothing before its answer,
-// so a second call asks about the progress.
+// verifyOn has one node read an object back, and waits for as long as that node makes progress. A call reports
+// nothing before it returns, so a second call polls for progress.
 func (s *Service) verifyOn(ctx context.Context, node replication.NodeID, req verifyRequest) error {
 	var polling sync.WaitGroup
 	defer polling.Wait()
@@ -110,7 +110,8 @@ func (s *Service) connected(nodes []replication.NodeID) []replication.NodeID {
 	return slices.DeleteFunc(slices.Concat(nodes[turn:], nodes[:turn]), func(n replication.NodeID) bool { return !s.cfg.Alive(n) })
 }
 
-// ask calls a method on a node, or calls here if the node is this one. The caller sets the timeout.
+// ask calls method on a node. If the node is this one, ask calls the function here instead. The caller sets the
+// timeout.
 func ask[Request any](
 	ctx context.Context, s *Service, node replication.NodeID, method string, here func(context.Context, Request) verdict, req Request,
 ) error {
@@ -155,7 +156,8 @@ func (s *Service) verifyHere(ctx context.Context, req verifyRequest) error {
 	return s.compareChain(ctx, d, n)
 }
 
-// compareChain returns an error unless an object ends with a committed entry of d. That covers all entries before it.
+// compareChain returns an error unless object n ends with a committed entry of stream d. Equal chains prove that
+// all earlier entries match too.
 func (s *Service) compareChain(ctx context.Context, d state.Desc, n object.Name) error {
 	scan, err := s.cfg.Engine.Read(ctx, engine.ReadRequest{Stream: d.ID, Config: d.Config, From: n.Last, To: n.Last, Follow: true})
 	if err != nil {
@@ -189,7 +191,8 @@ func (s *Service) ReadBack(ctx context.Context, id replication.StreamID, first, 
 	return st.Folder.whileMounted(ctx, func() error { return s.readSpan(ctx, st, want, own) })
 }
 
-// readSpan reads the objects with some entries, and compares own with the entry of its id.
+// readSpan reads the objects that hold the entries in want. It also checks that the archived entry own.ID has the
+// chain own.Chain.
 func (s *Service) readSpan(ctx context.Context, st *Stream, want object.Span, own replication.Position) error {
 	m, _, err := s.Relist(ctx, st, want)
 	if err != nil {

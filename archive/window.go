@@ -15,7 +15,7 @@ import (
 type window struct {
 	cache *cache
 	held  []holding
-	bytes int64     // of held
+	bytes int64     // the size of held
 	moved time.Time // when the scan last read
 }
 
@@ -27,7 +27,7 @@ type holding struct {
 // idleWindow is the pause after which a scan loses its window. A cursor may stay open for days.
 const idleWindow = 30 * time.Second
 
-// move gives up the parts without any of the entries that are left to read.
+// move releases the parts that hold none of the entries in left, which the scan has yet to read.
 func (w *window) move(left object.Span) {
 	c := w.cache
 	c.mu.Lock()

@@ -1,4 +1,6 @@
 // Package archivetest has an object store in memory, for tests.
+//
+// To test it: go test ./archive
 package archivetest
 
 import (
@@ -23,7 +25,7 @@ type Store struct {
 	Name   string
 	Away   atomic.Bool  // all requests fail
 	Delay  atomic.Int64 // the time.Duration that each request takes
-	Slow   atomic.Int64 // the time.Duration that an object with entries is on its way, with steady progress
+	Slow   atomic.Int64 // the time.Duration that the transfer of an object with entries takes, with steady progress
 	Frozen atomic.Bool  // objects with entries cannot be read, as in a cold storage class
 	Full   atomic.Bool  // nothing can be written
 

@@ -4,8 +4,8 @@
 //
 //	| frame | frame | … | index |
 //
-// A frame has about 512 KiB of entries, and is compressed on its own, so one entry costs two ranged reads: the index
-// and a frame. Everything that is read is checked against the catalog:
+// A frame has about 512 KiB of entries, and is compressed on its own, so one entry costs two ranged reads: the
+// index and a frame. Everything that is read is checked against the catalog:
 //
 //	catalog ──Head──▶ name ──Prev──▶ name ──Prev──▶ …
 //	                   │ Sum
@@ -17,4 +17,6 @@
 //	page.go      lists many of them in one file
 //	writer.go    makes an object
 //	index.go     reads one
+//
+// To test it: go test ./archive/object
 package object

@@ -25,7 +25,7 @@ type Header struct {
 	Stream    replication.StreamID
 	Recovered uint64 // as in Name
 	Prev      uint64 // as in Name
-	Before    Mark   // the entry before the first
+	Before    Mark   // the entry before the object's first entry
 }
 
 // Mark is an entry without its content.
@@ -42,7 +42,7 @@ type Mark struct {
 type Frame struct {
 	Range
 	Raw  int64  // its length before compression
-	Sum  uint64 // of the stored bytes
+	Sum  uint64 // the checksum of the stored bytes
 	Last Mark
 }
 
@@ -110,8 +110,8 @@ func (x *Index) Find(id replication.EntryID) int {
 // decompressor has no state between calls. With these options NewReader cannot fail.
 var decompressor, _ = zstd.NewReader(nil, zstd.WithDecodeAllCapLimit(true))
 
-// Entries decodes the stored bytes of a frame, and checks their chain. The result may refer to data. It reuses buffer,
-// which may be nil.
+// Entries decodes the stored bytes of a frame, and checks their chain. The result may alias data, and is built in
+// buffer, which may be nil.
 func (x *Index) Entries(frame int, data []byte, buffer []replication.Entry) (entries []replication.Entry, err error) {
 	f, at := x.Frames[frame], x.before(frame).Position
 	if xxhash.Sum64(data) != f.Sum {

@@ -18,11 +18,13 @@ type Span struct{ First, Last replication.EntryID }
 // Within returns the entries that both spans have.
 func (s Span) Within(t Span) Span { return Span{max(s.First, t.First), min(s.Last, t.Last)} }
 
-// Link picks the objects with some entries from a listing. head and chain are the Sum and the Chain of the last one.
+// Link picks from a listing the objects that hold the entries in want. head and chain are the Sum and the Chain of
+// the last such object.
 //
-// A listing may have other objects with the same ids: from uploads that were never committed, perhaps of entries that
-// a recovery has lost since. So Link follows Prev back from head. Any object that ends with the same chain stands in for
-// a missing one. If there is none, Link goes on with the next lower one for which trusted returns true.
+// A listing may have other objects with the same ids. They come from uploads that were never committed, and may
+// hold entries that a recovery has since lost. So Link follows Prev back from head. If an object is missing, any
+// object that ends with the same chain can replace it. If there is no replacement, Link leaves a hole, and
+// continues with the next lower object for which trusted returns true.
 func Link(listed []Name, want Span, head uint64, chain replication.Chain, trusted func(Name) bool) (m Manifest) {
 	bySum := make(map[uint64]Name, len(listed))
 	for _, n := range listed {
@@ -61,7 +63,7 @@ func (m Manifest) Next() replication.EntryID {
 	return m[len(m)-1].Last + 1
 }
 
-// LeadsTo reports whether later begins with the successor of the last object, if there is a last one.
+// LeadsTo reports whether later begins with the successor of m's last object. It is true if m is empty.
 func (m Manifest) LeadsTo(later Manifest) bool {
 	return len(m) == 0 || (len(later) > 0 && later[0].Follows(m[len(m)-1]))
 }

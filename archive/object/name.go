@@ -12,14 +12,14 @@ import (
 // twice does no harm.
 type Name struct {
 	First, Last replication.EntryID
-	Chain       replication.Chain        // of entry Last
-	Base        replication.Chain        // of the entry before First
+	Chain       replication.Chain        // the chain of entry Last
+	Base        replication.Chain        // the chain of the entry before First
 	From, Until int64                    // when First and Last were appended, in µs since 1970
-	Recovered   replication.ConfigNumber // of the stream, when the entries were read
-	Size        int64                    // of the object, in bytes
+	Recovered   replication.ConfigNumber // the stream's Recovered number when the entries were read
+	Size        int64                    // the size of the object, in bytes
 	Frames      int64
 	Prev        uint64 // the Sum of the stream's previous object; 0 if there is none
-	Sum         uint64 // of the index
+	Sum         uint64 // the checksum of the index
 }
 
 // String returns the name as a store has it. Names sort by First.

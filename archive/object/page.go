@@ -87,9 +87,10 @@ func (n Name) Follows(previous Name) bool {
 	return n.First == previous.Last+1 && n.Prev == previous.Sum && n.Base == previous.Chain
 }
 
-// PageTree has the listed pages from which links lead back to the first entry of a stream. It branches where histories do.
+// PageTree holds the listed pages from which links lead back to the first entry of a stream. The tree branches
+// where the stream's history has forked.
 type PageTree struct {
-	Pages  []Name // by their last entries, the highest first
+	Pages  []Name // sorted by their last entries, the highest first
 	parent map[Name]Name
 }
 
@@ -114,7 +115,7 @@ func NewPageTree(listed []Name, entries Span) PageTree {
 	return t
 }
 
-// UpTo returns the pages from the first entry to one of t.Pages.
+// UpTo returns the pages from the stream's first entry up to page, which must be in t.Pages.
 func (t PageTree) UpTo(page Name) (m Manifest) {
 	for ok := true; ok; page, ok = t.parent[page] {
 		m = append(m, page)

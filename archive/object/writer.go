@@ -14,8 +14,8 @@ import (
 const (
 	// FrameBytes is the usual limit of a frame, by Entry.Size. A larger entry has a frame to itself.
 	FrameBytes = 512 << 10
-	// MaxPeriod limits the time between the first and the last append in a new object or backup file. Retention then
-	// deletes most of them whole, instead of having their remainders copied day after day.
+	// MaxPeriod limits the time between the first and the last append in a new object or backup file. Retention
+	// can then delete most files whole, instead of copying their unexpired entries to a new file day after day.
 	MaxPeriod = 24 * time.Hour
 	// compressFrom is the size from which a frame is worth compressing.
 	compressFrom = 1 << 10
@@ -25,7 +25,7 @@ const (
 	usualBytes = 18 << 20
 )
 
-// Period follows the entries of one file, to keep them within MaxPeriod.
+// Period tracks the append times of one file's entries, to keep them within MaxPeriod.
 type Period struct {
 	end   int64 // in µs since 1970; 0 before the first entry
 	whole bool  // the last entry ends a group
@@ -50,16 +50,16 @@ type Writer struct {
 	frameBytes int
 	data       []byte        // the finished frames
 	compressor *zstd.Encoder // nil until it is needed
-	skip       int           // frames that are left of skipFrames
+	skip       int           // how many more frames are stored uncompressed: see skipFrames
 	from       int64         // when the first entry was appended
 	last       Mark
-	size       int // of all entries
+	size       int // the size of all entries
 	frame      openFrame
 }
 
 type openFrame struct {
 	data []byte
-	size int // of its entries
+	size int // the size of the frame's entries
 	term replication.Term
 	time int64
 }

@@ -31,7 +31,7 @@ import (
 type bucket struct {
 	client       *s3.Client
 	name         string
-	prefix       string // of all keys, "" or with a slash at its end
+	prefix       string // the prefix of all keys; it is "" or ends with a slash
 	notify       func(string)
 	retryTimeout time.Duration
 
@@ -65,7 +65,7 @@ func asFolder(prefix string) string { return strings.TrimPrefix(strings.Trim(pre
 
 // findCredentials fetches the first credentials. The client renews them before they expire.
 func (b *bucket) findCredentials(ctx context.Context, e endpoint) error {
-	defer b.answered.Store(false) // that was not the store
+	defer b.answered.Store(false) // any answer so far came from the source of credentials, not from the store
 	return b.retry(ctx, "", func() error {
 		_, err := e.config.Credentials.Retrieve(ctx)
 		switch a := answerOf(err); {
@@ -213,7 +213,7 @@ func (b *bucket) get(ctx context.Context, name string, d *download) error {
 // orMissing returns the error of a download, or fs.ErrNotExist if that is its true cause.
 func (b *bucket) orMissing(ctx context.Context, name string, err error) error {
 	if answerOf(err).status == http.StatusForbidden {
-		// To keys that may not list the whole bucket, a store may say this instead of "no such key".
+		// If the credentials may not list the whole bucket, a store may answer 403 instead of "no such key".
 		if key, failed := b.firstKey(ctx, b.prefix+name); failed == nil && key != b.prefix+name {
 			err = b.failed(name, fs.ErrNotExist)
 		}
@@ -257,7 +257,7 @@ func (b *bucket) fetch(ctx context.Context, name string, d *download) error {
 	return d.outcome(err)
 }
 
-// outcome returns the error of an attempt, and marks it if the attempt got further than all before it.
+// outcome returns the error of an attempt, wrapped in progressed if the attempt got further than all earlier ones.
 func (d *download) outcome(err error) error {
 	if err != nil && d.data.Len() > d.furthest {
 		d.furthest = d.data.Len()
@@ -287,7 +287,7 @@ func (b *bucket) list(ctx context.Context, names nameRange) (files []File, err e
 			if !strings.HasPrefix(key, *in.Prefix) {
 				return nil, b.failed(folder, fmt.Errorf("the store lists %s, which is not in this folder", key))
 			}
-			if !strings.HasSuffix(key, "/") { // else a folder, as consoles make them
+			if !strings.HasSuffix(key, "/") { // skip the folder markers that web consoles create
 				files = append(files, File{Name: key[len(b.prefix):], Size: aws.ToInt64(object.Size)})
 			}
 		}

@@ -192,7 +192,7 @@ func (d Directory) Remove(_ context.Context, name string) error {
 // unfinished matches the names that atomicfile gives, and spares other files: the directory may hold a user's own.
 var unfinished = regexp.MustCompile(`^\..+\.\d+` + regexp.QuoteMeta(atomicfile.TempSuffix) + `$`)
 
-// abandonedAfter is far longer than a write takes.
+// abandonedAfter is the age at which a temporary file counts as abandoned. It is far longer than a write takes.
 const abandonedAfter = time.Hour
 
 // removeAbandoned removes a temporary file if a killed Put has left it. If the clocks disagree and that Put is still
@@ -200,7 +200,7 @@ const abandonedAfter = time.Hour
 func (d Directory) removeAbandoned(name string) {
 	info, err := os.Lstat(d.path(name))
 	if err == nil && unfinished.MatchString(info.Name()) && time.Since(info.ModTime()) > abandonedAfter {
-		_ = os.Remove(d.path(name)) // it only takes space
+		_ = os.Remove(d.path(name)) // a leftover file is harmless
 	}
 }
 
@@ -215,7 +215,7 @@ func (d Directory) Lock(context.Context) (func(), error) {
 	}
 	_ = fs.WalkDir(os.DirFS(string(d)), ".", func(name string, _ fs.DirEntry, _ error) error {
 		if unfinished.MatchString(path.Base(name)) {
-			_ = os.Remove(d.path(name)) // it only takes space
+			_ = os.Remove(d.path(name)) // a leftover file is harmless
 		}
 		return nil
 	})

@@ -35,7 +35,7 @@ const defaultRegion = "us-east-1"
 var (
 	// amazonHost matches all hosts of Amazon S3, and not a store that runs behind Amazon's load balancer.
 	amazonHost = regexp.MustCompile(`(^|\.)s3[.-](.*\.)?amazonaws\.com(\.cn)?$`)
-	// amazonPublicHost leaves out those for FIPS, IPv6 and private networks.
+	// amazonPublicHost matches Amazon's hosts except those for FIPS, IPv6 and private networks.
 	amazonPublicHost = regexp.MustCompile(`^s3([.-][a-z]{2}(-[a-z]+)+-\d+)?\.amazonaws\.com(\.cn)?$`)
 	// regionInHost finds the region in s3.eu-central-1.amazonaws.com, s3.us-west-004.backblazeb2.com and the like.
 	regionInHost = regexp.MustCompile(`(?:^|\.)s3(?:-fips)?(?:\.dualstack)?[.-]([a-z]{2}(?:-[a-z]+)+-\d+)\.`)
@@ -77,14 +77,15 @@ func regionFor(host, configured string) string {
 	if amazonHost.MatchString(host) {
 		return cmp.Or(named, configured, defaultRegion)
 	}
-	return cmp.Or(os.Getenv("AWS_REGION"), named, configured, defaultRegion) // other names may mislead
+	// The name of another provider's host may mislead.
+	return cmp.Or(os.Getenv("AWS_REGION"), named, configured, defaultRegion)
 }
 
 // loadConfig reads the variables and the profile. A region that is not empty overrides theirs.
 func loadConfig(ctx context.Context, flag, region string) (aws.Config, error) {
 	client := awshttp.NewBuildableClient().WithReadTimeout(stallLimit).WithTransportOptions(func(t *http.Transport) {
 		t.DisableCompression = true
-		t.ForceAttemptHTTP2 = false // it would send the next attempt over the connection that has stalled
+		t.ForceAttemptHTTP2 = false // HTTP/2 would send the next attempt over the connection that has stalled
 	})
 	options := []func(*config.LoadOptions) error{
 		config.WithRegion(region), config.WithHTTPClient(client), config.WithLogger(logging.Nop{}),
@@ -140,7 +141,8 @@ func (e endpoint) client(bucket string) *s3.Client {
 		}
 		if c, ok := o.HTTPClient.(*awshttp.BuildableClient); ok {
 			c = c.WithTransportOptions(func(t *http.Transport) { t.MaxIdleConnsPerHost = t.MaxIdleConns }) // scans read ahead
-			o.HTTPClient = c.WithReadTimeout(0)                                                            // it suits the sources of credentials, but would end long uploads
+			// A read timeout suits the sources of credentials, but would end long uploads.
+			o.HTTPClient = c.WithReadTimeout(0)
 		}
 		o.HTTPClient = stallGuard{o.HTTPClient}
 		o.Retryer, o.RetryMaxAttempts = aws.NopRetryer{}, 0

@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	// leaseLasts is for how long a lock holds without a renewal: its owner may have been killed.
+	// leaseLasts is how long a lock holds without a renewal. It must expire because its owner may have been
+	// killed.
 	leaseLasts  = time.Minute
 	leaseRenews = leaseLasts / 4
 	// releaseLimit bounds the wait for the store at the end of a run. The lease expires anyway.
@@ -31,7 +32,7 @@ type holder struct {
 	Until time.Time
 	Run   string // random, so that a run knows its own write when the answer to it was lost
 
-	etag string // of the file that this was read from, if the store has told it
+	etag string // the ETag of the file that this was read from, if the store has sent one
 }
 
 // holderIn returns a holder without a run if the file is damaged.
@@ -107,7 +108,8 @@ func (l *lease) acquire(ctx context.Context) error {
 	return nil
 }
 
-// vacant checks that no other run holds the lock. This run may: the answer to an earlier attempt can have been lost.
+// vacant checks that no other run holds the lock. This run may hold it already, if the answer to an earlier
+// attempt was lost.
 func (l *lease) vacant(ctx context.Context) (condition, error) {
 	h, exists, err := l.read(ctx)
 	switch {
@@ -150,7 +152,8 @@ func (l *lease) replace(ctx context.Context, lasts time.Duration, check func(con
 			return l.write(ctx, lasts, condition{})
 		}
 		err = l.write(ctx, lasts, c)
-		taken := c.ifNoneMatch != nil && answerOf(err).status == http.StatusPreconditionFailed // whatever reads say
+		// This refusal shows that the lock is taken, whatever the reads have said.
+		taken := c.ifNoneMatch != nil && answerOf(err).status == http.StatusPreconditionFailed
 		if err == nil || taken || transient(err) {
 			return err
 		}
@@ -160,7 +163,7 @@ func (l *lease) replace(ctx context.Context, lasts time.Duration, check func(con
 // write makes one attempt.
 func (l *lease) write(ctx context.Context, lasts time.Duration, c condition) error {
 	until := time.Now().Add(lasts).UTC()
-	data, _ := json.Marshal(holder{Host: l.host, Until: until, Run: l.run}) // it has no error
+	data, _ := json.Marshal(holder{Host: l.host, Until: until, Run: l.run}) // plain fields cannot fail
 	err := l.bucket.put(ctx, lockName, data, c)
 	if err == nil {
 		l.until = until
@@ -208,7 +211,7 @@ func (l *lease) release(ctx context.Context) {
 		}
 		err := l.bucket.remove(ctx, lockName)
 		if err != nil && !transient(err) {
-			err = l.replace(ctx, -leaseLasts, l.confirm) // also by a clock that is behind
+			err = l.replace(ctx, -leaseLasts, l.confirm) // expired even for a clock that is behind
 		}
 		return err
 	})

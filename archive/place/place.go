@@ -1,17 +1,19 @@
-// Package place keeps the files of a backup or an archive, in a directory or in an S3 bucket. It knows nothing of their
-// content.
+// Package place keeps the files of a backup or an archive, in a directory or in an S3 bucket. It knows nothing of
+// their content.
 //
-// A place deals with passing failures itself: it repeats requests and resumes downloads. An error that it returns
-// is final.
+// A place deals with transient failures itself: it repeats requests and resumes downloads. An error that it
+// returns is final.
 //
 //	directory.go    a place in the file system
-//	mount.go        the same for a node, which must not hang with it
+//	mount.go        a directory for a node, which must not hang if the file system does
 //	bucket.go       a place in S3
 //	range.go        parts of files and of listings, in both
 //	endpoint.go     which store that is, its region, and the credentials
 //	retry.go        which failures are worth another attempt, and for how long
 //	stall.go        notices a request that makes no progress
 //	lease.go        the lock of a bucket
+//
+// To test it: go test ./archive/place
 package place
 
 import (
@@ -33,9 +35,9 @@ type Place interface {
 	List(ctx context.Context, folder string) ([]File, error)
 	// GetRange is Get for a part of a file. It returns fewer bytes only if the file ends before.
 	GetRange(ctx context.Context, name string, offset, length int64) ([]byte, error)
-	// ListBetween returns the sizes of the files below a folder, by their names within it, if these sort above after and,
-	// unless before is "", below before. If enough is above 0, it may leave out the last names, as long as it returns at
-	// least so many.
+	// ListBetween returns the sizes of the files below folder, keyed by their names within it. It includes only
+	// names greater than after and, unless before is "", less than before. If enough is positive, the listing may
+	// stop after that many names.
 	ListBetween(ctx context.Context, folder, after, before string, enough int) (map[string]int64, error)
 	// Remove succeeds also if there is no such file. It must not overlap with a Put into the same folder.
 	Remove(ctx context.Context, name string) error

@@ -75,13 +75,13 @@ func (b *bucket) fetchRange(ctx context.Context, name string, offset, length int
 	return d.outcome(err)
 }
 
-// nameRange is the names of a folder between two others. An empty before is no limit.
+// nameRange selects the names in folder that sort between after and before. An empty before means no upper limit.
 type nameRange struct {
 	folder, after, before string
 	enough                int // a listing may end after so many; 0 is no limit
 }
 
-// isFilledBy reports whether a listing can end after some files, which are in order.
+// isFilledBy reports whether files, which are sorted, complete the range, so that the listing can stop.
 func (r nameRange) isFilledBy(files []File) bool {
 	n := len(files)
 	return (n > 0 && r.endsBy(files[n-1].Name)) || (0 < r.enough && r.enough <= n && r.has(files[n-r.enough].Name))

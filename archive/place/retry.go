@@ -24,7 +24,7 @@ import (
 const (
 	// defaultRetryTimeout is for how long an operation may fail without making progress, by default.
 	defaultRetryTimeout = 5 * time.Minute
-	// firstAttempts is how often a store that has never answered is tried: its address is probably wrong.
+	// firstAttempts is how many attempts a store gets if it has never answered. Its address is probably wrong.
 	firstAttempts = 3
 
 	firstPause   = 100 * time.Millisecond
@@ -130,7 +130,7 @@ type failure struct {
 func (f failure) Error() string { return f.text }
 func (f failure) Unwrap() error { return f.cause }
 
-// failed names the file, and is fs.ErrNotExist if there is none.
+// failed returns a final error that names the file. The error matches fs.ErrNotExist if the file does not exist.
 func (b *bucket) failed(name string, err error) error {
 	text := describe(err)
 	if answerOf(err).code == "NoSuchKey" {

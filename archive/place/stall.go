@@ -16,7 +16,8 @@ import (
 const (
 	// stallLimit is for how long a request may go without a byte being sent or received.
 	stallLimit = 20 * time.Second
-	// An upload looks stalled while the kernel sends what it has buffered: at most this much, at least this fast.
+	// An upload looks stalled while the kernel sends what it has buffered. We assume that the kernel buffers at
+	// most sendBuffer bytes, and sends at least bytesPerSecond.
 	sendBuffer     = 4 << 20
 	bytesPerSecond = 64 << 10
 )

@@ -1,7 +1,9 @@
 // Package request counts the requests to an object store, which are what its owner pays for.
 //
-// Only a store knows how many requests an operation takes: a listing has pages, and a failed request is repeated. So the
-// store calls Count, and the context connects it to whoever wants to know.
+// Only a store knows how many requests an operation takes: a listing has pages, and a failed request is repeated.
+// So the store calls Count, and the context connects it to whoever wants to know.
+//
+// To test it: go test ./archive/...
 package request
 
 import "context"

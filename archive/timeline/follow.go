@@ -10,11 +10,11 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 )
 
-// Ends lists the timelines with which a history may end, if it is known to have reached a revision of a timeline. There
-// is at least one. A restore knows nothing, and begins with revision 0 of timeline 0.
+// Ends lists the timelines with which a history may end, given that the history has reached revision on timeline
+// from. There is at least one. A restore knows nothing about the history, and so passes timeline 0 and revision 0.
 func (t Tree) Ends(from ID, revision uint64) []ID {
 	own, children := t.Line(from), make(map[ID][]state.Timeline)
-	var orphans []ID // a file of their ancestry is lost, so they may descend from any timeline
+	var orphans []ID // timelines whose parent's file is lost, so that they may descend from any timeline
 	for _, id := range slices.Sorted(maps.Keys(t.timelines)) {
 		switch child := t.timelines[id]; {
 		case own.Has(id), child.Parent == from && child.Fork < revision: // the history has passed that fork
@@ -45,8 +45,8 @@ type search struct {
 	withAbandoned bool // the search has begun on an abandoned timeline
 }
 
-// below returns the ends among a timeline and its descendants, and whether there is an adoption on the way to one. An
-// adoption gives up what its ancestors have written after the fork.
+// below returns the possible ends of the history among timeline id and its descendants. It also reports whether an
+// adoption lies on the way to one of those ends. An adoption gives up whatever its ancestors wrote after the fork.
 func (s search) below(id ID) (ends []ID, adopted bool) {
 	continued := false
 	for _, child := range s.children[id] {
@@ -61,7 +61,8 @@ func (s search) below(id ID) (ends []ID, adopted bool) {
 	return ends, adopted || s.Was(Adopted, id)
 }
 
-// Missed returns the way from a recovered catalog's timeline to a later one; ok is false if that does not descend from it.
+// Missed returns the timelines that lead from a recovered catalog's timeline, from, to a later timeline, to. ok is
+// false if the later timeline does not descend from the catalog's.
 func (t Tree) Missed(from, to ID) (missed state.Missed, ok bool) {
 	line := t.Line(to)
 	missed = state.Missed{Line: line.Timelines[line.Rank(from):], Reach: t.reach[to]}
@@ -72,12 +73,14 @@ func (t Tree) Missed(from, to ID) (missed state.Missed, ok bool) {
 	return missed, t.Has(to) && line.Has(from)
 }
 
-// MayBeClone reports whether the way from one timeline to a later one has records that no adoption vouches for.
+// MayBeClone reports whether any timeline between from and its descendant to has written records that no adoption
+// confirms.
 func (t Tree) MayBeClone(from, to ID) bool {
 	return slices.ContainsFunc(t.Line(to).From(t.LastConfirmed(from, to))[1:], func(later ID) bool { return t.reach[later] > 0 })
 }
 
-// LastConfirmed returns the last timeline on the way from one to a later one that is certainly no clone's.
+// LastConfirmed returns the last timeline between from and its descendant to that certainly does not belong to a
+// clone.
 func (t Tree) LastConfirmed(from, to ID) ID {
 	if line := t.Line(to); line.adopted > line.Rank(from) {
 		return line.Timelines[line.adopted-1].ID

@@ -10,7 +10,7 @@ import (
 type Line struct {
 	Timelines []state.Timeline // the oldest first, without timeline 0
 	ranks     map[ID]int       // the index in Timelines, plus 1
-	adopted   int              // the rank of the last adopted one
+	adopted   int              // the rank of the last adopted timeline
 }
 
 // Line returns the line that ends with a timeline.
@@ -43,7 +43,7 @@ func (l Line) Has(id ID) bool { return id == 0 || l.ranks[id] > 0 }
 // Rank orders the timelines of the line. A record of a later one replaces those of earlier ones.
 func (l Line) Rank(id ID) int { return l.ranks[id] }
 
-// From lists a timeline, and those of the line that follow it.
+// From lists timeline id, followed by the later timelines of the line.
 func (l Line) From(id ID) []ID {
 	ids := []ID{id}
 	for _, later := range l.Timelines[l.Rank(id):] {

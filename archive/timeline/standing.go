@@ -50,8 +50,8 @@ func (r Registration) Grants(here Site) Standing {
 	return Foreign
 }
 
-// Rivals lists the timelines that hold another history than a line's, unless an operator has settled that: those beside
-// the line, and ancestors that have gone on after the fork.
+// Rivals lists the timelines that hold a history other than own's, except those that an operator has ruled out. A
+// rival is either a timeline that is not on the line, or an ancestor that has kept writing after the fork.
 func (t Tree) Rivals(own Line) (rivals []ID) {
 	for _, id := range slices.Sorted(maps.Keys(t.timelines)) {
 		if !own.Has(id) && !t.Was(Abandoned, id) {
@@ -66,13 +66,16 @@ func (t Tree) Rivals(own Line) (rivals []ID) {
 	return rivals
 }
 
-// IsForked reports whether another history than a line's has ever written to the archive.
+// IsForked reports whether a history other than own's has ever written to the archive.
 func (t Tree) IsForked(own Line) bool {
 	return len(t.timelines) > len(own.Timelines) || slices.ContainsFunc(own.Timelines, t.hasGoneOn)
 }
 
-// Judge returns the standing of a cluster. sites is the best that its nodes' registrations grant, and hadRival says that
-// it has found a rival before. Unless its timeline is adopted, the result Owned needs a tree with all records.
+// Judge returns the standing of the cluster whose line is own. sites is the best standing that the registrations
+// of its nodes grant. hadRival says that the cluster has found a rival before.
+//
+// Unless the cluster's timeline is already adopted, a result of Owned is reliable only if all records were added
+// to the tree.
 func (t Tree) Judge(own Line, sites Standing, hadRival bool) Standing {
 	if t.Was(Adopted, own.Last()) {
 		sites = Owned

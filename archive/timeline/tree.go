@@ -26,7 +26,8 @@ const (
 	Moved     Event = "moved"     // it has gone on at another location
 )
 
-// FileOf returns the name of the file that announces a timeline. The names tell all, so one listing gives the Tree.
+// FileOf returns the name of the file that announces a timeline. The names carry all the information, so one
+// listing gives the Tree.
 func FileOf(t state.Timeline) string {
 	return fmt.Sprintf("%v.%v.%d.%d", t.ID, t.Parent, t.Fork, t.Began)
 }
@@ -38,7 +39,7 @@ func (e Event) File(id ID) string { return fmt.Sprintf("%v.%s", id, e) }
 type Tree struct {
 	timelines map[ID]state.Timeline
 	files     map[string]bool
-	reach     map[ID]uint64 // the last revision that each has written
+	reach     map[ID]uint64 // the last revision that each timeline has written
 }
 
 // NewTree returns a Tree that has only timeline 0.
@@ -92,7 +93,7 @@ func (t Tree) Has(id ID) bool {
 // Was reports whether something has happened to a timeline.
 func (t Tree) Was(e Event, id ID) bool { return t.files[e.File(id)] }
 
-// IsMute reports whether a timeline has never written to the archive, or may not any more.
+// IsMute reports whether a timeline has never written to the archive, or is no longer allowed to.
 func (t Tree) IsMute(id ID) bool {
 	unannounced := id != 0 && !t.files[FileOf(t.timelines[id])] && t.reach[id] == 0
 	return unannounced || t.Was(Abandoned, id)

@@ -55,7 +55,7 @@ type Subject struct {
 // Period is the time in which a certificate is valid.
 type Period struct{ From, To time.Time }
 
-// clockSkew is how much earlier than now certificates begin, for machines whose clock is behind.
+// clockSkew is how far certificates are backdated, for the sake of machines whose clock is behind.
 const clockSkew = time.Hour
 
 // PeriodOf returns a period that begins now.
@@ -79,8 +79,8 @@ func NewAuthority(p Period) (*Authority, Pair, error) {
 	return issue(template, nil)
 }
 
-// ReadAuthority reads a CA that signs certificates. Of the certificates, which may be several after a renewal of the
-// CA, it takes the one of the key.
+// ReadAuthority reads a CA that signs certificates. After a renewal of the CA there may be several certificates,
+// and it picks the one that matches the key.
 func ReadAuthority(certificates, key []byte) (*Authority, error) {
 	list, err := parseCertificates(certificates)
 	if err != nil {
@@ -121,7 +121,7 @@ func parseKey(der []byte) (crypto.Signer, error) {
 	return signer, nil
 }
 
-// Issue makes a certificate with a new key. It ends before the CA does.
+// Issue makes a certificate with a new key. The certificate expires no later than the CA.
 func (a *Authority) Issue(s Subject, p Period) (Pair, error) {
 	serial, err := newSerial()
 	if err != nil {
@@ -134,7 +134,7 @@ func (a *Authority) Issue(s Subject, p Period) (Pair, error) {
 		SerialNumber: serial, Subject: pkix.Name{CommonName: s.Name}, NotBefore: p.From, NotAfter: p.To,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}, BasicConstraintsValid: true,
 	}
-	if s.Kind == Node { // which is a client of other nodes, too
+	if s.Kind == Node { // a node is also a client of other nodes
 		template.ExtKeyUsage = append(template.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
 	}
 	for _, h := range s.Hosts {
@@ -148,7 +148,8 @@ func (a *Authority) Issue(s Subject, p Period) (Pair, error) {
 	return pair, err
 }
 
-// issue makes a key, and a certificate for it that by signs; without by it is signed by itself.
+// issue generates a key and a certificate for it. The authority by signs the certificate. If by is nil, the
+// certificate is self-signed.
 func issue(template *x509.Certificate, by *Authority) (*Authority, Pair, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -177,7 +178,7 @@ func encodePEM(c *x509.Certificate) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})
 }
 
-// newSerial returns a random number of 16 bytes that begins with a one, so that it is positive and never short.
+// newSerial returns a random 16-byte number whose top two bits are 01, so that it is positive and never short.
 func newSerial() (*big.Int, error) {
 	var b [16]byte
 	_, err := rand.Read(b[:])
@@ -209,7 +210,7 @@ func parseCertificates(text []byte) ([]*x509.Certificate, error) {
 }
 
 // Renewed returns the content of ca.crt after the CA was renewed: the new certificate, and the old ones that are
-// still valid, so that certificates which they have signed remain so.
+// still valid, so that the certificates that the old CAs have signed stay valid.
 func Renewed(fresh, old []byte, now time.Time) ([]byte, error) {
 	list, err := parseCertificates(old)
 	if err != nil {

@@ -28,9 +28,9 @@ type Directory struct {
 	watches    watchList
 
 	mu        sync.Mutex // guards what follows
-	files     files      // of current
+	files     files      // the files that current was made from
 	complaint string     // why the files on the disk are not in use, as logged last
-	warned    time.Time  // when the log had the last warning about the end of a certificate
+	warned    time.Time  // when the last warning about a certificate's expiry was logged
 }
 
 // Open reads the certificates of a node.
@@ -109,7 +109,7 @@ func (f files) equal(g files) bool {
 }
 
 const (
-	// warnBefore is how long before the end of a certificate the log begins to warn of it.
+	// warnBefore is how long before a certificate's expiry the warnings in the log begin.
 	warnBefore = 30 * 24 * time.Hour
 	warnEvery  = 24 * time.Hour
 )

@@ -1,4 +1,5 @@
-// Package certs makes the certificates of a cluster, and has those of a running node. They are files of one directory:
+// Package certs issues the certificates of a cluster, and holds the certificates of a running node. They are files
+// of one directory:
 //
 //	ca.crt          the certificates of the CA. All nodes and clients have this file
 //	ca.key          signs new certificates. No node needs it
@@ -8,7 +9,9 @@
 //	user.app.key
 //	user.app.pk8    the same key for JDBC
 //
-// The extended key usage says what a certificate is for: with serverAuth it is a node's, otherwise a user's. So neither
-// can be used as the other. Start with Set.Verify; Directory reloads the files, and its Watch ends connections whose
-// CA has been retired.
+// The extended key usage says what a certificate is for: with serverAuth it is a node's, otherwise a user's. So
+// neither can be used as the other. Start with Set.Verify; Directory reloads the files, and its Watch ends
+// connections whose CA has been retired.
+//
+// To test it: go test ./certs
 package certs

@@ -34,7 +34,7 @@ func (p *peeked) Read(b []byte) (int, error) {
 	return 1, nil
 }
 
-// ServeTLS returns a listener for connections with TLS, to which each client may come without a certificate.
+// ServeTLS returns a listener that requires TLS. Clients need no certificate.
 func (d *Directory) ServeTLS(l net.Listener, protocols ...string) net.Listener {
 	return tls.NewListener(l, &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
 		return d.Current().ServerConfig(protocols...), nil
@@ -59,7 +59,7 @@ func (l *eitherListener) Accept() (net.Conn, error) {
 	return &eitherConn{Conn: conn, through: conn, config: l.config}, nil
 }
 
-// eitherConn is a connection whose client speaks first, and shows by that whether it uses TLS.
+// eitherConn is a connection that may or may not use TLS. The client's first byte decides.
 type eitherConn struct {
 	net.Conn
 	config  func() *tls.Config
@@ -67,7 +67,7 @@ type eitherConn struct {
 	through net.Conn // what the server reads and writes; final after look
 }
 
-// decide waits for the client's first byte, unless that has come.
+// decide waits for the client's first byte, on the first call only, and sets up TLS if the client uses it.
 func (c *eitherConn) decide() (err error) {
 	c.look.Do(func() {
 		var secure bool

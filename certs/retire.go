@@ -14,8 +14,9 @@ type Retirement struct {
 	Kept    []byte // the new content of ca.crt
 }
 
-// Retire removes the CAs with the given common names from the content of ca.crt. Without names it removes the CA that
-// a has replaced. If the file has several others, it does not guess: one may belong to another cluster.
+// Retire removes the CAs with the given common names from the content of ca.crt. Without names, it removes the CA
+// that the receiver has replaced. If the file has several other CAs, Retire does not guess, because one may belong
+// to another cluster.
 func (a *Authority) Retire(certificates []byte, names []string) (Retirement, error) {
 	var r Retirement
 	all, err := parseCertificates(certificates)
@@ -40,7 +41,8 @@ func (a *Authority) Retire(certificates []byte, names []string) (Retirement, err
 	return r, nil
 }
 
-// isNewer goes by the order in the file for two CAs of the same second: a renewal puts the new one first.
+// isNewer reports whether c is newer than the other CA. If both were issued in the same second, their order in the
+// file decides: a renewal puts the new CA first.
 func isNewer(c, than *x509.Certificate, all []*x509.Certificate) bool {
 	return cmp.Or(c.NotBefore.Compare(than.NotBefore), slices.IndexFunc(all, than.Equal)-slices.IndexFunc(all, c.Equal)) > 0
 }

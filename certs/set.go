@@ -10,9 +10,9 @@ import (
 // Set is the certificates with which a node runs. It does not change; a Directory replaces it as a whole.
 type Set struct {
 	Certificate tls.Certificate // of this node, with its key
-	Expires     time.Time       // when the first of this node's certificate and its CA's ends
+	Expires     time.Time       // when this node's certificate or its CA expires, whichever is earlier
 	authorities []*x509.Certificate
-	roots       *x509.CertPool // of authorities
+	roots       *x509.CertPool // a pool of the authorities
 }
 
 // files are the contents of the files of a Set.
@@ -61,8 +61,8 @@ func (s *Set) chain() []*x509.Certificate {
 	return list
 }
 
-// ServerConfig is the configuration of TLS for clients. A client may come without a certificate: Verify is called
-// after the handshake, when the reason of a refusal can be told in words.
+// ServerConfig is the configuration of TLS for clients. The handshake requires no client certificate. Verify is
+// called afterwards, when the reason for a refusal can be sent to the client as a message.
 func (s *Set) ServerConfig(protocols ...string) *tls.Config {
 	return &tls.Config{
 		Certificates: []tls.Certificate{s.Certificate}, MinVersion: tls.VersionTLS12, NextProtos: protocols,

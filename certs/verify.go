@@ -12,8 +12,9 @@ import (
 // ErrNone is the error about a client or node that has no certificate.
 var ErrNone = errors.New("there is no certificate")
 
-// Verify returns the name in the certificate of a client or of another node. presented is its chain from the TLS
-// handshake, which has checked that it has the key. The error tells the certificate's owner what is wrong.
+// Verify returns the name in the certificate of a client or of another node. presented is the peer's chain from
+// the TLS handshake, which has already checked that the peer holds the private key. The error tells the
+// certificate's owner what is wrong.
 func (s *Set) Verify(presented []*x509.Certificate, kind Kind, now time.Time) (name string, err error) {
 	if len(presented) == 0 {
 		return "", ErrNone

@@ -35,7 +35,7 @@ func (d *Directory) Watch(presented []*x509.Certificate, kind Kind, distrusted f
 
 func (d *Directory) recheck(w *watched) {
 	_, err := d.Current().Verify(w.presented, w.kind, w.since)
-	if err != nil { // a CA that was extended with its own key begins later
+	if err != nil { // a CA that was reissued with the same key is valid only from a later time
 		_, err = d.Current().Verify(w.presented, w.kind, earlier(time.Now(), w.presented[0].NotAfter))
 	}
 	if err != nil && d.watches.remove(w) {

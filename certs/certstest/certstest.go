@@ -1,4 +1,6 @@
 // Package certstest makes certificates for tests of other packages.
+//
+// To test it: go test ./certs
 package certstest
 
 import (

@@ -16,11 +16,11 @@ func (r Range) contains(other Range) bool { return r.First <= other.First && oth
 
 // Backup is a complete base backup.
 type Backup struct {
-	Data  Range     `json:"data"` // in the stream of backups
+	Data  Range     `json:"data"` // its entries in the stream of backups
 	WAL   Range     `json:"wal"`  // the entries that make it consistent
 	Sum   uint32    `json:"crc32"`
 	Bytes int64     `json:"bytes,omitempty"` // as stored; release 0.4 does not record it
-	Time  time.Time `json:"time"`            // of the entry WAL.Last, by the cluster's clock
+	Time  time.Time `json:"time"`            // the time of entry WAL.Last, by the cluster's clock
 }
 
 // BytesAfter estimates the size of those entries of the backup that follow entry id.
@@ -32,7 +32,7 @@ func (b Backup) BytesAfter(id int64) int64 {
 type Upload struct {
 	Backup
 	Server string `json:"server"`
-	Spool  string `json:"spool"` // its ID
+	Spool  string `json:"spool"` // the ID of the spool
 }
 
 // Pending reports whether there is an upload.
@@ -68,8 +68,8 @@ func Covers(backups []Backup, horizon time.Time) bool {
 }
 
 // RetryAt returns when the next backup may begin after interrupted uploads, whose entries date from first to last.
-// Each interrupted upload takes space, and may be what has brought its primary down. So the delay is as long as the
-// failures have lasted, up to a limit. That doubles it each time, even across failovers.
+// Each interrupted upload takes space, and may be what brought its primary down. So the delay equals the time for
+// which uploads have been failing, up to limit. The delay thus doubles with each failure, even across failovers.
 func RetryAt(first, last time.Time, limit time.Duration) time.Time {
 	return last.Add(min(last.Sub(first), limit))
 }
@@ -89,5 +89,6 @@ func (r Room) Allowance() int64 {
 	return share
 }
 
-// Exhausted reports whether a backup that began with this room has to stop, because other entries need the space too.
+// Exhausted reports whether a backup that began with room r has to stop, because the free space has shrunk so far
+// that other entries need the rest.
 func (r Room) Exhausted(now Room) bool { return now.Free < r.Free/4 }

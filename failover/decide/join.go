@@ -17,16 +17,17 @@ type Directory struct {
 	Invalid bool // a rewind or a clone of it was not completed
 	Copied  bool // it is a base backup or was rewound, and has not been started since
 
-	History    wal.History  // of its newest WAL
-	End        wal.Position // of its last intact record; zero if none was found
+	History    wal.History  // the timeline history of its newest WAL
+	End        wal.Position // the end of its last intact record; zero if none was found
 	LastCommit wal.Position // no commit record ends after this
 	Matches    bool         // the WAL just before Common is in both the directory and the stream, and is the same
-	Past       wal.Past     // of its newest timeline; zero if the seal or the stream vouches for all its WAL
+	// What the WAL of its newest timeline shows; zero if the seal or the stream vouches for all its WAL.
+	Past wal.Past
 }
 
-// hasForeignWAL detects a run without the supervisor when the seal cannot tell (P12). Under a supervisor of any
-// release, a server commits only on the timeline that its own promotion has begun (P3), and recycles no WAL that the
-// stream lacks (P7).
+// hasForeignWAL detects that PostgreSQL has run without the supervisor, in cases that the seal does not reveal
+// (P12). It relies on two rules that hold under a supervisor of any release. A server commits only on the timeline
+// that its own promotion began (P3), and it recycles no WAL that the stream lacks (P7).
 func (d Directory) hasForeignWAL(s State) bool {
 	return d.Past.Restarted || d.Past.Recycled > Common(s, d)
 }
@@ -39,8 +40,8 @@ const (
 	Found  Step = "found"  // begin the stream with this directory, or with a new one
 	Follow Step = "follow" // run it as a standby
 	Offer  Step = "offer"  // append the WAL that only this directory has, unless another server is promoted first
-	Rewind Step = "rewind" // undo that WAL
-	Clone  Step = "clone"  // move it aside, and unpack a base backup
+	Rewind Step = "rewind" // undo the WAL that only this directory has
+	Clone  Step = "clone"  // move the directory aside, and unpack a base backup
 )
 
 // ErrAltered means that only an operator can tell whether the directory or the stream is the database (P12).
@@ -84,11 +85,12 @@ func Join(s State, d Directory, major int) (Step, error) {
 	if d.Member && altered && (d.Copied || step != Follow) {
 		return "", ErrAltered
 	}
-	if !d.Member && step == Offer && len(s.Backups) > 0 { // before the first backup, its adoption was interrupted
+	if !d.Member && step == Offer && len(s.Backups) > 0 { // if there is no backup yet, the directory's adoption was merely interrupted
 		return "", ErrAltered
 	}
 	if d.Member && step == Rewind && len(s.Backups) == 0 && d.History.Last().Timeline == s.Reserved {
-		// It died in the first promotion. There is nothing to rewind from or to clone, and no acknowledged commit (P1).
+		// The server died during the very first promotion. There is no server to rewind from and no backup to
+		// clone, but no commit has been acknowledged either (P1).
 		return Found, nil
 	}
 	if !d.Member && (d.Copied || step == Rewind || step == Clone) {
@@ -116,9 +118,9 @@ func reconcile(s State, d Directory) Step {
 	return Rewind
 }
 
-// Readable fails unless a directory may answer reads while the stream cannot be reached (P3). known is the last state
-// that its supervisor has seen, and led is the last timeline that it was promoted to. With unconfirmed, it may show
-// commits that a failover can still undo.
+// Readable fails unless a directory may answer reads while the stream cannot be reached (P3). known is the last
+// state that its supervisor has seen, and led is the last timeline to which its server was promoted. With
+// unconfirmed, the server may show commits that a failover can still undo.
 func Readable(known State, d Directory, led wal.Timeline, unconfirmed bool) error {
 	common := Common(known, d)
 	ownWAL := d.WasPrimary || d.History.Last().Timeline == led
@@ -131,6 +133,7 @@ func Readable(known State, d Directory, led wal.Timeline, unconfirmed bool) erro
 	return nil
 }
 
-// StaleSlots reports whether the logical slots of a server that last led a timeline could skip changes. A later primary
-// does not know them, so it vacuums the catalog rows that they need. From version 16 on, PostgreSQL notices that itself.
+// StaleSlots reports whether a server's logical slots could skip changes, given led, the last timeline on which
+// the server was the primary. A later primary does not know those slots, so it vacuums catalog rows that they
+// need. From version 16 on, PostgreSQL detects this itself.
 func StaleSlots(s State, led wal.Timeline) bool { return s.Major < 16 && s.Timeline() > led }

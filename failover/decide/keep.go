@@ -21,8 +21,8 @@ func (p Periods) reach(archived bool) time.Duration {
 	return max(p.Keep, p.KeepArchived)
 }
 
-// Keeper is the server whose periods apply to the database. The state records it, so that a failover to a server with
-// shorter periods deletes nothing (P8). Release 0.4 records none.
+// Keeper is the server whose retention periods apply to the database. The state records the keeper, so that a
+// failover to a server with shorter periods deletes nothing (P8). Release 0.4 records no keeper.
 type Keeper struct {
 	Name string `json:"name"`
 	Periods
@@ -32,7 +32,8 @@ type Keeper struct {
 // KeeperGrace is how long a keeper's periods still apply after that server has gone away. The primary warns meanwhile.
 const KeeperGrace = 7 * 24 * time.Hour
 
-// Next returns the keeper while the server me has the claim. running has the present periods of the servers, by name.
+// Next returns who should be the keeper now. me is the server that holds the claim, and running has the current
+// periods of the running servers, by name.
 func (k Keeper) Next(me Keeper, running map[string]Periods, archived bool, now time.Time) Keeper {
 	if k.Name == "" || k.Name == me.Name {
 		return me

@@ -17,7 +17,7 @@ type Standby struct {
 	Rejects  bool // see Stall.Rejects
 }
 
-// farBehind is an amount of WAL whose replay takes longer than passing the claim on.
+// farBehind is an amount of WAL whose replay takes longer than passing the claim to another standby.
 const farBehind = 32 << 20
 
 // Obstacle is why a standby cannot take over.
@@ -31,8 +31,8 @@ const (
 	FarBehind  Obstacle = "it is far behind"
 )
 
-// Obstacle returns what keeps the standby from campaigning, or "". A replay needs no claim, so a standby that is far
-// behind leaves the claim to any server that gets near the end first.
+// Obstacle returns what keeps the standby from campaigning, or "". A standby can replay without the claim, so one
+// that is far behind leaves the claim to any server that gets near the end first.
 func (me Standby) Obstacle(s State) Obstacle {
 	switch {
 	case me.Priority == 0:
@@ -54,11 +54,13 @@ func Overtaken(s State, me Standby, others []Standby) bool {
 	return s.Successor != me.Name && slices.ContainsFunc(others, ahead)
 }
 
-// Yields remembers to which servers a standby has left the claim, and on which timeline it last did so.
+// Yields remembers the servers to which a standby has left the claim, and the last timeline on which it did so for
+// each.
 type Yields map[string]wal.Timeline
 
-// Yield reports whether a standby that has won the claim should leave it to another one, and records that. Unless
-// failovers are paused, each better server gets one chance on a timeline, since it may be dead. Any choice is safe (P4).
+// Yield reports whether a standby that has won the claim should leave it to a better standby, and records the
+// decision. Each better server gets only one chance on a timeline, because it may be dead. While failovers are
+// paused, only the pinned server keeps the claim. Any choice is safe (P4).
 func (y Yields) Yield(s State, me Standby, others []Standby) bool {
 	if s.Pinned != "" {
 		return s.Pinned != me.Name

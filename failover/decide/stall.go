@@ -4,23 +4,24 @@ import "github.com/walle-log/walle/failover/wal"
 
 // Replay is one observation of a standby's replay, called a look. The supervisor takes one each second.
 type Replay struct {
-	Position       wal.Position
-	Stands         bool  // it has not moved since the previous look, and is not at the stream's last whole record
-	AtEnd          bool  // it has not moved, and is at that record
-	Busy           bool  // it is paused, or waits for something other than WAL
+	Position wal.Position
+	// The replay has not moved since the previous look, and is not at the stream's last whole record.
+	Stands         bool
+	AtEnd          bool  // the replay has not moved, and is at the stream's last whole record
+	Busy           bool  // the replay is paused, or waits for something other than WAL
 	Full           bool  // its disk is full
-	Opened, Closed int64 // its connections to the feed so far
+	Opened, Closed int64 // how many connections to the feed the standby has opened and closed so far
 }
 
-// Stall sums up the looks since a replay last moved (P11). It counts looks instead of measuring time, because the
-// supervisor may have been paused or cut off.
+// Stall summarizes the observations (looks) since a replay last moved (P11). It counts looks instead of measuring
+// time, because the supervisor itself may have been paused or cut off.
 type Stall struct {
 	Last           Replay
 	looks, hangUps int
 }
 
 const (
-	maxLooks   = 60 // above the default of max_standby_streaming_delay
+	maxLooks   = 60 // a minute, which is above the default of max_standby_streaming_delay
 	maxHangUps = 10 // a single hang-up is normal: the standby then fetches a damaged local copy again
 )
 
@@ -37,7 +38,7 @@ func (s Stall) Next(r Replay) Stall {
 	return s
 }
 
-// Lasts reports whether the standby should no longer pass for a healthy one.
+// Lasts reports whether the stall has lasted so long that the standby no longer counts as healthy.
 func (s Stall) Lasts() bool { return s.looks >= maxLooks }
 
 // Rejects reports whether the standby will never accept the stream's WAL.

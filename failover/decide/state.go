@@ -1,5 +1,12 @@
-// Package decide makes the decisions of walle postgres: what becomes of a data directory, who is promoted, where WAL
-// continues, and what may be trimmed. Its functions are pure. P1 to P12 are the rules in docs/internals/postgres.md.
+// Package decide makes the decisions of walle postgres: what becomes of a data directory, who is promoted, where
+// WAL continues, and what may be trimmed. Its functions are pure. P1 to P12 are the rules in
+// docs/internals/postgres.md.
+//
+// The stream is the WALLE stream that holds the database's WAL, and the supervisor is the walle postgres process
+// that runs one PostgreSQL server. The feed is the part of the supervisor that serves the stream's WAL to a
+// standby. A Seal shows whether anyone else has run PostgreSQL in a data directory.
+//
+// To test it: go test ./failover/decide
 package decide
 
 import (
@@ -20,8 +27,8 @@ type Database struct {
 type State struct {
 	Database
 	History   wal.History  `json:"history"`
-	End       wal.Position `json:"-"`                   // of the WAL; it may be inside a record
-	Reserved  wal.Timeline `json:"reserved"`            // the greatest number that a server may have used
+	End       wal.Position `json:"-"`                   // the end of the WAL; it may be inside a record
+	Reserved  wal.Timeline `json:"reserved"`            // the greatest timeline number that any server may have used
 	Primary   string       `json:"primary"`             // host:port of the server that began the last timeline
 	Successor string       `json:"successor,omitempty"` // the name of the server to which Primary has handed over
 	Pinned    string       `json:"pinned,omitempty"`    // while failovers are paused, the only server that may be promoted
@@ -45,7 +52,8 @@ func (s State) EndOf(t wal.Timeline) wal.Position {
 	return next.Begin
 }
 
-// Durable returns the position up to which commits may be acknowledged (P1). WAL restores nothing without a base backup.
+// Durable returns the position up to which commits may be acknowledged (P1). It is zero until the first base
+// backup, because WAL alone cannot restore a database.
 func (s State) Durable() wal.Position {
 	if len(s.Backups) == 0 {
 		return 0
@@ -53,10 +61,12 @@ func (s State) Durable() wal.Position {
 	return s.End
 }
 
-// Admits reports whether a server may be promoted, as far as a pause of failovers is concerned.
+// Admits reports whether a server may be promoted. It is false only if failovers are paused in favor of another
+// server.
 func (s State) Admits(name string) bool { return s.Pinned == "" || s.Pinned == name }
 
-// HandOver returns the state in which the primary steps down for a server, or with "" for any. A pause lasts.
+// HandOver returns the state in which the primary steps down in favor of successor, or of any server if that is
+// "". If failovers are paused they stay paused, and a named successor becomes the pinned server.
 func (s State) HandOver(successor string) State {
 	s.Successor = successor
 	if s.Pinned != "" && successor != "" {
@@ -65,14 +75,15 @@ func (s State) HandOver(successor string) State {
 	return s
 }
 
-// Reserve returns the state with a new number for the next promotion (P5).
+// Reserve returns the state with a new timeline number reserved for the next promotion (P5).
 func (s State) Reserve() State {
 	s.Reserved = max(s.Reserved, s.Timeline()) + 1
 	return s
 }
 
-// Branch returns the state after a promotion. replayed is the end of the stream's last whole record, and written is the
-// history that the promoted server has written. It fails unless the server has branched off right there (P4).
+// Branch returns the state after a promotion. replayed is the end of the stream's last whole record, and written
+// is the history that the promoted server has written. It fails unless the new timeline begins exactly at replayed
+// (P4).
 func (s State) Branch(replayed wal.Position, written wal.History) (State, error) {
 	want := append(slices.Clone(s.History), wal.Branch{Timeline: s.Reserved, Begin: replayed})
 	if s.Reserved <= s.Timeline() || !slices.Equal(written, want) {
@@ -82,8 +93,8 @@ func (s State) Branch(replayed wal.Position, written wal.History) (State, error)
 	return s, nil
 }
 
-// Continue returns the part of an entry's WAL that a reader at position next needs. It leaves out what lies beyond the
-// end of the entry's timeline: the beginning of a record that was never completed.
+// Continue returns the part of an entry's WAL that a reader at position next needs. It leaves out any WAL beyond
+// the end of the entry's timeline. Such WAL is the beginning of a record that was never completed.
 func Continue(h wal.History, next wal.Position, t wal.Timeline, start wal.Position, data []byte) ([]byte, error) {
 	end := start + wal.Position(len(data))
 	if branch, ended := h.After(t); ended {

@@ -1,15 +1,16 @@
 package decide
 
-// Seal says what the supervisor expects of a directory's standby.signal.
+// Seal says what the supervisor expects to find in a directory's standby.signal.
 //
-// PostgreSQL writes no WAL of its own while that file exists, and a promotion deletes it. So the supervisor puts a text
-// into the file, and keeps it even on the primary. As long as the text is there, no one else has committed anything.
+// PostgreSQL writes no WAL of its own while that file exists, and a promotion deletes it. So the supervisor writes
+// its own text into the file, and keeps the file even on the primary. As long as the text is there, nobody else
+// has run the directory as a primary.
 type Seal string
 
 // The states of the seal.
 const (
 	NoSeal   Seal = ""       // the directory is new to the supervisor, or was left by release 0.4, whose file is empty
-	Sealed   Seal = "sealed" // the file has the text
+	Sealed   Seal = "sealed" // the file should have the supervisor's text
 	Unsealed Seal = "open"   // the supervisor is promoting, rewinding or replacing the directory
 )
 
@@ -17,8 +18,8 @@ const (
 type Traces struct {
 	Seal       Seal
 	Signal     bool // standby.signal exists
-	OwnSignal  bool // it has the supervisor's text
-	Handled    bool // its inode has changed: it may have been moved away and back, or has a new owner
+	OwnSignal  bool // standby.signal has the supervisor's text
+	Handled    bool // the file's inode has changed: it may have been moved away and back, or have a new owner
 	OtherStart bool // the last server was started without the supervisor's settings
 	WasPrimary bool // the control file was last written by a primary
 	ShutDown   bool // that primary was shut down cleanly
@@ -33,5 +34,5 @@ func (t Traces) Altered() bool {
 	case t.Seal == Sealed:
 		return !t.OwnSignal || t.Handled && (t.ShutDown || t.OtherStart)
 	}
-	return t.Seal == NoSeal && !t.Signal && t.ShutDown // as single-user mode leaves it
+	return t.Seal == NoSeal && !t.Signal && t.ShutDown // single-user mode leaves the directory like this
 }

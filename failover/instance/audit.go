@@ -11,7 +11,8 @@ import (
 	"strings"
 )
 
-// audit describes what weakens the guarantees, and ends other replication clients that pose as the synchronous standby.
+// audit is a query that describes each setting that weakens the guarantees. It also disconnects other replication
+// clients that pose as the synchronous standby.
 const audit = `
 SELECT format('%s for role %s in database %s: these commits can be lost', setting,
               coalesce(quote_ident(rolname), 'ALL'), coalesce(quote_ident(datname), 'ALL'))
@@ -72,24 +73,25 @@ const invalidRules = `SELECT format('line %s of pg_hba.conf would keep PostgreSQ
 
 // CheckConfig fails if the configuration files are known to keep the next server from starting.
 func (s *Server) CheckConfig(ctx context.Context) error {
-	if err := s.in.checkWALLevel(ctx); err != nil { // that parses all settings
+	if err := s.in.checkWALLevel(ctx); err != nil { // this also parses all settings
 		return err
 	}
 	if err := s.in.rehearseStart(ctx); err != nil {
 		return err
 	}
-	// Ignore a failure of the query: a restart may be what cures it.
+	// Ignore a failure of the query, because a restart may be just what cures it.
 	if rows, _ := s.session.query(ctx, invalidRules); len(rows) > 0 {
 		return errors.New(string(rows[0][0]))
 	}
 	return nil
 }
 
-// rehearseStart has PostgreSQL compare its settings with each other, and load its libraries and certificates.
-// PostgreSQL does that only after it has locked a data directory. So it gets a second directory, with links to
-// everything but the running server's lock file.
+// rehearseStart has PostgreSQL check its settings against each other, and load its libraries and certificates,
+// without starting a server. PostgreSQL does that only after it has locked a data directory. So it is given a
+// second directory, which links to everything except the running server's lock file.
 func (in *Instance) rehearseStart(ctx context.Context) error {
-	links := in.private + "-check" // beside the data directory, since relative paths may lead out of that
+	// A sibling of the data directory, because relative paths may lead out of that directory.
+	links := in.private + "-check"
 	defer os.RemoveAll(links)
 	files, err := os.ReadDir(in.Data)
 	err = errors.Join(err, os.RemoveAll(links), os.Mkdir(links, 0o700))
@@ -105,7 +107,8 @@ func (in *Instance) rehearseStart(ctx context.Context) error {
 	return run(in.Programs.command(ctx, "postgres", args...), nil)
 }
 
-// configuration lists what the files say, whether or not the server has reloaded them. Later rows override earlier ones.
+// configuration is a query for the contents of the configuration files, whether or not the server has reloaded
+// them. Later rows override earlier ones.
 const configuration = `
 SELECT lower(name), setting, seqno FROM pg_file_settings WHERE name IS NOT NULL
 UNION ALL
@@ -118,8 +121,8 @@ ORDER BY 3`
 const ofMachine = "listen_addresses port unix_socket_directories cluster_name data_directory config_file hba_file ident_file " +
 	"external_pid_file ssl_cert_file ssl_key_file"
 
-// Digests returns a digest of each configured setting, and of the rules for logins. A value may hold a password, so its
-// digest is too short to identify it.
+// Digests returns a digest of each configured setting, and of the rules for logins. A value may hold a password,
+// so the digests are deliberately too short to reveal it.
 func (s *Server) Digests(ctx context.Context) (map[string]string, error) {
 	digest := func(value []byte) string { return fmt.Sprintf("%04x", uint16(crc32.ChecksumIEEE(value))) }
 	rows, err := s.session.query(ctx, configuration)

@@ -8,8 +8,9 @@ import (
 	"github.com/walle-log/walle/failover/wal"
 )
 
-// Backup writes a base backup without WAL, as a tar file, and returns a position by which it is consistent.
-// pg_basebackup would wait for the user's archive_command, forever if that fails.
+// Backup writes a base backup without WAL, as a tar file, and returns a position by which it is consistent. It
+// does not run pg_basebackup, which would wait for the user's archive_command, and would wait forever if that
+// command fails.
 func (s *Server) Backup(ctx context.Context, out io.Writer) (wal.Position, error) {
 	conn, err := s.in.connect(ctx, s.in.local(s.in.Port), map[string]string{"replication": "true"})
 	if err != nil {

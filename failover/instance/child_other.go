@@ -4,5 +4,5 @@ package instance
 
 import "syscall"
 
-// childAttributes keeps the terminal's Ctrl-C from a child.
+// childAttributes shields a child from the terminal's Ctrl-C.
 func childAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

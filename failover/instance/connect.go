@@ -84,12 +84,12 @@ func (in *Instance) dial(ctx context.Context) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "unix", in.socket(in.Port))
 }
 
-// libpqDefaults overrides libpq's variables, which are meant for WALLE.
+// libpqDefaults overrides libpq's environment variables, which are meant for the connection to WALLE.
 const libpqDefaults = "password='' require_auth='' channel_binding=prefer target_session_attrs=any connect_timeout=0 " +
 	"sslcert='' sslkey='' sslrootcert='' sslcertmode=allow sslnegotiation=postgres " +
 	"min_protocol_version='' max_protocol_version='' "
 
-// connect overrides the settings of the role and the database.
+// connect opens a connection whose settings override those of the role and the database.
 func (in *Instance) connect(ctx context.Context, connString string, params map[string]string) (*pgconn.PgConn, error) {
 	cfg, err := pgconn.ParseConfig(libpqDefaults + connString)
 	if err != nil {
@@ -102,7 +102,8 @@ func (in *Instance) connect(ctx context.Context, connString string, params map[s
 		"application_name": "walle postgres", "search_path": "pg_catalog", "synchronous_commit": "on",
 		"statement_timeout": "0", "idle_session_timeout": "0", "wal_sender_timeout": "0",
 		"default_transaction_isolation": "read committed", // a standby refuses serializable
-		"track_activities":              "off",            // so that a job which cancels long queries passes over WAL senders and backups
+		// This makes a user's job that cancels long queries skip WAL senders and backups.
+		"track_activities": "off",
 	}
 	if in.Programs.Major >= 17 {
 		cfg.RuntimeParams["transaction_timeout"] = "0"

@@ -2,8 +2,9 @@ package instance
 
 import "context"
 
-// Detach keeps a restored copy, which is shut down, from acting in the original's place. Its subscriptions would take
-// rows from the original's slots, and its archiver would write a second history into the original's archive.
+// Detach keeps a restored copy, which must be shut down, from acting in the original's place. Otherwise its
+// subscriptions would consume rows from the original's slots, and its archiver would write a second history into
+// the original's archive.
 func (in *Instance) Detach(ctx context.Context) error {
 	archiving, err := in.setting(ctx, "archive_mode")
 	if err != nil {

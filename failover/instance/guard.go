@@ -41,7 +41,8 @@ func (g *guard) close() {
 	_ = g.cmd.Wait()
 }
 
-// Guard is the guard's program. It reads durations, and aborts the server when the last one has passed or input ends.
+// Guard is the main function of the guard process. It reads durations from input, and aborts the server when the
+// latest duration has passed, or when input ends.
 func Guard(pid int, input io.Reader, stderr io.Writer) error {
 	server, err := os.FindProcess(pid)
 	if err != nil {

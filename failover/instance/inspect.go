@@ -12,7 +12,8 @@ import (
 	"github.com/walle-log/walle/failover/wal"
 )
 
-// Inspect describes the data directory, apart from Matches. It fails while a process of a server still uses it.
+// Inspect describes the data directory, except for the field Matches. It fails while any server process still uses
+// the directory.
 func (in *Instance) Inspect(ctx context.Context) (decide.Directory, error) {
 	m, err := in.Membership()
 	d := decide.Directory{Empty: in.Empty(), Member: m.Seen.Entry != 0, Invalid: m.Invalid, Traces: in.Traces(ctx, m)}
@@ -60,8 +61,8 @@ func (in *Instance) inspect(ctx context.Context, d decide.Directory) (decide.Dir
 	return d, err
 }
 
-// checkWALLevel keeps wal_level = minimal out of the stream. No standby can replay past its record, so no server could
-// ever start again.
+// checkWALLevel refuses wal_level = minimal. No standby can replay past the record that sets this level, so no
+// server could ever start again once that record is in the stream.
 func (in *Instance) checkWALLevel(ctx context.Context) error {
 	level, err := in.show(ctx, "wal_level")
 	if level == "minimal" {
@@ -127,7 +128,8 @@ func (c control) scan(label string, value any) error {
 	return nil
 }
 
-// CheckAdoption refuses a database that would lose something. emptyUnlogged accepts that for unlogged tables.
+// CheckAdoption refuses a database that would lose data under walle postgres. With emptyUnlogged, the loss of the
+// rows of unlogged tables is accepted.
 func (in *Instance) CheckAdoption(emptyUnlogged bool) error {
 	if found, _ := fs.Glob(os.DirFS(in.Data), "pg_tblspc/*"); len(found) > 0 {
 		return in.Refuse(errors.New("it has tablespaces, which are not supported"))

@@ -27,11 +27,12 @@ type Config struct {
 	Superuser     string
 	Password      func() string // returns the current one, or "" if there is none
 	RewindOptions string        // libpq's keywords, for connections to other servers
-	Guard         []string      // a command that calls Guard with its next argument
+	Guard         []string      // a command that calls Guard with the process id that is appended to it
 	Output        io.Writer     // gets the server's log
 }
 
-// Instance is a data directory, and beside it a private directory with what no backup or rewind may copy or delete:
+// Instance is a data directory, together with a private directory beside it. The private directory holds the files
+// that no backup or rewind may copy or delete:
 //
 //	DATA.walle/member.json   the Membership
 //	DATA.walle/new           a data directory that is not complete yet
@@ -46,7 +47,7 @@ type Instance struct {
 }
 
 const (
-	feedPort      = 1 // only names a socket
+	feedPort      = 1 // only used in the name of a Unix socket
 	maxSocketPath = 103
 )
 
@@ -113,15 +114,16 @@ type Membership struct {
 	Seen    client.Position // an entry that the stream had
 	Invalid bool            // the directory has to be replaced
 
-	// ReplacedAt identifies the newest base backup at the time when a directory was last given up for rejecting the
-	// stream's WAL. Another clone of that backup would only fill the disk.
+	// ReplacedAt identifies the base backup that was the newest when a directory was last given up because it
+	// rejected the stream's WAL. Cloning that backup again would only fill the disk.
 	ReplacedAt int64 `json:",omitempty"`
 
 	Seal     decide.Seal  `json:",omitempty"`
 	SealedAt int64        `json:",omitempty"` // the result of SignalChanged when the directory was sealed
 	Led      wal.Timeline `json:",omitempty"` // the last timeline to which this server was promoted
 
-	// The stream's WAL as it was last seen, for reads while WALLE is away.
+	// The stream's WAL as it was last seen. It decides whether the server may answer reads while WALLE is
+	// unreachable.
 	History wal.History  `json:",omitempty"`
 	End     wal.Position `json:",omitempty"`
 }
@@ -164,8 +166,8 @@ type Refusal struct{ error }
 // Unwrap returns the reason.
 func (r Refusal) Unwrap() error { return r.error }
 
-// Refuse says why the data directory cannot be used. A program that was killed has not judged the directory, so that
-// error is returned unchanged.
+// Refuse returns a Refusal that says why the data directory cannot be used. If why is the error of a program that
+// was killed, it says nothing about the directory, and is returned unchanged.
 func (in *Instance) Refuse(why error) error {
 	if exit, ok := errors.AsType[*exec.ExitError](why); ok && !exit.Exited() {
 		return why

@@ -8,8 +8,9 @@ import (
 	"slices"
 )
 
-// limitLabels are the settings that a standby needs at least as high as the WAL records them, with their names in
-// pg_controldata. Every server starts as a standby, perhaps with the configuration from an old base backup.
+// limitLabels maps settings to their names in pg_controldata. A standby needs each of these settings to be at
+// least as high as the value that the WAL records. That matters because every server starts as a standby, perhaps
+// with the configuration from an old base backup.
 var limitLabels = map[string]string{
 	"max_connections":           "max_connections",
 	"max_worker_processes":      "max_worker_processes",

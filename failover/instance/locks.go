@@ -38,8 +38,9 @@ func (in *Instance) releaseStaleLocks(sockets string) (err error) {
 	return err
 }
 
-// releaseIfStale releases a lock file that certainly belongs to no running server. Where /proc does not tell, PostgreSQL decides.
-// A complete file only loses its process id, because PostgreSQL needs the rest to find the backends of a killed server.
+// releaseIfStale releases a lock file that certainly belongs to no running server. If /proc cannot tell, the
+// decision is left to PostgreSQL. In a complete file only the process id is replaced, because PostgreSQL needs the
+// rest to find the backends of a killed server.
 func releaseIfStale(path string) error {
 	info, statErr := os.Stat(path)
 	text, err := os.ReadFile(path)
@@ -62,8 +63,8 @@ func releaseIfStale(path string) error {
 	return atomicfile.Write(path, []byte(strings.Join(lines, "\n")), 0o600)
 }
 
-// servesIn reports whether a process is one of PostgreSQL's, and works in one of some directories. known is false if the
-// process is gone, or cannot be inspected.
+// servesIn reports whether process pid belongs to PostgreSQL, and has one of dirs as its working directory. known
+// is false if the process is gone, or cannot be inspected.
 func servesIn(pid int, dirs ...string) (serves, known bool) {
 	name, err := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid))
 	if string(name) != "postgres\n" && string(name) != "postmaster\n" {

@@ -1,5 +1,7 @@
-// Package instance handles one machine's PostgreSQL: its programs, its data directory and its server process.
-// It makes no decisions, and does not talk to WALLE.
+// Package instance handles one machine's PostgreSQL: its programs, its data directory and its server process. It
+// makes no decisions, and does not talk to WALLE.
+//
+// To test it: go test ./failover/instance
 package instance
 
 import (
@@ -23,11 +25,12 @@ const oldestMajor = 15
 type Programs struct {
 	Dir   string
 	Major int
-	named bool // by the user
+	named bool // the user has named this installation
 }
 
-// FindPrograms returns the installation in dir. Without one, it takes that in PATH, or else the newest one in the
-// directories of Debian's and Red Hat's packages. It prefers the version of the data directory, if that has one.
+// FindPrograms returns the installation in dir. If dir is empty, it takes the installation in PATH, or else the
+// newest one in the directories of Debian's and Red Hat's packages. It prefers the major version of the data
+// directory, if that exists.
 func FindPrograms(ctx context.Context, dir, data string) (Programs, error) {
 	if dir != "" {
 		p, err := programsIn(ctx, dir)

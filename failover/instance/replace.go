@@ -17,7 +17,8 @@ import (
 	"github.com/walle-log/walle/internal/atomicfile"
 )
 
-// Draft returns the instance in which a new data directory is prepared, so that a crash never leaves half of one.
+// Draft returns an instance for the draft: the temporary directory in which a new data directory is prepared.
+// Install renames the draft into place, so a crash never leaves half a data directory.
 func (in *Instance) Draft() *Instance {
 	draft := *in
 	draft.Data = filepath.Join(in.private, "new")
@@ -102,7 +103,8 @@ func createFile(path string, content io.Reader) error {
 	return errors.Join(err, f.Close())
 }
 
-// Install makes the draft the data directory. If there was one, it returns where that is now (P10).
+// Install makes the draft the data directory. It moves any previous data directory aside, and returns its new path
+// (P10).
 func (in *Instance) Install(ctx context.Context) (aside string, err error) {
 	draft := in.Draft()
 	if err := run(in.Programs.command(ctx, "initdb", "--sync-only", draft.Data), nil); err != nil {
@@ -117,8 +119,8 @@ func (in *Instance) Install(ctx context.Context) (aside string, err error) {
 	return aside, errors.Join(in.restoreConfig(), atomicfile.SyncDir(filepath.Dir(in.Data)))
 }
 
-// MoveAside makes way for a new data directory, which will get this machine's configuration. It returns where the
-// present one is now, unless that was empty (P10).
+// MoveAside makes way for a new data directory, which will get this machine's configuration. It returns the new
+// path of the present directory, or "" if that was empty (P10).
 func (in *Instance) MoveAside() (aside string, err error) {
 	if in.Empty() {
 		return "", remove(in.Data)

@@ -7,9 +7,10 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// EndOtherSenders does what pg_terminate_backend would do to all WAL senders but that of Replicate, and returns their
-// titles. A server that is shutting down runs no statement, so the senders are found in /proc, where there is one.
-// A sender whose client does not read needs a second call, because it blocks in sending its last error.
+// EndOtherSenders terminates all WAL senders except the one for Replicate, as pg_terminate_backend would, and
+// returns their process titles. A server that is shutting down runs no statements, so the senders are looked up in
+// /proc, if the system has it. A sender whose client does not read needs a second call, because it blocks while it
+// sends its last error.
 func (s *Server) EndOtherSenders() (titles []string) {
 	processes, _ := procfs.AllProcs()
 	for _, p := range processes {

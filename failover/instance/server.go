@@ -38,8 +38,8 @@ type Server struct {
 	session  session
 }
 
-// Isolate makes the next server admit no sessions, and keeps it from the archive and the publishers of the database that
-// it was copied from. The function that it returns cleans up.
+// Isolate makes the next server admit no sessions, and keeps it away from the WAL archive and the publishers of
+// the database that it was copied from. The returned function cleans up.
 func (in *Instance) Isolate() (func(), error) {
 	rules := filepath.Join(in.private, "pg_hba.conf")
 	in.isolated = true
@@ -49,7 +49,8 @@ func (in *Instance) Isolate() (func(), error) {
 	return func() { _ = os.Remove(rules) }, os.WriteFile(rules, []byte("local all all reject\n"), 0o600)
 }
 
-// StartUnfed starts a standby that has only its own WAL, and recycles none of that: the stream may lack some.
+// StartUnfed starts a standby without a feed, so that it has only its own WAL. The standby recycles none of that
+// WAL, because the stream may lack some of it.
 func (in *Instance) StartUnfed(ctx context.Context) (*Server, error) {
 	return in.start(ctx, "primary_conninfo=", keepAllWAL, "wal_retrieve_retry_interval=1h")
 }
@@ -103,8 +104,9 @@ func (in *Instance) start(ctx context.Context, overrides ...string) (*Server, er
 	return s, nil
 }
 
-// allowTablespaces decides whether CREATE TABLESPACE can make its link. Its record has an absolute path, so the replay
-// would fail on another machine, and would overwrite the primary's tables on the same one.
+// allowTablespaces allows or prevents CREATE TABLESPACE, through the permissions of the directory that holds its
+// link. The statement's WAL record has an absolute path. So its replay would fail on another machine, and would
+// overwrite the primary's tables on the same machine.
 func (in *Instance) allowTablespaces(allow bool) error {
 	links := in.path("pg_tblspc")
 	info, err := os.Stat(links)
@@ -142,7 +144,7 @@ func (s *Server) HurryShutdown() {
 // Stopping reports whether a shutdown is under way.
 func (s *Server) Stopping() bool { return s.hasStatus("stopping") }
 
-// Open reports whether the server admits sessions. It needs none itself.
+// Open reports whether the server admits sessions. It does not need a session to find out.
 func (s *Server) Open() bool { return s.hasStatus("ready") }
 
 func (s *Server) hasStatus(want string) bool {
@@ -200,8 +202,8 @@ func (s *Server) Promoted(ctx context.Context) bool {
 	return err == nil && !standby
 }
 
-// Hangs reports whether the server leaves a new connection unanswered for a time, or has fallen silent in the
-// supervisor's session. Neither happens because of a lock.
+// Hangs reports whether the server leaves a new connection unanswered for the time patience, or has stopped
+// answering in the supervisor's session. A lock causes neither symptom.
 func (s *Server) Hangs(ctx context.Context, patience time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -241,7 +243,7 @@ func (s *Server) Checkpoint(ctx context.Context) error {
 
 // Replicate opens the connection of the synchronous standby.
 func (s *Server) Replicate(ctx context.Context) (*pgconn.PgConn, error) {
-	s.receiver.Store(0) // Audit must not take the new connection for another client's
+	s.receiver.Store(0) // Audit must not mistake the new connection for another client's
 	conn, err := s.in.connect(ctx, s.in.local(s.in.Port),
 		map[string]string{"replication": "true", "application_name": s.standbyName})
 	if err == nil {

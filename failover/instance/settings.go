@@ -20,7 +20,7 @@ func required(standbyName, feed string) []string {
 		"restart_after_crash=off", // it would show commits that the stream lacks (P3)
 		"max_slot_wal_keep_size=-1",
 		"fsync=on",
-		"full_page_writes=on", // pg_rewind needs this and the next
+		"full_page_writes=on", // pg_rewind needs this setting and the next one
 		"wal_log_hints=on",
 		"hot_standby=on",
 		"primary_conninfo=" + feed,

@@ -15,7 +15,8 @@ import (
 	"syscall"
 )
 
-// spoolBurst is how much a spool writes before it syncs, so that no commit waits behind more, and checks the free space.
+// spoolBurst is how much a spool writes before it syncs and checks the free space. It limits how much data a
+// commit's sync can wait behind.
 const spoolBurst = 4 << 20
 
 var (
@@ -23,13 +24,13 @@ var (
 	errSpoolDamaged = errors.New("a piece has a wrong checksum")
 )
 
-// Spool is a file beside the data directory that holds a backup until it is uploaded, even over a crash. It removes
-// itself when the disk has lost half of the free space that it had at first, or after any error. The file is a series of
-// pieces of at most spoolBurst bytes, the first of which is a random ID:
+// Spool is a file beside the data directory that holds a backup until it is uploaded, even across a crash. The
+// spool gives up and removes itself after any error, or when the disk has lost half of the free space that it had
+// at first. The file is a series of pieces of at most spoolBurst bytes, and the first piece is a random ID:
 //
 //	length 4 | CRC-32 4 | data
 //
-// An instance has at most one spool, which is for one goroutine at a time.
+// An instance has at most one spool, and only one goroutine at a time may use it.
 type Spool struct {
 	path, id string
 	file     *os.File
@@ -51,7 +52,8 @@ func (in *Instance) NewSpool() *Spool {
 	return s
 }
 
-// OpenSpool returns the spool that an interrupted backup has left. It removes one whose space PostgreSQL may need by now.
+// OpenSpool returns the spool that an interrupted backup has left. If PostgreSQL may need the spool's space by
+// now, it removes the spool instead.
 func (in *Instance) OpenSpool() (_ *Spool, ok bool) {
 	file, err := os.Open(in.spoolPath())
 	if err != nil {
@@ -72,7 +74,7 @@ func (s *Spool) ID() string { return s.id }
 
 func (s *Spool) free() int64 {
 	var disk syscall.Statfs_t
-	_ = syscall.Fstatfs(int(s.file.Fd()), &disk) // then nothing counts as free
+	_ = syscall.Fstatfs(int(s.file.Fd()), &disk) // after a failure, no space counts as free
 	return int64(disk.Bavail) * int64(disk.Bsize)
 }
 

@@ -6,8 +6,10 @@ import (
 	"fmt"
 )
 
-// A subscription ignores the server's synchronous_commit, and its own is off by default. It then confirms rows to its
-// publisher as soon as they are on this machine's disk. If a failover loses them, the publisher never sends them again.
+// asynchronousSubscriptions is a query for the subscriptions that do not wait for the stream. A subscription
+// ignores the server's synchronous_commit, and its own setting is off by default. It then confirms rows to its
+// publisher as soon as they are on this machine's disk. If a failover loses those rows, the publisher never sends
+// them again.
 
 const asynchronousSubscriptions = `
 SELECT datname, format('ALTER SUBSCRIPTION %I SET (synchronous_commit = on)', subname)
@@ -30,7 +32,8 @@ func (s *Server) SynchronizeSubscriptions(ctx context.Context) (done []string, _
 	return done, failed
 }
 
-// execIn runs a statement in a session of its own. It does not wait for the stream: every later commit follows it in the WAL.
+// execIn runs a statement in a session of its own. The statement need not wait for the stream, because every later
+// commit follows it in the WAL.
 func (in *Instance) execIn(ctx context.Context, database, statement string) error {
 	conn, err := in.connect(ctx, in.local(in.Port)+" dbname="+quoted(database),
 		map[string]string{"synchronous_commit": "local", "lock_timeout": "100ms", "default_transaction_read_only": "off"})

@@ -40,8 +40,8 @@ func (in *Instance) SignalChanged() int64 {
 	return info.Ctim.Nano()
 }
 
-// OtherStart reports whether the last server was started without the supervisor's settings. PostgreSQL does not sync
-// that file, so it may be empty after a power failure.
+// OtherStart reports whether the last server was started without the supervisor's settings. PostgreSQL does not
+// sync postmaster.opts, so it may be empty after a power failure.
 func (in *Instance) OtherStart() bool {
 	options, _ := os.ReadFile(in.path(optionsFile))
 	return bytes.HasSuffix(options, []byte("\n")) && !bytes.Contains(options, []byte("synchronous_standby_names="+standbyPrefix))
@@ -70,7 +70,8 @@ func (in *Instance) Traces(ctx context.Context, m Membership) decide.Traces {
 	}
 }
 
-// Past reads the WAL of a member whose seal is missing or was handled, which may take long. Otherwise it returns zero.
+// Past scans the directory's WAL for traces of a run without the supervisor, which may take long. It does so only
+// if the directory has followed the stream, and its seal is missing or was touched. Otherwise it returns zero.
 func (in *Instance) Past(ctx context.Context, m Membership) (wal.Past, error) {
 	untouched := m.Seal == decide.Sealed && m.SealedAt == in.SignalChanged()
 	copied := exists(in.path("backup_label")) // any start would have removed that file
@@ -109,7 +110,7 @@ func (in *Instance) postmaster() (pid int, status string) {
 // Running reports whether a server is known to run in the directory. The lock file alone does not show that: after a
 // reboot, another program may have its process id.
 func (in *Instance) Running(ctx context.Context) bool {
-	if conn, err := in.dial(ctx); err == nil { // pg_ctl restart has used our command line
+	if conn, err := in.dial(ctx); err == nil { // pg_ctl restart reuses our command line, and so our socket
 		_ = conn.Close()
 		return true
 	}

@@ -37,7 +37,8 @@ func (w WAL) Read(h wal.History, from, to wal.Position) ([]byte, error) {
 	return data, err
 }
 
-// segments reads the WAL of one history. A timeline's first segment begins with a copy of its parent's.
+// segments reads the WAL of one history. A timeline's first segment begins with a copy of the parent timeline's
+// segment.
 type segments struct {
 	WAL
 	history wal.History
@@ -57,8 +58,8 @@ func (s segments) ReadAt(data []byte, offset int64) (int, error) {
 	return f.ReadAt(data, int64(p-s.size.Start(p)))
 }
 
-// end finds the last intact record after a checkpoint. The newest timeline may have none: its first segment was still
-// being received, or the promotion did not get that far.
+// end finds the last intact record after a checkpoint. The newest timeline may have no such record, because its
+// first segment was still being received, or the promotion did not get that far.
 func (w WAL) end(checkpoint wal.Position) (wal.History, wal.Extent, error) {
 	files, err := w.files()
 	if err != nil {
@@ -114,7 +115,8 @@ func (w WAL) History(t wal.Timeline) (wal.History, error) {
 	return wal.ParseHistory(t, file)
 }
 
-// SetHistory leaves history files for exactly the timelines up to last, so that a promotion takes the next number.
+// SetHistory makes sure that history files exist for exactly the timelines up to last, so that a promotion takes
+// the next number.
 func (w WAL) SetHistory(h wal.History, last wal.Timeline) error {
 	files, err := w.files()
 	if err != nil {
@@ -161,8 +163,9 @@ func (w WAL) EraseAbandoned(h wal.History) error {
 	return nil
 }
 
-// EraseAfter removes the beginning of an incomplete record, which follows the last whole one or begins the next
-// segment. If that piece ends with a segment, PostgreSQL would wait for the next one even on a new timeline.
+// EraseAfter zeroes the beginning of an incomplete record, which either follows the last whole record or begins
+// the next segment. If the incomplete record reached the end of a segment, PostgreSQL would wait for the next
+// segment, even on a new timeline.
 func (w WAL) EraseAfter(t wal.Timeline, end wal.Position) error {
 	for _, p := range []wal.Position{end, w.size.RoundUp(end)} {
 		f, err := os.OpenFile(filepath.Join(w.dir, w.size.File(t, p)), os.O_WRONLY, 0)

@@ -43,7 +43,7 @@ func (a Admin) CheckRetention(ctx context.Context) error {
 	return nil
 }
 
-// Room measures the nodes that keep the backups, and what the quota of their owner leaves.
+// Room measures the free space on the nodes that keep the backups, limited by the quota of the stream's owner.
 func (a Admin) Room(ctx context.Context) (room decide.Room, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
@@ -66,7 +66,8 @@ func (a Admin) Room(ctx context.Context) (room decide.Room, err error) {
 	return room, err
 }
 
-// quotaLeft returns how many more bytes the owner of a stream may store. Without a quota, the node measures nothing.
+// quotaLeft returns how many more bytes the owner of a stream may store. It queries the quota first, so that the
+// node need not measure anything if there is none.
 func quotaLeft(ctx context.Context, conn *pgx.Conn, stream string) (left int64, err error) {
 	const ofOwner = ` FROM walle.roles WHERE max_stored_bytes IS NOT NULL
 		AND name = (SELECT pg_get_userbyid(relowner) FROM pg_class WHERE relname = $1 AND relnamespace = 'public'::regnamespace)`
@@ -80,8 +81,9 @@ func quotaLeft(ctx context.Context, conn *pgx.Conn, stream string) (left int64, 
 	return max(0, limit-stored), err
 }
 
-// SetAside renames the two streams, and creates empty ones with the same placement and local limits. It returns the new
-// name of the former ledger, or "" if that is empty and stays. After an interruption, it can be called again.
+// SetAside renames the two streams, and creates empty ones with the same placement and local limits. It returns
+// the new name of the former ledger, or "" if the ledger is empty, and so is left in place. After an interruption,
+// it can be called again.
 //
 // Its session holds the ledger's claim meanwhile, so it never takes the streams away from a running primary.
 func (a Admin) SetAside(ctx context.Context) (aside string, err error) {
@@ -118,8 +120,9 @@ func (a Admin) SetAside(ctx context.Context) (aside string, err error) {
 	return aside, err
 }
 
-// replaceStream declares a service only if the old stream has one, since a server of release 0.11 may be going to use the
-// new stream. It reads that column through JSON, because the nodes of that release lack it.
+// replaceStream renames a stream to aside, and creates an empty one with the same options. The new stream gets a
+// service only if the old one has one, because a server of release 0.11 may be about to use the new stream. The
+// column service is read through JSON, because the nodes of that release lack it.
 func replaceStream(ctx context.Context, conn *pgx.Conn, name, aside string) error {
 	var options string
 	var service *string
@@ -138,7 +141,7 @@ func replaceStream(ctx context.Context, conn *pgx.Conn, name, aside string) erro
 		options += ", service = " + quote.Literal(*service)
 	}
 	_, err = conn.Exec(ctx, "CREATE STREAM IF NOT EXISTS "+quote.Delimited(name)+" WITH ("+options+")")
-	if err == nil && service != nil { // or else the running service would seem to have a stream without a leader
+	if err == nil && service != nil { // otherwise the running service would seem to have a stream without a leader
 		_, err = conn.Exec(ctx, "ALTER STREAM "+quote.Delimited(aside)+" SET (service = "+quote.Literal(aside)+")")
 	}
 	return err

@@ -24,14 +24,14 @@ const MaxName = 63 - len(backupSuffix)
 
 func (l *Ledger) backupStream() string { return l.name + backupSuffix }
 
-// create creates a stream if it is missing. Each stream is a service of its own: the backups are claimed only now and then,
-// and would look like a part of the service that has lost its leader.
+// create creates a stream if it is missing. Each stream is its own service. The stream of backups is claimed only
+// now and then, so in a common service it would look like a partition that has lost its leader.
 func (l *Ledger) create(ctx context.Context, stream string) error {
 	return l.client.Create(ctx, stream, client.StreamOptions{Service: stream})
 }
 
-// campaign claims the ledger or its backups. A restored ledger has a new name and its old service, so any service will do:
-// the entries tell whether a stream is a ledger.
+// campaign claims the ledger or its backups. A restored ledger has a new name but keeps its old service, so the
+// claim accepts any service. The entries show whether a stream really is a ledger.
 func (l *Ledger) campaign(ctx context.Context, stream string, opts client.Options) (*client.Claim, error) {
 	opts.Service = client.AnyService
 	return l.client.Campaign(ctx, stream, opts)
@@ -39,7 +39,7 @@ func (l *Ledger) campaign(ctx context.Context, stream string, opts client.Option
 
 // Prepare creates the streams that are missing, and fails if one holds something else.
 func (l *Ledger) Prepare(ctx context.Context) error {
-	// If a stream that was seen before is missing, it was dropped. A new one would be in the way of its restore.
+	// If a stream that was seen before is missing, it was dropped. Creating a new one would block its restore.
 	if l.Seen().Entry == 0 {
 		if err := l.create(ctx, l.name); err != nil {
 			return err
@@ -80,7 +80,8 @@ func (l *Ledger) Backups(ctx context.Context, s decide.State) ([]decide.Backup, 
 	return decide.Usable(s.Backups, data, log), err
 }
 
-// lists yields the usable backups of a state, and then those of earlier states: each lists only the recent ones.
+// lists yields the usable backups of state s, and then those of earlier states, because each state lists only the
+// recent backups.
 func (l *Ledger) lists(ctx context.Context, s decide.State) iter.Seq2[[]decide.Backup, error] {
 	return func(yield func([]decide.Backup, error) bool) {
 		var err error

@@ -1,5 +1,7 @@
-// Package ledger keeps a PostgreSQL database in two streams: its WAL and state in one, and its base backups in another.
-// A Ledger reads them, and a Writer appends under the claim.
+// Package ledger keeps a PostgreSQL database in two streams: its WAL and state in one, and its base backups in
+// another. A Ledger reads them, and a Writer appends under the claim.
+//
+// To test it: SLOW_TESTS=1 go test ./failover/supervisor ./cmd/walle/postgres
 package ledger
 
 import (
@@ -22,7 +24,7 @@ import (
 const (
 	magic      = "WPG1"
 	headerSize = 25
-	maxBody    = 512 << 10 // of WAL or of a backup
+	maxBody    = 512 << 10 // the most bytes of WAL or of a backup in one entry
 
 	kindWAL    = 'w' // the body is the WAL just before the end
 	kindState  = 's' // a decide.State in JSON

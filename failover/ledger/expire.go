@@ -26,7 +26,7 @@ func (r Retention) window() time.Duration {
 // trims reports whether the entries before the window are trimmed.
 func (r Retention) trims() bool { return !r.Archived || r.KeepArchived > 0 }
 
-// SetKeeper records whose periods apply, once the database exists.
+// SetKeeper records the server whose retention periods apply. It does nothing before the database exists.
 func (w *Writer) SetKeeper(k decide.Keeper) error {
 	if s := w.State(); s.Empty() || s.Keeper == k {
 		return nil
@@ -34,8 +34,8 @@ func (w *Writer) SetKeeper(k decide.Keeper) error {
 	return w.Update(func(s decide.State) decide.State { s.Keeper = k; return s })
 }
 
-// Expire removes the backups and the WAL that are no longer needed (P8). It trims before it shortens the list, because
-// full disks take no entry. It must not run during Backup.
+// Expire removes the backups and the WAL that are no longer needed (P8). It trims before it shortens the list,
+// because a full disk would refuse the entry with the new list. It must not run during Backup.
 func (w *Writer) Expire(ctx context.Context, keep Retention) error {
 	s := w.State()
 	if len(s.Backups) == 0 {
@@ -50,7 +50,8 @@ func (w *Writer) Expire(ctx context.Context, keep Retention) error {
 		return err
 	}
 	now := last.stored.Time
-	// Entries keep a future date for a while after the nodes' clocks were ahead, and that must not expire backups.
+	// After the nodes' clocks were ahead, entries are dated in the future for a while. That must not expire
+	// backups.
 	if here := time.Now(); here.Before(now) {
 		now = here
 	}
@@ -71,8 +72,9 @@ func (w *Writer) Expire(ctx context.Context, keep Retention) error {
 	return w.Update(func(s decide.State) decide.State { s.Backups = needed; return s })
 }
 
-// trimAttempts removes what failed attempts at the first backup have left. Entries that are older than the stream of
-// WAL are backups of a database that was dropped, perhaps by mistake, so they stay until they expire.
+// trimAttempts removes the remains of failed attempts at the first backup. It keeps entries that are older than
+// the stream of WAL. Those are backups of a database that was dropped, perhaps by mistake, so they stay until they
+// expire.
 func (w *Writer) trimAttempts(ctx context.Context) error {
 	l := w.ledger
 	left, err := l.kept(ctx, l.backupStream())

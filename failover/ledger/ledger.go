@@ -14,12 +14,16 @@ import (
 	"github.com/walle-log/walle/failover/decide"
 )
 
-// Ledger reads the streams of one database. It remembers the newest entry that it has read or written, and fails with
-// client.ErrDiverged once the stream lacks that entry (P9). It is safe for concurrent use.
+// Ledger reads the streams of one database. It remembers the newest entry that it has read or written, and fails
+// with client.ErrDiverged once the stream lacks that entry (P9). It is safe for concurrent use.
+//
+// Each entry of the stream of WAL holds either a piece of WAL or the database's state, and points to the latest
+// state entry. So State needs at most two reads, however long the stream is: the last entry, and the state entry
+// that it points to.
 type Ledger struct {
 	client *client.Client
 	name   string
-	until  client.Position // if set, later entries are ignored
+	until  client.Position // if set, entries after this position are ignored
 
 	loaded atomic.Pointer[loaded] // saves reading an idle stream again each second
 
@@ -151,8 +155,9 @@ func (l *Ledger) search(ctx context.Context, last entry, reached func(entry) boo
 	return found, nil
 }
 
-// Until returns a view of the ledger that ends with the last entry appended by time t, and the backups from which that
-// view can be restored. A zero t includes all entries. now shows which dates are in the future.
+// Until returns a view of the ledger that ends with the last entry appended by time t, and the backups from which
+// that view can be restored. A zero t includes all entries. now is used to recognize entries that are dated in the
+// future.
 func (l *Ledger) Until(ctx context.Context, t, now time.Time) (*Ledger, []decide.Backup, error) {
 	s, last, err := l.load(ctx)
 	if err != nil {

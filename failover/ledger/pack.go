@@ -13,8 +13,8 @@ type packer struct {
 	store     func([]byte) error
 
 	entries int64
-	bytes   int64  // of the entries
-	sum     uint32 // of the file
+	bytes   int64  // the size of the entries
+	sum     uint32 // the checksum of the tar file
 }
 
 func (p *packer) pack(take func(io.Writer) error) error {

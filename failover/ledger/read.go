@@ -53,7 +53,7 @@ func (l *Ledger) Follow(
 		}
 		next += wal.Position(len(data))
 	}
-	<-ctx.Done() // a view has ended
+	<-ctx.Done() // a view from Until has no further entries
 	return wal.Branch{}, context.Cause(ctx)
 }
 

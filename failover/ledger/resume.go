@@ -21,15 +21,15 @@ type Spool interface {
 	Discard()
 }
 
-// Resume appends the rest of an interrupted upload, if that has at most allowance bytes. It discards a spool that is no
-// longer needed. The server need not be the primary: the backup's WAL was committed before the upload began, so every
-// later timeline has it.
+// Resume appends the rest of an interrupted upload, if the rest has at most allowance bytes. It discards a spool
+// that is no longer needed. The server need not be the primary: the backup's WAL was committed before the upload
+// began, so every later timeline has it.
 //
 // The entries of two backups never interleave. A primary that begins another backup first takes the claim of the
-// stream of backups, and then replaces State.Upload; release 0.4 drops the field, because it does not know it. Resume
-// takes the same claim, and only then reads the state.
+// stream of backups, and then replaces State.Upload; a primary of release 0.4 drops the field, because it does not
+// know it. Resume takes the same claim, and only then reads the state.
 func (l *Ledger) Resume(ctx context.Context, lease time.Duration, allowance int64, spool Spool) error {
-	if _, wanted, err := l.uploadOf(ctx, spool); !wanted { // without waiting for another backup's claim
+	if _, wanted, err := l.uploadOf(ctx, spool); !wanted { // check first, so as not to wait for another backup's claim in vain
 		return err
 	}
 	claim, err := l.claimBackups(ctx, client.Options{Lease: lease})
@@ -79,9 +79,9 @@ func upload(ctx context.Context, claim *client.Claim, b decide.Backup, spool Spo
 	return nil
 }
 
-// ListResumed lists the backup of an upload that Resume has completed, if there is one. It first reads the whole
-// backup back: another writer may have claimed the stream between the two parts of the upload, and older backups
-// expire once this one is listed (P8).
+// ListResumed adds to the state the backup of an upload that Resume has completed, if there is one. It first reads
+// the whole backup back. That check matters because another writer may have claimed the stream between the two
+// parts of the upload, and older backups expire once this one is listed (P8).
 func (w *Writer) ListResumed(ctx context.Context) (listed bool, err error) {
 	u := w.State().Upload
 	if !u.Pending() {

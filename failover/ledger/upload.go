@@ -21,8 +21,8 @@ var ErrNoSpool = errors.New("interrupted uploads already take the space of a bac
 // Attempt describes how to take a base backup.
 type Attempt struct {
 	Server    string
-	Allowance int64 // the most bytes that it may have
-	Requested bool  // by an operator, which overrides ErrNoSpool
+	Allowance int64 // the most bytes that the backup may have
+	Requested bool  // an operator has requested the backup, which overrides ErrNoSpool
 	Spool     Spool
 	// Take writes the tar file, and returns when all WAL that was written meanwhile is in the stream.
 	Take func(io.Writer) error
@@ -48,7 +48,7 @@ func (w *Writer) Backup(ctx context.Context, a Attempt) error {
 		return err
 	}
 	listed := w.State().Backups
-	if len(listed) == 0 { // commits are waiting, and a failed first backup is trimmed
+	if len(listed) == 0 { // commits are waiting for the first backup, and a failed one can be trimmed
 		return w.backUpDirectly(ctx, claim, a, b)
 	}
 	if b, err = a.pack(b, func(data []byte) error { a.Spool.Add(data); return nil }); err != nil {
@@ -92,7 +92,7 @@ func (w *Writer) backUpDirectly(ctx context.Context, claim *client.Claim, a Atte
 	return w.list(ctx, b)
 }
 
-// list adds a backup whose data and WAL are committed to the state.
+// list adds a backup to the state. The backup's data and WAL must be committed.
 func (w *Writer) list(ctx context.Context, b decide.Backup) error {
 	backups, err := w.ledger.Backups(ctx, w.State())
 	if err != nil {

@@ -35,7 +35,7 @@ type Writer struct {
 // version is the ledger as of one entry.
 type version struct {
 	state       decide.State
-	id, stateID int64 // of that entry, and of the latest state entry
+	id, stateID int64 // the ids of that entry, and of the latest state entry
 }
 
 // Campaign waits for the claim. ctx limits only the wait.
@@ -85,7 +85,7 @@ func (w *Writer) Resign() { resign(w.Claim) }
 func resign(claim *client.Claim) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	_ = claim.Resign(ctx) // otherwise the lease expires
+	_ = claim.Resign(ctx) // if this fails, the lease expires
 }
 
 // State returns the committed state.
@@ -117,7 +117,7 @@ func (w *Writer) Begin(s decide.State, data []byte) error {
 	return w.sendLocked(s, true, data)()
 }
 
-// Update changes the state, apart from its History and End.
+// Update appends a changed state. change must not alter History or End.
 func (w *Writer) Update(change func(decide.State) decide.State) error {
 	w.sending.Lock()
 	defer w.sending.Unlock()
@@ -127,7 +127,7 @@ func (w *Writer) Update(change func(decide.State) decide.State) error {
 // Restate appends the state as it is.
 func (w *Writer) Restate() error { return w.Update(func(s decide.State) decide.State { return s }) }
 
-// Pin pauses failovers in favor of a server, or with "" resumes them.
+// Pin pauses failovers in favor of a server. With "" it resumes them.
 func (w *Writer) Pin(server string) error {
 	return w.Update(func(s decide.State) decide.State { s.Pinned = server; return s })
 }

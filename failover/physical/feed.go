@@ -18,9 +18,9 @@ import (
 
 // A standby syncs whatever it receives, and no commit waits for it. So it gets WAL in batches.
 const (
-	// BatchInterval is the setting for the client through which Feed reads the ledger.
+	// BatchInterval is the Client.BatchInterval to use for the client through which Feed reads the ledger.
 	BatchInterval = 50 * time.Millisecond
-	// flushAfter is the time for the entries of one batch to arrive.
+	// flushAfter is how long the feed waits for the other entries of a batch before it flushes.
 	flushAfter = 5 * time.Millisecond
 )
 

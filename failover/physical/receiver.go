@@ -1,5 +1,7 @@
-// Package physical speaks both sides of PostgreSQL's physical replication. A Receiver takes WAL from a primary, and Feed
-// serves WAL from a ledger to a standby.
+// Package physical speaks both sides of PostgreSQL's physical replication. A Receiver takes WAL from a primary,
+// and Feed serves WAL from a ledger to a standby.
+//
+// To test it: go test ./failover/physical
 package physical
 
 import (
@@ -47,7 +49,7 @@ var ErrShutDown = errors.New("the server has shut down")
 type Receiver struct {
 	conn    *pgconn.PgConn
 	slot    string
-	pieces  chan []byte // of up to 128 KiB. When it is full, the WAL waits on the primary's disk
+	pieces  chan []byte // pieces of up to 128 KiB. While the channel is full, further WAL waits on the primary's disk
 	err     error       // set before pieces is closed
 	batch   []byte
 	reading sync.WaitGroup

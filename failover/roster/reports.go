@@ -20,8 +20,8 @@ type report struct {
 	replaced bool // another supervisor has started under the name since
 }
 
-// Add keeps a message if it is a report. A new supervisor is taken for a restart of the previous one with its name. If
-// the previous one reports again, they are two servers.
+// Add keeps a message if it is a report. A new supervisor is assumed to be a restart of the previous one with the
+// same name. If the previous one reports again, they count as two servers.
 func (r Reports) Add(m Message) {
 	if m.Server == nil {
 		return

@@ -14,7 +14,7 @@ type Action string
 
 // The actions.
 const (
-	Check   Action = "check"   // a standby finds out anew whether it could take over
+	Check   Action = "check"   // a standby checks afresh whether it could take over
 	Restart Action = "restart" // the answer comes before the shutdown
 	Backup  Action = "backup"
 	Pause   Action = "pause"
@@ -36,8 +36,8 @@ type Answer struct {
 	Error string `json:"error,omitempty"`
 }
 
-// Ask sends a request, and waits for its answer for as long as the server keeps reporting from the same run of PostgreSQL.
-// It fills in the request's ID and Server, and returns its position.
+// Ask sends a request, and waits for its answer for as long as the server keeps reporting from the same run of
+// PostgreSQL. It fills in the request's ID and Server, and returns the request's position in the stream.
 func (r Roster) Ask(ctx context.Context, s Server, request Request) (client.Position, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -1,5 +1,7 @@
 // Package roster lets the servers of a database report on themselves, and carries an operator's requests to them.
 // Both go through a shared stream, so WALLE's privileges apply. No guarantee depends on what it holds.
+//
+// To test it: SLOW_TESTS=1 go test ./failover/supervisor ./cmd/walle/postgres
 package roster
 
 import (
@@ -21,7 +23,7 @@ const (
 	// Stale is the age from which a report no longer counts.
 	Stale = 10 * time.Second
 
-	recent = 2000 // entries that Servers reads
+	recent = 2000 // how many entries Servers reads
 )
 
 // Role is what a server is doing.
@@ -40,7 +42,7 @@ const (
 	Unreachable Role = "unreachable" // it no longer reports
 )
 
-// Roles returns all of them.
+// Roles returns all roles.
 func Roles() []Role {
 	return []Role{Starting, Cloning, Rewinding, Standby, Stalled, Promoting, Primary, Stopped, Unreachable}
 }
@@ -55,11 +57,12 @@ type Server struct {
 	Lag      int64        `json:"lag_bytes"` // WAL in the stream that it has not replayed
 	Warnings []string     `json:"warnings,omitempty"`
 
-	Process  string            `json:"process,omitempty"` // random each time the supervisor starts to listen
-	Started  time.Time         `json:"started,omitzero"`  // when PostgreSQL was last started
+	// A random value that changes each time the supervisor starts to listen.
+	Process  string            `json:"process,omitempty"`
+	Started  time.Time         `json:"started,omitzero"` // when PostgreSQL was last started
 	Priority int               `json:"priority"`
 	Ready    bool              `json:"ready"`              // it is a standby that could take over
-	Obstacle decide.Obstacle   `json:"obstacle,omitempty"` // why a standby could not
+	Obstacle decide.Obstacle   `json:"obstacle,omitempty"` // why a standby could not take over
 	Settings map[string]string `json:"settings,omitempty"` // a digest of each setting in its configuration
 	Periods  *decide.Periods   `json:"periods,omitempty"`
 }

@@ -15,7 +15,7 @@ import (
 
 const (
 	checkBackups   = 10 * time.Second
-	maxBackupDelay = 6 * time.Hour   // after failures
+	maxBackupDelay = 6 * time.Hour   // the longest delay after failures
 	minResume      = 2 * time.Minute // the least time that a server gets to resume its upload
 )
 
@@ -112,7 +112,8 @@ func (b *backups) takeIfDue(ctx context.Context) error {
 		return err
 	}
 	if !due {
-		keep, err := b.retention(ctx, b.writer.State()) // its warnings should come before the next trim
+		// Check the retention now, so that its warnings come before the next trim.
+		keep, err := b.retention(ctx, b.writer.State())
 		if err != nil {
 			return err
 		}
@@ -145,7 +146,7 @@ func (b *backups) isDue(ctx context.Context, usable []decide.Backup) (bool, erro
 }
 
 func (b *backups) take(ctx context.Context, requested bool) error {
-	if err := b.writer.Restate(); err != nil { // expiry goes by the time of the last entry
+	if err := b.writer.Restate(); err != nil { // expiry is measured from the time of the last entry
 		return err
 	}
 	b.expire(ctx, b.writer)
@@ -159,7 +160,8 @@ func (b *backups) take(ctx context.Context, requested bool) error {
 }
 
 func (b *backups) store(ctx context.Context, requested bool) error {
-	if err := b.resume(ctx); err != nil && !errors.Is(err, ledger.ErrNoRoom) { // the database may have shrunk
+	// ErrNoRoom is not final: the database may have shrunk, so a new backup may fit.
+	if err := b.resume(ctx); err != nil && !errors.Is(err, ledger.ErrNoRoom) {
 		return err
 	}
 	spool := b.in.NewSpool()
@@ -172,7 +174,7 @@ func (b *backups) store(ctx context.Context, requested bool) error {
 	})
 }
 
-// read is ledger.Attempt.Take.
+// read implements ledger.Attempt.Take.
 func (b *backups) read(ctx context.Context, out io.Writer) error {
 	end, err := b.run.Backup(ctx, out)
 	if err != nil {

@@ -28,13 +28,15 @@ func (s *status) exchange(r roster.Roster) (stop func()) {
 		s.setRole(roster.Stopped)
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
-		_, _ = r.Send(ctx, roster.Message{Server: new(s.report())}) // otherwise the last report becomes stale
+		_, _ = r.Send(ctx, roster.Message{Server: new(s.report())}) // if this fails, the last report becomes stale
 	}
 }
 
-// listen follows the roster from this server's first report on, so that it misses no request which answers a report.
+// listen follows the roster from this server's first report on. An operator sends a request only after seeing a
+// report, so no request is missed.
 func (s *status) listen(ctx context.Context, r roster.Roster) error {
-	// An earlier call may have failed, and lost a request or an answer. The new value ends the wait of that command.
+	// An earlier call of listen may have failed, and lost a request or an answer. A new Process value tells the
+	// waiting command to give up.
 	s.locked(func() { s.self.Process = rand.Text() })
 	first, err := r.Send(ctx, roster.Message{Server: new(s.report())})
 	if err != nil {
@@ -45,7 +47,7 @@ func (s *status) listen(ctx context.Context, r roster.Roster) error {
 	defer delivering.Wait()
 	ctx, stop := beside(ctx, func(ctx context.Context) error { return s.keepReporting(ctx, r) })
 	defer stop()
-	var previous roster.Request // it may be sent twice
+	var previous roster.Request // a request may be sent twice
 	for m, err := range r.Follow(ctx, first) {
 		if err != nil {
 			return err
@@ -67,7 +69,8 @@ func (s *status) listen(ctx context.Context, r roster.Roster) error {
 	return nil
 }
 
-// deliver refuses a request that the server does not take soon, so that none is carried out long after it was made.
+// deliver passes a request to the server. It refuses the request if the server does not take it soon, so that no
+// request is carried out long after it was made.
 func (s *status) deliver(ctx context.Context, request roster.Request, sent time.Time) {
 	if time.Since(sent) > 2*roster.Stale {
 		s.answer(request, errors.New("the request has come too late: check its link to WALLE, and its clock"))

@@ -13,7 +13,7 @@ func (c Config) periods() decide.Periods {
 	return decide.Periods{Keep: c.Keep, KeepArchived: c.KeepArchived}
 }
 
-// expire trims old backups and WAL. It is the first act under every claim, since WALLE may have no room for anything
+// expire trims old backups and WAL. It runs first after every claim, because WALLE may have no room for anything
 // else. A failure is only a warning, because it must not keep a server from leading.
 func (s *supervisor) expire(ctx context.Context, w *ledger.Writer) {
 	limited, cancel := context.WithTimeout(ctx, checkBackups)

@@ -74,7 +74,7 @@ func (s *supervisor) follow(ctx context.Context, state decide.State, dir decide.
 			return err
 		}
 	}
-	// A directory without a seal has no record of the timeline that it has led, so record that now.
+	// A directory without a seal has no record of the timeline on which it was the primary, so record that now.
 	if dir.Seal == decide.NoSeal && dir.WasPrimary {
 		if err := s.member.unseal(t); err != nil {
 			return err
@@ -108,9 +108,9 @@ func (s *supervisor) matches(ctx context.Context, state decide.State, dir decide
 	return bytes.Equal(local, stored), err
 }
 
-// withClaim calls work under the claim. It returns without calling work if the stream's WAL changes first, or WALLE is
-// away. It does not keep the claim for a promotion, because a standby that is already running can take over sooner
-// than this server.
+// withClaim calls work while it holds the claim. It returns without calling work if the stream's WAL changes
+// first, or if WALLE is unreachable. It releases the claim afterwards instead of keeping it for a promotion,
+// because a standby that is already running can take over sooner than this server.
 func (s *supervisor) withClaim(ctx context.Context, state decide.State, work func(*ledger.Writer) error) error {
 	changed := func(now decide.State) bool { return now.Timeline() != state.Timeline() || now.End != state.End }
 	waiting, stop := until(ctx, pollStream, context.Canceled, func(ctx context.Context) bool {

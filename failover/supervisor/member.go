@@ -45,7 +45,8 @@ func (m *member) saw(s decide.State) error {
 	})
 }
 
-// seal accepts the directory as it is. From then on, it shows whether anyone else has written to it (P12).
+// seal accepts the directory as it is. From then on, the seal shows whether anyone else has written to the
+// directory (P12).
 func (m *member) seal() error {
 	if err := m.in.KeepStandby(); err != nil {
 		return err
@@ -55,7 +56,7 @@ func (m *member) seal() error {
 	})
 }
 
-// unseal comes before the supervisor runs the directory as the primary of a timeline.
+// unseal must be called before the supervisor runs the directory as the primary of timeline t.
 func (m *member) unseal(t wal.Timeline) error {
 	return m.update(func(now *instance.Membership) { now.Seal, now.Led = decide.Unsealed, t })
 }

@@ -19,8 +19,9 @@ type primary struct {
 	shipper *shipper
 }
 
-// lead promotes a server that has caught up. It returns when the server answers no more, and the claim is released or kept
-// for a restart. After a clean shutdown, PostgreSQL's archiver may still be running.
+// lead promotes a server that has caught up, and runs it as the primary. It returns when the server no longer
+// answers, and the claim is either released or kept for a restart. After a clean shutdown, PostgreSQL's archiver
+// may still be running.
 func (p *primary) lead(ctx context.Context, replayed wal.Position) error {
 	p.status.setRole(roster.Promoting)
 	p.shipper = newShipper(p.run, p.writer)
@@ -48,7 +49,8 @@ func (p *primary) lead(ctx context.Context, replayed wal.Position) error {
 	return err
 }
 
-// fence ends the run with the claim, and keeps the guard informed (P2). A server that has shut down needs no claim.
+// fence ends the run when the claim ends, and keeps extending the guard's deadline until then (P2). A server that
+// has shut down no longer needs the claim.
 func (p *primary) fence() error {
 	claim := p.writer.Claim
 	ctx, cancel := either(p.run.ctx, claim.Context())
@@ -110,7 +112,8 @@ func (p *primary) watchShipping() error {
 	}
 }
 
-// serveWrites returns when the primary should step down: for the server with a name, or with "" for any.
+// serveWrites returns when the primary should step down. successor names the server that should take over, or is
+// "" for any.
 func (p *primary) serveWrites(ctx context.Context) (successor string, err error) {
 	ctx, cancel := either(ctx, p.shipper.drained) // someone else may shut the server down
 	defer cancel()
@@ -164,7 +167,7 @@ func (p *primary) handOver(successor string) error {
 	p.Log.Info("handing over", "to", successor)
 	ctx, cancel := context.WithTimeout(p.run.ctx, maxStall)
 	defer cancel()
-	_ = p.run.Checkpoint(ctx) // it only shortens the interruption
+	_ = p.run.Checkpoint(ctx) // the checkpoint only shortens the interruption
 	if err := p.writer.Update(func(s decide.State) decide.State { return s.HandOver(successor) }); err != nil {
 		return err
 	}
@@ -187,7 +190,8 @@ func (p *primary) handOver(successor string) error {
 	return p.recordLimits(p.writer.Claim.Context())
 }
 
-// recordLimits puts a lower max_connections or the like into the WAL. No standby can start with it before that.
+// recordLimits puts a lower max_connections or the like into the WAL. Until then, no standby can start with the
+// lower value.
 func (p *primary) recordLimits(ctx context.Context) error {
 	if err := p.member.unseal(p.writer.State().Timeline()); err != nil {
 		return err

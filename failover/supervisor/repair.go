@@ -59,7 +59,8 @@ func unpack(ctx context.Context, in *instance.Instance, l *ledger.Ledger, backup
 			return nil
 		}
 	}
-	// Do not wrap err: callers would take a trim or a divergence of the backups for one of the stream of WAL.
+	// Do not wrap err: callers would mistake a trim or a divergence of the stream of backups for one of the stream
+	// of WAL.
 	return fmt.Errorf("unpack a base backup: %v", err)
 }
 
@@ -127,8 +128,8 @@ func (s *supervisor) connectPrimary(ctx context.Context, state decide.State) (*p
 	return conn, err
 }
 
-// rewindTo runs pg_rewind. That copies pages and WAL which the primary may not have shipped yet, so the result counts
-// only when a later record of the same timeline is in the stream (P3).
+// rewindTo runs pg_rewind. That program copies pages and WAL which the primary may not have shipped yet. So the
+// result is accepted only once a later record of the same timeline is in the stream (P3).
 func (s *supervisor) rewindTo(ctx context.Context, primary *pgconn.PgConn, state decide.State) error {
 	if err := s.in.Rewind(ctx, state.Primary, primary); err != nil {
 		return err

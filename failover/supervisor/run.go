@@ -18,14 +18,14 @@ import (
 
 const (
 	pollServer = 10 * time.Millisecond
-	maxAnswer  = 3 * time.Second // for a login or a statement that the supervisor can do without
-	maxStall   = time.Minute     // of a replay, a promotion or a shutdown
+	maxAnswer  = 3 * time.Second // the timeout for a login or a statement that the supervisor can do without
+	maxStall   = time.Minute     // the longest stall of a replay, a promotion or a shutdown
 )
 
 var errEnded = errors.New("PostgreSQL has ended; see its log")
 
-// A run is a server from its start as a standby to its end, and the goroutines that serve it. The first of them that
-// fails ends the run, and that aborts the server.
+// A run is one server process, from its start as a standby to its end, together with the goroutines that serve it.
+// The first goroutine that fails ends the run, which aborts the server.
 type run struct {
 	*instance.Server
 	in       *instance.Instance
@@ -91,14 +91,16 @@ func (r *run) shutDown(ctx context.Context) error {
 	return r.Shutdown(ctx)
 }
 
-// isClosed reports whether a server admits no sessions. A standby that starts inside a transaction with more than 64
-// subtransactions admits none until that has ended. If its primary has died, only a promotion ends it.
+// isClosed reports whether a server admits no sessions. A standby that starts inside a transaction with more than
+// 64 subtransactions admits no sessions until that transaction has ended. If the primary has died, only a
+// promotion ends the transaction.
 func isClosed(err error) bool { return instance.HasCode(err, "57P03") }
 
 // isBlocked is isClosed, but also covers a login that times out, as it does if that transaction has locked a catalog.
 func isBlocked(err error) bool { return isClosed(err) || errors.Is(err, context.DeadlineExceeded) }
 
-// replayed returns how far a standby is known to have got. It needs no session, but is more recent with one.
+// replayed returns how far a standby is known to have replayed. It works without a session, but the result is more
+// recent with one.
 func (r *run) replayed(ctx context.Context) wal.Position {
 	ctx, cancel := context.WithTimeout(ctx, maxAnswer)
 	defer cancel()
@@ -180,10 +182,11 @@ func (r *run) catchUp(ctx context.Context, state decide.State) (replayed wal.Pos
 func (r *run) unblock(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, maxAnswer)
 	defer cancel()
-	_ = r.Unblock(ctx) // a server that admits no sessions has none that block it
+	_ = r.Unblock(ctx) // a server that admits no sessions has no queries that could block its replay
 }
 
-// promote promotes a server that has caught up to the reserved timeline, and returns the state that describes it.
+// promote promotes a server that has caught up. The server begins the reserved timeline, and promote returns the
+// state that describes it.
 func (r *run) promote(ctx context.Context, state decide.State, replayed wal.Position) (decide.State, error) {
 	files := r.in.WAL(state.SegmentSize)
 	if err := files.SetHistory(state.History, state.Reserved-1); err != nil {

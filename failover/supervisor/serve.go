@@ -38,7 +38,7 @@ func (s *supervisor) serve(ctx context.Context, state decide.State) (err error) 
 	}
 	s.status.setRole(roster.Starting)
 	if err == nil || errors.Is(err, errRestart) || ctx.Err() != nil {
-		_ = r.shutDown(context.Background()) // otherwise it is aborted
+		_ = r.shutDown(context.Background()) // if this fails, the server is aborted
 		err = nil
 	}
 	err = r.close(err)
@@ -75,7 +75,7 @@ func (s *supervisor) checkRestart(ctx context.Context, r *run) error {
 	err := r.CheckConfig(ctx)
 	if err == nil {
 		r.Reload() // the login has to pass the new pg_hba.conf
-		// A lack of WAL senders or slots is no reason to refuse, since it takes a restart to add some.
+		// A lack of WAL senders or slots is no reason to refuse, because adding them requires a restart.
 		if login := s.checkLogin(ctx, r); instance.IsLoginRefused(login) {
 			err = login
 		}

@@ -14,8 +14,8 @@ import (
 	"github.com/walle-log/walle/failover/wal"
 )
 
-// shipper is the primary's synchronous standby: it appends the server's WAL to the stream, and then confirms it. Any
-// goroutine may confirm; the other methods are for one at a time.
+// shipper is the primary's synchronous standby: it appends the server's WAL to the stream, and then confirms it.
+// Any goroutine may call confirm. Only one goroutine at a time may call the other methods.
 type shipper struct {
 	run     *run
 	writer  *ledger.Writer
@@ -71,7 +71,7 @@ func (s *shipper) next(state decide.State) ([]byte, error) {
 		if err == nil || errors.Is(err, physical.ErrShutDown) {
 			return data, err
 		}
-		if !instance.HasCode(err, "57014", "57P01") { // a terminated sender may also end without a word
+		if !instance.HasCode(err, "57014", "57P01") { // a terminated sender may also close the connection without an error message
 			failures++
 		}
 		s.disconnect()
@@ -124,7 +124,7 @@ func (s *shipper) ship() error {
 	}
 }
 
-// confirm releases the commits that WALLE could restore (P1).
+// confirm tells the server to acknowledge the commits that WALLE could now restore (P1).
 func (s *shipper) confirm() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -133,8 +133,8 @@ func (s *shipper) confirm() {
 	}
 }
 
-// keepConfirming repeats the last confirmation. A new WAL sender releases no commit until it has caught up, and no
-// further WAL may come after that.
+// keepConfirming repeats the last confirmation. A new WAL sender releases no commit until it has caught up, and
+// there may be no further WAL afterwards to trigger another one.
 func (s *shipper) keepConfirming() error {
 	for sleep(s.run.ctx, pollStream) {
 		s.confirm()

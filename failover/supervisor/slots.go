@@ -14,7 +14,8 @@ func (s *supervisor) staleSlots(state decide.State) ([]string, error) {
 	return s.in.LogicalSlots()
 }
 
-// checkSlots fails if a running standby has stale slots. It may admit no session that could drop them.
+// checkSlots fails if a running standby has stale logical slots. The slots are dropped after a restart, because
+// the standby may not admit a session that could drop them.
 func (s *supervisor) checkSlots(state decide.State) error {
 	stale, err := s.staleSlots(state)
 	if len(stale) > 0 {
@@ -23,7 +24,7 @@ func (s *supervisor) checkSlots(state decide.State) error {
 	return err
 }
 
-// dropStaleSlots needs the server to be stopped.
+// dropStaleSlots drops the stale logical slots. The server must be stopped.
 func (s *supervisor) dropStaleSlots(state decide.State) error {
 	stale, err := s.staleSlots(state)
 	for _, name := range stale {

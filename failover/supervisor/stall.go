@@ -80,7 +80,7 @@ func (r *run) observe(state decide.State, previous wal.Position) (replay decide.
 		}
 		replay.Position = r.fed.Replayed()
 	}
-	if replay.Position == previous { // a replay that moves needs no further look
+	if replay.Position == previous { // a replay that is moving needs no further checks
 		done, _ := r.caughtUp(ctx, state, replay.Position) // it also fails if the standby is ahead of the stream
 		replay.AtEnd, replay.Stands = done, !done
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/walle-log/walle/failover/wal"
 )
 
-// yieldFor is how long a standby leaves the claim to a better one, and how long it replays under the claim before it
-// looks for a better one.
+// yieldFor is how long a standby leaves the claim to a better standby. It is also how long a standby that holds
+// the claim replays before it checks whether there is a better one.
 const yieldFor = 2 * time.Second
 
 var (
@@ -129,8 +129,8 @@ func (b *standby) qualify(ctx context.Context, w *ledger.Writer) (wal.Position, 
 	return replayed, nil
 }
 
-// reserve reserves a timeline (P5). If the last record has closed its segment, the stream may lack some of the zeros that
-// fill it.
+// reserve reserves a timeline (P5). If the last record has closed its segment, the stream may lack some of the
+// zeros that fill the segment, and reserve appends them first.
 func reserve(w *ledger.Writer, replayed wal.Position) error {
 	for end := w.State().End; end < replayed; end = w.State().End {
 		if err := w.Append(end, make([]byte, min(replayed-end, ledger.MaxAppend))); err != nil {
@@ -150,7 +150,8 @@ func (b *standby) answer(ctx context.Context) error {
 			err := errors.New("it is not the primary")
 			switch request.Action {
 			case roster.Check:
-				if err = b.checkReadiness(ctx); err == nil { // by then it has replayed the creation of a table
+				// Check the tables second, so that the standby has replayed the creation of any new table.
+				if err = b.checkReadiness(ctx); err == nil {
 					err = b.checkUnlogged(request)
 				}
 			case roster.Restart:
@@ -164,7 +165,8 @@ func (b *standby) answer(ctx context.Context) error {
 	}
 }
 
-// checkReadiness first gives the replay a moment, since the latest commit may have changed the superuser's password.
+// checkReadiness returns an error unless the standby could take over. It first gives the replay a moment to catch
+// up, because the latest commit may have changed the superuser's password.
 func (b *standby) checkReadiness(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, roster.Stale)
 	defer cancel()

@@ -37,7 +37,7 @@ const (
 type status struct {
 	cfg      Config
 	changed  chan struct{}      // the role has changed
-	switches chan roster.Switch // the latest request
+	switches chan roster.Switch // holds the latest request for a switch
 	requests chan roster.Request
 	answers  chan roster.Answer
 
@@ -81,7 +81,8 @@ func (s *status) setReplay(atEnd, rejects bool) {
 	s.locked(func() { s.atEnd, s.rejects = atEnd, rejects })
 }
 
-// setSettings adds the flags for backups, which should be the same on all servers too.
+// setSettings records the digests of the server's settings. It adds the flags for backups, which should also be
+// the same on all servers.
 func (s *status) setSettings(digests map[string]string) {
 	digests["--backup-every"] = s.cfg.BackupEvery.String()
 	digests["--keep"] = s.cfg.Keep.String()
@@ -99,7 +100,7 @@ func (s *status) setUnfed(open bool) {
 
 func (s *status) setClosed(closed bool) { s.locked(func() { s.closed = closed }) }
 
-// setStall says why the standby is stalled, or with nil that it is not.
+// setStall records why the standby is stalled. nil means that it is not.
 func (s *status) setStall(why error) { s.warnOf(aboutReplay, why) }
 
 func (s *status) setStream(state decide.State) {

@@ -10,9 +10,11 @@
 //	       │      ▼
 //	       └── primary of a new timeline                                    primary.go, ship.go
 //
-// Every failure stops the server and leads back to the inspection, so that a crash needs no path of its own.
-// While WALLE does not answer, the inspection waits, and the server runs without a feed (unfed.go).
-// Package decide makes the decisions. P1 to P12 are the rules in docs/internals/postgres.md.
+// Every failure stops the server and leads back to the inspection, so that a crash needs no path of its own. While
+// WALLE does not answer, the inspection waits, and the server runs without a feed (unfed.go). Package decide makes
+// the decisions. P1 to P12 are the rules in docs/internals/postgres.md.
+//
+// To test it: go test ./failover/supervisor
 package supervisor
 
 import (
@@ -37,10 +39,11 @@ import (
 
 // Config describes a supervisor.
 type Config struct {
-	Stream          string
-	Name            string // of this server
-	Host            string // under which the others reach it; if empty, it follows from listen_addresses
-	Priority        int    // see decide.Standby
+	Stream string
+	Name   string // the name of this server
+	// The host at which other servers reach this one; if empty, it is derived from listen_addresses.
+	Host            string
+	Priority        int // see decide.Standby
 	Lease           time.Duration
 	BackupEvery     time.Duration
 	Keep            time.Duration // how far back a restore can go
@@ -147,8 +150,8 @@ func (s *supervisor) prepare(ctx context.Context) error {
 	return s.awaitNoRetention(ctx)
 }
 
-// awaitNoRetention asks until the cluster answers, as package client does. A server that ended instead would be missing at
-// the next failover.
+// awaitNoRetention checks that the streams have no retention. Like package client, it retries until the cluster
+// answers. A server that exited instead would be missing at the next failover.
 func (s *supervisor) awaitNoRetention(ctx context.Context) error {
 	for pause := (backoff.Delay{Min: minPause, Max: maxPause}); ; {
 		err := s.Admin.CheckRetention(ctx)

@@ -10,7 +10,7 @@ import (
 	"github.com/walle-log/walle/internal/backoff"
 )
 
-// unfedAfter is how long a stopped server waits for WALLE before it starts without it.
+// unfedAfter is how long a stopped server waits for WALLE before it starts without a feed, to answer reads.
 const unfedAfter = 3 * time.Second
 
 // awaitCluster calls a function that waits for WALLE. If that takes long, the server answers reads meanwhile.

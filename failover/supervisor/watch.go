@@ -14,7 +14,7 @@ import (
 const (
 	auditEvery = 5 * time.Second
 	loginEvery = 10 * time.Second
-	minSilence = 5 * time.Second  // after which a server counts as hung, if the lease is shorter
+	minSilence = 5 * time.Second  // the silence after which a server counts as hung, unless the lease is longer
 	maxIO      = 30 * time.Second // for a write to the disk, or for WAL to leave the primary
 
 	maxFarewell = 3 * time.Second // for other replication clients to finish at a shutdown
@@ -45,9 +45,10 @@ func (s *supervisor) watch(r *run) error {
 	return nil
 }
 
-// watchShutdown disconnects the replication clients that hold up a shutdown. PostgreSQL writes its last record only when
-// each logical client has confirmed all changes, and each base backup is complete. Until then, there is no primary.
-// Disconnecting them beforehand would not do: they could return, and a prompt client would miss its last changes.
+// watchShutdown disconnects the replication clients that hold up a shutdown. PostgreSQL writes its last record
+// only when each logical client has confirmed all changes, and each base backup is complete. Until then, there is
+// no primary. Disconnecting the clients beforehand would not work: they could reconnect, and a prompt client would
+// miss its last changes.
 func (s *supervisor) watchShutdown(r *run) error {
 	for running := time.Now(); sleep(r.ctx, pollStream); {
 		if !r.Stopping() {
@@ -76,8 +77,9 @@ func (s *supervisor) awaitState(r *run) (decide.State, error) {
 	return s.ledger.State(r.ctx)
 }
 
-// watchLogin finds a lost login before a failover does. It sets no timeout: while a catalog is locked, each abandoned attempt
-// would use up one of the server's connections.
+// watchLogin checks regularly that the supervisor can still log in, so that a broken login is noticed before a
+// failover needs it. It sets no timeout, because while a catalog is locked, each abandoned attempt would use up
+// one of the server's connections.
 func (s *supervisor) watchLogin(r *run) error {
 	for checked := time.Now(); sleep(r.ctx, time.Second); {
 		if me, _ := s.status.standing(); me.NoLogin || time.Since(checked) >= loginEvery {

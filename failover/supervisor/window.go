@@ -7,16 +7,16 @@ import (
 
 const (
 	maxInFlight = 4
-	nearby      = time.Millisecond // overlapping appends that are this quick would save commits little
-	remembered  = 256              // appends
+	nearby      = time.Millisecond // if appends are this quick, overlapping them would save commits little time
+	remembered  = 256              // how many recent appends are remembered
 )
 
-// window limits the appends in flight. With one, a commit first waits for the rest of the previous append. With
-// several, fewer commits share an append, and each append costs processor time on all replicas. So several pay off
-// only while an append spends most of its time in the network, and not in queues. The quickest of the recent appends
-// serves as an estimate of the round trip.
+// window limits the appends in flight. With one append in flight, a commit first waits for the rest of the
+// previous append. With several, fewer commits share an append, and each append costs processor time on all
+// replicas. So several pay off only while an append spends most of its time in the network, and not in queues. The
+// quickest of the recent appends serves as an estimate of the round trip.
 //
-// A window belongs to one goroutine, but any may end an append.
+// A window belongs to one goroutine, but any goroutine may end an append.
 type window struct {
 	inFlight int
 	ended    chan time.Duration // how long each append took

@@ -21,7 +21,7 @@ type Branch struct {
 // History is a timeline and its ancestors, oldest first. The first one begins at zero.
 type History []Branch
 
-// ParseHistory parses the history file of a timeline. That of timeline 1 is empty.
+// ParseHistory parses the history file of a timeline. The file of timeline 1 is empty.
 func ParseHistory(t Timeline, file []byte) (History, error) {
 	var h History
 	var begin Position
@@ -72,7 +72,7 @@ func (h History) At(p Position) Timeline {
 }
 
 // File returns the history file of t. PostgreSQL looks for timelines by counting up until a file is missing, so a
-// number that is not part of h needs a file too. That one names no parent, so no server follows it.
+// number that is not part of h needs a file too. Such a file names no parent, so no server follows it.
 func (h History) File(t Timeline) []byte {
 	h = h.Through(t)
 	if len(h) < 2 {

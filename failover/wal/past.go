@@ -14,7 +14,7 @@ type Past struct {
 	Recycled Position
 }
 
-// ScanBack follows the records of a timeline backwards, from the one at last. The source is that of Scan.
+// ScanBack follows the records of a timeline backwards, from the one at last. source works as in Scan.
 func ScanBack(source io.ReaderAt, size SegmentSize, timeline Branch, last Position) (Past, error) {
 	s := &scanner{source: source, size: size}
 	committed := false

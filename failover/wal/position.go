@@ -1,5 +1,7 @@
-// Package wal knows PostgreSQL's write-ahead log: positions, timelines, segment files, and where records end.
-// It reads only the headers of records, so it is the same for all supported versions.
+// Package wal knows PostgreSQL's write-ahead log: positions, timelines, segment files, and where records end. It
+// reads only the headers of records, so it is the same for all supported versions.
+//
+// To test it: go test ./failover/wal
 package wal
 
 import "fmt"

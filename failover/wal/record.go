@@ -18,11 +18,11 @@ const (
 	longPageHeader  = 40
 	recordHeader    = 24
 
-	// Of resource manager 0:
+	// Info values of resource manager 0 (XLOG):
 	infoShutdown = 0x00 // the checkpoint of a shutdown, or at the end of a crash recovery
 	infoSwitch   = 0x40 // the rest of the segment is unused
 
-	infoCommit, infoCommitPrepared = 0x00, 0x30 // of resource manager 1
+	infoCommit, infoCommitPrepared = 0x00, 0x30 // info values of resource manager 1 (transactions)
 )
 
 // header is the beginning of a record.
@@ -59,7 +59,7 @@ func (s SegmentSize) RecordEnd(p Position, length uint32) Position {
 
 // Extent is the result of a scan. A position is zero if there is no such record.
 type Extent struct {
-	End        Position // of the last intact record. That is how far PostgreSQL would replay
+	End        Position // the end of the last intact record, which is how far PostgreSQL would replay
 	Last       Position // where that record begins
 	LastCommit Position // the end of the last commit record
 }
@@ -90,7 +90,7 @@ type scanner struct {
 	found    Extent
 }
 
-// record passes one record. It fails with io.EOF unless the record is intact.
+// record reads and checks one record. It fails with io.EOF unless the record is intact.
 func (s *scanner) record() error {
 	start := s.size.SkipHeader(s.at)
 	header, err := s.header()

@@ -1,8 +1,11 @@
-// Package cutoff tells whether a node is cut off: for several seconds, its links have reached a majority of no stream, nor
-// of the catalog. Such a node can append nothing, so drivers should choose another one.
+// Package cutoff tells whether a node is cut off: for several seconds, it has not been connected to a majority of
+// the catalog or of any stream. Such a node can append nothing, so drivers should choose another one.
 //
-// Only the state of the links counts. The transport pings them, so one that is slow or idle is up. Rejected: asking the
-// members, as /readyz does. In an overloaded cluster, all nodes would then turn their clients away at once.
+// Only the state of the links counts. The transport pings them, so a link that is slow or idle still counts as up.
+// Rejected: asking the members, as /readyz does. In an overloaded cluster, all nodes would then turn their clients
+// away at once.
+//
+// To test it: go test ./monitor/cutoff
 package cutoff
 
 import (
@@ -15,16 +18,18 @@ import (
 	"github.com/walle-log/walle/replication/grpcnet"
 )
 
-// grace is for how long a link that is down still counts. It outlasts a reconnection, and a quick restart of the peer.
+// grace is how long a link still counts as up after it has gone down. It outlasts a reconnection, and a quick
+// restart of the peer.
 const grace = 5 * time.Second
 
-// Detector judges one node. It works only when it is asked, and any goroutine may ask.
+// Detector judges whether one node is cut off. It does no work in the background, and is safe for concurrent use.
 type Detector struct {
 	Self    replication.NodeID
 	Catalog func() *state.Snapshot
 	Links   func() []grpcnet.PeerStatus
 
-	// mu guards the last verdict and its inputs. A verdict may have to visit every stream, and clients reconnect in crowds.
+	// mu guards the cached verdict and its inputs. The cache matters because a verdict may have to visit every
+	// stream, and many clients reconnect at once.
 	mu       sync.Mutex
 	snapshot *state.Snapshot
 	reached  []replication.NodeID

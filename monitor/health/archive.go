@@ -12,7 +12,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// archiveTolerance is how long archiving or deleting may fail before that is a problem. A node's restart must not be one.
+// archiveTolerance is how long archiving or deleting may fail before that is a problem. It is long enough that a
+// node's restart does not count.
 const archiveTolerance = 5 * time.Minute
 
 // archiveProblems has the problem for each kind of a node's findings.
@@ -31,7 +32,7 @@ type archiveReport map[Problem]archiveFault
 
 type archiveFault struct {
 	Streams []replication.StreamID // a single 0 if it concerns no stream in particular
-	Cause   string                 // for the last of them
+	Cause   string                 // the cause for the last of the streams
 }
 
 func reportArchive(findings []archive.Finding, now time.Time) archiveReport {
@@ -114,8 +115,8 @@ func (d *diagnosis) archive(a *state.Archive) {
 	}
 }
 
-// archiveOwner reports the gravest reason why the cluster is not the archive's only owner. A copy's rival is its original,
-// so it must not get the advice for a dispute.
+// archiveOwner reports the most serious reason why the cluster is not the archive's only owner. A copy of a
+// cluster always has its original as a rival, so a copy must not get the advice for a dispute.
 func (d *diagnosis) archiveOwner(a *state.Archive) {
 	if nodes, _, cause := d.archiveFaults(ArchiveForeign); nodes != nil {
 		d.add(Finding{Status: Degraded, Problem: ArchiveForeign,

@@ -1,14 +1,21 @@
-// Package health says whether a cluster is well, why not, and what to do next: it is behind walle.health and
-// walle status.
+// Package health says whether a cluster is well, why not, and what to do next: it is behind walle.health and walle
+// status.
 //
 // Each node describes itself (report.go). The node that is asked collects these reports (survey.go), compares the
-// replicas of each stream (copies.go), and puts the result into words (findings.go). It needs no majority and no fresh
-// catalog, and waits about a second at most, so it works best when the cluster works worst. What takes longer to
-// find, such as lost consumers, each node looks for in the background (watch.go), and adds to its report. Work that does
-// not advance is a finding whatever its cause (progress.go). A node that is overloaded (load.go) may answer late, and does
-// not count as hung (late.go). A node that is about to stop says so (departure.go).
+// replicas of each stream (copies.go), and puts the result into words (findings.go). It needs no majority and no
+// fresh catalog, and waits about a second at most, so it works best when the cluster works worst. What takes
+// longer to find, such as lost consumers, each node looks for in the background (watch.go), and adds to its
+// report. Work that does not advance is a finding whatever its cause (progress.go). A node that is overloaded
+// (load.go) may answer late, and does not count as hung (late.go). A node that is about to stop says so
+// (departure.go).
+//
+// A finding is one row of walle.health, and the worst finding is the verdict. A note is a finding that leaves the
+// verdict at "well". A survey is one round of reports from all nodes. A chore is a problem that waits for a
+// person, such as a lost consumer. A look is one pass of a background check.
 //
 // Start at Checker.Check.
+//
+// To test it: go test ./monitor/health
 package health
 
 import (
@@ -42,7 +49,7 @@ type Config struct {
 	Sessions      func() int64
 	SessionsLimit int64
 	FoundsAlone   bool // with an empty data directory, the node's flags would make it found a cluster without asking any other
-	TestNode      bool // it has --for-tests, although other machines can reach it
+	TestNode      bool // the node runs with --for-tests, although other machines can reach it
 
 	AcceptsInsecure  bool
 	AdmitsLocalWalle bool
@@ -56,6 +63,11 @@ type Queues interface {
 }
 
 // Checker examines the cluster from one node. Any goroutine may call it. It has no goroutines between calls.
+//
+// For example, a query of walle.health calls Check, which asks every node for a report at the same time. If n3
+// does not answer, Check still returns within about a second, with one finding that names n3 and the streams whose
+// replicas are out of reach. Check does not use a leader or a majority, because it is needed most when there is
+// none.
 type Checker struct {
 	Expiries  Expiries
 	Departure Departure
@@ -68,10 +80,11 @@ type Checker struct {
 	late    lateNodes
 
 	chores   atomic.Pointer[chores]   // the result of Watch
-	expiring atomic.Pointer[[]Expiry] // likewise
-	services atomic.Pointer[services] // likewise
+	expiring atomic.Pointer[[]Expiry] // also set by Watch
+	services atomic.Pointer[services] // also set by Watch
 	polled   atomic.Pointer[survey]   // the result of Poll
-	complete atomic.Pointer[survey]   // the last one that has found all copies complete, without its replicas
+	// The last survey that found all replicas complete, without its lists of replicas.
+	complete atomic.Pointer[survey]
 }
 
 // NewChecker returns the checker of a node that has just started.
@@ -100,14 +113,15 @@ func (c *Checker) Check(ctx context.Context, viewer Viewer) []Finding {
 }
 
 const (
-	// Comparing the replicas takes time in proportion to their number. From manyStreams on, the result that all are
-	// complete is reused for reusePerStream times that number, which is 10 s for 100,000.
+	// Comparing the replicas takes time in proportion to their number. So in a cluster with at least manyStreams
+	// streams, the result that all replicas are complete is reused for a while. That time is reusePerStream for
+	// each stream, or 10 s for 100,000 streams.
 	manyStreams    = 5000
 	reusePerStream = 100 * time.Microsecond
 )
 
-// recheck returns a survey without replicas if these were complete a moment ago, and nothing has happened since that
-// leaves one behind. Otherwise it returns nil.
+// recheck is a shortcut for large clusters. If all replicas were complete a moment ago, and nothing has happened
+// since that could leave one behind, it returns a survey that does not list replicas. Otherwise it returns nil.
 func (c *Checker) recheck(ctx context.Context) *survey {
 	last, snapshot := c.complete.Load(), c.cfg.Catalog.Snapshot()
 	if last == nil || snapshot.Len() < manyStreams || snapshot.Version() != last.snapshot.Version() ||
@@ -134,7 +148,7 @@ func (c *Checker) Poll(ctx context.Context) bool {
 
 // Gauges counts streams and replicas by their state. The catalog counts as a stream.
 type Gauges struct {
-	Unavailable, Underreplicated int // of all streams
+	Unavailable, Underreplicated int // counted over all streams of the cluster
 
 	// These count the replicas that this node has or should have, and its copies that are set aside.
 	Complete, Incomplete, Damaged, Absent, Aside int
@@ -147,12 +161,12 @@ type Gauges struct {
 	Archive map[Problem]int
 	// Stalled has, for each kind of work, the longest time for which stalled work has not advanced on this node.
 	Stalled map[Problem]time.Duration
-	// Members is what these counts rest on.
+	// Members is the view of the members from which these counts were computed.
 	Members Members
 }
 
-// Gauges asks no other node. It knows this node's replicas, its connections, and what Poll has learned last. The
-// replicas of other nodes count as complete.
+// Gauges computes the gauges without asking any other node. It uses this node's replicas and connections, and the
+// result of the last Poll. The replicas of other nodes count as complete.
 func (c *Checker) Gauges() (g Gauges) {
 	s := newSurvey(c.cfg.Catalog.Snapshot())
 	polled := c.polled.Load()

@@ -19,12 +19,12 @@ func logs(snapshot *state.Snapshot) iter.Seq[state.Desc] {
 	}
 }
 
-// census says which streams lack what. The zero census has found nothing.
+// census says which streams are unavailable or lack replicas, and why. The zero census has found nothing.
 type census struct {
 	catalogDown bool
 	unavailable group // streams that cannot take appends
-	recovering  group // those of them that wait for the end of a recovery
-	givenUp     group // those of them whose majority was on nodes that have left the cluster
+	recovering  group // the unavailable streams that wait for the end of a recovery
+	givenUp     group // the unavailable streams whose majority was on nodes that have left the cluster
 	incomplete  int   // streams with fewer complete copies than they should have
 
 	// These explain the incomplete streams.
@@ -32,7 +32,7 @@ type census struct {
 	damaged  map[replication.NodeID]*group
 	lost     group // all members lack the same entries
 	unplaced group // too few members are left
-	growing  group // it has lost no member, but should have more
+	growing  group // no member was lost, but the stream should have more
 }
 
 // group is a set of streams, as far as a viewer may know of it.
@@ -40,9 +40,9 @@ type group struct {
 	all     int
 	catalog bool
 	visible int
-	first   replication.StreamID // of those that are visible
-	names   []string             // of the first few that are visible, quoted
-	entries uint64               // that the visible ones lack
+	first   replication.StreamID // the first visible stream
+	names   []string             // the quoted names of the first few visible streams
+	entries uint64               // how many entries the visible streams lack
 }
 
 const namedStreams = 3
@@ -77,7 +77,7 @@ func groupOf(groups map[replication.NodeID]*group, n replication.NodeID) *group 
 
 func (s *survey) census(viewer Viewer) census {
 	c := census{lacking: make(map[replication.NodeID]*group), damaged: make(map[replication.NodeID]*group)}
-	var d state.Desc // one for all, since Viewer.Sees moves it to the heap
+	var d state.Desc // one variable for all rounds, because Viewer.Sees moves it to the heap
 	for d = range logs(s.snapshot) {
 		available := s.available(&d)
 		complete := s.completeCopies(&d) >= s.snapshot.Factor(d)
@@ -156,7 +156,7 @@ func (s *survey) completeCopies(d *state.Desc) (copies int) {
 
 // explain adds a stream that lacks copies to the groups of its reasons.
 func (s *survey) explain(c *census, d *state.Desc, viewer Viewer) {
-	if _, lost := s.lostEntries(d); lost { // it gets no new members either
+	if _, lost := s.lostEntries(d); lost { // such a stream gets no new members either
 		c.lost.add(d, 0, viewer)
 		return
 	}

@@ -5,24 +5,25 @@ import (
 	"time"
 )
 
-// TurnTime is how long a node that was allowed to stop has for beginning to do so. Then its turn lapses.
+// TurnTime is how long a node that was allowed to stop may take to begin stopping. After that its turn lapses.
 const TurnTime = 15 * time.Second
 
-// intent says how far a node is on its way out. It is sent in reports, so each value keeps its number.
+// intent says how far a node has got towards stopping. It is sent in reports, so the values must not change.
 type intent int
 
 const (
 	staying  intent = iota
-	waiting         // for its turn
+	waiting         // it waits for its turn to stop
 	going           // it has its turn, or is about to take it
 	stopping        // it takes no more clients
 )
 
-// Departure is this node's way out, which its reports tell the others. Any goroutine may call it.
+// Departure tracks this node's intent to stop, which its reports pass on to the other nodes. Nodes take turns to
+// stop, so that two do not take a majority away together. It is safe for concurrent use.
 type Departure struct {
 	mu       sync.Mutex
 	waits    int // calls of Wait that have not ended
-	tries    int // likewise of TakeTurn
+	tries    int // calls of TakeTurn that have not ended
 	turnEnd  time.Time
 	stopping bool
 	heard    map[string]time.Time // when other nodes have last said that they want to stop
@@ -34,8 +35,9 @@ func (d *Departure) Wait() (done func()) {
 	return func() { d.change(func() { d.waits-- }) }
 }
 
-// TakeTurn gives the node a turn unless needed, which must ask the other nodes, returns true. The node counts as going
-// before it asks, so of two that try at the same time, at least one sees the other.
+// TakeTurn gives the node its turn to stop, unless needed returns true. The function needed must ask the other
+// nodes. The node counts as going before it asks, so if two nodes try at the same time, at least one sees the
+// other.
 func (d *Departure) TakeTurn(needed func() bool) bool {
 	d.change(func() { d.tries++ })
 	defer d.change(func() { d.tries-- })
@@ -78,7 +80,8 @@ func (d *Departure) hear(node string, now time.Time) {
 	})
 }
 
-// intentOf returns what a node has reported. One that gives no report may have gone after it asked the others.
+// intentOf returns the intent that a node has reported. A node that gives no report counts as going if it has
+// recently announced that it wants to stop, because it may have stopped since.
 func (d *Departure) intentOf(n *nodeState, now time.Time) intent {
 	if !n.late && (n.absence == "" || n.absence == NodeStarting) {
 		return n.report.Intent

@@ -14,14 +14,14 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// KeysExpire is the note that a retention is going to cut the histories of keys, in a stream without expiring_keys.
+// KeysExpire is the note that retention will delete the early versions of keys, in a stream without expiring_keys.
 const KeysExpire Problem = "keys_expire"
 
 // Expiry says when a stream begins to lose entries. Reports carry it as JSON.
 type Expiry struct {
 	Stream replication.StreamID
 	Begun  bool      // an entry was trimmed, or is old enough for that
-	At     time.Time // when the first entry is old enough, at the earliest; zero without a limit by age
+	At     time.Time // the earliest time at which the first entry is old enough; zero without a limit by age
 	BySize bool      // retention_bytes may trim before that
 }
 
@@ -39,7 +39,8 @@ func (x Expiry) consequence() string {
 	return "Without expiring_keys, rows cannot give a version once an entry is trimmed, which may happen " + when + "."
 }
 
-// Expiries remembers how the streams begin whose retention cuts histories. Any goroutine may use it.
+// Expiries caches the beginnings of the streams whose retention would delete the early versions of keys. It is
+// safe for concurrent use.
 type Expiries struct {
 	engine *engine.Engine
 
@@ -55,14 +56,15 @@ type head struct {
 }
 
 const (
-	// A stream is looked at rarely and briefly.
+	// The beginning of a stream is read at most once in headEvery, and for at most headTimeout.
 	headEvery   = 5 * time.Second
 	headTimeout = time.Second
 	// expiriesReported is how many streams a node reports, and a diagnosis names.
 	expiriesReported = 10
 )
 
-// Of returns the Expiry of a stream. Unless that CutsHistories, it only tells of the trims that this node knows.
+// Of returns the Expiry of a stream. Unless d.CutsHistories is true, the result reflects only the trims that this
+// node knows of.
 func (all *Expiries) Of(ctx context.Context, d state.Desc) Expiry {
 	known, hosted := all.engine.Known(d.ID)
 	x := Expiry{Stream: d.ID, Begun: known.First > 1, BySize: d.Retention.Bytes > 0}
@@ -89,7 +91,7 @@ func (all *Expiries) Of(ctx context.Context, d state.Desc) Expiry {
 	return x
 }
 
-// look completes what is known of a stream's beginning. What it cannot read is left to the next look.
+// look reads what is not yet known about a stream's beginning. After a failure, the next call tries again.
 func (all *Expiries) look(ctx context.Context, d state.Desc, h head) head {
 	ctx, cancel := context.WithTimeout(ctx, headTimeout)
 	defer cancel()

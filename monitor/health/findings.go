@@ -11,7 +11,7 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// Status is the weight of a finding. The worst one is the verdict.
+// Status is the severity of a finding. The worst status of all findings is the verdict.
 type Status int
 
 const (
@@ -95,7 +95,8 @@ type Finding struct {
 	Status  Status
 	Problem Problem // "" in the finding that all is well
 	Node    string  // "" if it is about the cluster
-	// Copies is true if it means that copies are incomplete. Then Streams counts those affected that the viewer sees.
+	// Copies is true if the finding means that some replicas are incomplete. Streams then counts the affected
+	// streams that the viewer may see.
 	Copies  bool
 	Streams int
 
@@ -170,7 +171,8 @@ func (d *diagnosis) allWell() Finding {
 	return Finding{Reason: nodes + ", and every stream has all its copies."}
 }
 
-// toRegainMajority is the next step after a majority is lost. It must not suggest a recovery where space is all that lacks.
+// toRegainMajority is the next step after a majority is lost. It must not suggest a recovery if the nodes only
+// lack disk space.
 func toRegainMajority(nodes []*nodeState) string {
 	const failed = "Bring the failed nodes or disks back, and nothing is lost. Only if they are gone for good, " +
 		"see docs/operations/recovery.md."

@@ -7,7 +7,8 @@ import (
 	"github.com/walle-log/walle/engine/clock"
 )
 
-// clockJump reports a jump of the majority's clocks once, as the node sees it that waits longest.
+// clockJump reports a jump of the majority's clocks. It adds one finding, from the node that has the longest wait
+// left.
 func (d *diagnosis) clockJump() {
 	var jump clock.Jump
 	for _, n := range d.nodes {
@@ -31,7 +32,8 @@ func (d *diagnosis) clockJump() {
 			jump.Left.Round(time.Second))})
 }
 
-// clockSlew reports a slew once, as the node sees it that is furthest ahead. It is only a note, because it ends by itself.
+// clockSlew reports that the nodes' time is slewing back to their clocks. It adds one finding, from the node that
+// is furthest ahead. It is only a note, because a slew ends by itself.
 func (d *diagnosis) clockSlew() {
 	var slew clock.Slew
 	for _, n := range d.nodes {

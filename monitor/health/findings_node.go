@@ -99,7 +99,8 @@ func freeSpace(n *nodeState) string {
 		"Do not trim a database's log, such as a stream of Replicate. No restart is needed.", n)
 }
 
-// links reports the nodes that answer like n does, but are not connected to it. Each pair is reported once.
+// links reports the nodes that have answered the survey, as n has, but are not connected to n. Each pair is
+// reported once.
 func (d *diagnosis) links(n *nodeState) {
 	var names []string
 	for _, id := range n.report.Unconnected {

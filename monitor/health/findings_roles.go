@@ -51,7 +51,8 @@ func (d *diagnosis) slowNodes() {
 // namedRoles limits the roles that a finding names.
 const namedRoles = 5
 
-// quotas reports the roles that have reached their max_stored_bytes. The cluster does what it was told, so it is well.
+// quotas reports the roles that have reached their max_stored_bytes. That is only a note, because the cluster is
+// doing what it was told.
 func (d *diagnosis) quotas() {
 	if len(d.reached) == 0 || !d.viewer.Monitors {
 		return
@@ -70,8 +71,8 @@ func (d *diagnosis) quotas() {
 		NextStep: "walle.roles has the sizes. Free space or raise the quota: see docs/sql/roles.md."})
 }
 
-// unprotectedWalle notes a cluster on which only other roles have had passwords. They protect nothing while some node
-// admits walle without a proof.
+// unprotectedWalle notes a cluster in which other roles have had passwords, but the superuser walle has not. Those
+// passwords protect nothing while some node admits walle without authentication.
 func (d *diagnosis) unprotectedWalle() {
 	roles := d.snapshot.Rights()
 	if roles.Walle().HasHadPassword() || !roles.HasHadPasswords() {

@@ -34,7 +34,7 @@ func (s *survey) independence(viewer Viewer) (found independence) {
 	silent := func(n replication.NodeID, _ replication.StreamID) bool {
 		return s.byID[n] != nil && (s.byID[n].absence == NodeHung || s.byID[n].absence == NodeDown)
 	}
-	var d state.Desc // one for all, since Viewer.Sees moves it to the heap
+	var d state.Desc // one variable for all rounds, because Viewer.Sees moves it to the heap
 	for d = range s.snapshot.Logs() {
 		switch {
 		case !s.snapshot.IsIndependent(d):
@@ -47,7 +47,8 @@ func (s *survey) independence(viewer Viewer) (found independence) {
 	return found
 }
 
-// aboutIndependent returns the sentences, each after a space, that a finding about a lost majority has for independent streams.
+// aboutIndependent returns the sentences about independent streams for a finding about a lost majority. Each
+// sentence is preceded by a space.
 func (d *diagnosis) aboutIndependent() (sentences string) {
 	found := d.independence(d.viewer)
 	if d.copies.catalogDown && found.continuing.all > 0 {
@@ -59,7 +60,8 @@ func (d *diagnosis) aboutIndependent() (sentences string) {
 	return sentences
 }
 
-// pendingChanges reports the changes of independent streams that wait for absent members. Others take only a moment.
+// pendingChanges reports the changes of independent streams that wait for absent members. Other pending changes
+// take only a moment.
 func (d *diagnosis) pendingChanges() {
 	answers := func(n replication.NodeID) bool { return d.byID[n] != nil && d.byID[n].absence == "" }
 	var waiting group
@@ -78,8 +80,9 @@ func (d *diagnosis) pendingChanges() {
 type Region struct {
 	snapshot *state.Snapshot
 	self     replication.NodeID
-	working  map[replication.NodeID]bool // has all nodes of the region: true if one has read the catalog, and its disk syncs
-	ahead    []replication.NodeID        // those with a newer catalog than snapshot
+	// Has all nodes of the region; true if the node has read the catalog, and its disk syncs.
+	working map[replication.NodeID]bool
+	ahead   []replication.NodeID // the nodes whose catalog is newer than snapshot
 }
 
 // AskRegion asks the nodes of this node's region, until all have answered or ctx ends.
@@ -106,12 +109,14 @@ func (c *Checker) AskRegion(ctx context.Context, self replication.NodeID) Region
 	return r
 }
 
-// Serves returns nil if the node can serve at least half of the independent streams that have their majority in its region.
-// If it had to serve all, one broken stream would take the whole region out of its balancer. If one were enough, a stream
-// with a single replica would keep an isolated node in the balancer. The error names no stream.
+// Serves returns nil if the node can serve at least half of the independent streams that have their majority in
+// its region. If it had to serve all, one broken stream would take the whole region out of its balancer. If one
+// stream were enough, a stream with a single replica would keep an isolated node in the balancer. The error names
+// no stream.
 //
-// A member with a newer catalog may know a change that this node has missed, and then refuses to confirm the stream's name.
-// One such stream is enough to fail the check, because the node with the region's newest catalog can serve it instead.
+// A member with a newer catalog may know a change that this node has missed, and then refuses to confirm the
+// stream's name. One such stream is enough to fail the check, because the node with the region's newest catalog
+// can serve it instead.
 func (r Region) Serves() error {
 	if !r.working[r.self] {
 		return errors.New("this node has not read the catalog since its start, or its disk does not sync")

@@ -12,7 +12,8 @@ import (
 // mixedLabels returns a note for each node whose region or zone seems forgotten, or contradicts that of another node on
 // its host. Replicas are spread by these labels, so wrong ones promise a safety that does not exist.
 func mixedLabels(nodes []state.Node) (notes []Finding) {
-	nodes = slices.DeleteFunc(nodes, func(n state.Node) bool { return n.Newest == 0 }) // it has not told its labels yet
+	// Skip the nodes that have not announced their labels yet.
+	nodes = slices.DeleteFunc(nodes, func(n state.Node) bool { return n.Newest == 0 })
 	var labelled []state.Node
 	for _, n := range nodes {
 		note := Finding{Problem: MixedLabels, Node: n.Name,
@@ -28,7 +29,7 @@ func mixedLabels(nodes []state.Node) (notes []Finding) {
 			note.Reason = fmt.Sprintf("Node %s has no --region, but other nodes have. Replicas may be spread badly.", name)
 		case n.Zone == "" && slices.ContainsFunc(nodes, hasZone):
 			note.Reason = fmt.Sprintf("Node %s has no --zone, but other nodes have. Replicas may be spread badly.", name)
-		case rival >= 0 && !isLoopback(n.HostName()): // on loopback, the labels are a trial
+		case rival >= 0 && !isLoopback(n.HostName()): // on loopback, someone is only trying out labels
 			note.Reason = fmt.Sprintf("Nodes %s and %s share host %s, but name different zones or regions.",
 				quote.Line(labelled[rival].Name), name, quote.Line(n.HostName()))
 			note.NextStep = "Restart the nodes of one machine with the same --region and --zone, or give each machine " +

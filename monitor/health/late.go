@@ -10,16 +10,17 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A survey cannot wait for an overloaded node, and must not call it hung: the operator would kill a node that works. So
-// a node that has missed a survey is asked again in the background, with more patience. While its answers keep coming,
-// and say that it is overloaded, they stand in for those that it misses. A frozen node gives none.
+// A survey cannot wait for an overloaded node. It must not call the node hung either, because the operator would
+// kill a node that works. So a node that has missed a survey is asked again in the background, with a longer
+// timeout. As long as those answers keep coming and say that the node is overloaded, they stand in for the reports
+// that it misses. A frozen node gives no such answers.
 
 // lateTimeout is how long such an answer may take, and how long it stands in.
 const lateTimeout = 8 * time.Second
 
 // lateNodes has the last reports of overloaded nodes. Any goroutine may call it.
 type lateNodes struct {
-	missed  chan replication.NodeID // to be asked again; if it is full, the next survey tries again
+	missed  chan replication.NodeID // the nodes to ask again; if the channel is full, the next survey tries again
 	asking  sync.Map                // the set of the NodeIDs that are being asked
 	reports sync.Map                // NodeID → datedReport
 }

@@ -24,13 +24,14 @@ type Load struct {
 
 // overload is the part of a report that says that the node has more work than processors.
 type overload struct {
-	Delay   time.Duration // that a goroutine waits for a processor
+	Delay   time.Duration // how long a goroutine waits for a processor
 	Waiting int           // statements that wait for a turn
-	Role    rights.OID    // that causes most of it; 0 if no role stands out
+	Role    rights.OID    // the role that causes most of the load; 0 if no role stands out
 }
 
 const (
-	// A node is overloaded if most of its last loadSamples were, so that a burst or a single pause is no finding.
+	// A node is overloaded if most of its last loadSamples samples were, so that a burst or a single pause does
+	// not count.
 	loadSamples = 5
 	sampleEvery = time.Second
 
@@ -41,9 +42,9 @@ const (
 // loadWatch finds out whether this node is overloaded. The goroutine of run owns it, except for found.
 type loadWatch struct {
 	Load
-	found atomic.Pointer[overload] // nil unless it is
+	found atomic.Pointer[overload] // nil unless the node is overloaded
 
-	samples []*overload // oldest first; nil for a calm one
+	samples []*overload // oldest first; nil for a sample without overload
 	// totals are the roles' times at the first overloaded sample, and since is its time. They are kept until all samples are calm.
 	totals map[rights.OID]time.Duration
 	since  time.Time
@@ -56,7 +57,7 @@ func (w *loadWatch) run(ctx context.Context) {
 		if !backoff.Sleep(ctx, pause) {
 			return
 		}
-		runtime.Gosched() // a goroutine that a timer wakes passes the queue
+		runtime.Gosched() // a goroutine that a timer wakes skips the run queue, so queue up once
 		w.add(w.sample(time.Since(due)))
 	}
 }
@@ -95,8 +96,9 @@ func (w *loadWatch) sample(delay time.Duration) *overload {
 	return o
 }
 
-// busiestRole is for statements that wait for no turn: they are short, or the machine is so slow that their turns expire.
-// It returns the role whose statements have run longest during the overload, if they have run for at least half of it.
+// busiestRole finds the cause of an overload when no statement waits for a turn, either because statements are
+// short, or because the machine is so slow that their turns expire. It returns the role whose statements have run
+// longest during the overload, provided that they have run for at least half of it.
 func (w *loadWatch) busiestRole() (busiest rights.OID) {
 	now := w.Running()
 	for role, t := range w.Totals() {

@@ -14,8 +14,8 @@ import (
 // the operator must not be told to wait for one.
 
 const (
-	// gapsSettle is how long the gaps of a node must have stood still before it reports them. It may be filling them from
-	// a copy that it has set aside.
+	// gapsSettle is how long a node's gaps must stay unchanged before the node reports them. Until then, the node
+	// may be filling them from a copy that it has set aside.
 	gapsSettle = 2 * time.Second
 	// reportedGaps limits the gaps of one replica in a report.
 	reportedGaps = 8
@@ -57,7 +57,8 @@ func (s *survey) lostEntries(d *state.Desc) (lost replication.Gap, ok bool) {
 	return lost, lost.Lo <= lost.Hi
 }
 
-// overlaps returns the entries that are in both lists. A run has a HiChain only if both know the chains at their ends.
+// overlaps returns the entries that are in both lists. A resulting gap has a HiChain only if both of its source
+// gaps have one.
 func overlaps(a, b []replication.Gap) (both []replication.Gap) {
 	for _, x := range a {
 		for _, y := range b {
@@ -84,7 +85,7 @@ func (d *diagnosis) lost() {
 		if first.Archives() || !first.Extent().Empty() {
 			f.NextStep = fmt.Sprintf("Start a lost node that has them, if you can. Otherwise run ALTER STREAM %s "+
 				"ABANDON ENTRIES %d TO %d. A trim would delete all archived entries too", quote.Name(first.Name), gap.Lo, gap.Hi) + seeArchiveFaults
-		} else if gap.HiChain != 0 { // otherwise they are damaged, and a trim has to go further
+		} else if gap.HiChain != 0 { // otherwise the entries are damaged, and a trim would have to go further
 			f.NextStep = fmt.Sprintf("Start a lost node that has them, if you can. Otherwise save the entries before them, and "+
 				"give up both with TRIM STREAM %s TO %d: see docs/operations/recovery.md#what-a-recovery-keeps.", quote.Name(first.Name), gap.Hi+1)
 		}

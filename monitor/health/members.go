@@ -8,14 +8,15 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Members says which members of the streams work, by the rule behind the verdict. walle.survival and /prestop use it, so
-// that neither allows a stop after which walle.health says "down".
+// Members says which members of the streams work, by the same rule as the verdict of walle.health. walle.survival
+// and /prestop use it, so that neither allows a stop after which walle.health would say "down".
 type Members struct {
 	survey  *survey
 	checker *Checker
 }
 
-// Members asks all nodes, as Check does. If this node waits for its turn to stop, that tells them so.
+// Members asks all nodes, as Check does. If this node is waiting for its turn to stop, the request tells the other
+// nodes so.
 func (c *Checker) Members(ctx context.Context) Members {
 	req := request{Replicas: true}
 	if i := c.Departure.intent(time.Now()); i == waiting || i == going {
@@ -40,7 +41,7 @@ func (m Members) IsSlow(id replication.NodeID) bool {
 	return n != nil && (n.absence == NodeHung && m.checker.cfg.Alive(id) || n.report.Unsynced && n.report.disk() != DiskHung)
 }
 
-// Leaves reports whether a node wants to stop, or has done so in its turn a moment ago.
+// Leaves reports whether a node wants to stop, or has just taken its turn to stop.
 func (m Members) Leaves(id replication.NodeID) bool { return m.intent(id) >= waiting }
 
 // Goes reports whether a node may stop at any moment.

@@ -11,12 +11,12 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// A cluster is well only if its work advances. Whatever has work to do says for how long it has not advanced, and one
-// rule makes that a finding, whatever the cause: the work is stalled once that time exceeds the patience of its kind.
-// So a fault shows even if no other finding knows its cause.
+// A cluster is well only if its work advances. Each component that has work to do reports how long that work has
+// not advanced. The work counts as stalled, whatever the cause, once that time exceeds the patience of its kind.
+// So a fault becomes visible even if no other finding knows its cause.
 //
-// A new kind of work needs a row in workKinds and a line in Checker.stalls. That gives it a row in walle.health, a series
-// of walle_stalled_seconds, and the alert.
+// A new kind of work needs a row in workKinds and a line in Checker.stalls. That gives it a row in walle.health, a
+// series of walle_stalled_seconds, and the alert.
 
 // workKind is one kind of work.
 type workKind struct {
@@ -24,7 +24,8 @@ type workKind struct {
 	status  Status
 	// patience is well above the longest pause of healthy work.
 	patience time.Duration
-	// joint work is done by the members of a stream together. It advances while any of them does.
+	// joint is true for work that the members of a stream do together. Such work advances as long as any member
+	// advances.
 	joint bool
 
 	subject  string // begins a sentence, before the names of the streams
@@ -37,7 +38,7 @@ var workKinds = []workKind{
 	{problem: RepairStalled, status: Degraded, patience: time.Minute, subject: "The repair of", nextStep: toUnstallRepair},
 	{problem: MoveStalled, status: Degraded, patience: time.Minute, joint: true, subject: "The change of members of",
 		nextStep: "Stop no node. SELECT * FROM walle.changes shows what the change waits for."},
-	// A delay may look overdue for the minute that a new dispatcher takes to record its clock.
+	// A delayed entry may look overdue during the minute that a new dispatcher takes to record its clock.
 	{problem: QueueStalled, status: Degraded, patience: 90 * time.Second, subject: "The delivery to the workers of",
 		nextStep: toUnstallQueue},
 }
@@ -54,7 +55,7 @@ const toUnstallRepair = "Stop no node. walle.replicas shows which nodes have the
 // stalls is the stalled work of one node.
 type stalls map[Problem]node.Idle
 
-// stalls applies the rule to the work of this node.
+// stalls returns the work of this node that has not advanced for longer than its patience.
 func (c *Checker) stalls() stalls {
 	work := c.cfg.Engine.Status.Work()
 	found := stalls{
@@ -91,8 +92,8 @@ func idleFor(all node.Idle, patience time.Duration) node.Idle {
 	return some
 }
 
-// stalled returns the streams on which some nodes report a kind of work as stalled, and the longest time. It leaves out
-// streams that have no majority or have lost entries: those findings say more.
+// stalled returns the streams on which some nodes report a kind of work as stalled, and the longest stall. It
+// leaves out streams that have no majority or have lost entries, because their own findings say more.
 func (s *survey) stalled(kind workKind, viewer Viewer, nodes ...*nodeState) (g *group, longest time.Duration) {
 	reported := make(node.Idle)
 	for _, n := range nodes {
@@ -119,7 +120,8 @@ func (s *survey) stalled(kind workKind, viewer Viewer, nodes ...*nodeState) (g *
 	return g, longest
 }
 
-// leastIdle returns the shortest time that a member of d reports; 0 if one answers and reports no stall.
+// leastIdle returns the shortest stall that a member of d reports. It is 0 if some member answers and reports no
+// stall.
 func (s *survey) leastIdle(p Problem, d *state.Desc) time.Duration {
 	least := time.Duration(replication.Never)
 	for _, id := range d.Config.Nodes() {

@@ -20,14 +20,16 @@ const (
 
 const (
 	vacantFor = time.Minute
-	// servicesEvery is the pause between two looks, each of which wakes the owners of all these streams.
+	// servicesEvery is the pause between two looks. It is long because each look wakes the owner goroutines of all
+	// these streams.
 	servicesEvery = 10 * time.Second
 )
 
-// services is what one node's replicas show of the writers of services. It is part of a report, so a field keeps its name.
+// services is what one node's replicas show of the writers of services. It is part of a report, so its fields must
+// not be renamed.
 type services struct {
 	Led     []string               `json:",omitempty"` // the services that have a lease here
-	Vacant  []replication.StreamID `json:",omitempty"` // their streams that have had none for vacantFor
+	Vacant  []replication.StreamID `json:",omitempty"` // the streams of services that have had no lease for vacantFor
 	Expired []replication.StreamID `json:",omitempty"` // those of Vacant whose last claim was not released
 }
 
@@ -44,7 +46,7 @@ type serviceWatch struct {
 // vacancy is a time without a lease.
 type vacancy struct {
 	since time.Time
-	after replication.Term // of the last reign. Another one may begin and end between two looks
+	after replication.Term // the last term of the last reign. Another reign may begin and end between two looks
 }
 
 func (w *serviceWatch) look(now time.Time, snapshot *state.Snapshot, self replication.NodeID, found chores) services {

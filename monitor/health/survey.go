@@ -21,7 +21,8 @@ import (
 const (
 	// askTimeout is how long a node may take to report. It may need 400 ms of that for a sync.
 	askTimeout = 750 * time.Millisecond
-	// askPerStream is added to it for listing the replicas: a quarter of a second for 100,000.
+	// askPerStream is added to askTimeout for each stream, to list the replicas: a quarter of a second for
+	// 100,000.
 	askPerStream = 2500 * time.Nanosecond
 	// awaitTimeout is awaitTime and a round trip.
 	awaitTimeout = 350 * time.Millisecond
@@ -32,15 +33,16 @@ const (
 // survey is what the nodes have said at one time.
 type survey struct {
 	at       time.Time
-	pace     replication.Pace // as this node has measured
+	pace     replication.Pace // as measured by this node
 	snapshot *state.Snapshot  // at the start
 	latest   *state.Snapshot  // at the end
 	nodes    []*nodeState     // by name, without those that were dropped
 	byID     map[replication.NodeID]*nodeState
-	// commits has the highest commit of each stream that a member has reported at first.
+	// commits has each stream's highest commit in the first round of reports.
 	commits map[replication.StreamID]replication.EntryID
-	reached map[rights.OID]quota.Excess // as this node has measured
-	// timeOfDay is at by the cluster's clock, which differs if that of this machine is wrong.
+	reached map[rights.OID]quota.Excess // the exceeded quotas, as measured by this node
+	// timeOfDay is the time of the survey by the cluster's clock. It differs from at if this machine's clock is
+	// wrong.
 	timeOfDay time.Time
 }
 
@@ -48,11 +50,11 @@ type survey struct {
 type nodeState struct {
 	state.Node
 	absence  Problem // NodeDown, NodeHung, NodeStarting or LinkDown if it has given no report
-	failure  error   // of the call, if it has given no report
+	failure  error   // the error of the call, if the node has given no report
 	older    bool    // it answers, but its release has no reports
 	late     bool    // it is overloaded and has not answered in time, so report is an earlier one
 	report   report
-	replicas holdings // nil if it was not asked for them; then they count as complete
+	replicas holdings // nil if the node was not asked for its replicas, which then count as complete
 }
 
 func newSurvey(snapshot *state.Snapshot) *survey {
@@ -136,8 +138,9 @@ func (s *survey) streamsOn(n replication.NodeID) map[replication.StreamID]replic
 	return streams
 }
 
-// surveyReplicas also learns which replicas are behind. The nodes answer at different moments, so the replicas of a
-// busy stream always seem to differ. Those that seem behind get a moment to reach what the others have reported.
+// surveyReplicas also learns which replicas are behind. The nodes answer at different moments, so the replicas of
+// a busy stream always seem to differ. So the replicas that seem behind get a moment to reach what the others have
+// reported.
 func (c *Checker) surveyReplicas(ctx context.Context, req request) *survey {
 	s := c.survey(ctx, c.cfg.Catalog.Snapshot(), req)
 	behind := s.compare()

@@ -14,8 +14,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// chores are the streams and consumers that wait for a person, by their problem. Finding them takes too long for a
-// report, so each node keeps looking among those of which it is a member.
+// chores lists, by problem, the streams and consumers that wait for a person. Finding them takes too long to do
+// for each report. So each node searches in the background, among the streams of which it is a member.
 type chores map[Problem][]replication.StreamID
 
 // choreProblems are the problems that chores can have.
@@ -85,7 +85,8 @@ func (c *Checker) lookAtStreams(snapshot *state.Snapshot, self replication.NodeI
 	}
 	draining := func(n replication.NodeID) bool { return snapshot.StateOf(n) == state.NodeDraining }
 	for _, d := range snapshot.Waiting(c.cfg.Catalog.Survey.LastView()) {
-		// Where a member has failed and no node is left, the finding about that node or its copies says enough.
+		// If a member has failed and there is no node to replace it, the finding about that node or its replicas
+		// says enough.
 		asked := d.PendingMove.Reverted || slices.ContainsFunc(d.Config.Members, draining)
 		// Any node reports a shortage, since perhaps only the planner's node knows the sizes.
 		if d.Shortage.Exists() || (d.Config.Old == nil && d.Config.Has(self) && asked) {

@@ -17,14 +17,15 @@ import (
 
 // consumerWatch finds the consumers that need a person, among those of this node's streams.
 //
-// A position costs a round trip, and there may be 10,000. But it only rises, so the last one that was read proves that a
-// consumer is not lost until a trim passes it. A consumer that keeps up is read about once in each period of retention.
+// Reading a consumer's position costs a round trip, and there may be 10,000 consumers. But a position only rises,
+// so the last position that was read proves that the consumer is not lost, until a trim passes that position. A
+// consumer that keeps up is read about once in each period of retention.
 type consumerWatch struct {
 	cfg   Config
 	known map[history]*position
 }
 
-// history names the time in which the position of a consumer only rises: from a start or a recovery to the next.
+// history identifies a period in which a consumer's position only rises: from one start or recovery to the next.
 type history struct {
 	startID     uint64
 	stream, log replication.ConfigNumber
@@ -35,8 +36,8 @@ type position struct {
 	entry   replication.EntryID
 	problem Problem // "", ConsumerLost or ConsumerHolds
 	askedAt time.Time
-	// neededSince is no later than the date of the first entry that a holder needs. So its hold matters only once this
-	// time is past the retention.
+	// neededSince is no later than the date of the first entry that a consumer with a hold needs. So the hold
+	// matters only once this time is older than the retention.
 	neededSince time.Time
 }
 
@@ -48,7 +49,7 @@ type suspect struct {
 }
 
 const (
-	// A look reads this many positions at most, those first that it has not read for longest.
+	// A look reads at most positionsPerLook positions, beginning with those that were read longest ago.
 	positionsPerLook = 200
 	positionsAtOnce  = 16
 	positionsTimeout = 3 * time.Second
@@ -89,7 +90,8 @@ func (w *consumerWatch) findParked(ctx context.Context, snapshot *state.Snapshot
 	}
 }
 
-// suspects adds the problems that the catalog shows to found, and returns the consumers whose positions decide.
+// suspects adds the problems that the catalog shows to found, and returns the consumers whose positions must be
+// read to tell whether they have a problem.
 func (w *consumerWatch) suspects(snapshot *state.Snapshot, self replication.NodeID, found chores) (list []suspect) {
 	known := make(map[history]*position, len(w.known))
 	for d := range snapshot.Consumers() {
@@ -123,7 +125,7 @@ func (w *consumerWatch) suspects(snapshot *state.Snapshot, self replication.Node
 // read brings the position of a suspect up to date.
 func (w *consumerWatch) read(ctx context.Context, s suspect) error {
 	if ctx.Err() != nil {
-		return ctx.Err() // it is among the first of the next look
+		return ctx.Err() // this consumer will be among the first of the next look
 	}
 	s.askedAt = time.Now()
 	status, err := consumer.Service{Catalog: w.cfg.Catalog, Engine: w.cfg.Engine}.Status(ctx, s.log)

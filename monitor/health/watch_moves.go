@@ -10,7 +10,7 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// moveWatch knows since when the changes of members that involve this node are at their present steps.
+// moveWatch records when each change of members that involves this node reached its present step.
 type moveWatch struct {
 	steps atomic.Pointer[map[moveStep]time.Time]
 }
@@ -46,8 +46,8 @@ func (w *moveWatch) look(snapshot *state.Snapshot, self replication.NodeID) {
 	w.steps.Store(&steps)
 }
 
-// idle returns for how long each change has not advanced here, given the time since this node has copied or verified
-// any entries.
+// idle returns for how long each change has not advanced here, given the time since this node last copied or
+// verified any entries.
 func (w *moveWatch) idle(snapshot *state.Snapshot, sinceEntries time.Duration) node.Idle {
 	idle := make(node.Idle)
 	for step, since := range w.last() {

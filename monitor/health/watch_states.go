@@ -18,7 +18,8 @@ const (
 )
 
 const (
-	// sampleEntries is how many entries settle what a stream holds. Random bytes pass for a state once in 40 entries.
+	// sampleEntries is how many entries are read to decide what a stream holds. One is not enough, because one
+	// random entry in 40 looks like that of a replicated state.
 	sampleEntries = 4
 	// samplesPerLook spreads the reads of a node that starts with many streams.
 	samplesPerLook = 100
@@ -34,10 +35,10 @@ type stateWatch struct {
 }
 
 type stateSample struct {
-	commit  replication.EntryID // of the stream when it was read
+	commit  replication.EntryID // the stream's commit when it was read
 	isState bool
 	settled bool
-	likely  bool // isState, and hardly by chance
+	likely  bool // isState holds, and is unlikely to be a coincidence
 }
 
 func (w *stateWatch) look(ctx context.Context, snapshot *state.Snapshot, self replication.NodeID, found chores) {
@@ -67,7 +68,8 @@ func (w *stateWatch) look(ctx context.Context, snapshot *state.Snapshot, self re
 	w.samples = samples
 }
 
-// MayHoldState reports whether only its entries can tell if a stream is a service's.
+// MayHoldState reports whether a stream could hold a service's state without declaring a service, so that only its
+// entries can tell.
 func MayHoldState(d *state.Desc) bool {
 	return d.Service == "" && d.Schema == nil && !d.Shared && d.Consumer == nil
 }
@@ -78,9 +80,11 @@ func HoldsState(ctx context.Context, e *engine.Engine, req engine.ReadRequest) b
 	return sampleState(ctx, e, req).likely
 }
 
-// sampleState reads the last entries up to req.To. What it cannot read is left until the stream has grown.
+// sampleState reads the last entries up to req.To. After a failure, the stream is not read again until it has
+// grown.
 //
-// req.From must be set. A read without it pins the stream, whose trimmed entries then stay on the disks for ten minutes.
+// req.From must be set. A read without it pins the stream, whose trimmed entries then stay on the disks for ten
+// minutes.
 func sampleState(ctx context.Context, e *engine.Engine, req engine.ReadRequest) stateSample {
 	ctx, cancel := context.WithTimeout(ctx, headTimeout)
 	defer cancel()

@@ -1,6 +1,6 @@
 package metrics
 
-// The values of labels. Dashboards and alerts depend on them, so they never change.
+// This file has the values of labels. Dashboards and alerts depend on them, so they never change.
 
 // AppendOutcome is how an append has ended.
 type AppendOutcome int
@@ -36,7 +36,7 @@ type ClaimOutcome string
 
 const (
 	ClaimWon       ClaimOutcome = "won"
-	ClaimHeld      ClaimOutcome = "held" // by another writer
+	ClaimHeld      ClaimOutcome = "held" // another writer holds the claim
 	ClaimCancelled ClaimOutcome = "cancelled"
 	ClaimFailed    ClaimOutcome = "failed"
 )
@@ -51,7 +51,7 @@ const (
 	EndAbandoned ClaimEnd = "abandoned" // its lease is left to expire, as when the connection breaks
 	EndFenced    ClaimEnd = "fenced"
 	EndRevoked   ClaimEnd = "revoked"
-	EndDropped   ClaimEnd = "dropped" // with its stream
+	EndDropped   ClaimEnd = "dropped" // the stream was dropped
 )
 
 var claimEnds = []ClaimEnd{EndReleased, EndAbandoned, EndFenced, EndRevoked, EndDropped}

@@ -1,8 +1,10 @@
 // Package metrics counts and times the work of a node's sessions and disk, for Prometheus (Meters) and for
 // walle.metrics (History). Package server adds the metrics that only need to be read at a scrape.
 //
-// Recording an append takes a few atomic additions: no lock, no allocation and no look-up by label. No label names a
-// stream, a role or a writer, so the number of series does not depend on what clients do.
+// Recording an append takes a few atomic additions: no lock, no allocation and no look-up by label. No label names
+// a stream, a role or a writer, so the number of series does not depend on what clients do.
+//
+// To test it: go test ./monitor/metrics
 package metrics
 
 import (
@@ -34,7 +36,8 @@ type Meters struct {
 	errors, refusals                *prometheus.CounterVec
 }
 
-// buckets of all histograms double from 125 µs to 16 s, which is above the default append_timeout.
+// buckets are the bounds of all histograms. They double from 125 µs to 16 s, which is above the default
+// append_timeout.
 var buckets = prometheus.ExponentialBuckets(0.000125, 2, 18)
 
 // New returns meters at zero. Every expected series exists from the start, or increase() would miss its first event.
@@ -150,7 +153,7 @@ func (m *Meters) ClaimEnded(reason ClaimEnd) {
 	m.ends.WithLabelValues(string(reason)).Inc()
 }
 
-// ClaimLost records the cause of an end that was a loss.
+// ClaimLost records why a session has lost a claim that it did not release.
 func (m *Meters) ClaimLost(cause ClaimLoss) { m.losses.WithLabelValues(string(cause)).Inc() }
 
 // Failed records an error that a session is sent.

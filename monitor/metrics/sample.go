@@ -7,7 +7,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 )
 
-// Sample is what a node has done in an interval. Nodes exchange it as JSON, so a field keeps its name.
+// Sample is what a node has done in an interval. Nodes exchange it as JSON, so its fields must not be renamed.
 type Sample struct {
 	At     time.Time // the end of the interval
 	Length time.Duration
@@ -44,7 +44,7 @@ func (m *Meters) Reading() Reading {
 			r.totals.Failed += m.appends[outcome].Load()
 		}
 	}
-	r.totals.Failed += *r.totals.Rejected // read only once, so that the part never exceeds the whole
+	r.totals.Failed += *r.totals.Rejected // Rejected is read only once, so that it never exceeds Failed
 	return r
 }
 
@@ -63,7 +63,7 @@ func (r Reading) Since(earlier Reading) Sample {
 	return s
 }
 
-// counts has the number of measurements up to each of buckets, and then the number of all.
+// counts has the cumulative number of measurements for each of buckets, followed by the total.
 type counts []uint64
 
 func countsOf(h prometheus.Histogram) (c counts) {

@@ -8,7 +8,7 @@ type Collector func(Scrape)
 // Describe describes nothing, since the series come and go with peers and streams.
 func (Collector) Describe(chan<- *prometheus.Desc) {}
 
-// Collect is prometheus.Collector's.
+// Collect implements prometheus.Collector.
 func (c Collector) Collect(out chan<- prometheus.Metric) { c(out) }
 
 // Scrape receives the values of a Collector. Labels are given as pairs of name and value.

@@ -10,15 +10,16 @@ import (
 	"github.com/walle-log/walle/internal/size"
 )
 
-// Query returns the fields of each Loss, in their order.
+// Query is the SQL query that returns the fields of each Loss, in their order.
 const Query = `SELECT kind, coalesce(name, ''), nodes, stopped_streams, examples, stops_catalog, repair, missing_bytes
 FROM walle.survival`
 
-// Summary is the answer for all failure domains of one kind. Scripts read its JSON, so a field keeps its name.
+// Summary is the answer for all failure domains of one kind. Scripts read its JSON, so its fields must not be
+// renamed.
 type Summary struct {
 	Kind       Kind   `json:"kind"`
-	Survives   bool   `json:"survives"`   // no loss of a single one stops a stream or the catalog
-	Repairable bool   `json:"repairable"` // and after each such loss, all copies can be made again
+	Survives   bool   `json:"survives"`   // no loss of a single domain stops a stream or the catalog
+	Repairable bool   `json:"repairable"` // in addition, all replicas can be rebuilt after each such loss
 	Text       string `json:"text"`
 }
 
@@ -67,7 +68,8 @@ func describeHarm(losses []Loss) string {
 	return text
 }
 
-// describeRepair names the greatest obstacle to a repair. Its result and the object begin with a blank, unless empty.
+// describeRepair names the greatest obstacle to a repair. The result and the argument object each begin with a
+// space, unless they are empty.
 func describeRepair(losses []Loss, object string) string {
 	noRoom, noNode := withRepair(losses, NoRoom), withRepair(losses, NoNode)
 	switch {

@@ -1,8 +1,10 @@
-// Package survival says what the loss of each host, zone and region would do to a cluster: which streams would stop, and
-// whether the others could get their copies back. It is behind walle.survival.
+// Package survival says what the loss of each host, zone and region would do to a cluster: which streams would
+// stop, and whether the others could get their copies back. It is behind walle.survival.
 //
-// A node computes the answers (Assess), with the planner's own forecast of the repair. walle status and the console read
-// them in SQL, and put them into words (Summarize). They never change the cluster's verdict.
+// A node computes the answers (Assess), with the planner's own forecast of the repair. walle status and the
+// console read them in SQL, and put them into words (Summarize). They never change the cluster's verdict.
+//
+// To test it: go test ./monitor/survival
 package survival
 
 import (
@@ -47,7 +49,7 @@ type Loss struct {
 	Examples     []string // the first of them
 	StopsCatalog bool
 	Repair       Repair
-	MissingBytes uint64 // with NoRoom
+	MissingBytes uint64 // the space that is lacking, if Repair is NoRoom
 }
 
 const maxExamples = 3

@@ -26,9 +26,9 @@ type Cluster struct {
 	Peers catalog.Peers
 }
 
-// request and answer are those of rpc.Usage.
+// request and answer are the messages of rpc.Usage.
 type request struct {
-	Statements bool // in place of the totals
+	Statements bool // return the statements instead of the totals
 }
 
 type answer struct {
@@ -47,7 +47,7 @@ func (c *Cluster) answer(_ context.Context, req request) answer {
 	return answer{Statements: all[:min(len(all), sentStatements)]}
 }
 
-// Totals adds up those of the nodes that answer, and names the other nodes.
+// Totals adds up the totals of the nodes that answer, and names the nodes that do not.
 func (c *Cluster) Totals(ctx context.Context, s *state.Snapshot) (sums map[rights.OID]Totals, silent []string) {
 	sums = make(map[rights.OID]Totals)
 	return sums, c.askAll(ctx, s, request{}, func(_ string, a answer) {
@@ -57,7 +57,8 @@ func (c *Cluster) Totals(ctx context.Context, s *state.Snapshot) (sums map[right
 	})
 }
 
-// Statements returns those with the most time on each node that answers, and names the other nodes.
+// Statements returns the most time-consuming statements of each node that answers, and names the nodes that do
+// not.
 func (c *Cluster) Statements(ctx context.Context, s *state.Snapshot) (byNode map[string][]Statement, silent []string) {
 	byNode = make(map[string][]Statement)
 	return byNode, c.askAll(ctx, s, request{Statements: true}, func(node string, a answer) { byNode[node] = a.Statements })

@@ -1,10 +1,12 @@
-// Package usage answers "who was it?". It keeps what each role has used of a node since the node's start, in total and
-// by statement, for walle.roles, pg_stat_statements and the metrics. Nothing is stored on disk.
+// Package usage shows who causes a node's load. It keeps what each role has used of a node since the node's start,
+// in total and by statement, for walle.roles, pg_stat_statements and the metrics. Nothing is stored on disk.
 //
-// Recording a statement allocates nothing, and takes only its own role's lock. What a role's streams take on disk is
-// measured by package control/quota.
+// Recording a statement allocates nothing, and takes only its own role's lock. What a role's streams take on disk
+// is measured by package control/quota.
 //
 // Start at Role.Record in statement.go. cluster.go collects the figures of all nodes.
+//
+// To test it: go test ./monitor/usage
 package usage
 
 import (
@@ -19,7 +21,7 @@ import (
 
 // Ledger has the usage of all roles on one node. Any goroutine may call it.
 type Ledger struct {
-	kept     atomic.Int64 // statements of all roles
+	kept     atomic.Int64 // the number of statements of all roles
 	evicting sync.Mutex
 
 	mu    sync.Mutex // guards what follows
@@ -103,7 +105,7 @@ func (r *Role) Read(bytes int) { r.read.Add(int64(bytes)) }
 // Indexed adds time in which the node has built indexes of the role's streams.
 func (r *Role) Indexed(took time.Duration) { r.indexing.Add(int64(took)) }
 
-// Totals only rise. Nodes exchange them as JSON, so a field keeps its name.
+// Totals are a role's counters, which only rise. Nodes exchange them as JSON, so the fields must not be renamed.
 type Totals struct {
 	Calls                    int64
 	Time                     time.Duration
@@ -115,7 +117,7 @@ func (t Totals) plus(u Totals) Totals {
 	return Totals{t.Calls + u.Calls, t.Time + u.Time, t.AppendedBytes + u.AppendedBytes, t.ReadBytes + u.ReadBytes, t.IndexTime + u.IndexTime}
 }
 
-// Totals returns those of the roles that have had a session or an index.
+// Totals returns the totals of the roles that have had a session or an index.
 func (l *Ledger) Totals() map[rights.OID]Totals {
 	all := make(map[rights.OID]Totals)
 	for _, r := range l.allRoles() {

@@ -5,12 +5,12 @@ import (
 	"sync/atomic"
 )
 
-// Outcomes counts what becomes of a statement's rows. An INSERT only gives them to its transaction, and has been recorded
-// by the time they are appended, skipped or refused. The goroutine that learns of that may own a stream, so Outcomes
-// takes no lock. A nil Outcomes counts nothing.
+// Outcomes counts what becomes of a statement's rows. An INSERT only hands its rows to the transaction, and the
+// statement has already been recorded by the time they are appended, skipped or refused. The goroutine that learns
+// the outcome may own a stream, and must not block, so Outcomes takes no lock. A nil Outcomes counts nothing.
 type Outcomes struct{ rows, errors, entries, bytes atomic.Int64 }
 
-// Gave counts entries that a call has given to its transaction after it was recorded.
+// Gave counts entries that a call handed to its transaction after the call was recorded.
 func (o *Outcomes) Gave(entries, bytes int) {
 	if o != nil {
 		o.entries.Add(int64(entries))
@@ -36,7 +36,7 @@ type Inserts struct {
 	later []insert
 }
 
-// insert has the rows up to those of the next one.
+// insert attributes the rows from index from, up to the next insert, to one statement.
 type insert struct {
 	from int
 	by   *Outcomes

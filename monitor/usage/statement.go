@@ -12,8 +12,9 @@ import (
 const (
 	// maxStatements limits the statements of all roles on a node. With their texts they take at most 8 MiB.
 	maxStatements = 5000
-	// An eviction takes up to one in evictedShare of a role's statements, and multiplies the weights of the others by decay.
-	// It visits all of them, so the share decides what a new statement costs in a full ledger.
+	// An eviction removes up to 1/evictedShare of a role's statements, and multiplies the weights of the others by
+	// decay. It visits all statements of the role, so this share determines the amortized cost of a new statement
+	// in a full ledger.
 	evictedShare = 5
 	decay        = 0.96
 	// sampledWeights is how many weights an eviction sorts.
@@ -31,7 +32,7 @@ type Cost struct {
 	Time                   time.Duration
 	Rows, Errors           int64
 	ReadBytes              int64
-	Entries, AppendedBytes int64 // that the statement has given to its transaction
+	Entries, AppendedBytes int64 // what the statement has handed to its transaction
 }
 
 // Add adds another cost to c.
@@ -44,7 +45,7 @@ func (c *Cost) Add(more Cost) {
 	c.AppendedBytes += more.AppendedBytes
 }
 
-// Statement sums up one role's calls of one Form. Nodes exchange it as JSON, so a field keeps its name.
+// Statement sums up one role's calls of one Form. Nodes exchange it as JSON, so its fields must not be renamed.
 type Statement struct {
 	Role        rights.OID
 	Fingerprint uint64
@@ -52,7 +53,7 @@ type Statement struct {
 	Calls       int64
 	Cost
 	Min, Max      time.Duration
-	Mean, Squares float64 // of the times in ns, as in Welford's method
+	Mean, Squares float64 // of the call times in ns, as in Welford's method
 
 	weight   float64   // like Time, but it decays
 	outcomes *Outcomes // Ledger.Statements adds them to Cost
@@ -73,7 +74,7 @@ func (s *Statement) addCall(c Cost) {
 	s.weight += took
 }
 
-// Record adds a call of a statement, and returns where the outcome of its append counts.
+// Record adds a call of a statement. It returns the Outcomes in which to count the result of the call's append.
 func (r *Role) Record(form Form, c Cost) *Outcomes {
 	fingerprint := form.Fingerprint()
 	if known := r.addCall(fingerprint, c, nil); known != nil {
@@ -137,9 +138,9 @@ func (r *Role) evict() {
 	}
 }
 
-// evictedWeightLocked estimates the weight that one in evictedShare of the statements does not exceed. It sorts only a
-// sample: a role that appends to more streams than the ledger has room for evicts many times a second, and its other
-// sessions wait meanwhile.
+// evictedWeightLocked estimates the weight below which 1/evictedShare of the statements lie. It sorts only a
+// sample, because a role that appends to more streams than the ledger has room for evicts many times a second, and
+// its other sessions wait meanwhile.
 func (r *Role) evictedWeightLocked() float64 {
 	sample := make([]float64, 0, sampledWeights)
 	for _, s := range r.statements { // in random order

@@ -1,5 +1,7 @@
 // Package atomicfile replaces files so that readers, and the file system after a crash, have either the whole old
 // content or the whole new one.
+//
+// To test it: go test ./internal/atomicfile
 package atomicfile
 
 import (

@@ -1,5 +1,7 @@
-// Package beat times the periodic checks of a node so that they fall on the same instants. An idle node then wakes up
-// once for all of them.
+// Package beat times the periodic checks of a node so that they fall on the same instants. An idle node then wakes
+// up once for all of them.
+//
+// To test it: go test ./internal/beat
 package beat
 
 import "time"

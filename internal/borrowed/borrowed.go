@@ -1,12 +1,15 @@
-// Package borrowed makes the use of memory after its loan fail loudly.
+// Package borrowed makes code fail loudly if it keeps borrowed bytes for too long.
 //
-// Many readers return bytes that are "valid until the next call", because they reuse a buffer. A caller that keeps such
-// bytes goes unnoticed for a long time: the buffer may change only after thousands of rows, and then holds another
-// plausible value. So in the race build, memory is overwritten as soon as its loan ends, and is never used again. Code
-// that has kept the bytes reads garbage from the second row on, and the race detector reports a reader on another
-// goroutine. In other builds, this package does nothing, and costs nothing.
+// Many readers return bytes that are "valid until the next call", because they reuse a buffer. A caller that keeps
+// such bytes goes unnoticed for a long time: the buffer may change only after thousands of rows, and then holds
+// another plausible value. So in the race build, memory is overwritten as soon as its loan ends, and is never used
+// again. Code that has kept the bytes reads garbage from the second row on, and the race detector reports a reader
+// on another goroutine. In other builds, this package does nothing, and costs nothing.
 //
-// One fault needs the normal build to show: a cache whose key is borrowed. Here it merely misses.
+// One fault shows only in the normal build: a cache whose key is borrowed. In the race build, such a cache merely
+// misses.
+//
+// To test it: go test -race ./internal/borrowed
 package borrowed
 
 // garbage is invalid in UTF-8, and makes implausible lengths and numbers.
@@ -27,8 +30,8 @@ func Reuse(buf []byte) []byte {
 	return make([]byte, 0, cap(buf))
 }
 
-// Loan is for a lender that cannot overwrite its buffer, because the loan is only a part of it. The zero value has lent
-// nothing.
+// Loan is for a lender that cannot overwrite its buffer, because it lends only a part of that buffer. The zero
+// value has lent nothing.
 type Loan struct{ lent []byte }
 
 // Lend ends the previous loan, and returns the bytes of b for the next one.

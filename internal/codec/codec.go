@@ -1,5 +1,7 @@
 // Package codec reads fields from bytes that may be truncated or damaged, such as a message of another node. Each
 // format is defined, and written, by the package that owns it.
+//
+// To test it: go test ./internal/codec
 package codec
 
 import (
@@ -37,7 +39,7 @@ func (d *Decoder) Fail(err error) {
 	d.rest = nil
 }
 
-// Finish returns the first error, or one if bytes are left.
+// Finish returns the first error. Unread bytes count as an error.
 func (d *Decoder) Finish() error {
 	if d.More() {
 		d.Fail(fmt.Errorf("%d bytes too many", len(d.rest)))

@@ -1,8 +1,10 @@
-// Package connlimit bounds the connections of a port that anybody can reach, so that they cannot take the files and the
-// memory of a node.
+// Package connlimit bounds the connections of a port that anybody can reach, so that they cannot take the files
+// and the memory of a node.
 //
 // A full Listener does not refuse a new connection, but closes an older one. Otherwise a client that forgets its
 // connections would keep out health checks and the other nodes for good.
+//
+// To test it: go test ./internal/connlimit
 package connlimit
 
 import (
@@ -20,11 +22,11 @@ const (
 	pollEvery = 10 * time.Millisecond
 )
 
-// Listener keeps at most so many connections open, apart from those that are exempt, and one that waits for room. Any
-// goroutine may call it.
+// Listener limits the number of open connections. Exempt connections do not count, nor does the one connection
+// that is waiting for room. It is safe for concurrent use.
 //
-// It does not wrap its connections, since gRPC reads and tunes only a plain *net.TCPConn well. So its methods know a
-// connection by the remote address, which also passes through TLS.
+// It does not wrap its connections, because gRPC reads and tunes only a plain *net.TCPConn well. So its methods
+// identify a connection by its remote address, which is also visible through TLS.
 type Listener struct {
 	net.Listener
 	most int
@@ -43,7 +45,7 @@ type counted struct {
 
 func (c *counted) isClosed() bool { return c.file.Control(func(uintptr) {}) != nil }
 
-// New takes over l.
+// New wraps l, and allows at most the given number of connections.
 func New(l net.Listener, most int) *Listener { return &Listener{Listener: l, most: most} }
 
 // Accept returns the next connection once there is room for it, which takes about a second at most.

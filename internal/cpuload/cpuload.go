@@ -1,4 +1,6 @@
 // Package cpuload measures how busy the processors of the machine are, with the work of all processes.
+//
+// To test it: go test ./internal/cpuload
 package cpuload
 
 import (
@@ -10,7 +12,7 @@ import (
 
 // Meter reads Linux's /proc/stat. The zero value is ready, and any goroutine may use it.
 type Meter struct {
-	mu    sync.Mutex // guards below
+	mu    sync.Mutex // guards the fields below
 	at    time.Time
 	last  ticks
 	share float64
@@ -24,7 +26,7 @@ func (m *Meter) Share() float64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if time.Since(m.at) >= interval {
-		text, _ := os.ReadFile("/proc/stat") // other systems have none
+		text, _ := os.ReadFile("/proc/stat") // other systems have no such file
 		now := parse(string(text))
 		m.at, m.last, m.share = time.Now(), now, now.shareSince(m.last)
 	}

@@ -1,5 +1,7 @@
-// Package deepsize measures the memory that a value holds, by reflection. So a new kind of node in a plan needs no code
-// to be counted. It does not see into closures.
+// Package deepsize measures the memory that a value holds, by reflection. So a new kind of node in a plan needs no
+// code to be counted. It does not see into closures.
+//
+// To test it: go test ./internal/deepsize
 package deepsize
 
 import (
@@ -7,10 +9,10 @@ import (
 	"unsafe"
 )
 
-// Rules say where a value ends.
+// Rules say which memory belongs to a value.
 type Rules struct {
-	// Owns reports whether a named struct type belongs to the value. Others are not looked into, so other goroutines
-	// may be changing them.
+	// Owns reports whether a named struct type belongs to the value. Other struct types are not inspected, so it
+	// is safe if other goroutines are changing them.
 	Owns func(reflect.Type) bool
 	// Opaque has the types that reflection cannot measure. A function gets an address, and returns the bytes behind it.
 	Opaque map[reflect.Type]func(unsafe.Pointer) int64

@@ -22,7 +22,8 @@ func Of(path string) (id ID, err error) {
 	return id, nil
 }
 
-// birth tells apart files whose inodes have the same number. Not every file system records it.
+// birth returns a file's creation time, which distinguishes files with the same inode number. Not every file
+// system records it.
 func birth(path string) string {
 	var file unix.Statx_t
 	if unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_BTIME, &file) != nil || file.Mask&unix.STATX_BTIME == 0 {
@@ -31,8 +32,8 @@ func birth(path string) string {
 	return fmt.Sprintf(" of %d.%09d", file.Btime.Sec, file.Btime.Nsec)
 }
 
-// device names a device. The kernel gives its number to the next disk that is attached, so the name includes the
-// disk's sequence number (Linux 5.15 and later). A partition has that of its parent.
+// device names a device. The kernel reuses a device's number for the next disk that is attached, so the name
+// includes the disk's sequence number (Linux 5.15 and later). A partition uses the sequence number of its disk.
 func device(dev uint64) string {
 	number := fmt.Sprintf("%d:%d", unix.Major(dev), unix.Minor(dev))
 	dir := "/sys/dev/block/" + number

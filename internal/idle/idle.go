@@ -1,7 +1,10 @@
 // Package idle lets the garbage collector take buffers that are not in use.
 //
 // Thousands of sessions must not each keep the largest buffer that they have ever needed, and a busy one must not
-// allocate it again and again. A sync.Pool would do both, but would pass one role's data to the session of another.
+// allocate it again and again. A sync.Pool would do both, but would pass one role's data to the session of
+// another.
+//
+// It has no tests of its own. To test it: go test ./pgfront/...
 package idle
 
 import "weak"

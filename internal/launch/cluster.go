@@ -15,7 +15,7 @@ import (
 // Cluster is a set of walle nodes on loopback, named n1, n2 and so on. It is not safe for concurrent use, but different
 // goroutines may use different nodes.
 type Cluster struct {
-	Program string // of new nodes
+	Program string // the program that new nodes run
 	Dir     string // gets a data directory and a log for each node
 	Nodes   []*Node
 }
@@ -29,7 +29,7 @@ type Node struct {
 	Data, Log       string // paths
 	Program         string
 	Flags           []string // of walle start, besides the name, the directory and the addresses
-	Env             []string // added to this process's variables
+	Env             []string // added to this process's environment
 
 	ports *port.Block
 }
@@ -84,7 +84,7 @@ func (c *Cluster) Kill() {
 // FoundFlags returns the flags with which nodes found a cluster.
 func FoundFlags(nodes []*Node) []string {
 	if len(nodes) == 1 && nodes[0].Name == "n1" {
-		return []string{"--node="} // with --cluster it would first wait for the nodes of an existing one
+		return []string{"--node="} // with --cluster, the node would first wait for the nodes of an existing cluster
 	}
 	return []string{"--cluster", list(nodes, func(n *Node) string { return n.Name + "=" + n.Peer })}
 }

@@ -1,5 +1,7 @@
 // Package launch runs servers as child processes, for tests, tools and walle bench. A Process is any server whose
 // output goes to a file. A Cluster is a set of walle nodes on loopback, which can be killed and started again.
+//
+// To test it: go test ./internal/launch
 package launch
 
 import (

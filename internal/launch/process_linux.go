@@ -5,7 +5,7 @@ import (
 	"syscall"
 )
 
-// leash makes a child end with this process, and keeps the terminal's Ctrl-C from it.
+// leash makes a child end with this process, and shields it from the terminal's Ctrl-C.
 func leash(cmd *exec.Cmd) {
 	var attr syscall.SysProcAttr
 	if cmd.SysProcAttr != nil {

@@ -1,5 +1,7 @@
-// Package memnet is a network in memory, for tests. Unlike a socket, its connections block durably, so the clock of a
-// testing/synctest bubble advances while goroutines wait for them.
+// Package memnet is a network in memory, for tests. Unlike a socket, its connections block durably, so the clock
+// of a testing/synctest bubble advances while goroutines wait for them.
+//
+// It has no tests of its own. To test it: go test ./replication/grpcnet
 package memnet
 
 import (
@@ -122,7 +124,7 @@ type listener struct {
 	open  context.Context // ends at Close
 	close context.CancelFunc
 
-	latency atomic.Int64 // of its connections, in ns
+	latency atomic.Int64 // the latency of its connections, in ns
 }
 
 func (l *listener) Accept() (net.Conn, error) {

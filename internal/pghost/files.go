@@ -16,8 +16,8 @@ type Files struct {
 	password, cas bool // which of them to read again
 }
 
-// FilesOf returns the files of a configuration that was just parsed. It leaves out a password or CAs that the program
-// has set itself since.
+// FilesOf returns the files of a configuration that was just parsed. It leaves out a password or CAs that the
+// program has set itself after parsing.
 func FilesOf(cfg *pgx.ConnConfig) Files {
 	f := Files{connString: cfg.ConnString()}
 	parsed, ok := f.read()
@@ -39,8 +39,9 @@ func Reread(cfg *pgx.ConnConfig) *pgx.ConnConfig {
 	return cfg
 }
 
-// Update gives cfg, which must be a copy, what the files hold now. cfg keeps its values if a file is missing or empty:
-// the file may be half written, or the program may have deleted it after use.
+// Update sets the password and the CAs of cfg, which must be a copy, to what the files hold now. cfg keeps its
+// values if a file is missing or empty, because the file may be half written, or the program may have deleted it
+// after use.
 func (f Files) Update(cfg *pgconn.Config) {
 	now, ok := f.read()
 	if !ok {
@@ -55,15 +56,16 @@ func (f Files) Update(cfg *pgconn.Config) {
 	}
 	for _, c := range tlsOf(cfg) {
 		c.RootCAs = source[0].RootCAs
-		// With sslmode=verify-ca, a function of pgx checks the chain, against the CAs with which it was made. A function
-		// that the program has put in its place has other code, and stays.
+		// With sslmode=verify-ca, pgx checks the chain in a closure that holds the old CAs, so replace that
+		// closure too. If the program has installed its own function, that has different code, and is kept.
 		if check := source[0].VerifyPeerCertificate; sameCode(c.VerifyPeerCertificate, check) {
 			c.VerifyPeerCertificate = check
 		}
 	}
 }
 
-// read leaves the client's certificate alone, whose key may need a passphrase that only the program knows.
+// read parses the connection string again, which rereads the files. It skips the client's certificate, whose key
+// may need a passphrase that only the program knows.
 func (f Files) read() (now *pgconn.Config, ok bool) {
 	cfg, err := ParseConfig(with(f.connString, "sslcertmode", "disable"))
 	if err != nil {

@@ -20,8 +20,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// ParseConfig is pgx.ParseConfig with the rest of libpq's keywords. pgx would send these to the server as settings, which
-// refuses them. Its own errors quote no value, because a value may be part of a badly quoted password.
+// ParseConfig is pgx.ParseConfig with the rest of libpq's keywords. pgx would send these to the server as
+// settings, which refuses them. The errors that ParseConfig adds quote no value, because a value may be part of a
+// badly quoted password.
 func ParseConfig(connString string) (*pgx.ConnConfig, error) {
 	cfg, err := pgx.ParseConfig(connString)
 	if err == nil && cfg.RuntimeParams["hostaddr"] != "" && strings.HasPrefix(cfg.Host, "/") {
@@ -75,7 +76,8 @@ func (k *keywords) fail(format string, args ...any) {
 	k.err = cmp.Or(k.err, fmt.Errorf(format, args...))
 }
 
-// variables has libpq's variables that protect a connection, and that pgx does not read.
+// variables maps keywords to the libpq environment variables that protect a connection, and that pgx does not
+// read.
 var variables = map[string]string{
 	"gssencmode": "PGGSSENCMODE", "requirepeer": "PGREQUIREPEER", "sslcrl": "PGSSLCRL", "sslcrldir": "PGSSLCRLDIR",
 	"ssl_min_protocol_version": "PGSSLMINPROTOCOLVERSION", "ssl_max_protocol_version": "PGSSLMAXPROTOCOLVERSION",

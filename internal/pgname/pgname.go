@@ -1,4 +1,6 @@
 // Package pgname makes the names that PostgreSQL derives from those of a table and a column.
+//
+// It has no tests of its own. To test it: go test ./sqltests
 package pgname
 
 import "unicode/utf8"
@@ -9,7 +11,7 @@ const MaxLen = 63
 // SequenceSuffix ends the name of a sequence.
 const SequenceSuffix = "_seq"
 
-// Cut cuts a name to n bytes at most, at a character's end.
+// Cut shortens a name to at most n bytes, without splitting a character.
 func Cut(s string, n int) string {
 	if len(s) <= n {
 		return s

@@ -1,4 +1,6 @@
 // Package plural makes the words of a message agree with a number.
+//
+// To test it: go test ./internal/plural
 package plural
 
 import "fmt"

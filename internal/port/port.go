@@ -1,8 +1,9 @@
-// Package port reserves ports for servers that tests and benchmarks start and restart, also as
-// separate programs.
+// Package port reserves ports for servers that tests and benchmarks start and restart, also as separate programs.
 //
-// A test could listen on port 0, close the listener, and give the port to a program. But that is a
-// race: while the program is not listening, any connection or other server may get the same port.
+// A test could listen on port 0, close the listener, and give the port to a program. But that is a race: while the
+// program is not listening, any connection or other server may get the same port.
+//
+// To test it: go test ./internal/port
 package port
 
 import (

@@ -10,9 +10,9 @@ import (
 // socket reserves a port by being bound to it.
 type socket int
 
-// bind binds a socket to a port that no other socket uses, and allows sharing only after that.
-// If all other sockets of a port have set SO_REUSEADDR and do not listen, Linux lets a program
-// that sets it too, as servers do, listen there.
+// bind binds a socket to a port that no other socket uses, and sets SO_REUSEADDR only afterwards. A server can
+// then still listen on the port: Linux allows that if the server sets SO_REUSEADDR too, as servers do, and all
+// other sockets of the port have set it and are not listening.
 func bind(port int) (socket, error) {
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {

@@ -1,10 +1,13 @@
 // Package progress has timeouts that measure how long work has stood still, and not how long it takes.
 //
-// No fixed timeout suits bulk data: 16 MB cross one link in 10 ms, and another in 13 s. A timeout that is too short for
-// the link fails every attempt. So the code that moves the bytes calls Report, and each caller above it that has used
-// WithTimeout waits anew. The context connects the two, so the layers between them need not know.
+// No fixed timeout suits bulk data: 16 MB cross one link in 10 ms, and another in 13 s. A timeout that is too
+// short for the link fails every attempt. So the code that moves the bytes calls Report, which restarts the
+// timeout of each caller above it that has used WithTimeout. The context connects the two, so the layers between
+// them need not know.
 //
 // Report only work that is done and kept, such as a piece that has arrived. A retry or a heartbeat is no progress.
+//
+// To test it: go test ./internal/progress
 package progress
 
 import (

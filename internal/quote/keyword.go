@@ -1,8 +1,7 @@
 package quote
 
-// IsReserved tells whether PostgreSQL's grammar keeps a plain word from being a
-// table's name. The stream verbs keep to it, so that INSERT can name every
-// stream that CREATE STREAM made.
+// IsReserved reports whether PostgreSQL's grammar forbids a word as an unquoted table name. WALLE's stream
+// statements follow the same rule, so that INSERT can name every stream that CREATE STREAM has made.
 func IsReserved(word string) bool {
 	switch word {
 	case "all", "analyse", "analyze", "and", "any", "array", "as", "asc", "asymmetric",

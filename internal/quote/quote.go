@@ -1,5 +1,7 @@
-// Package quote puts names and other text from users into messages. A name in a hint stays one name when the hint is
-// pasted into psql or a shell, and no text can send control sequences to the terminal of someone who reads it.
+// Package quote puts names and other text from users into messages. A name in a hint stays one name when the hint
+// is pasted into psql or a shell, and no text can send control sequences to the terminal of someone who reads it.
+//
+// To test it: go test ./internal/quote
 package quote
 
 import (
@@ -68,7 +70,8 @@ func Lines(text string) string {
 	return escape(text, func(r rune) bool { return r != '\n' && r != '\t' && isControl(r) })
 }
 
-// isControl includes the characters that change the direction of the text that follows.
+// isControl reports whether r is a control character, including those that change the direction of the following
+// text.
 func isControl(r rune) bool {
 	return unicode.IsControl(r) || r >= utf8.RuneSelf && unicode.Is(unicode.Bidi_Control, r)
 }

@@ -7,6 +7,8 @@
 //
 // The same fields always make the same bytes, however many columns the stream has by then. So rows are compared,
 // and their checksums are computed, as for any other entry.
+//
+// To test it: go test ./internal/row
 package row
 
 import (

@@ -2,10 +2,11 @@ package rpc
 
 import "math"
 
-// The methods, each with its request and its answer. A name stands for a word: a number of 8 bytes, big endian.
-// Brackets enclose what is repeated.
+// These are the methods. The comment after each gives its format, as "request → answer". Each name in a format
+// stands for a word, which is a big-endian number of 8 bytes. Brackets enclose a part that is repeated.
 const (
-	// Bounds asks for a replica's bounds, once its commit is above an entry or some milliseconds have passed.
+	// Bounds asks for a replica's bounds. The node answers once the commit is above the entry after, or after wait
+	// milliseconds.
 	Bounds = "engine/bounds" // stream, after, wait → first, commit
 	// Within asks for the start of the longest suffix of a replica that fits in some bytes; 0 if the node cannot tell.
 	Within = "engine/within" // stream, commit, bytes → entry
@@ -16,11 +17,13 @@ const (
 	// Backdated asks for the ranges of dates that may have been issued too early.
 	Backdated = "clock/backdated" // → JSON of []clock.Period
 
-	// Reading tells a member that statements read a stream, so that trims only hide its entries.
+	// Reading tells a member that statements are reading a stream, so that a trim only hides entries instead of
+	// deleting them.
 	Reading = "engine/reading" // stream → 1
 	// FirstAt asks where a replica began at a recent time of day, in µs since 1970; 0 if the node cannot tell.
 	FirstAt = "engine/first-at" // stream, time → entry
-	// Expired asks below which entry a stream's retention has trimmed it; 0 if the member has heard of none since its start.
+	// Expired asks below which entry retention has trimmed a stream; 0 if the member has heard of no such trim
+	// since its start.
 	Expired = "engine/expired" // stream, and optionally such an entry that the caller knows → entry
 	// LeadAt asks how far the entries of a replica may have been dated ahead at a recent time of day.
 	LeadAt = "engine/lead-at" // stream, time → µs, at least 1
@@ -51,7 +54,8 @@ const (
 	RestartWait = "engine/restart-wait" // stream → nanoseconds
 	// Standbys asks a member for the claims that wait for a stream.
 	Standbys = "engine/standbys" // JSON → JSON
-	// StateVersion asks for the version of a replica's state, once it is not the known one; 0 after a second.
+	// StateVersion asks for the version of a replica's state. The node answers once that differs from known, or
+	// with 0 after a second.
 	StateVersion = "engine/version" // stream, known → version
 
 	// Scrubbed asks for the results of a node's scrub.
@@ -73,7 +77,8 @@ const (
 	ReachedOn = "catalog/reached-on" // node, version →
 	// Reached is answered once the node's snapshot of the catalog has a version.
 	Reached = "catalog/reached" // the version, as a uvarint →
-	// Unchanged asks a member of an independent log whether it knows no more of that log than the caller.
+	// Unchanged asks a member of an independent log to confirm that it knows of no change to that log which the
+	// caller lacks.
 	Unchanged = "catalog/unchanged" // the lineage and version of the caller's catalog, stream, configuration[, access] → 1 if so, else 0
 	// Informed is like Reached, but a node that has not caught up since its start says no.
 	Informed = "catalog/informed" // lineage, version → 1 if the node's catalog has that version, else 0
@@ -90,8 +95,8 @@ const (
 	Keys = "keys/read" // see keys/member.go
 	// KeysOrIDs is Keys for an archived stream. The member returns only the ids of evicted entries.
 	KeysOrIDs = "keys/ids" // see keys/member.go
-	// KeySegment asks for the segment of the index of keys that covers entry. Unless after is 0, it must begin after
-	// that.
+	// KeySegment asks for the segment of the key index that covers entry. Unless after is 0, the segment must
+	// begin after the entry after.
 	KeySegment = "keys/segment" // stream, entry, after → the name of its file
 	// KeyFile asks for a piece of such a file.
 	KeyFile = "keys/file" // offset, and the name → bytes
@@ -101,7 +106,7 @@ const (
 	IndexLookUp = "index/read" // see keys/filter_member.go
 	// IndexProgress asks a node how far it has built its indexes.
 	IndexProgress = "index/progress" // → JSON
-	// KeyProgress asks the same for one further key.
+	// KeyProgress is like IndexProgress, for one further key: a unique key that a stream has besides its main key.
 	KeyProgress = "keys/progress" // JSON → JSON
 	// ArchiveProbe asks a node to read and write at a location of the archive.
 	ArchiveProbe = "archive/probe" // JSON → JSON
@@ -109,7 +114,8 @@ const (
 	ArchiveVerify = "archive/verify" // JSON → JSON
 	// ArchiveVerifying asks whether a call of ArchiveVerify has advanced since the last such question.
 	ArchiveVerifying = "archive/verifying" // JSON → JSON
-	// ArchiveLacks asks a node which run of entries around one its copy of a stream cannot return.
+	// ArchiveLacks asks a node for the run of entries, around a given entry, that its replica of a stream cannot
+	// return.
 	ArchiveLacks = "archive/lacks" // JSON → JSON
 	// ArchiveOwned asks a node what it knows of the cluster's right to a location.
 	ArchiveOwned = "archive/owned" // JSON → JSON
@@ -134,7 +140,7 @@ const (
 	MaxChange = 8 << 20
 )
 
-// requests has the sizes that a request of each method may have. A handler gets no other.
+// requests has the sizes that a request of each method may have. Mux refuses requests of any other size.
 var requests = map[string]sizes{
 	Bounds: words(3, 3), Within: words(3, 3), Wall: anySize, Clock: anySize, Backdated: anySize,
 

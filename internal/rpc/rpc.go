@@ -1,13 +1,15 @@
-// Package rpc defines the calls between nodes that are not part of the replication protocol. A call is the name of a
-// method and a request, and returns an answer or an error. replication/grpcnet carries the bytes.
+// Package rpc defines the calls between nodes that are not part of the replication protocol. A call is the name of
+// a method and a request, and returns an answer or an error. replication/grpcnet carries the bytes.
 //
 //	methods.go   the table of all methods, with their formats; start here
 //	Mux          passes a call to the part of the node that has registered for its method
 //	CallWords    calls a method whose answer is a list of numbers; Encode and Decode convert such lists
 //	CallJSON     calls a method that uses JSON; JSON makes its handler
 //
-// A cluster runs two releases during an upgrade. So a method keeps its name and its formats, a JSON field keeps its
-// name, and the caller of a new method must expect an older node to refuse it.
+// A cluster runs two releases during an upgrade. So a method keeps its name and its formats, a JSON field keeps
+// its name, and the caller of a new method must expect an older node to refuse it.
+//
+// To test it: go test ./internal/rpc
 package rpc
 
 import (

@@ -33,16 +33,16 @@ const bufferBytes = 512 << 10
 
 // Fault is what a Proxy does to each request. The zero value does nothing.
 type Fault struct {
-	Delay time.Duration // before the server gets it
-	Away  bool          // the connection breaks instead
-	Loss  float64       // the chance that the connection breaks after the server has executed it
+	Delay time.Duration // the delay before the server gets the request
+	Away  bool          // break the connection instead of passing the request on
+	Loss  float64       // the probability that the connection breaks after the server has executed the request
 }
 
 // Traffic counts the successful requests for an archive's objects of entries.
 type Traffic struct {
 	Puts, Gets, Lists, Deletes int64
 	Seeks                      int64 // the Gets that skip an object's beginning, as only readers of entries do
-	BytesRead                  int64 // by Gets
+	BytesRead                  int64 // the bytes that Gets have read
 }
 
 // Proxy serves on a listener until Close.

@@ -1,5 +1,7 @@
-// Package seaweedfs runs a real S3 server on loopback, for tests, tools and walle bench. It needs the program weed on
-// the PATH. A Proxy in front of the Server counts, delays and breaks requests.
+// Package seaweedfs runs a real S3 server on loopback, for tests, tools and walle bench. It needs the program weed
+// on the PATH. A Proxy in front of the Server counts, delays and breaks requests.
+//
+// It has no tests of its own. To test it: go test ./archive/place
 package seaweedfs
 
 import (
@@ -22,7 +24,7 @@ import (
 // Bucket is the bucket that a new server has.
 const Bucket = "bkt"
 
-// identities has the key of Env, which may do everything, and one that is limited to a prefix.
+// identities has two credentials: those of Env, which may do everything, and others that are limited to a prefix.
 const identities = `{"identities": [
 	{"name": "admin", "credentials": [{"accessKey": "key", "secretKey": "secret"}], "actions": ["Admin"]},
 	{"name": "limited", "credentials": [{"accessKey": "limited", "secretKey": "secret"}],

@@ -1,4 +1,6 @@
 // Package size parses and formats sizes in bytes.
+//
+// To test it: go test ./internal/size
 package size
 
 import (
@@ -10,7 +12,7 @@ import (
 // Bytes is a size in bytes. It is a pflag.Value.
 type Bytes int64
 
-// units of sizes, the longest names first. As in PostgreSQL, kB and MB are powers of 1024.
+// units lists the units of sizes, the longest names first. As in PostgreSQL, kB and MB are powers of 1024.
 var units = []struct {
 	name string
 	size float64

@@ -11,10 +11,11 @@ func (e Entry) Contains() int64 {
 	if !e.Kind.IsMark() || len(e.Body) < 16 {
 		return 0
 	}
-	return int64(binary.BigEndian.Uint64(e.Body[8:])) // it follows the id
+	return int64(binary.BigEndian.Uint64(e.Body[8:])) // the entry's id follows the mark's ID
 }
 
-// Label says what an entry is, for people, who then see the body of a command after it. It is empty for a Foreign entry.
+// Label describes an entry for people. The body of a command is shown after the label. It is empty for a Foreign
+// entry.
 func (e Entry) Label() string {
 	switch {
 	case e.Kind == Foreign:

@@ -1,5 +1,6 @@
-// Package statelog has the framing of the entries that the Go client's Replicate writes. The client writes and reads them,
-// and SQL, the commands and the console show them. It is a stored format: see docs/internals/client.md.
+// Package statelog has the framing of the entries that the Go client's Replicate writes. The client writes and
+// reads them, and SQL, the commands and the console show them. It is a stored format: see
+// docs/internals/client.md.
 //
 //	f8 DATA                    a command
 //	f9 DATA, fa DATA, fb DATA  the first, a middle and the last part of a large command
@@ -12,8 +13,14 @@
 //	ff 02 NAME 00 ENTRY        an entry f8 or f9 of a command with a name
 //	ff 03 NAMES 00 ENTRY       a mark, in a log that has enabled names
 //
-// The first bytes never occur in UTF-8, so other programs' text is noticed. All that has to do with names begins with
-// ff, because that is the only entry with a body at which the client of release 0.11 stops.
+// A mark is the entry that completes a snapshot or a checkpoint. An anchor changes no state, and only gives a
+// snapshot a position in the log.
+//
+// The first bytes never occur in UTF-8, so text that another program has written is noticed. Every entry that
+// involves names begins with ff, so that the client of release 0.11 stops there. That client stops at no other
+// entry of this format that has a body.
+//
+// To test it: go test ./internal/statelog
 package statelog
 
 import (
@@ -83,12 +90,12 @@ func (k Kind) HasCommand() bool { return Command <= k && k <= LastPart }
 // Entry is a parsed entry.
 type Entry struct {
 	Kind  Kind
-	Name  string   // of a Command or a FirstPart; empty if the command has none
-	Names []string // the enabled names, of an Enabling or a mark
+	Name  string   // the name of a Command or a FirstPart; empty if the command has none
+	Names []string // the enabled names, in an Enabling or a mark
 	Body  []byte   // the DATA of a command, or the FIELDS of a mark; it is a part of the parsed bytes
 }
 
-// Parse returns the zero Entry, which is Foreign, for all that does not have the format.
+// Parse parses an entry. For data in any other format it returns the zero Entry, whose Kind is Foreign.
 func Parse(data []byte) Entry {
 	if len(data) < 2 || data[0] != NamesHeader[0] {
 		return parsePlain(data)
@@ -187,7 +194,8 @@ func Enable(names []string) []byte { return []byte(NamesHeader + strings.Join(na
 // IsPlainMark reports whether data is a mark that has no names.
 func IsPlainMark(data []byte) bool { return parsePlain(data).Kind.IsMark() }
 
-// WithNames returns a mark that repeats the enabled names, if there are any. A trim keeps the last mark, and so the names.
+// WithNames returns a mark that repeats the enabled names, if there are any. A trim keeps the last mark, and
+// therefore also keeps the names.
 func WithNames(mark []byte, names []string) []byte {
 	if len(names) == 0 {
 		return mark

@@ -1,4 +1,6 @@
 // Package timetable runs many small tasks in the background with as little concurrency as their deadline allows.
+//
+// To test it: go test ./internal/timetable
 package timetable
 
 import (

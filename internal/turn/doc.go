@@ -1,7 +1,8 @@
 // Package turn keeps long statements from delaying appends.
 //
-// Go schedules a join and a renewal as equals, so each running query would add a time slice of 10 ms to every step of an
-// append. Therefore a statement that has computed for a moment goes on only in a turn, and a node has few of these:
+// Go schedules a join and a renewal as equals, so each running query would add a time slice of 10 ms to every step
+// of an append. Therefore a statement that has computed for a moment, its grace, may continue only while it holds
+// a turn. A turn is the right to use a processor for a few milliseconds, and a node has only a few turns:
 //
 //	role a   s1 s2 s3 ─┐                 ┌─ turn ─ processor
 //	role b   s4 ───────┼─ equal time ────┼─ turn ─ processor
@@ -17,7 +18,9 @@
 //  3. A turn expires by itself. A statement that blocks, or forgets its turn, holds up no other.
 //  4. A worker of a parallel scan gets only a turn that no statement wants, and never waits for one.
 //
-// A session's Taker travels in the context of its statements. Code that may compute at length calls Step, and must not
-// hold a lock that an append needs. Code that is about to wait calls Pause or Rest. All of them do nothing if the context
-// has no Taker, as in the work that a node does for its log.
+// A session's Taker travels in the context of its statements. Code that may compute at length calls Step, and must
+// not hold a lock that an append needs. Code that is about to wait calls Pause or Rest. All of them do nothing if
+// the context has no Taker, as in the work that a node does for its log.
+//
+// To test it: go test ./internal/turn
 package turn

@@ -8,20 +8,20 @@ import (
 	"time"
 )
 
-// rotation orders the tickets that wait, by rule 2.
+// rotation orders the waiting tickets by rule 2 of the package comment.
 type rotation struct {
 	lines []*line // no line is empty. Among lines with equal leads, the first is served next
-	// leads says how much longer each role has computed than the one that was served last. A role that has computed less
-	// has no entry, so an idle role saves nothing up.
+	// leads says how much longer each role has computed than the one that was served last. A role that has
+	// computed less has no entry, so an idle role does not build up credit.
 	leads  map[Role]time.Duration
 	since  time.Duration // when the rotation was last empty
-	firsts atomic.Int32  // tickets in all line.first; it is read without the lock
+	firsts atomic.Int32  // the number of tickets in all line.first; it is read without the lock
 }
 
 // line has the waiting tickets of one role.
 type line struct {
 	role         Role
-	first, later []*ticket // by ticket.first, each in the order of arrival
+	first, later []*ticket // split by ticket.first, each in the order of arrival
 	servedFirst  bool      // the last turn went to a ticket of first
 }
 

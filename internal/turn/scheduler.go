@@ -10,13 +10,14 @@ import (
 )
 
 const (
-	// length is how long a statement computes before it lines up again.
+	// length is the length of a turn: how long a statement computes before it queues again.
 	length = 3 * time.Millisecond
 	// expiry is when a turn that was not given back stops counting.
 	expiry = 4 * length
 	// longExpiry replaces expiry for work that is known to compute, but cannot call Step.
 	longExpiry = 250 * time.Millisecond
-	// loneShare is how much of a node with less than two processors its statements may use beside the log.
+	// loneShare is the share of a node's processor time that statements may use while the log is active, if the
+	// node has fewer than two processors.
 	loneShare = 0.75
 	// logQuiet is how long after an append or a renewal the node expects another.
 	logQuiet = time.Second
@@ -26,8 +27,13 @@ const (
 type Role uint32
 
 // Scheduler hands out the turns of a node. Any goroutine may call it. Its times count from its creation.
+//
+// For example, with four processors and a busy log there are three turns. If role a runs fifty scans and role b
+// runs one, each role gets about half of the turns' time, as far as it can use it, and the fourth processor stays
+// free for appends. A plain semaphore would not do: it would serve the fifty scans first, and a holder that blocks
+// would never give its place back.
 type Scheduler struct {
-	processors int     // whole ones, and at least 1
+	processors int     // the number of whole processors, at least 1
 	gapRatio   float64 // the length of a gap divided by the work before it; 0 if the node needs no gaps
 	storing    func() bool
 	created    time.Time
@@ -36,12 +42,12 @@ type Scheduler struct {
 	mu       sync.Mutex // guards what follows, and the times of tickets
 	held     []*ticket
 	waiting  rotation
-	worked   time.Duration // in turns, since the last gap
+	worked   time.Duration // the time spent in turns since the last gap
 	gapUntil time.Duration
 	timer    *time.Timer // calls dispatch while statements wait
 }
 
-// ticket is one turn, from when it is asked for.
+// ticket is one turn, from the moment it is requested until it ends.
 type ticket struct {
 	role           Role
 	first          bool          // its statement has had no turn yet
@@ -50,8 +56,9 @@ type ticket struct {
 	began, expires time.Duration
 }
 
-// NewScheduler returns the scheduler for so many processors, which a quota can make a fraction. storing reports whether
-// the node's replicas have stored entries within the last second, which may come from the sessions of other nodes.
+// NewScheduler returns the scheduler for the given number of processors, which may be a fraction under a CPU
+// quota. storing reports whether the node's replicas have stored entries within the last second, which may come
+// from the sessions of other nodes.
 func NewScheduler(processors float64, storing func() bool) *Scheduler {
 	return &Scheduler{processors: max(1, int(processors)), gapRatio: max(0, 1/(loneShare*processors)-1),
 		storing: storing, created: time.Now()}
@@ -77,7 +84,7 @@ func (s *Scheduler) capacity(now time.Duration) (turns, processors int) {
 	return max(1, processors), processors
 }
 
-// exchange ends one ticket, whether it is held or waits, and lines another up. Either may be nil.
+// exchange ends the ticket ended, whether it is held or waiting, and queues the ticket next. Either may be nil.
 func (s *Scheduler) exchange(ended, next *ticket) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -149,8 +156,8 @@ func (s *Scheduler) extend(t *ticket) {
 // Demand is what the statements of one role ask of the processors at a moment.
 type Demand struct {
 	Role    Role
-	Holding int           // turns
-	Waiting int           // statements
+	Holding int           // the number of turns that the role holds
+	Waiting int           // the number of its statements that wait
 	Longest time.Duration // the longest time that one of those statements has waited for its next turn
 }
 

@@ -25,7 +25,7 @@ func (t *Taker) MaybeSpare() (_ Spare, ok bool) {
 	now := s.now()
 	s.dispatchLocked(now)
 	_, processors := s.capacity(now)
-	if !slices.Contains(s.held, own) { // the session computes in its grace
+	if !slices.Contains(s.held, own) { // the session is computing without a turn, in its grace
 		processors--
 	}
 	if len(s.held) >= processors {

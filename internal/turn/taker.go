@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// grace is how long a statement computes without a turn. A statement that follows a longer one in its session has only
-// its first step free. Otherwise hundreds of sessions that repeat a scan would fill all processors with their grace.
+// grace is how long a statement may compute without a turn. If the previous statement of the session exceeded the
+// grace, the next one gets only its first step free. Otherwise hundreds of sessions that repeat a scan would fill
+// all processors with their grace.
 const grace = 2 * time.Millisecond
 
 // herd is how many statements may wait for their first turn before new ones lose their grace in the same way. A thousand
@@ -21,14 +22,14 @@ type Taker struct {
 	scheduler  *Scheduler
 	role       Role
 	background bool         // see NewBackgroundTaker
-	until      atomic.Int64 // when Step has to do more than read the clock
+	until      atomic.Int64 // the time from which Step has to do more than read the clock
 	begun      atomic.Bool  // Step was called since Rest
 
 	mu        sync.Mutex // guards what follows
 	computing bool
 	since     time.Duration // when computing was set
-	spent     time.Duration // computed by the statement before since
-	earlier   time.Duration // computed by all earlier statements
+	spent     time.Duration // how long the statement had computed before since
+	earlier   time.Duration // how long all earlier statements have computed
 	afterLong bool          // the previous statement has exceeded the grace
 	hadTurn   bool
 	ticket    *ticket // nil without a turn
@@ -37,8 +38,9 @@ type Taker struct {
 // NewTaker returns the taker for a session of a role.
 func (s *Scheduler) NewTaker(role Role) *Taker { return &Taker{scheduler: s, role: role} }
 
-// NewBackgroundTaker returns the taker for work that the node does for a role, such as building an index. It lines up like
-// a new statement each time, since the same goroutine has work for other roles, and must not wait behind fifty scans.
+// NewBackgroundTaker returns the taker for work that the node does for a role, such as building an index. The
+// taker queues like a new statement each time, because the same goroutine has work for other roles, and must not
+// wait behind fifty scans.
 func (s *Scheduler) NewBackgroundTaker(role Role) *Taker {
 	return &Taker{scheduler: s, role: role, background: true}
 }
@@ -89,7 +91,7 @@ func (t *Taker) Take(ctx context.Context) {
 	t.proceed(ctx, t.scheduler.now())
 }
 
-// Counter calls Step for a loop whose rounds are too short for a look at the clock.
+// Counter calls Step for a loop whose rounds are too short to read the clock each time.
 type Counter uint
 
 // Tick counts a round.

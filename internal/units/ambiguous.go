@@ -1,4 +1,7 @@
-// Package units has the rule for the unit of a period after which data is deleted. Statements and commands share it.
+// Package units has the rule for the unit of a period after which data is deleted. Statements and commands share
+// it.
+//
+// To test it: go test ./internal/units
 package units
 
 import "regexp"

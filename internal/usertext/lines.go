@@ -15,7 +15,7 @@ type Lines struct {
 	ahead   []byte // what the scanner has read beyond the current line
 }
 
-// NewLines returns a reader of lines that have at most so many bytes.
+// NewLines returns a reader of lines, each of which may have up to most bytes.
 func NewLines(text io.Reader, most int) *Lines {
 	l := &Lines{scanner: bufio.NewScanner(text), most: most}
 	l.scanner.Buffer(make([]byte, 256<<10), most+len("\r\n"))
@@ -23,15 +23,16 @@ func NewLines(text io.Reader, most int) *Lines {
 		advance, line, err = bufio.ScanLines(data, atEOF)
 		l.ended, l.ahead = advance > 0 && data[advance-1] == '\n', data[advance:]
 		if advance > 0 && !l.ended {
-			line = data // with a final carriage return, which ends nothing
+			line = data // keep a final carriage return, which is not a line ending
 		}
 		return advance, line, err
 	})
 	return l
 }
 
-// Next returns the next line, which is valid until the next call, and whether it has an ending. Its error is io.EOF
-// after the last line, or bufio.ErrTooLong, or that of the text. A line that an error has cut off is not returned.
+// Next returns the next line, which is valid until the next call, and whether it has an ending. Its error is
+// io.EOF after the last line, or bufio.ErrTooLong, or the error of the underlying reader. A line that an error has
+// cut off is not returned.
 func (l *Lines) Next() (line []byte, ended bool, err error) {
 	switch {
 	case !l.scanner.Scan(), !l.ended && l.scanner.Err() != nil:

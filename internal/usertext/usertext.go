@@ -1,4 +1,6 @@
 // Package usertext reads text as editors and shells save it: in UTF-8, or in UTF-16 with a byte order mark.
+//
+// To test it: go test ./internal/usertext
 package usertext
 
 import (

@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// push starts to write the last step, and waits for the one before it. The kernel reports a failed write only once, so
-// the final sync would not repeat an error from here.
+// push starts writing the last step to the disk, and waits for the previous step. It must return any error,
+// because the kernel reports a failed write only once, so the final sync would not report it again.
 func (w *Writer) push() error {
 	fd, last := int(w.File.Fd()), w.size-step
 	err := unix.SyncFileRange(fd, last, step, unix.SYNC_FILE_RANGE_WRITE)

@@ -1,5 +1,7 @@
-// Package writeback writes a large file without leaving a burst of dirty pages. Every sync on the same disk would wait
-// behind those, and with it the appends of a node.
+// Package writeback writes a large file without leaving a burst of dirty pages. Every sync on the same disk would
+// wait behind those, and with it the appends of a node.
+//
+// To test it: go test ./internal/writeback
 package writeback
 
 import "os"

@@ -21,10 +21,10 @@ import (
 type Cluster struct {
 	group    launch.Cluster
 	nodes    []*clusterNode
-	env      []string // added to the variables of each node
+	env      []string // added to the environment of each node
 	founders []*launch.Node
 	certs    string // directory of the certificates, "" for nodes without TLS
-	password string // of clients, with TLS; "" if they have a certificate
+	password string // the clients' password with TLS; "" if they have a certificate
 }
 
 type clusterNode struct {
@@ -39,7 +39,8 @@ const (
 	endTimeout   = 30 * time.Second
 )
 
-// StartCluster starts n nodes of the binary bin with their data under dir, and with more variables.
+// StartCluster starts n nodes of the binary bin with their data under dir, and with env added to their
+// environment.
 func StartCluster(ctx context.Context, bin, dir string, n int, env ...string) (*Cluster, error) {
 	return startCluster(ctx, &Cluster{env: env, group: launch.Cluster{Program: bin, Dir: dir}}, n)
 }
@@ -82,7 +83,8 @@ func startCluster(ctx context.Context, c *Cluster, n int) (*Cluster, error) {
 	if err := c.StartAll(ctx); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
-	// A node serves before the catalog has its first entries. A test that took the majority away then would find none.
+	// A node serves before the catalog has its first entries. A test that took the majority away at that moment
+	// would find the catalog empty, so wait for those entries.
 	const announced = "SELECT count(nullif(sql_addr, '')) = count(*) FROM walle.nodes"
 	for i := range n {
 		if err := c.await(ctx, i+1, announced); err != nil {
@@ -183,7 +185,7 @@ func (c *Cluster) await(ctx context.Context, node int, query string) error {
 	})
 }
 
-// Nodes returns how many there are.
+// Nodes returns the number of nodes.
 func (c *Cluster) Nodes() int { return len(c.nodes) }
 
 // Addr returns host:port at which a node, numbered from 1, speaks SQL.
@@ -206,7 +208,8 @@ func (c *Cluster) DSN(node int) string {
 	return fmt.Sprintf("postgres://%s@%s/walle?%s", c.user(), c.Addr(node), c.security())
 }
 
-// user is the role of clients, with its password: with certificates it has to exist, and walle always does.
+// user returns the clients' role, with its password if there is one. With certificates the role has to exist, and
+// walle always does.
 func (c *Cluster) user() string {
 	switch {
 	case c.certs == "":
@@ -220,7 +223,7 @@ func (c *Cluster) user() string {
 // UsePassword makes clients give the password of walle from now on, in place of a certificate.
 func (c *Cluster) UsePassword(password string) { c.password = password }
 
-// security is the part of an address that is about TLS.
+// security returns the TLS parameters of a DSN.
 func (c *Cluster) security() string {
 	if c.certs == "" {
 		return "sslmode=disable"
@@ -237,8 +240,8 @@ func (c *Cluster) AnyDSN() string {
 	return fmt.Sprintf("postgres://%s@%s/walle?%s&connect_timeout=5", c.user(), launch.Hosts(c.group.Nodes), c.security())
 }
 
-// Act does to a node what a script asks for; start and join return when the node serves. The flags of walle
-// start stay for later starts, until others are given.
+// Act applies a script's action to a node. The actions start and join return when the node serves. The flags of
+// walle start are kept for later starts, until others are given.
 func (c *Cluster) Act(ctx context.Context, node int, action string, flags ...string) error {
 	if action == "join" && node >= 1 && node <= len(c.nodes)+1 {
 		return c.join(ctx, node, flags)
@@ -292,7 +295,7 @@ func (c *Cluster) Ended(ctx context.Context, node int) (code int, log string, er
 // KillAll kills every node at once.
 func (c *Cluster) KillAll() { c.group.Kill() }
 
-// Close kills what runs. The data stays.
+// Close kills all running nodes. Their data stay.
 func (c *Cluster) Close() error { return c.group.Close() }
 
 // Logs returns the end of what each node has written.

@@ -50,7 +50,7 @@ func fits(kind byte, v string) bool {
 	return true
 }
 
-// cell writes one value so that it cannot be mistaken for another, nor hold a separator.
+// cell formats one value so that it cannot be mistaken for another value, and contains no separator.
 func cell(v *string) string {
 	switch {
 	case v == nil:
@@ -140,8 +140,8 @@ func (t table) size() int {
 	return n
 }
 
-// judge compares a result with the expectation. It returns "" when they agree, else what to tell the
-// reader. actual is what -rewrite would put in the script.
+// judge compares a result with the expectation. complaint is "" if they agree, and otherwise describes the
+// difference. actual is what -rewrite would put in the script.
 func judge(want Expectation, res Result, threshold int) (complaint string, actual []string) {
 	switch want := want.(type) {
 	case Failure:
@@ -204,7 +204,7 @@ func judgeRows(want Rows, res Result, threshold int) (string, []string) {
 
 func indent(s string) string { return "    " + strings.ReplaceAll(s, "\n", "\n    ") }
 
-// diff shows how to come from want (-) to got (+), by their longest common subsequence.
+// diff shows the changes from want (-) to got (+), based on their longest common subsequence.
 func diff(want, got []string) string {
 	const most = 2000 // lines for which the quadratic table below is affordable
 	if len(want) > most || len(got) > most {

@@ -1,6 +1,6 @@
-// Package sqltests runs SQL logic tests: scripts of statements and the answers a user must see.
-// It speaks to a server only as a client does, through pgx, so a script runs unchanged against one
-// node, three nodes, any DSN, and, where it makes sense, against PostgreSQL, which is the oracle.
+// Package sqltests runs SQL logic tests: scripts of statements and the answers a user must see. It speaks to a
+// server only as a client does, through pgx, so a script runs unchanged against one node, three nodes, any DSN,
+// and, where it makes sense, against PostgreSQL, which is the oracle.
 //
 //	go test ./sqltests                                            one node, three nodes, PostgreSQL
 //	go test ./sqltests -args -files 'slt/select*.slt'             only some scripts
@@ -9,7 +9,7 @@
 //
 // # The dialect
 //
-// It is sqllogictest's. A script is a list of records apart by empty lines; # begins a comment line.
+// It is sqllogictest's. A script is a list of records separated by empty lines; # begins a comment line.
 //
 //	statement ok                       the SQL that follows must succeed
 //	statement count N                  … and report N rows in its command tag
@@ -23,14 +23,14 @@
 //	skipif TAG, onlyif TAG             guard the next record. Tags: walle or postgresql; simple or extended
 //	                                   (the protocol); one or three (nodes)
 //
-// Columns of an expected row are apart by two blanks or more; NULL stands for null, (empty) for the
-// empty string. A value that holds line breaks or double blanks is quoted as Go would. rowsort sorts
-// rows, valuesort lists one value a line and sorts them.
+// Columns of an expected row are separated by two or more spaces; NULL stands for null, (empty) for the empty
+// string. A value that holds line breaks or double blanks is quoted as Go would. rowsort sorts rows, valuesort
+// lists one value a line and sorts them.
 //
-// An error's text is `SQLSTATE: message` and then a line each, where the server sends them, of
-// `DETAIL: …`, `HINT: …`, `POSITION: …` and `FACTS: name=value …`. In REGEX a dot matches line breaks too, so
-// `23505: .*DETAIL: .*tail` reaches into the detail. Instead of REGEX the record may end with ---- and
-// the whole text, compared literally. A connection that breaks counts as `08006: connection lost`.
+// An error's text is `SQLSTATE: message` followed, where the server sends them, by one line each of `DETAIL: …`,
+// `HINT: …`, `POSITION: …` and `FACTS: name=value …`. In REGEX a dot matches line breaks too, so
+// `23505: .*DETAIL: .*tail` reaches into the detail. Instead of REGEX the record may end with ---- and the whole
+// text, compared literally. A connection that breaks counts as `08006: connection lost`.
 //
 // What the classical dialect lacks:
 //
@@ -53,8 +53,8 @@
 //	                                   SIGKILL, start again (with these flags of walle start), SIGTERM, SIGSTOP, SIGCONT; start with an empty disk
 //	                                   and join the cluster: a node of the cluster that has ended, or the next one
 //
-// retry repeats a query until it agrees or a deadline passes: for what becomes true soon, such as a
-// follower's view.
+// retry repeats a query until it agrees or a deadline passes: for what becomes true soon, such as a follower's
+// view.
 //
 // A file whose name ends in .test is read as SQLite's own runner reads it (sqlite.go), and gets an empty database:
 //
@@ -62,8 +62,9 @@
 //
 // # Where to start
 //
-// script.go holds the records, parse.go reads them, run.go runs them over sessions (session.go).
-// compare.go judges results, rewrite.go writes them back. cluster.go and oracle.go start the servers.
-// The scripts are in slt/. The tests named after clients (psql, pgx, psycopg) and faults run the
-// built walle binary too.
+// script.go holds the records, parse.go reads them, run.go runs them over sessions (session.go). compare.go judges
+// results, rewrite.go writes them back. cluster.go and oracle.go start the servers. The scripts are in slt/. The
+// tests that are named after clients (psql, pgx, psycopg) or after faults run the built walle binary too.
+//
+// To test it: go test ./sqltests
 package sqltests

@@ -11,16 +11,16 @@ import (
 	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
-// An Oracle is a private PostgreSQL with an empty database, which answers as a stream should.
+// An Oracle is a private PostgreSQL with an empty database, whose answers are the reference for WALLE's.
 type Oracle struct {
 	*pgrig.Server
 	valid installed.Versions
 	site  *rig.Site
 }
 
-// StartOracle makes a database cluster in a temporary directory and serves it on loopback. Settings
-// are like "fsync=on"; without that one, the server does not sync. The error is installed.ErrNoServer
-// if this machine has none of the valid versions.
+// StartOracle makes a database cluster in a temporary directory and serves it on loopback. Settings have the form
+// "fsync=on". Without that particular setting, the server does not sync. The error is installed.ErrNoServer if
+// this machine has none of the valid versions.
 func StartOracle(ctx context.Context, valid installed.Versions, settings ...string) (*Oracle, error) {
 	return startOracle(ctx, valid, func(r *pgrig.Rig, addr string) (*pgrig.Server, error) {
 		return r.Init(ctx, "oracle", addr, append([]string{"fsync=off"}, settings...)...)
@@ -40,7 +40,7 @@ func startOracle(ctx context.Context, valid installed.Versions, create func(*pgr
 		return nil, err
 	}
 	defer func() {
-		if errors.Is(err, os.ErrPermission) { // as where it is installed in root's home
+		if errors.Is(err, os.ErrPermission) { // for example, if it is installed in root's home directory
 			err = fmt.Errorf("%w: an unprivileged user cannot run it: %w", installed.ErrNoServer, err)
 		}
 		if err != nil {

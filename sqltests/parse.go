@@ -212,7 +212,7 @@ func (p *parser) query(rest string) (Step, error) {
 
 func (p *parser) failure(arg string) (Step, error) {
 	f := Failure{}
-	if arg = strings.TrimSpace(arg); arg != "" || isSQLite(p.name) { // there, any error will do
+	if arg = strings.TrimSpace(arg); arg != "" || isSQLite(p.name) { // in SQLite's dialect, any error will do
 		re, err := pattern(arg)
 		if err != nil {
 			return nil, err
@@ -249,7 +249,7 @@ func (p *parser) run(expect Expectation) (Step, error) {
 	return r, nil
 }
 
-// sql reads lines up to an empty line or ----, which it leaves.
+// sql reads lines up to an empty line or ----, which it does not consume.
 func (p *parser) sql() string {
 	start := p.next
 	for p.next < len(p.lines) && !ends(p.lines[p.next]) && p.lines[p.next] != "----" {

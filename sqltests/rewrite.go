@@ -13,7 +13,7 @@ type edit struct {
 	lines    []string
 }
 
-// editOf returns the edits after which the record at line expects what was answered.
+// editOf returns the edits that make the record at line expect the actual result.
 func editOf(line int, run Run, res Result, actual []string) []edit {
 	header := func(s string) edit { return edit{line - 1, line, []string{s}} }
 	want := func(lines []string) edit {

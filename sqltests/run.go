@@ -17,7 +17,7 @@ type Target struct {
 	Nodes    int
 	// Open connects to a node, numbered from 1.
 	Open func(ctx context.Context, node int) (Session, error)
-	// Act kills, starts, stops, pauses or resumes a node; nil when the nodes are not ours to touch.
+	// Act kills, starts, stops, pauses or resumes a node; it is nil if the tests do not control the nodes.
 	Act func(ctx context.Context, node int, action string, flags ...string) error
 }
 
@@ -44,8 +44,8 @@ func (p Problem) String() string {
 
 // Limits of a run. A record that reaches one of them is a problem of its script.
 const (
-	recordTimeout = 60 * time.Second // one answer
-	retryTimeout  = 20 * time.Second // a query with retry, a notice
+	recordTimeout = 60 * time.Second // for one answer
+	retryTimeout  = 20 * time.Second // for a query with retry, or a notice
 	retryPause    = 20 * time.Millisecond
 )
 
@@ -58,7 +58,7 @@ type runner struct {
 	current  string
 	vars     map[string]string
 	labels   map[string]string
-	paused   map[int]bool // nodes
+	paused   map[int]bool // the paused nodes
 	hashOver int
 	problems []Problem
 	edits    []edit
@@ -85,8 +85,8 @@ type outcome struct {
 
 const defaultSession = "default"
 
-// RunScript runs a script against target and returns where outcomes were not the expected ones,
-// and the script as it would be if its expectations were the actual outcomes.
+// RunScript runs a script against target. It returns the records whose outcomes were not the expected ones, and
+// the text of the script with its expectations replaced by the actual outcomes.
 func RunScript(ctx context.Context, target Target, script *Script) ([]Problem, string) {
 	r := &runner{
 		target: target, script: script, tags: target.Tags(), current: defaultSession,
@@ -111,7 +111,7 @@ func (r *runner) records(ctx context.Context, recs []Record) bool {
 			return false
 		}
 		if err != nil {
-			// What comes after a record that could not even be run would only confuse.
+			// Stop here: after a record that could not even be run, later failures would only confuse.
 			r.problem(rec.Line, "", err.Error())
 			return false
 		}
@@ -279,7 +279,7 @@ func (r *runner) let(ctx context.Context, rec Record, l Let) error {
 	return nil
 }
 
-// expand replaces ${VAR} in all that a record says.
+// expand replaces ${VAR} in a record's SQL and in its expectation.
 func (r *runner) expand(run Run) Run {
 	run.SQL = r.subst(run.SQL)
 	switch e := run.Expect.(type) {
@@ -310,7 +310,7 @@ func (r *runner) subst(s string) string {
 	return s
 }
 
-// substPattern puts values, not patterns, in the place of variables.
+// substPattern replaces the variables in a pattern by their values, which match literally.
 func (r *runner) substPattern(re *regexp.Regexp) *regexp.Regexp {
 	text := re.String()
 	for name, value := range r.vars {
@@ -319,10 +319,10 @@ func (r *runner) substPattern(re *regexp.Regexp) *regexp.Regexp {
 	if text == re.String() {
 		return re
 	}
-	return regexp.MustCompile(text) // a pattern stays one when literal text is put in
+	return regexp.MustCompile(text) // inserting quoted text keeps a pattern valid
 }
 
-// session returns the session of that name, opened on node, or, where node is 0, on the next in turn.
+// session returns the named session. A new session is opened on node or, if node is 0, on the next node in turn.
 func (r *runner) session(ctx context.Context, name string, node int) (*session, error) {
 	if s, ok := r.sessions[name]; ok {
 		return s, nil
@@ -359,7 +359,8 @@ func (r *runner) reconnect(ctx context.Context, c Reconnect) error {
 	return err
 }
 
-// closeSession ends a session. That its connection may be broken already is no fault of the script.
+// closeSession ends a session. It ignores errors, because a connection that is already broken is no fault of the
+// script.
 func closeSession(ctx context.Context, s *session) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -386,8 +387,8 @@ func (r *runner) await(ctx context.Context, name string) error {
 	return r.check(p.rec, p.run, <-p.done)
 }
 
-// cancel asks until the record ends: a request that comes before the server has begun with the
-// statement goes unheard.
+// cancel repeats the cancel request until the record ends, because the server ignores a request that arrives
+// before the statement has begun.
 func (r *runner) cancel(ctx context.Context, name string) error {
 	s, ok := r.sessions[name]
 	if !ok || s.pending == nil {
@@ -408,8 +409,8 @@ func (r *runner) cancel(ctx context.Context, name string) error {
 	}
 }
 
-// closeAll ends the sessions, and those async records that were never awaited.
-// A node that still stands would never answer them, nor the next script.
+// closeAll ends the sessions, and any async records that were never awaited. It first resumes paused nodes, which
+// would otherwise never answer those records, or the next script.
 func (r *runner) closeAll(ctx context.Context) {
 	for node, paused := range r.paused {
 		if !paused {

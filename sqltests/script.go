@@ -14,9 +14,9 @@ type Script struct {
 	Records []Record
 }
 
-// A Record is one step of a script with what guards it.
+// A Record is one step of a script, with its guards.
 type Record struct {
-	Line  int      // of the directive, from 1
+	Line  int      // the line of the directive, from 1
 	Only  []string // tags that must all hold
 	Skip  []string // tags of which none may hold
 	Async bool     // start, and leave the outcome to await
@@ -31,8 +31,8 @@ type Run struct {
 	SQL    string
 	Args   []*string // parameters as text; nil sends none, by the simple protocol
 	Expect Expectation
-	// Want is where the expected outcome stands in Script.Lines, for -rewrite: from the line that
-	// follows the SQL up to, but not including, To. From == To when there is none yet.
+	// WantFrom and WantTo locate the expected outcome in Script.Lines, for -rewrite. WantFrom is the line after
+	// the SQL, and WantTo is exclusive. They are equal if the record has no expected outcome yet.
 	WantFrom, WantTo int
 }
 
@@ -83,7 +83,7 @@ type (
 		Name string
 		Node int
 	}
-	// Reconnect closes a session and opens it again. Node 0 is where it was.
+	// Reconnect closes a session and opens it again. Node 0 means the same node as before.
 	Reconnect Connection
 	// Notice awaits a notice on the current session.
 	Notice struct{ Pattern *regexp.Regexp }
@@ -140,7 +140,7 @@ func (s *Script) Needs() int {
 	return 0
 }
 
-// guarded reports whether the record runs where tags hold.
+// guarded reports whether the record's guards let it run on a target with these tags.
 func (r Record) guarded(tags map[string]bool) bool {
 	for _, tag := range r.Only {
 		if !tags[tag] {
@@ -169,7 +169,7 @@ func (s *Script) SetsPassword() bool {
 	return slices.ContainsFunc(s.Lines, func(line string) bool { return strings.Contains(line, " PASSWORD '") })
 }
 
-// Skips says why the script has nothing to say about target; "" when it has.
+// Skips returns why the script does not apply to target, or "" if it does.
 func (s *Script) Skips(target Target) string {
 	if n := s.Needs(); n > 0 && (target.Act == nil || target.Nodes != n) {
 		return fmt.Sprintf("needs %d nodes of its own", n)

@@ -17,8 +17,8 @@ import (
 // A Session is one connection to one node. Its methods are called by one goroutine at a time, but
 // Cancel may come while Exec runs.
 type Session interface {
-	// Exec sends sql and returns what the server answered. Args non-nil are sent as untyped text
-	// parameters. An error that the server reports is in the Result; err is for no answer at all.
+	// Exec sends sql and returns the server's answer. Non-nil args are sent as untyped text parameters. An error
+	// that the server reports is in the Result. The returned error means that there was no answer at all.
 	Exec(ctx context.Context, sql string, args []*string) (Result, error)
 	// AwaitNotice returns when a notice has come whose text matches, and forgets that notice.
 	AwaitNotice(ctx context.Context, match *regexp.Regexp) error
@@ -50,8 +50,8 @@ type pgSession struct {
 	protocol Protocol
 
 	mu      sync.Mutex
-	notices []string           // received and not yet awaited; mu
-	arrived context.CancelFunc // interrupts AwaitNotice at each notice; mu
+	notices []string           // received and not yet awaited; guarded by mu
+	arrived context.CancelFunc // interrupts AwaitNotice at each notice; guarded by mu
 }
 
 // Open connects to the one node that dsn names.

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// stream gives the current session a fresh stream that it may append to. In PostgreSQL it is a table
-// of the same relation, so that both answer alike to whatever a client may ask of either.
+// stream gives the current session a fresh stream that it may append to. In PostgreSQL it creates a table with the
+// same columns instead, so that both systems give the same answers.
 func (r *runner) stream(ctx context.Context, s Stream) error {
 	if r.target.System == "postgresql" {
 		return r.all(ctx, oracleFunction, "DROP TABLE IF EXISTS "+s.Name, replaceName(oracleTable, s.Name), replaceName(oracleTrigger, s.Name))

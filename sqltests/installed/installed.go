@@ -1,12 +1,15 @@
 // Package installed finds the programs of other projects that tests need: PostgreSQL, its clients, drivers and
 // pools. It is the only place that knows where they are, and for which of their versions the tests are valid.
 //
-// The answers that are recorded in the tests are the truth, so go test passes with any PostgreSQL and with none.
-// A test whose program is missing, or has a version that the test is not known to be valid for, is skipped with
-// that reason; go test -v shows it.
+// The answers that are recorded in the tests are the truth, so go test passes with any PostgreSQL and with none. A
+// test whose program is missing, or has a version that the test is not known to be valid for, is skipped with that
+// reason; go test -v shows it.
 //
 // With REQUIRE_INSTALLED=1 in the environment, as in CI, no such test is skipped. It fails if its program is
-// missing or cannot be valid, and it runs with a version that is merely not known yet, to show whether it can be added.
+// missing or cannot be valid, and it runs with a version that is merely not known yet, to show whether it can be
+// added.
+//
+// To test it: go test ./sqltests/installed
 package installed
 
 import (
@@ -28,7 +31,7 @@ type Test interface {
 	Fatalf(format string, args ...any)
 }
 
-// Need ends the test unless missing, which says what this machine lacks, is nil.
+// Need skips or fails the test unless missing is nil. missing says what this machine lacks.
 func Need(t Test, missing error) {
 	t.Helper()
 	switch {

@@ -8,7 +8,7 @@ import (
 	"strconv"
 )
 
-// Versions is a range of PostgreSQL's releases, with both its ends.
+// Versions is an inclusive range of PostgreSQL releases.
 type Versions struct {
 	oldest, newest version
 	major          int // if not 0, no other major version can become valid

@@ -97,7 +97,7 @@ func (p *partition) write(w http.ResponseWriter, r *http.Request, fill func(*peb
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// fail answers with an error. Only after 504 can a write still have taken effect.
+// fail answers with an error. Status 504 is the only one with which the write may still have taken effect.
 func (p *partition) fail(w http.ResponseWriter, r *http.Request, err error) {
 	leader := p.replica.Leader().Name
 	switch {

@@ -1,9 +1,11 @@
-// Command kv is a replicated key-value service. It keeps its data in Pebble with Pebble's own write-ahead log turned
-// off: a WALLE stream is the log, and also elects the leader. The leader answers reads from its own disk, under its
-// lease. While walle demo runs, start two or more instances:
+// Command kv is a replicated key-value service. It keeps its data in Pebble with Pebble's own write-ahead log
+// turned off: a WALLE stream is the log, and also elects the leader. The leader answers reads from its own disk,
+// under its lease. While walle demo runs, start two or more instances:
 //
 //	go run ./examples/kv -listen 127.0.0.1:8001
 //	go run ./examples/kv -listen 127.0.0.1:8002
+//
+// To test it: go test ./examples/kv
 package main
 
 import (

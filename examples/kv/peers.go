@@ -60,7 +60,7 @@ func (p *partition) copy(w http.ResponseWriter, _ *http.Request) {
 	defer moment.Close()
 	at, err := p.store.position(moment)
 	if err != nil || errors.Join(binary.Write(w, binary.BigEndian, at), p.store.writePairs(moment, w)) != nil {
-		panic(http.ErrAbortHandler) // or the receiver would take a part for the whole
+		panic(http.ErrAbortHandler) // otherwise the receiver would mistake a partial copy for a complete one
 	}
 }
 

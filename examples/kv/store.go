@@ -25,7 +25,7 @@ type store struct {
 	db     *pebble.DB
 	dir    string
 	stream string
-	prefix string // of all its keys, since partitions share the database
+	prefix string // the prefix of all its keys, since partitions share the database
 }
 
 // The position sorts before the users' keys, which lie in [userStart, userEnd).

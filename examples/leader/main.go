@@ -1,8 +1,11 @@
 // Command leader is a service of which only one instance works at a time, and each continues where the last one
-// stopped. While `walle demo` runs, start these in two more terminals, then stop the leader with Ctrl-C or kill -9:
+// stopped. While `walle demo` runs, start these in two more terminals, then stop the leader with Ctrl-C or
+// kill -9:
 //
 //	go run ./examples/leader -name anna
 //	go run ./examples/leader -name ben
+//
+// To test it: go test ./sqltests -run TestLeader_Slow
 package main
 
 import (

@@ -1,8 +1,11 @@
-// Command pgx is a leader that uses only the pgx driver. Each instance appends its own numbers, and skips or repeats none,
-// whichever node or instance fails. docs/guide/leader.md explains the steps. While `walle demo` runs, start these:
+// Command pgx is a leader that uses only the pgx driver. Each instance appends its own numbers, and skips or
+// repeats none, whichever node or instance fails. docs/guide/leader.md explains the steps. While `walle demo`
+// runs, start these:
 //
 //	go run ./examples/pgx -name anna
 //	go run ./examples/pgx -name ben
+//
+// To test it: go test ./examples/pgx
 package main
 
 import (
@@ -28,7 +31,7 @@ var (
 	name  = flag.String("name", "anna", "the name of this instance")
 	lease = flag.Duration("lease", 3*time.Second, "how long a standby waits for a leader that has failed")
 
-	token, attempt = rand.Text(), 0 // let this process claim again without waiting for its own lease
+	token, attempt = rand.Text(), 0 // these let the process claim again without waiting for its own lease
 )
 
 const lockTimeout, rowsAtOnce = 2 * time.Second, 20
@@ -109,7 +112,7 @@ func claim(ctx context.Context, conn *pgx.Conn) (tail int64, err error) {
 	}
 }
 
-// renew returns until when this instance leads.
+// renew renews the lease, and returns the time until which this instance is sure to lead.
 func renew(conn *pgx.Conn, deadline time.Time) (time.Time, error) {
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()

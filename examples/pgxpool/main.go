@@ -2,6 +2,8 @@
 // docs/guide/drivers.md explains why a pool needs help with that. While `walle demo` runs:
 //
 //	go run ./examples/pgxpool
+//
+// To test it: go test ./examples/pgxpool
 package main
 
 import (

@@ -1,4 +1,7 @@
-// Package raftfsm runs a state machine that was written for hashicorp/raft on a WALLE stream. See docs/guide/raft.md.
+// Package raftfsm runs a state machine that was written for hashicorp/raft on a WALLE stream. See
+// docs/guide/raft.md.
+//
+// To test it: go test -C examples/raftfsm .
 package raftfsm
 
 import (

@@ -19,7 +19,7 @@ type cache struct {
 	file *os.File
 	torn error // not nil after apply has failed halfway
 
-	entry, latest int64 // the file's place in the log, and the furthest that it has been; they differ during a rebuild
+	entry, latest int64 // the file's current and highest position in the log; they differ during a rebuild
 }
 
 var errRebuilding = errors.New("the database is being rebuilt from the log")
@@ -33,8 +33,9 @@ func newCache(dir string) (*cache, error) {
 	return c, c.restore(client.Position{}, strings.NewReader(""))
 }
 
-// state describes the cache to Replicate. The commands of Update have no names, so a name without a function stands for
-// their format. A version with another format adds a name, and writes that format once the name is enabled.
+// state describes the cache to Replicate. The commands of Update have no names, so the name "pages", which has no
+// function, stands for their format. A version with another format would add a name, and write the new format only
+// once that name is enabled.
 func (c *cache) state() client.State {
 	formats := map[string]func(client.Command) (any, error){"pages": nil}
 	return client.State{Commands: formats, Apply: c.apply, Snapshot: c.snapshot, Restore: c.restore}

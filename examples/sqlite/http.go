@@ -63,7 +63,7 @@ func (s *service) serve(w http.ResponseWriter, r *http.Request, transact transac
 	w.Write(append(answer, '\n'))
 }
 
-// fail answers with an error. Only after 504 can a transaction still have taken effect.
+// fail answers with an error. Status 504 is the only one with which the transaction may still have taken effect.
 func (s *service) fail(w http.ResponseWriter, r *http.Request, err error) {
 	leader := s.db.replica.Leader().Name
 	switch {

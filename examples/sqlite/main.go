@@ -1,9 +1,11 @@
-// Command sqlite serves a replicated SQLite database over HTTP. A transaction's pages are appended to a WALLE stream
-// before its commit returns, and each instance's file is only a cache. All instances answer queries, and one of them
-// takes over the writes when the leader fails. While walle demo runs, start two or more:
+// Command sqlite serves a replicated SQLite database over HTTP. A transaction's pages are appended to a WALLE
+// stream before its commit returns, and each instance's file is only a cache. All instances answer queries, and
+// one of them takes over the writes when the leader fails. While walle demo runs, start two or more:
 //
 //	go run -C examples/sqlite . -listen 127.0.0.1:8101
 //	go run -C examples/sqlite . -listen 127.0.0.1:8102
+//
+// To test it: go test -C examples/sqlite .
 package main
 
 import (

@@ -1,4 +1,6 @@
 // Package exampletest runs instances of an example as child processes, so that its tests can kill them.
+//
+// To test it: go test ./examples/kv ./examples/pgx
 package exampletest
 
 import (

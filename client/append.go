@@ -22,11 +22,11 @@ const (
 
 // Pending is an append whose outcome is not known yet.
 type Pending struct {
-	columns []pgconn.FieldDescription // that values are for; nil for a stream of bytes
+	columns []pgconn.FieldDescription // the columns of values; nil for a stream of bytes
 	values  [][]byte                  // a value for each column, or the data of each entry
 	cost    int64
-	ordered bool    // later appends may depend on it
-	series  *series // if set, only the later appends of this series depend on it
+	ordered bool    // later appends may depend on this one, so its failure ends the claim
+	series  *series // if set, only the later appends of the same series depend on this one
 
 	done     chan struct{}
 	position Position
@@ -34,10 +34,11 @@ type Pending struct {
 	err      error
 }
 
-// series is a run of ordered appends that must have no gap, such as the parts of a snapshot. If one of them is refused for
-// lack of space, the rest fail too, and the claim goes on. Either all appends of a claim have a series, or none has.
+// series is a run of ordered appends that must have no gap, such as the parts of a snapshot. If one of them is
+// refused for lack of space, the rest fail too, and the claim goes on. Either every append of a claim belongs to a
+// series, or none does.
 type series struct {
-	freesSpace bool  // a trim is going to follow, so the appends may pass a full disk or a quota
+	freesSpace bool  // a trim will follow, so the appends are allowed despite a full disk or a quota
 	refusal    error // guarded by Claim.mu
 }
 
@@ -112,7 +113,7 @@ func (c *Claim) queueEntries(ctx context.Context, entries [][]byte, ordered bool
 	return p
 }
 
-// copyEntries makes one allocation for the data. No copy is nil, which would be null.
+// copyEntries copies the entries into one allocation. No copy is nil, because nil would be sent as NULL.
 func copyEntries(entries [][]byte, size int) [][]byte {
 	copies, all := make([][]byte, len(entries)), make([]byte, 0, size)
 	for i, data := range entries {
@@ -122,7 +123,7 @@ func copyEntries(entries [][]byte, size int) [][]byte {
 	return copies
 }
 
-// enqueue hands p to the link. After an error, p will not be sent.
+// enqueue queues p for the claim's link to send. After an error, p will not be sent.
 func (c *Claim) enqueue(ctx context.Context, p *Pending) error {
 	err := c.room.await(ctx, func() bool { return c.backlog.Load() < maxBacklog || c.ctx.Err() != nil })
 	if err != nil {

@@ -9,32 +9,35 @@ import (
 )
 
 const (
-	maxTogether    = 256         // followers in one statement
-	shareBytes     = 16 << 10    // of each page in such a statement
-	pageBytes      = 1 << 20     // of each page if there are few
+	maxTogether    = 256         // the most followers that share one statement
+	shareBytes     = 16 << 10    // the page size of each follower in a full statement
+	pageBytes      = 1 << 20     // the page size if few followers share the statement
 	searchPatience = time.Minute // a node that has yet to index a stream may be silent for long
 )
 
-// backlog reads pages for the followers of a stream that are behind. All that wait share a statement, so a follower needs
-// no connection while its program works, and an outage does not make a thousand of them connect.
+// backlog reads pages of entries for the followers of a stream that are behind. All waiting followers share one
+// statement. So a follower holds no connection while its program processes entries, and a thousand followers do
+// not each open a connection after an outage.
 type backlog struct {
 	client *Client
 	stream stream
 	ctx    context.Context
 	stop   context.CancelFunc
 
-	mu       sync.Mutex
-	waiting  []*order
-	running  bool
-	together int // the limit for the next statement. A failure halves it, until one follower is left to take the error
+	mu      sync.Mutex
+	waiting []*order
+	running bool
+	// The most followers in the next statement. A failure halves this limit, until the error can be given to a
+	// single follower.
+	together int
 }
 
-// order is a follower's wait for a page. It belongs to the backlog until done is closed.
+// order is one follower's request for a page. The backlog owns the order until done is closed.
 type order struct {
 	ctx context.Context
 	cursor
 	givenKey *any
-	alone    bool // the node has refused it among others, and is going to say why
+	alone    bool // the node refused it in a shared statement, and will say why if it is sent alone
 
 	page page
 	err  error
@@ -84,7 +87,7 @@ func (b *backlog) serve() error {
 	}
 }
 
-// take removes the first order, and those that can share its statement.
+// take removes the first order from the queue, together with the orders that can share its statement.
 func (b *backlog) take() (orders []*order, maxBytes int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -124,7 +127,8 @@ func (b *backlog) readPages(conn *conn, orders []*order, maxBytes int64) (_ []pa
 	return b.stream.readEach(conn, cursors, maxBytes)
 }
 
-// answer ends some orders, and queues the others again. One that has failed goes last, so that it holds up no other.
+// answer completes the orders that got a page or a final error, and queues the others again. An order that has
+// failed goes to the back, so that it does not hold up the others.
 func (b *backlog) answer(orders []*order, pages []page, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -19,12 +19,12 @@ type Options struct {
 	Lease time.Duration
 	// Create creates the stream if it does not exist. A replica does so only for an empty state.
 	Create bool
-	// Service is the service to which the stream belongs, if it has that option: then only that service may claim and trim it.
-	// Create sets the option, unless the cluster is too old for it.
+	// Service is the service to which the stream belongs, if it has that option: then only that service may claim
+	// and trim it. Create sets the option, unless the cluster is too old for it.
 	//
-	// Campaign claims and trims in that name, or with [AnyService] in every name. Replicate, ReplicatePartitions and Import
-	// use it only for Create, where the default is the name that you pass to them. They fit any service, because they read
-	// the log before they claim it.
+	// Campaign claims and trims as that service. With [AnyService], it may claim the stream of any service.
+	// Replicate, ReplicatePartitions and Import use it only for Create, where the default is the name that you
+	// pass to them. They may claim the stream of any service, because they read the log before they claim it.
 	Service string
 
 	// NoWait makes Campaign fail with ErrNotLeader if another program leads, and give up after it has tried each node
@@ -73,7 +73,7 @@ func (c *Client) Campaign(ctx context.Context, name string, opts Options) (*Clai
 	return cand.hold(won, columns)
 }
 
-// hold returns the claim that keeps a grant.
+// hold returns a Claim that keeps the grant alive.
 func (c *candidate) hold(won *grant, columns []pgconn.FieldDescription) (*Claim, error) {
 	claim := newClaim(c, won, columns)
 	if err := c.client.spawn(func() { claim.run(won.conn) }); err != nil {
@@ -84,11 +84,11 @@ func (c *candidate) hold(won *grant, columns []pgconn.FieldDescription) (*Claim,
 	return claim, nil
 }
 
-// candidate is what all attempts to get and keep one claim have in common. A CLAIM with the same token and a greater
-// attempt does not wait for the lease of an earlier one.
+// candidate holds what all attempts to get and keep one claim have in common, above all the token. A CLAIM with
+// the same token and a greater attempt number does not wait for the lease of an earlier attempt.
 type candidate struct {
 	client   *Client
-	stream   stream // or the name of a consumer
+	stream   stream // the name of the stream or, if consumes is set, of the consumer
 	consumes bool
 	opts     Options
 	token    string
@@ -117,7 +117,7 @@ func (c *candidate) noteStep(took time.Duration) {
 	}
 }
 
-// object is what CLAIM, RENEW and ACK name.
+// object returns the target of CLAIM, RENEW and ACK, such as STREAM "jobs".
 func (c *candidate) object() string {
 	if c.consumes {
 		return "CONSUMER " + c.stream.sql()
@@ -132,14 +132,14 @@ type grant struct {
 	term     int64
 	tail     int64
 	lease    time.Duration
-	row      [][]byte // of its CLAIM or RENEW
+	row      [][]byte // the row that its CLAIM or RENEW returned
 	renewal
 }
 
 // renewal is the result of a RENEW.
 type renewal struct {
-	asked time.Duration // before the statement was sent
-	valid time.Duration // from then on
+	asked time.Duration // a time just before the statement was sent, by now()
+	valid time.Duration // how long the lease lasts after asked
 }
 
 // The columns of CLAIM and RENEW.
@@ -181,8 +181,9 @@ func (c *candidate) campaign(ctx context.Context) (g *grant, columns []pgconn.Fi
 	return g, columns, err
 }
 
-// wait alternates between two modes. A waiting CLAIM ends at lock_timeout whether or not the node can reach a majority,
-// and only NOWAIT tells the difference. The session keeps its place among the waiting claims meanwhile.
+// wait waits for the claim, alternating between CLAIM NOWAIT and CLAIM WAIT. A waiting CLAIM ends at lock_timeout
+// whether or not the node can reach a majority, and only NOWAIT tells the two cases apart. The session keeps its
+// place among the waiting claims meanwhile.
 func (c *candidate) wait(conn *conn) (*grant, error) {
 	for waited := false; ; waited = true {
 		g, err := c.claim(conn, "NOWAIT")
@@ -208,7 +209,7 @@ func (c *candidate) sendClaim(conn *conn, mode string) {
 	conn.send(fmt.Sprintf("CLAIM %s %s WITH (%s)", c.object(), mode, options), args...)
 }
 
-// receiveGrant returns the result of sendClaim. It lacks the identity, and the time at which it was asked for.
+// receiveGrant returns the result of sendClaim. The caller must fill in the grant's identity and asked.
 func (c *conn) receiveGrant() (*grant, error) {
 	_, rows, err := c.rows()
 	if hasCode(err, codeStale) {

@@ -13,7 +13,8 @@ import (
 //	… 40 command │ 41 command │ 42 command │ 43 mark (entry 41) │ 44 command …
 //	  ▲ asked for  ▲ made durable                                 ▲ a Fetch from a peer may arrive here
 //
-// The program chooses the last two positions, so both are compared with the log before anything relies on them.
+// The program chooses the position that it makes durable, and the position at which a Fetch arrives. So both are
+// compared with the log before anything relies on them.
 
 const maxReferenceBytes = 64 << 10
 
@@ -24,8 +25,9 @@ func checkReference(reference []byte) error {
 	return nil
 }
 
-// FromScratch reports whether the call of State.Checkpoint that has got ctx must not build on earlier checkpoints, because
-// those may be damaged or lost. That is so for [Replica.Snapshot], and after an instance has failed to fetch the last one.
+// FromScratch reports whether the State.Checkpoint call that received ctx must write a full checkpoint, because
+// earlier ones may be damaged or lost. That is the case for [Replica.Snapshot], and after an instance has failed
+// to fetch the last checkpoint.
 func FromScratch(ctx context.Context) bool { return ctx.Value(fromScratchKey{}) != nil }
 
 type fromScratchKey struct{}
@@ -46,8 +48,8 @@ func (g *reign) writeCheckpoint(w *snapshotWriter) error {
 	return err
 }
 
-// allowsTrim reports whether a new mark would let the leader trim commands that it has to keep so far. Other marks must
-// not use up the little that a full log still takes.
+// allowsTrim reports whether a new mark would let the leader trim commands that it had to keep so far. Only such a
+// mark may use the little space that a full log still accepts.
 func (g *reign) allowsTrim(next mark) bool {
 	m := g.replica.machine
 	if m.lastApplied().Entry == 0 { // an import
@@ -56,8 +58,8 @@ func (g *reign) allowsTrim(next mark) bool {
 	return next.Entry > m.lastSeen().Entry || g.schedule.urgent.Load()
 }
 
-// commitToFullLog appends a mark beyond the quota, or from the disks' reserve. It first waits for the commands in flight,
-// since the refusal of one fails all appends behind it.
+// commitToFullLog appends a mark even though that exceeds the quota, or uses the disks' reserve. It first waits
+// for the commands in flight, because the refusal of one command would fail all appends behind it.
 func (g *reign) commitToFullLog(ctx context.Context, m mark) error {
 	if err := g.lock(ctx); err != nil {
 		return err
@@ -104,7 +106,7 @@ func (g *reign) checkpoint(ctx context.Context, next *mark) error {
 	return nil
 }
 
-// checkReached fails unless at is the position asked, or a later one that a state of this log can have.
+// checkReached returns an error unless at equals asked, or is a later position that a state of this log can have.
 func (r *Replica) checkReached(ctx context.Context, asked, at Position) error {
 	switch {
 	case at == asked:

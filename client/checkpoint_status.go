@@ -11,13 +11,13 @@ import (
 
 // CheckpointStatus tells how the checkpoints or snapshots of a stream are doing.
 type CheckpointStatus struct {
-	// Age is the time since the last one was committed. It is zero if there is none, or none is known yet.
+	// Age is the time since the last checkpoint was committed. It is zero if there is none, or none is known yet.
 	Age time.Duration
-	// Overdue is how long the next one has been due, on the leader. Unlike Age it stays zero while the stream is idle, and
-	// unlike Err it shows a call that hangs.
+	// Overdue is how long the next checkpoint has been due, on the leader. Unlike Age it stays zero while the
+	// stream is idle, and unlike Err it shows a call that hangs.
 	Overdue time.Duration
-	// Err is the instance's last failure to take one, to trim the log, or to fetch the newest. The instance tries again,
-	// and Err is nil after a success.
+	// Err is the instance's last failure to take a checkpoint, to trim the log, or to fetch the newest checkpoint.
+	// The instance tries again, and Err is nil after a success.
 	Err error
 }
 
@@ -70,12 +70,15 @@ func (l *lastError) get() error {
 	return nil
 }
 
-// checkpointReport is the part of an announcement that has the CheckpointStatus of each partition. A thousand partitions
-// may fail at once while their logs fill the disks, so it has only a few short texts.
+// checkpointReport is the part of an announcement that carries the CheckpointStatus of each partition. It holds
+// only a few short error texts, because a thousand partitions may fail at once, just when their logs are filling
+// the disks.
 type checkpointReport struct {
-	AgesMS    map[stream]int64    `json:"checkpoint_ages_ms,omitempty"` // of the partitions that the instance leads
-	OverdueMS map[stream]int64    `json:"checkpoints_overdue_ms,omitempty"`
-	Failures  map[string][]stream `json:"checkpoint_failures,omitempty"` // by their texts
+	// Only for the partitions that the instance leads.
+	AgesMS    map[stream]int64 `json:"checkpoint_ages_ms,omitempty"`
+	OverdueMS map[stream]int64 `json:"checkpoints_overdue_ms,omitempty"`
+	// The failed partitions, by the text of their error.
+	Failures map[string][]stream `json:"checkpoint_failures,omitempty"`
 }
 
 const (
@@ -114,7 +117,8 @@ func (r checkpointReport) failuresByStream() map[stream]error {
 	return all
 }
 
-// elapsed brings a time that the instance has announced up to date, unless that is zero.
+// elapsed takes a duration that the instance has announced, and adds the time since that announcement. Zero stays
+// zero.
 func (i *instance) elapsed(ms int64) time.Duration {
 	if ms == 0 {
 		return 0

@@ -13,39 +13,45 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// Claim is the leadership of a stream. It renews its lease, and moves to another node if its node fails. It ends when
-// you resign, when another program takes the stream by force, or when the lease expires because no majority could be
-// reached. A claim that has ended stays so: campaign again.
+// Claim is the leadership of a stream. It renews its lease, and moves to another node if its node fails. It ends
+// when you resign, when another program takes the stream by force, or when the lease expires because no majority
+// could be reached. A claim that has ended stays so: campaign again.
+//
+// A Claim outlives its connections. For example, if node A freezes with three appends unanswered, the Claim
+// connects to node B and claims again with its token. It then reads which of the three were committed, and sends
+// the others again. The program sees only a delay. This is called a move. The Claim's pipeline to its current node
+// is called a link.
 type Claim struct {
-	candidate *candidate // run owns its attempt
+	candidate *candidate // only run changes its attempt number
 	stream    stream
 	identity  identity
 	term      int64
 	columns   atomic.Pointer[[]pgconn.FieldDescription]
 
 	deadline atomic.Int64 // the end of the lease, by now()
-	period   atomic.Int64 // the length of the last renewal
+	period   atomic.Int64 // how long the last renewal was valid
 	grace    atomic.Int64 // see SetGrace
 	tail     atomic.Int64
 	expiry   *time.Timer
-	renewal  sync.Mutex     // is held while the lease is extended
+	renewal  sync.Mutex     // held while the lease is extended
 	onSiding sync.WaitGroup // the goroutines of renewOnSiding
 
-	// The claim ends for the user first. When it is resigned, its connection still has work to do.
+	// ctx ends when the claim ends for the user. life may last longer: after a resignation, the connection still
+	// has to finish the appends in flight and release the stream.
 	ctx      context.Context
 	cancel   context.CancelCauseFunc
 	life     context.Context
 	abort    context.CancelCauseFunc
 	finished chan struct{} // closed when run has returned
 
-	backlog atomic.Int64  // cost of the appends without an outcome
+	backlog atomic.Int64  // the total cost of the appends without an outcome
 	room    event         // the backlog has shrunk, or the claim has ended
 	wake    chan struct{} // there is something to send
 
 	mu       sync.Mutex // guards what follows, and the link
 	unsent   []*Pending
 	inDoubt  []*Pending // sent on a connection that has failed
-	lastTerm int64      // the greatest that this claim is known to have had
+	lastTerm int64      // the greatest term that this claim is known to have had
 }
 
 var (
@@ -55,7 +61,7 @@ var (
 )
 
 func newClaim(cand *candidate, g *grant, columns []pgconn.FieldDescription) *Claim {
-	cand.opts.Lease = g.lease // a shorter one would cut short the lease that it succeeds
+	cand.opts.Lease = g.lease // a move with a shorter lease would cut the current lease short
 	c := &Claim{
 		candidate: cand, stream: cand.stream, identity: g.identity, term: g.term, lastTerm: g.term,
 		finished: make(chan struct{}), wake: make(chan struct{}, 1),
@@ -144,8 +150,8 @@ func (c *Claim) Trim(ctx context.Context, first int64) error {
 	return err
 }
 
-// trimUnheld is Trim, and returns the entry to which it has trimmed. A node refuses a trim past a hold, and says where
-// that begins.
+// trimUnheld is like Trim, but also returns the entry to which it has trimmed. A node refuses a trim past a
+// consumer's hold, and reports where the hold begins, so trimUnheld then tries again with that entry.
 func (c *Claim) trimUnheld(ctx context.Context, first int64) (int64, error) {
 	ctx, cancel := either(ctx, c.ctx)
 	defer cancel()
@@ -227,8 +233,8 @@ func (c *Claim) renewed(r renewal) {
 	}
 }
 
-// logLeadership logs that this program leads, and the end of that as soon as it comes. A loss is a warning. The result waits
-// for the second message.
+// logLeadership logs that this program leads, and logs again as soon as the claim ends. A lost claim is logged as
+// a warning. The returned function waits for the second message.
 func (c *Claim) logLeadership() (wait func()) {
 	log, about := c.candidate.client.log(), []any{"stream", string(c.stream), "term", c.term}
 	log.Info("walle: this program leads", about...)
@@ -255,7 +261,7 @@ func (c *Claim) run(conn *conn) {
 		route.pool.held.Add(1)
 		defer route.pool.held.Add(-1)
 	}
-	granted := true // conn has the claim. Otherwise it is the session to move to, or nil
+	granted := true // if true, conn holds the claim; otherwise conn is the session to move to, or nil
 	err := client.retry(c.life, c.stream, func() (err error) {
 		if !granted {
 			if conn, err = c.candidate.reconnect(c.life, conn); err != nil {

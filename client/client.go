@@ -37,17 +37,17 @@ type Client struct {
 	preferred atomic.Int32     // index of the host to try first
 	lookups   atomic.Uint32    // rotates the addresses of a host that has several
 
-	signsOfLife sync.Map // a node's address -> the *atomic.Uint64 of its watchdogs
-	sidings     sync.Map // the index of a host -> its *siding
-	queries     *gate    // for the queries of which each replica or follower makes its own
-	retries     *gate    // for those of them that keep failing
+	signsOfLife sync.Map // maps a node's address to the *atomic.Uint64 that its watchdogs share
+	sidings     sync.Map // maps the index of a host to its *siding
+	queries     *gate    // limits the queries that every replica or follower makes for itself
+	retries     *gate    // the same for queries that keep failing
 
-	saving, loading snapshotLimit // apart, because a checkpoint may wait for an instance that is loading
+	saving, loading snapshotLimit // separate limits, because a checkpoint may wait for an instance that is loading
 
-	stalls pace // of probes
-	delays pace // of answers that were late, or nearly so
+	stalls pace // how long recent probes have taken
+	delays pace // how long recent late, or nearly late, answers have taken
 
-	nextWarning  atomic.Int64 // by now(); a thousand partitions that retry must not each say so
+	nextWarning  atomic.Int64 // by now(); keeps a thousand retrying partitions from each logging a warning
 	nextStayNote atomic.Int64 // the same for claims that stay on a silent node
 
 	written, scanned positions
@@ -138,9 +138,9 @@ func (c *Client) ask(ctx context.Context, s stream, f func(*conn) error) error {
 	return c.retry(ctx, s, func() error { return c.borrow(ctx, f) })
 }
 
-// askInTurn is like ask, for queries that hundreds of replicas may make at the same moment. Each attempt waits for its
-// turn, or the retries of an overload would keep it going. Queries that have failed on several nodes have a line of their
-// own, so that streams without a majority do not hold up the others.
+// askInTurn is like ask, for queries that hundreds of replicas may make at the same moment. Each attempt first
+// passes a gate, because otherwise the retries would prolong an overload. Queries that have failed on several
+// nodes use a separate gate, so that streams without a majority do not hold up the others.
 func (c *Client) askInTurn(ctx context.Context, s stream, f func(*conn) error) error {
 	ctx, cancel := either(ctx, c.ctx)
 	defer cancel()
@@ -156,8 +156,8 @@ func (c *Client) askInTurn(ctx context.Context, s stream, f func(*conn) error) e
 	})
 }
 
-// A client keeps maxIdle connections for short queries. During a burst it keeps up to maxSpare, for a short time: logins
-// would add to the load that has made the queries slow.
+// A client keeps maxIdle connections for short queries. During a burst it keeps up to maxSpare, for spareTime,
+// because new logins would add to the load that has made the queries slow.
 const (
 	maxIdle   = 4
 	maxSpare  = 32

@@ -14,7 +14,8 @@ import (
 type ConsumeOptions struct {
 	// Name is the reader that walle.consumers shows while this program has the consumer.
 	Name string
-	// Lease is how long a standby waits for a program that has crashed. Zero is the consumer's lease, by default 10 s.
+	// Lease is how long a standby waits for a program that has crashed. Zero means the consumer's lease, by
+	// default 10 s.
 	Lease time.Duration
 	// CreateOn is a stream. If it is set, a consumer that does not exist is created on it, at its oldest entry.
 	CreateOn string
@@ -57,7 +58,7 @@ func (c *Client) ConsumeBatches(
 	if err := c.prepareConsumer(ctx, cand.stream, opts.CreateOn, ""); err != nil {
 		return err
 	}
-	var failure error // of handle. It passes by retry, which could take it for a temporary one
+	var failure error // the handler's error. It bypasses retry, which could mistake it for a temporary error
 	err := c.retry(ctx, cand.stream, func() error {
 		t, err := cand.awaitTurn(ctx)
 		if err != nil {
@@ -103,7 +104,7 @@ type turn struct {
 	progress chan struct{} // handled has risen
 	deadline atomic.Int64  // the end of the lease, by now()
 
-	// The keeper owns these:
+	// The goroutine that runs keep owns these fields.
 	acknowledged int64
 	renewal
 }
@@ -152,7 +153,7 @@ func (t *turn) serve(ctx context.Context, limit int, handle func(context.Context
 	defer func() {
 		close(delivered)
 		keeper.Wait()
-		t.conn.terminate() // only now may a standby begin. A failed connection is closed already, and releases nothing
+		t.conn.terminate() // only now may a standby begin. A failed connection is already closed, and releases nothing
 	}()
 	err := t.deliver(ctx, limit, handle)
 	switch {
@@ -187,7 +188,8 @@ func (t *turn) deliver(ctx context.Context, limit int, handle func(context.Conte
 	return temporaryError{errExpired}
 }
 
-// keep acknowledges and renews, until that fails or the delivery has ended. It calls lose if the lease expires.
+// keep acknowledges handled entries and renews the lease, until one of those fails or the delivery has ended. It
+// calls lose if the lease expires.
 func (t *turn) keep(delivered <-chan struct{}, lose func(error)) error {
 	expiry := time.AfterFunc(t.asked+t.valid-now(), func() { lose(t.conn.fail(errExpired)) })
 	defer expiry.Stop()

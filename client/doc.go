@@ -1,5 +1,5 @@
-// Package client elects leaders, replicates state, and publishes and consumes events with a WALLE cluster. It needs no
-// C compiler.
+// Package client elects leaders, replicates state, and publishes and consumes events with a WALLE cluster. It
+// needs no C compiler.
 //
 // A stream is a log with one writer at a time. The package has four verbs for that:
 //
@@ -21,8 +21,10 @@
 // Every call moves on to another node when one dies, hangs or has no majority, and keeps trying until its context
 // ends. An error that no other node would cure, such as a missing stream or privilege, wraps a *pgconn.PgError.
 //
-// An append has three outcomes. Without an error it is on disk at a majority of the replicas. With [ErrUnknown] it may
-// or may not be in the stream. With any other error it is not, and never will be.
+// An append has three outcomes. Without an error it is on disk at a majority of the replicas. With [ErrUnknown] it
+// may or may not be in the stream. With any other error it is not, and never will be.
 //
 // All methods are safe for concurrent use. Package clienttest starts a cluster for your tests.
+//
+// To test it: go test ./client/...
 package client

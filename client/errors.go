@@ -32,7 +32,8 @@ var (
 	ErrNotEmpty = errors.New("the stream already has a state")
 	// ErrNotEnabled means that the log has not enabled the name of a command: see [Replica.Upgrade].
 	ErrNotEnabled = errors.New("the command is not enabled")
-	// ErrOutdated means that an instance lacks a name in State.Commands: one that the log has enabled, or that Upgrade would.
+	// ErrOutdated means that an instance's State.Commands lacks a name that the log has enabled, or that Upgrade
+	// would enable.
 	ErrOutdated = errors.New("the program is outdated")
 	// ErrClosed means that the Client or the Replica was closed.
 	ErrClosed = errors.New("closed")

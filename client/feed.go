@@ -13,15 +13,15 @@ const feedBytes = 8 << 20
 // errLeftFeed sends a follower back to reading pages, where it also learns whether it can go on at all.
 var errLeftFeed = errors.New("the feed does not continue the follower's position")
 
-// feed has the newest entries of a stream, which one connection reads for many followers. It never waits for a follower:
-// each has only a position in it.
+// feed buffers the newest entries of a stream, which one connection reads on behalf of many followers. The feed
+// never waits for a follower. Each follower only keeps its own position in the buffer.
 type feed struct {
 	schema schema
 	stop   context.CancelFunc
 	users  int // guarded by followers.mu
 
 	mu      sync.Mutex
-	base    Position // before recent
+	base    Position // the position just before recent
 	recent  []Entry
 	bytes   int
 	waiting map[filter]*wakeup
@@ -66,8 +66,8 @@ func (f *feed) hasEnded() bool {
 	return f.err != nil
 }
 
-// next waits for the first entry after a position that passes a filter. It advances the position over the other entries
-// too, even if it fails, so that a trim does not overtake the follower of a quiet key.
+// next waits for the first entry after at that passes the filter. It also advances at over the entries that do not
+// pass, even if it fails. Otherwise a trim could overtake the follower of a key that rarely has entries.
 func (f *feed) next(ctx context.Context, at *Position, wanted filter) (Entry, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -101,7 +101,7 @@ func (f *feed) next(ctx context.Context, at *Position, wanted filter) (Entry, er
 	return Entry{}, context.Cause(ctx)
 }
 
-// The methods below need mu.
+// The caller of the methods below must hold mu.
 
 func (f *feed) positionAfter(entries int) Position {
 	if entries == 0 {

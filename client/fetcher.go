@@ -8,10 +8,12 @@ import (
 	"time"
 )
 
-// fetcher chooses the checkpoint that a replica loads, and calls State.Fetch. The goroutine that applies entries owns it.
+// fetcher chooses the checkpoint that a replica loads, and calls State.Fetch. The goroutine that applies entries
+// owns it.
 //
-// A failure does not tell whether the checkpoint is damaged or its store is away, so the fetcher gives up on none. It
-// tries the newest twice, then each earlier one that the log still continues, and begins again.
+// A failure does not tell whether the checkpoint is damaged or its store is down, so the fetcher never gives up on
+// a checkpoint. In each round it tries the newest checkpoint twice, and then each earlier one whose following
+// entries are still in the log.
 type fetcher struct {
 	replica *Replica
 	loading atomic.Int64 // the entry of the checkpoint that is being fetched, or zero; any goroutine may read it
@@ -19,13 +21,13 @@ type fetcher struct {
 	newest   mark
 	failures int // in this round
 
-	last    mark          // of the last attempt
+	last    mark          // the checkpoint of the last attempt
 	endedAt time.Duration // by now()
 }
 
 const (
 	attemptsAtNewest = 2
-	// inARowWithin is how soon a fetch has to follow another to suggest that the instance does not catch up.
+	// inARowWithin is the longest pause between two fetches that still suggests that the instance cannot catch up.
 	inARowWithin = 10 * time.Minute
 )
 
@@ -36,7 +38,7 @@ var errNotFetched = errors.New("cannot fetch the checkpoint")
 type fetchFailure struct {
 	mark     mark
 	err      error
-	repeated bool // so the leader should take another
+	repeated bool // it has failed more than once, so the leader should take another checkpoint
 }
 
 // choose returns the snapshot or checkpoint to load next.
@@ -92,13 +94,14 @@ func (f *fetcher) fetch(ctx context.Context, from mark) error {
 	return err
 }
 
-// warnIfOvertaken explains a second fetch in a row.
+// warnIfOvertaken logs a warning if the instance has to fetch again because the log was trimmed past its last
+// checkpoint.
 func (f *fetcher) warnIfOvertaken(ctx context.Context, next mark) {
 	r := f.replica
 	if f.last.Entry == 0 || next.Entry <= f.last.Entry || now()-f.endedAt > inARowWithin {
 		return
 	}
-	if e, err := r.extent(ctx); err != nil || f.last.covers(e.first) { // the fetch reports an error that matters
+	if e, err := r.extent(ctx); err != nil || f.last.covers(e.first) { // if the error matters, the fetch reports it
 		return
 	}
 	remedy := "set Options.KeepLog on the leader to more than the time that a Fetch and the replay after it take"
@@ -116,7 +119,7 @@ func (f *fetcher) replaceState(ctx context.Context, from mark) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	at := from.statePosition(m.fingerprint)
-	if m.known != at { // or else only entries without a command were trimmed
+	if m.known != at { // if they are equal, only entries without a command were trimmed
 		m.withdrawLocked()
 		m.known = Position{}
 		var err error
@@ -153,7 +156,7 @@ func (f *fetcher) call(ctx context.Context, asked Position, reference string) (P
 	if err != nil {
 		return Position{}, fmt.Errorf("%w of entry %d: %v", errNotFetched, asked.Entry, err)
 	}
-	if at != asked { // a later state may be beyond names that were enabled during the Fetch
+	if at != asked { // a later state may lie beyond names that were enabled during the Fetch
 		err = r.recallNames(ctx)
 	}
 	return at, err

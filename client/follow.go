@@ -15,11 +15,11 @@ type Entry struct {
 	Position
 	Time    time.Time // when it was appended
 	Data    []byte    // yours to keep; nil if the stream has columns, which Scan reads
-	Version int64     // counts the entries of its key in a shared stream; otherwise 0
-	Attempt int       // counts its attempts in Work, from 1; otherwise 0
+	Version int64     // the entry's version of its key, in a shared stream; otherwise 0
+	Attempt int       // the number of this attempt in Work, from 1; otherwise 0
 
 	row      *row
-	deadline *atomic.Int64 // of its delivery in Work, by now()
+	deadline *atomic.Int64 // when its delivery in Work expires, by now()
 }
 
 // Follow yields the entries after a position, then new ones as they are committed, each exactly once and in order. With
@@ -64,7 +64,7 @@ func (c *Client) Get(ctx context.Context, name string, at Position) (found Entry
 	return found, nil
 }
 
-// Where a reader ends, besides at an entry.
+// Special values for reader.until: stop at the present tail, or never stop.
 const (
 	present = -1
 	forever = math.MaxInt64
@@ -79,7 +79,8 @@ func (c *Client) entries(ctx context.Context, s stream, after Position, until in
 	return c.entriesAs(ctx, s, after, until, "")
 }
 
-// entriesAs lets the node evaluate an expression in place of the data of a stream of bytes, unless that is empty.
+// entriesAs is like entries, but the node returns the SQL expression data in place of each entry's data, unless
+// the expression is empty. It is for streams of bytes.
 func (c *Client) entriesAs(ctx context.Context, s stream, after Position, until int64, data string) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		c.iterate(ctx, s, after, until, yield, func(r *reader) error {
@@ -127,7 +128,8 @@ func (r *reader) read(conn *conn) (err error) {
 	return interruptedIf(r.at.Entry != from || (r.until == forever && time.Since(began) > warnEvery), err)
 }
 
-// readPage yields each entry as it arrives, so an empty page first tells how to complete them.
+// readPage continues the loop with one statement. It yields each entry as it arrives, so it first reads an empty
+// page to learn the stream's identity and schema, which are needed to complete the entries.
 func (r *reader) readPage(conn *conn) error {
 	first, err := r.stream.emptyPage(conn, r.cursor)
 	if err != nil {

@@ -7,12 +7,13 @@ import (
 	"sync/atomic"
 )
 
-// followers are a client's followers of one stream. Each reads pages until it has reached the tail, and then takes its
-// entries from their common feed. If it falls behind the feed, it reads pages again. Ids have no holes, so a position is
-// enough to change from one source to the other without a gap.
+// followers coordinates a client's followers of one stream. Each follower reads pages through the backlog until it
+// has reached the tail, and then takes its entries from the common feed. A follower that falls behind the feed
+// reads pages again. Entry ids have no holes, so a position is enough to switch between the two sources without a
+// gap.
 //
-// Most programs have one follower of a stream. So one follower without a key reads from a connection of its own, which
-// is faster when it is behind.
+// Most programs have only one follower of a stream. So one follower without a key bypasses all this and reads from
+// its own connection, which is faster when it is behind.
 type followers struct {
 	client    *Client
 	stream    stream
@@ -21,7 +22,7 @@ type followers struct {
 	backlog   *backlog
 
 	mu   sync.Mutex
-	feed *feed // the newest
+	feed *feed // the newest feed
 }
 
 // follow is Follow, or FollowKey if key is not nil.

@@ -18,8 +18,8 @@ const (
 	rosterSettles = time.Second
 )
 
-// handOverDelay keeps a partition from being offered again and again to an instance that does not get it. rebalance
-// owns it.
+// handOverDelay is the backoff that keeps a partition from being offered again and again to an instance that fails
+// to take it. Only rebalance uses it.
 type handOverDelay struct{ until, length time.Duration }
 
 func (d *handOverDelay) extend(most time.Duration) {
@@ -98,7 +98,8 @@ func (p *partition) resignAndWait(ctx context.Context, hasSuccessor bool) {
 	defer cancel()
 	term := max(g.claim.Term(), p.observed.Load().Term)
 	if g.claim.Resign(ctx) == nil && hasSuccessor { // after an error, the lease expires
-		_ = p.newLeader.await(ctx, func() bool { return p.observed.Load().Term > term }) // the wait only sets the pace
+		// The wait only paces the hand-overs.
+		_ = p.newLeader.await(ctx, func() bool { return p.observed.Load().Term > term })
 	}
 }
 
@@ -126,7 +127,8 @@ func (p *partition) betterLeader() string {
 	if name == "" || name == p.group.presence.self || g == nil || now() < p.handOver.until {
 		return ""
 	}
-	// The partition may have come here because that instance has died.
+	// This instance may have won the partition because the successor has died, so require a sign of life since
+	// then.
 	heard := roster.instances[name].heard
 	alive := heard > time.Duration(p.wonAt.Load()) && now()-heard < 2*p.group.presence.interval
 	preferred := name == roster.preferred[p.stream] && p.group.hasSettled(roster)
@@ -161,7 +163,8 @@ func (p *partition) offer() {
 	}
 }
 
-// hasStandbys also returns true if that cannot be found out.
+// hasStandbys reports whether a program waits in line for the partition's claim. It returns true if the query
+// fails.
 func (p *partition) hasStandbys() bool {
 	ctx, cancel := context.WithTimeout(p.ctx, handOverTimeout)
 	defer cancel()

@@ -92,8 +92,8 @@ func checkEmpty(r *Replica) error {
 //
 //	1 opening │ 2 anchor │ 3 part │ 4 part │ 5 end (entry 2)
 //
-// It then trims the opening, so that a new instance starts at the snapshot. Commands wait meanwhile, since another
-// instance would apply them to an empty state.
+// The opening is the first entry of an import. importState trims it at the end, so that a new instance starts at
+// the snapshot. Commands wait meanwhile, since another instance would apply them to an empty state.
 func (g *reign) importState(ctx context.Context, opening []byte) (mark, error) {
 	if err := g.acquire(ctx, g.snapshotting); err != nil {
 		return mark{}, err

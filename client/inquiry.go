@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// inquiry is a probe or a scout. It runs beside the Read of a silent connection, so that it never delays an answer. The
-// goroutine of that Read owns it, and the zero value is none.
+// inquiry runs a probe or a scout in the background while a Read waits on a silent connection, so that the inquiry
+// never delays an answer. The goroutine of that Read owns it. The zero value means that no inquiry is running.
 type inquiry struct {
 	cancel context.CancelFunc
 	found  chan finding
@@ -15,7 +15,7 @@ type inquiry struct {
 // finding is the result of an inquiry.
 type finding struct {
 	verdict error // why the connection should be given up; nil if it should not
-	next    *conn // that a scout has opened, or nil
+	next    *conn // a connection that a scout has opened, or nil
 }
 
 func (f finding) discard() {
@@ -53,7 +53,7 @@ func (q *inquiry) maybeFinding() (f finding, ok bool) {
 	}
 }
 
-// stop does not wait.
+// stop cancels the running inquiry without waiting for it.
 func (q *inquiry) stop() {
 	if found := q.found; found != nil {
 		q.cancel()

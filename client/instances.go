@@ -11,7 +11,7 @@ type Instance struct {
 	Name       string              // its Options.Name
 	Version    string              // its Options.Version
 	Age        time.Duration       // since the announcement arrived
-	Partitions []InstancePartition // those that run, in the order of their names; none after HandOver
+	Partitions []InstancePartition // its running partitions, sorted by name; none after HandOver
 }
 
 // InstancePartition describes a partition on one instance.
@@ -21,7 +21,8 @@ type InstancePartition struct {
 	Ready   bool  // it has caught up, and could take over at once
 	Lag     int64 // see [Replica.Lag]
 
-	// Checkpoint has times where the instance leads, and only the text of an error.
+	// Checkpoint has Age and Overdue only if the instance leads the partition. Its Err keeps only the error's
+	// text.
 	Checkpoint CheckpointStatus
 }
 
@@ -52,11 +53,12 @@ func (ps *Partitions) describe(name string, i *instance) Instance {
 	return described
 }
 
-// details is the part of an announcement that has no say in who leads. A change of it waits for the next announcement.
+// details is the part of an announcement that does not affect who leads. A change in the details does not trigger
+// an announcement, and is sent with the next one.
 type details struct {
 	Version string           `json:"version,omitempty"`
 	Leads   []stream         `json:"leads,omitempty"`
-	Lags    map[stream]int64 `json:"lags"` // those that are not zero
+	Lags    map[stream]int64 `json:"lags"` // only the lags that are not zero
 	Names   nameReport       `json:"names,omitzero"`
 	needs
 	checkpointReport

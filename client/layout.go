@@ -10,11 +10,12 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// layout is the declared columns of a shared stream. A name never passes to another column, so equal events are equal
-// rows in all layouts of a stream, unless one of their columns is dropped: see positions.
+// layout describes the declared columns of a shared stream. A column's name never passes to another column. So the
+// same events produce the same rows in all layouts of a stream, unless one of their columns is dropped: see
+// positions.
 type layout struct {
 	stream   stream
-	identity identity // that had the name when the layout was read
+	identity identity // the stream that had the name when the layout was read
 	columns  []pgconn.FieldDescription
 	key      int  // index of the key's column, or -1
 	unique   bool // each key has one entry
@@ -59,7 +60,7 @@ func (l layout) canRepeat(events []Event) bool {
 	return !slices.ContainsFunc(events, func(e Event) bool { return l.versionOf(e) == 0 })
 }
 
-// mustBeOf returns an error unless l is of the stream that has the name now.
+// mustBeOf returns an error unless l belongs to now, the stream that currently has the name.
 func (l layout) mustBeOf(now identity) error {
 	if l.identity != now {
 		return fmt.Errorf("the name %q has passed to another stream", string(l.stream))
@@ -67,7 +68,7 @@ func (l layout) mustBeOf(now identity) error {
 	return nil
 }
 
-// shape is what the INSERT of an event depends on.
+// shape holds the properties of an event that determine the text of its INSERT.
 type shape struct {
 	values     int  // how many of the columns it gives
 	binary     bool // its only value is Event.Data

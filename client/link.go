@@ -16,8 +16,12 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// link is a claim's pipeline to one node. One goroutine sends appends and renewals, and another matches the answers
-// to them. Every entry is sent with its id, so after an append that has failed the node refuses all later ones.
+// link is a claim's pipeline to one node. One goroutine, the sender, sends appends and renewals. Another, the
+// receiver, matches the answers to those requests.
+//
+// Every entry is sent with its id, so the log cannot get a gap or a reordering. For example, if the append of
+// entry 7 fails while 8 and 9 are in flight, the node refuses 8 and 9 too. A link ends with its connection, and
+// the claim then moves and starts a new link.
 type link struct {
 	*Claim
 	conn   *conn
@@ -28,7 +32,7 @@ type link struct {
 	renewDue atomic.Bool
 	worked   bool // an append has got its outcome, or the lease was renewed; the receiver owns it
 
-	// These end the renewals on a siding. They are guarded by Claim.mu.
+	// These functions stop the renewals on a siding (see siding). They are guarded by Claim.mu.
 	endTransfer func() // nil unless a request is unanswered
 	endRenewal  func() // nil unless a RENEW is unanswered
 
@@ -40,18 +44,19 @@ type link struct {
 type request struct {
 	appends []*Pending
 	first   int64 // id of their first entry
-	doomed  bool  // it follows a request that was refused for lack of space; its appends have failed with that one
+	doomed  bool  // it follows a request that was refused for lack of space, and its appends have already been failed
 	cost    int64
 	release bool
-	asked   time.Duration // before it was sent
+	asked   time.Duration // a time just before it was sent, by now()
 }
 
 // Appends that are waiting together are sent as one group, up to this cost. The node then handles one transaction and
 // returns one term and one time for all of them.
 const sharedGroupCost = 128 << 10
 
-// nextGroup returns how many appends go into the next group. A row goes alone, since the node may refuse its values.
-// So does an append that frees space, or the others would use up what the node allows for that.
+// nextGroup returns how many appends go into the next group. A row is sent alone, because the node may refuse its
+// values. An append that frees space is sent alone too, or the other appends would use up the allowance that the
+// node grants it.
 func nextGroup(appends []*Pending) int {
 	cost := int64(0)
 	for i, p := range appends {
@@ -76,11 +81,12 @@ func newLink(c *Claim, conn *conn) *link {
 	return &link{Claim: c, conn: conn, next: c.Tail() + 1, window: share, prepared: make(map[insert]string)}
 }
 
-// renewEvery is a tenth of the lease, as in the guide's plain loop: a renewal is usually valid for three quarters of it.
+// renewEvery is a tenth of the lease, as in the guide's plain loop. It is computed from the last renewal, which is
+// usually valid for three quarters of the lease.
 func (c *Claim) renewEvery() time.Duration { return time.Duration(c.period.Load()) * 2 / 15 }
 
-// renewAfter is the time until the link's next renewal. The claims of a shared session renew at the same moments, so that
-// the node asks the members once for all.
+// renewAfter is the time until the link's next renewal. The claims of a shared session renew at the same moments,
+// so that one round trip to the members serves all of them.
 func (l *link) renewAfter() time.Duration {
 	if !l.conn.isShared() {
 		return l.renewEvery()
@@ -89,8 +95,9 @@ func (l *link) renewAfter() time.Duration {
 	return min(beat-now()%beat, 3*l.renewEvery())
 }
 
-// lateAfter is the time from which an answer shrinks the window. Partitions allow for the distance to the members, or a
-// short lease between regions would leave all of them together the smallest window.
+// lateAfter is how long an answer may take before it shrinks the window. For partitions it is at least the time of
+// the quickest CLAIM, which reflects the distance to the members. Otherwise a short lease between regions would
+// shrink the window that all partitions share to its minimum.
 func (l *link) lateAfter() time.Duration {
 	if route := l.candidate.route; route != nil {
 		return max(l.renewEvery(), time.Duration(route.pool.claimTime.Load()))
@@ -98,7 +105,7 @@ func (l *link) lateAfter() time.Duration {
 	return l.renewEvery()
 }
 
-// watch sets the timeouts of a connection on which an answer takes a number of times as long as that of a renewal.
+// watch sets the timeouts of conn. times says how many times longer than a renewal the expected answer takes.
 func (c *Claim) watch(conn *conn, times time.Duration) {
 	probeAfter := claimProbeAfter
 	if route := c.candidate.route; route != nil {
@@ -141,7 +148,7 @@ func (l *link) serve() error {
 	defer l.mu.Unlock()
 	if isTemporary(err) {
 		l.inDoubt = unanswered
-	} else { // they followed a request that the node has refused
+	} else { // these followed a request that the node has refused, so they were not appended
 		l.unsent = append(unanswered, l.unsent...)
 	}
 	return interruptedIf(l.worked, err)
@@ -179,7 +186,8 @@ func (l *link) sendAll(ctx context.Context) {
 	}
 }
 
-// nextBatch moves what is due to the requests, and returns it.
+// nextBatch turns the appends, renewal and release that are due into requests. It adds them to l.requests, and
+// returns them.
 func (l *link) nextBatch() []request {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -240,7 +248,8 @@ func (l *link) sendRow(id int64, p *Pending) {
 	l.conn.wire.SendSync(&pgproto3.Sync{})
 }
 
-// markFreesSpace marks the rest of a transaction. It returns no row, which would be taken for the answer.
+// markFreesSpace marks the rest of a transaction as freeing space. It must return no row, because a row would be
+// mistaken for the answer to the append.
 const markFreesSpace = "SELECT 1 WHERE set_config('walle_client.frees_space', 'on', true) = 'off'"
 
 func (l *link) sendEntries(id int64, appends []*Pending) {
@@ -275,7 +284,7 @@ func (l *link) execute(statement string, formats []int16) {
 // insert is a kind of INSERT statement.
 type insert struct {
 	columns   string
-	types     string // a prepared statement keeps those of its parameters when a column is widened
+	types     string // a prepared statement keeps its parameter types even after a column is widened
 	returning bool
 }
 
@@ -310,7 +319,7 @@ func (l *link) prepare(columns []pgconn.FieldDescription, returning bool) string
 // answer is what the node has said about a request.
 type answer struct {
 	term     int64
-	appended time.Time // of all entries of the group
+	appended time.Time // the appended_at of all entries of the group
 	valid    time.Duration
 	err      error
 }
@@ -333,7 +342,8 @@ func (l *link) receiveAll() error {
 				a.term, a.valid = bigint(msg.Values[termColumn]), milliseconds(msg.Values[validColumn])
 			}
 		case *pgproto3.NoticeResponse:
-			// The claim may be lost. The answer to a RENEW tells, after the outcomes of all earlier appends.
+			// The claim may be lost. Send a RENEW to find out: its answer comes after the outcomes of all earlier
+			// appends.
 			l.renewDue.Store(true)
 			l.wakeSender()
 		case *pgproto3.ReadyForQuery:
@@ -382,8 +392,9 @@ func (l *link) answered(a answer) error {
 	return nil
 }
 
-// refuseAllLocked fails the appends of a request that has found no space, and all appends behind it. Those that were sent
-// have ids behind a gap, so the node refuses them before it sees the next append, which fills the gap.
+// refuseAllLocked fails the appends of a request that was refused for lack of space, and all appends behind it.
+// The appends that were already sent have ids beyond a gap. So the node refuses them too, before it sees the next
+// new append, which fills the gap.
 func (l *link) refuseAllLocked(refused request, err error) {
 	failed := slices.Clone(refused.appends)
 	for i := range l.requests {
@@ -413,7 +424,7 @@ func (l *link) refusedLocked(r request, err error) error {
 		fatal = fmt.Errorf("an append has failed: %v", err)
 	}
 	if fatal != nil {
-		l.cancel(l.ended(fatal)) // before the callers hear of it
+		l.cancel(l.ended(fatal)) // end the claim before the callers see the error
 	}
 	for _, p := range r.appends {
 		l.settle(p, Position{}, err)

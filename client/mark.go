@@ -13,23 +13,25 @@ import (
 	"github.com/walle-log/walle/internal/statelog"
 )
 
-// mark is the entry that completes a snapshot or a checkpoint.
+// mark is the log entry that completes a snapshot or a checkpoint. Until its mark is committed, a snapshot does
+// not count.
 //
-// The parts of a snapshot lie between its position and the mark, among later commands. Each begins with the ID, so that
-// the parts of an abandoned snapshot are ignored. A checkpoint has no parts, and its mark is an anchor with a body.
+// The data of a snapshot are appended in parts, which lie between the snapshot's position and its mark, mixed with
+// later commands. Each part begins with the mark's ID, so that the parts of an abandoned snapshot are ignored. A
+// checkpoint has no parts, and its mark is encoded as an anchor with a body (see anchor).
 type mark struct {
 	ID          uint64
-	Entry, Term int64 // of the last command that the state contains, or of a later anchor
+	Entry, Term int64 // the position of the last command that the state contains, or of a later anchor
 
-	// Of a snapshot:
+	// Only for a snapshot:
 	Parts, Size int64
 	Hash        [sha256.Size]byte
 
-	// Of a checkpoint:
-	StateEntry, StateTerm int64 // the position that the program knows: it does not see anchors
+	// Only for a checkpoint:
+	StateEntry, StateTerm int64 // the position as the program knows it, since the program does not see anchors
 	Reference             string
 
-	foundAt int64 // its own entry, if lastMark has returned it
+	foundAt int64 // the id of the mark's own entry, if lastMark has returned the mark
 }
 
 func (m mark) isCheckpoint() bool { return m.StateEntry != 0 }
@@ -49,8 +51,8 @@ func (m mark) partHeader() []byte {
 	return binary.BigEndian.AppendUint64([]byte(statelog.SnapshotHeader), m.ID)
 }
 
-// anchor returns an entry that changes no state: an empty part of no snapshot. It gives a snapshot a position where no
-// command does.
+// anchor returns an entry that changes no state. It is encoded as an empty part that belongs to no snapshot. A
+// leader appends an anchor to give a snapshot a position when the log has no suitable command.
 func anchor() []byte { return []byte(statelog.AnchorHeader) }
 
 // format returns the beginning of a mark's entry, and the fields of fixed size that follow.
@@ -92,12 +94,14 @@ var (
 		beginsWith(statelog.NamedMarkHeader), beginsWith(statelog.AnchorHeader), len(statelog.AnchorHeader))
 	entryIsOfCommand = fmt.Sprintf(`(substr(data, 1, 1) < '\x%x'::bytea OR %s)`, statelog.SnapshotHeader, beginsWith(statelog.NamedHeader))
 
-	// withoutParts is an entry's data for a state that needs no snapshot: of their parts it has only the first byte.
+	// withoutParts is an expression for an entry's data that cuts the parts of snapshots to their first byte. It
+	// saves the transfer for a state that needs no snapshot.
 	withoutParts = fmt.Sprintf("CASE WHEN %s AND NOT %s THEN substr(data, 1, 1) ELSE data END",
 		beginsWith(statelog.SnapshotHeader), beginsWith(statelog.AnchorHeader))
 )
 
-// onlyParts is an entry's data if that is a part of this snapshot, and otherwise null.
+// onlyParts returns an expression that is an entry's data if the entry is a part of this snapshot, and otherwise
+// null.
 func (m mark) onlyParts() string {
 	return "CASE WHEN " + beginsWith(string(m.partHeader())) + " THEN data END"
 }
@@ -137,8 +141,9 @@ func (r *Replica) commandsAfter(ctx context.Context, entry int64) (int64, error)
 	return bigint(row[0]), nil
 }
 
-// recallSnapshot looks up the last snapshot for a state that has survived a restart, or was fetched. That state has not
-// seen it, nor counted the commands since: if it is restarted often, it would never take the next one.
+// recallSnapshot looks up the last snapshot in the log, for a state that has survived a restart or was fetched.
+// Such a state has not seen the snapshot's mark, and has not counted the commands since then. Without the lookup,
+// an instance that is restarted often would never take the next snapshot.
 func (r *Replica) recallSnapshot(ctx context.Context) error {
 	m := r.machine
 	m.mu.Lock()
@@ -166,8 +171,9 @@ func (r *Replica) recallSnapshot(ctx context.Context) error {
 	return nil
 }
 
-// search runs a query that may scan the whole log before it returns its row. It fails if the name has passed to another
-// stream, whose checkpoint would replace what may be the last copy of this one.
+// search runs a query that may scan the whole log before it returns its row. It fails if the name has passed to
+// another stream. Otherwise a checkpoint of the new stream could replace this state, which may be the last copy of
+// the old stream.
 func (r *Replica) search(ctx context.Context, sql string) (row [][]byte, err error) {
 	limit := patience
 	err = r.client.askInTurn(ctx, r.stream, func(conn *conn) error {

@@ -32,14 +32,15 @@ func (c *Claim) move(conn *conn) error {
 	return err
 }
 
-// reclaim is like claim, for a move, which has only the rest of a lease. So nothing but the CLAIM waits for other nodes.
-// Its row does not say which stream the name has meant. The node's own catalog does, if it is the same before and after.
+// reclaim is like claim, but for a move, which has only the rest of a lease to finish. So only the CLAIM itself
+// waits for other nodes. The CLAIM's row does not identify the stream that had the name. reclaim therefore asks
+// the node's local catalog before and after the CLAIM, and accepts the result only if both answers agree.
 func (c *candidate) reclaim(conn *conn) (*grant, error) {
 	if err := conn.declare(c.opts.Service); err != nil {
 		return nil, err
 	}
 	asked, alone := now(), !conn.isShared()
-	if alone { // a slow CLAIM is no reason to begin again elsewhere: the scout decides that
+	if alone { // a slow CLAIM is no reason to start over elsewhere; the scout decides that
 		conn.send("SET lock_timeout = 0")
 	}
 	c.stream.sendLocalIdentify(conn)
@@ -66,8 +67,9 @@ func (c *candidate) reclaim(conn *conn) (*grant, error) {
 	return g, nil
 }
 
-// held returns the error of a move that has met another claim. That one may yet fail; if it does not, the lease runs out.
-// But if the name has passed to another stream, the other claim leads already.
+// held returns the error for a move that has found the stream claimed by another program. The error is usually
+// temporary, because the other claim may still fail; if it does not, this claim's lease runs out. But if the name
+// has passed to another stream, the other program already leads, and the error is final.
 func (c *Claim) held(conn *conn, refusal error) error {
 	if now, err := c.stream.identify(conn); err == nil && now != c.identity {
 		return c.stream.replaced()
@@ -75,8 +77,11 @@ func (c *Claim) held(conn *conn, refusal error) error {
 	return conn.fail(refusal)
 }
 
-// reconcile settles the appends in doubt: those up to the new claim's tail are committed, and the rest never will be, so
-// they are queued again. Leases depend on clocks and appends must not, so it checks that the entries are this claim's.
+// reconcile settles the appends that were unanswered when the old connection failed. Those up to the new claim's
+// tail are committed. The rest never will be, so they are queued again.
+//
+// The lease already implies that no other writer has appended, but leases depend on clocks, and the outcome of an
+// append must not. So reconcile reads the new entries, and checks that they are this claim's.
 func (c *Claim) reconcile(g *grant) error {
 	if g.tail < c.Tail() {
 		return c.stream.diverged("it ends at entry %d, but entry %d was acknowledged", g.tail, c.Tail())
@@ -84,7 +89,7 @@ func (c *Claim) reconcile(g *grant) error {
 	if g.tail > c.Tail() {
 		sql := fmt.Sprintf("SELECT * FROM %s WHERE entry_id BETWEEN %d AND %d", c.stream.sql(), c.Tail()+1, g.tail)
 		defer c.passTransfer(g.conn, c.backlog.Load())()
-		matched := 0 // entries of the oldest append
+		matched := 0 // how many entries of the oldest append have matched
 		err := g.conn.scan(sql, func(e Entry) error {
 			if len(c.inDoubt) == 0 || !c.isOwn(e, c.inDoubt[0], matched) {
 				return fmt.Errorf("another writer has appended entry %d", e.Entry)
@@ -109,8 +114,9 @@ func (c *Claim) reconcile(g *grant) error {
 	return nil
 }
 
-// isOwn reports whether e is the i-th entry of p. A term has one writer, but the claim's may have risen unnoticed. Then
-// the data decides; a row cannot be compared, since the node normalizes its values.
+// isOwn reports whether e is the i-th entry of p. A term has only one writer, so an entry of a term that this
+// claim is known to have had is its own. The claim's term may also have risen unnoticed, and then the data must
+// match. Rows cannot be compared that way, because the node normalizes their values.
 func (c *Claim) isOwn(e Entry, p *Pending, i int) bool {
 	return e.Term <= c.lastTerm || p.columns == nil && bytes.Equal(e.Data, p.values[i])
 }

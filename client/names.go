@@ -73,7 +73,7 @@ type vocabulary struct {
 	knowsAll bool // for an import, which applies nothing
 
 	adding  sync.Mutex
-	enabled atomic.Pointer[names] // it only grows; on a follower it may be ahead of the state
+	enabled atomic.Pointer[names] // only grows; on a follower it may be ahead of the state
 }
 
 func (v *vocabulary) enabledNames() names {
@@ -83,7 +83,7 @@ func (v *vocabulary) enabledNames() names {
 	return nil
 }
 
-// learn takes names that the log has enabled. It fails if the program lacks one.
+// learn records names that the log has enabled. It fails if the program lacks one of them.
 func (v *vocabulary) learn(s stream, enabled []string) error {
 	v.adding.Lock()
 	defer v.adding.Unlock()
@@ -99,11 +99,13 @@ func (s stream) outdated(missing names) error {
 		fmt.Errorf("%w: the service has enabled %v, which State.Commands lacks. Run a version that has every enabled name", ErrOutdated, missing)}
 }
 
-// Enabled reports whether the log has enabled a name of State.Commands, as far as this instance knows. After true, no
-// instance that lacks the name applies what this one writes. So ask it before you write a new format of snapshots or of
-// Update, or before you use a new command in place of an old one. It makes no request, and takes no lock.
+// Enabled reports whether the log has enabled a name of State.Commands, as far as this instance knows. Once it
+// returns true, no instance that lacks the name will apply what this instance writes. So ask it before you write a
+// new format of snapshots or of Update, or before you use a new command in place of an old one. It makes no
+// request, and takes no lock.
 //
-// Do not let the effect of a command depend on it: a follower may know of a name before it gets to the entry.
+// Do not let the effect of a command depend on it: a follower may know of a name before it reaches the entry that
+// enables the name.
 func (r *Replica) Enabled(name string) bool { return r.machine.vocabulary.enabledNames().has(name) }
 
 // recallNames looks up the enabled names, for a state that does not read the log from its first entry. The search ends at
@@ -135,8 +137,8 @@ var errNoApply = errors.New("State.Apply is nil, so a command needs a name: use 
 
 // enable appends the entry that enables names, unless they are enabled.
 //
-// It keeps the turn until the machine has consumed that entry, even if ctx ends. So the holder of the turn always knows all
-// names of the log, and a mark never repeats fewer names than were enabled before it.
+// It holds the lock reign.turn until the machine has consumed that entry, even if ctx ends. So the holder of that
+// lock always knows all names of the log, and a mark never repeats fewer names than were enabled before it.
 func (g *reign) enable(ctx context.Context, wanted names) error {
 	if err := g.lock(ctx); err != nil {
 		return err
@@ -151,7 +153,7 @@ func (g *reign) enable(ctx context.Context, wanted names) error {
 		g.unlock()
 		return err
 	}
-	go func() { // run waits for it, by taking the turn
+	go func() { // reign.run waits for this goroutine by taking the turn
 		<-sent.done
 		g.unlock()
 	}()
@@ -159,7 +161,7 @@ func (g *reign) enable(ctx context.Context, wanted names) error {
 	return err
 }
 
-// enableFirst gives an empty log its first names, before the reign runs. If the log has no space, it waits for that. A
+// enableFirst gives an empty log its first names, before the reign runs. If the log is full, it waits for space. A
 // program that lacks one of the names stops, and leaves the log to a later version.
 func (g *reign) enableFirst(ctx context.Context) error {
 	r := g.replica
@@ -167,7 +169,7 @@ func (g *reign) enableFirst(ctx context.Context) error {
 	if err != nil || len(first) == 0 {
 		return err
 	}
-	if missing := r.machine.vocabulary.known.lacks(first); len(missing) > 0 { // other partitions have them
+	if missing := r.machine.vocabulary.known.lacks(first); len(missing) > 0 { // other partitions have already enabled these names
 		return r.stream.outdated(missing)
 	}
 	for data := statelog.Enable(first); ; sleep(ctx, time.Second) {

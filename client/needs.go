@@ -8,12 +8,14 @@ import (
 // needs is the part of an announcement that asks something of the leaders. Like the rest it is only a hint: an instance
 // that is not heard may have to fetch again.
 type needs struct {
-	After     map[stream]int64  `json:"needs_after,omitempty"`  // it is catching up, and needs the log after this entry
-	Unfetched map[stream]uint64 `json:"cannot_fetch,omitempty"` // it wants a checkpoint in place of the one with this ID
+	// The instance is catching up, and needs the log after this entry.
+	After map[stream]int64 `json:"needs_after,omitempty"`
+	// The instance wants a new checkpoint in place of the one with this ID.
+	Unfetched map[stream]uint64 `json:"cannot_fetch,omitempty"`
 }
 
-// needsOf returns the needs of an instance's partitions. One that still waits for its turn to fetch has none, since it is
-// going to get the checkpoint that is the newest by then.
+// needsOf returns the needs of an instance's partitions. A partition that is still waiting for its turn to fetch
+// has no needs, because it will get whichever checkpoint is the newest by then.
 func needsOf(partitions []*partition, behind map[stream]bool) needs {
 	n := needs{After: make(map[stream]int64), Unfetched: make(map[stream]uint64)}
 	for _, p := range partitions {
@@ -33,7 +35,8 @@ func needsOf(partitions []*partition, behind map[stream]bool) needs {
 	return n
 }
 
-// doubt takes the ID of a checkpoint that another instance cannot fetch. A follower remembers it too, since it may lead next.
+// doubt records that another instance cannot fetch the checkpoint with this ID. A follower records that too,
+// because it may be the next leader.
 func (r *Replica) doubt(id uint64) {
 	if id != r.machine.lastSeen().ID {
 		return
@@ -44,9 +47,10 @@ func (r *Replica) doubt(id uint64) {
 	}
 }
 
-// The methods of presence in this file accept nil, which is what a replica of [Client.Replicate] has.
+// The methods of presence in this file accept a nil receiver, because a replica of [Client.Replicate] has no
+// presence.
 
-// announceSoon makes the announcer's next look end in an announcement.
+// announceSoon makes announceAll send an announcement at its next tick, even if nothing else has changed.
 func (p *presence) announceSoon() {
 	if p != nil {
 		p.news.Store(true)
@@ -67,7 +71,8 @@ func (p *presence) others() iter.Seq[*instance] {
 	}
 }
 
-// needsWithin returns the entries in [from, to) after which other instances need a log, in ascending order.
+// needsWithin returns the entries in [from, to) after which other instances still need the log of s, in ascending
+// order.
 func (p *presence) needsWithin(s stream, from, to int64) (entries []int64) {
 	for i := range p.others() {
 		if entry, ok := i.After[s]; ok && from <= entry && entry < to {

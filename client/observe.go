@@ -14,7 +14,7 @@ import (
 type Leader struct {
 	Term int64  `json:"term"`   // rises with each new leader, and when a claim moves to another node
 	Name string `json:"writer"` // Options.Name
-	Node string `json:"node"`   // to which it is connected
+	Node string `json:"node"`   // the node to which the leader is connected
 }
 
 // Observe yields the present leader of a stream, then each change. Changes in quick succession may be merged. The result
@@ -39,8 +39,8 @@ func (c *Client) Observe(ctx context.Context, name string) iter.Seq2[Leader, err
 	}
 }
 
-// listen reports the stream's writers until that returns false. Now and then it runs a query, which fails if the stream
-// was dropped or the node is cut off from its peers.
+// listen calls report for each writer of the stream, until report returns false. It also runs a query
+// periodically, which fails if the stream was dropped or the node is cut off from its peers.
 func (s stream) listen(conn *conn, report func(Leader) bool) error {
 	if _, err := s.identify(conn); err != nil {
 		return err
@@ -72,7 +72,8 @@ func (s stream) listen(conn *conn, report func(Leader) bool) error {
 	return err
 }
 
-// writerChannel precedes the name of a stream in the channel that tells of its writer.
+// writerChannel is the prefix of the notification channel that announces a stream's writer. The stream's name
+// follows it.
 const writerChannel = "writer:"
 
 func (s stream) leaderOf(msg *pgproto3.NotificationResponse) (l Leader, _ error) {

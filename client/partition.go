@@ -14,33 +14,38 @@ import (
 // its stream when that has no writer. The goroutine that applies entries also campaigns, so a state that hangs never wins.
 type partition struct {
 	*Replica
-	group     *Partitions
-	candidate candidate // all its claims have one token, so that none waits for the lease of an earlier one
+	group *Partitions
+	// All claims of the partition share one token, so that none waits for the lease of an earlier one.
+	candidate candidate
 	opened    chan struct{}
 	started   func()        // lets another partition start
-	wake      chan struct{} // follow has something to look at
+	wake      chan struct{} // wakes follow
 
 	urgent      atomic.Bool          // a Sync waits for the next fetch
 	listening   atomic.Pointer[conn] // nil before the first LISTEN
 	attentive   atomic.Bool          // its LISTEN is in force
-	recoveries  atomic.Int64         // how many the stream has had
+	recoveries  atomic.Int64         // how many recoveries the stream has had
 	compared    atomic.Int64         // the value of recoveries when the state was last found to fit the log; at first -1
 	vacantSince atomic.Int64         // by now(); zero unless the stream is known to have no writer
 	newLeader   event
 
 	// Times by now(), for the spreading of leaders.
-	slowFrom     atomic.Int64 // from then on its state counts as slow; zero after a fetch that was applied quickly
+	//
+	// From slowFrom on, the state counts as slow; zero after a fetch that was applied quickly.
+	slowFrom     atomic.Int64
 	wonAt        atomic.Int64
-	declineUntil atomic.Int64 // it has resigned, and wants no hand-over before then
-	currentAt    atomic.Int64 // the state has all entries that were known shortly before then
-	goal         int64        // the tail at that time; the announcer owns it
+	declineUntil atomic.Int64 // the instance has resigned, and declines hand-overs until this time
+	currentAt    atomic.Int64 // at this time, the state had all entries that were known shortly before
+	goal         int64        // the tail at currentAt; only the announcer uses it
 	handOver     handOverDelay
 }
 
 const (
-	// successorLead is the head start of the instance that should lead a partition. It only matters if that one fails to.
+	// successorLead is the head start of the instance that should lead a partition. The other instances claim only
+	// after it, in case that instance fails to.
 	successorLead = 600 * time.Millisecond
-	// successorSteps is how many times as long as a renewal that instance takes to fetch the last entries and to claim.
+	// successorSteps is how long that instance takes to fetch the last entries and to claim, as a multiple of a
+	// renewal's time.
 	successorSteps = 6
 	// slowApply is how long a state may take for the entries of one fetch, and still be ready to lead.
 	slowApply = 500 * time.Millisecond
@@ -175,7 +180,8 @@ func (p *partition) mayCampaign() bool {
 	return p.vacantSince.Load() != 0 && !p.opts.ReadOnly && !p.group.leaving.Load()
 }
 
-// campaignAt is when this instance should claim the stream, which it has been following since the given time.
+// campaignAt returns when this instance should claim the stream. following is when the instance began to follow
+// it.
 func (p *partition) campaignAt(following time.Duration) time.Duration {
 	since, roster := max(time.Duration(p.vacantSince.Load()), following), p.group.presence.roster.Load()
 	switch self := p.group.presence.self; {
@@ -238,7 +244,7 @@ func (p *partition) claim() (*Claim, error) {
 	won, err := cand.claim(conn, "NOWAIT")
 	switch {
 	case err == nil && p.ctx.Err() != nil:
-		_, _ = conn.query("RELEASE " + cand.object()) // otherwise its lease expires
+		_, _ = conn.query("RELEASE " + cand.object()) // if this fails, the lease expires
 		conn.close()
 		return nil, context.Cause(p.ctx)
 	case err == nil:
@@ -251,7 +257,7 @@ func (p *partition) claim() (*Claim, error) {
 	return nil, err
 }
 
-// attemptsPerClaim is the range of attempts that each claim has for its moves.
+// attemptsPerClaim is how many attempt numbers each claim reserves for its moves.
 const attemptsPerClaim = 1 << 30
 
 // isReady reports whether this instance could take the partition over at once. Only the announcer calls it.

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// A partition fetches new entries with one walle.read() on a borrowed connection, and applies them after it has given
-// that back. So a slow state holds up no other. Fetching is only a shortcut: whatever is unusual, such as a long backlog, a
-// trim or another stream under the name, is left to [Replica.replay].
+// A partition fetches new entries with one walle.read() on a borrowed connection, and applies them after it has
+// returned the connection. So a slow state holds up no other. Fetching is only a shortcut: whatever is unusual,
+// such as a long backlog, a trim or another stream under the name, is left to [Replica.replay].
 //
 // Rejected: one tail() over all streams. Each new leader, each slow state and each error would restart it for all.
 
@@ -17,8 +17,9 @@ const (
 	maxFetchEntries = 8192
 	maxFetchBytes   = 4 << 20
 
-	// The partitions of an instance take turns, fetchSpacing apart. So if many are busy, each fetches more entries at a
-	// time, and following takes little from the appends. None waits longer than maxFetchDelay.
+	// The partitions of an instance take turns to fetch, fetchSpacing apart. So if many are busy, each fetches
+	// more entries at a time, and the followers' fetches take little capacity from the appends. No partition waits
+	// longer than maxFetchDelay.
 	fetchSpacing  = 10 * time.Millisecond
 	maxFetchDelay = time.Second
 )
@@ -59,7 +60,7 @@ func (p *partition) applyKnown() error {
 // catchUp brings the state at least to the entry until, or to the end of the log.
 func (p *partition) catchUp(ctx context.Context, until int64) error {
 	entries, err := p.fetch(ctx, p.machine.position(), until)
-	defer p.timeApply()() // after the fetch, which only tells how slow or distant the cluster is
+	defer p.timeApply()() // start timing after the fetch, whose duration depends on the cluster and not on the state
 	for i := 0; i < len(entries) && err == nil && ctx.Err() == nil; i++ {
 		_, err = p.machine.consume(entries[i].Position, entries[i].Time, entries[i].Data)
 	}
@@ -78,7 +79,8 @@ func (p *partition) catchUp(ctx context.Context, until int64) error {
 	return p.replay(ctx, present)
 }
 
-// timeApply lets the state count as slow if it takes longer than slowApply, and falls behind meanwhile.
+// timeApply starts to time the application of fetched entries. The state counts as slow if that takes longer than
+// slowApply, and the state falls behind meanwhile.
 func (p *partition) timeApply() (done func()) {
 	due := now() + slowApply
 	p.slowFrom.CompareAndSwap(0, int64(due))

@@ -10,16 +10,19 @@ import (
 )
 
 const (
-	// surveyEvery is how often a leader looks for what no notification tells: a trim, a rename or a recovery.
+	// surveyEvery is how often a leader checks for changes that send no notification: a trim, a rename or a
+	// recovery.
 	surveyEvery = 5 * time.Second
-	// surveyDoubts is how many partitions without a leader listen anew after each survey. A node that is cut off reports
-	// that there are no leaders; a new LISTEN fails there, and so moves the whole session to another node.
+	// surveyDoubts is how many leaderless partitions repeat their LISTEN after each survey. A node that is cut off
+	// wrongly reports that there are no leaders. A new LISTEN fails on such a node, which moves the whole session
+	// to another one.
 	surveyDoubts = 2
-	// surveySize limits the streams of one query, for each of which the node asks the members.
+	// surveySize limits the streams in one query, because the node asks the members of each stream.
 	surveySize = 100
 )
 
-// surveyAll surveys the partitions that this instance leads in each round, and the others in turns.
+// surveyAll runs rounds of surveys. Each round covers all partitions that this instance leads, and a rotating
+// share of the others.
 func (ps *Partitions) surveyAll() {
 	for round := 0; ps.ctx.Err() == nil; round++ {
 		var due []*partition
@@ -57,7 +60,7 @@ func survey(ctx context.Context, c *Client, partitions []*partition) error {
 	leave := c.queries.enter(ctx)
 	err = c.borrow(ctx, func(conn *conn) (err error) {
 		conn.watch(probeAfter, 4*patience)
-		conn.sendPrepared(readLocally) // for the names; the node still asks the members for the bounds
+		conn.sendPrepared(readLocally) // resolves the names locally; the node still asks the members for the bounds
 		conn.sendPrepared(describeStreams+"ANY ($1::text[])", string(array))
 		conn.wire.SendSync(&pgproto3.Sync{})
 		_, rows, err = conn.rows()
@@ -68,7 +71,7 @@ func survey(ctx context.Context, c *Client, partitions []*partition) error {
 		return err
 	}
 	vacant := make(map[*partition]bool) // a map, so that each survey picks others
-	for _, row := range rows[1:] {      // the first is that of readLocally
+	for _, row := range rows[1:] {      // the first row is the result of readLocally
 		p, d := unseen[string(row[0])], descriptionOf(row)
 		if p == nil || d.recoveries != p.recoveries.Load() || (d.first != 0 && p.noteExtent(d.extent) != nil) {
 			continue

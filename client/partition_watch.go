@@ -23,7 +23,7 @@ func descriptionOf(row [][]byte) description {
 	return description{extent{bigint(row[3]), last}, bigint(row[5]), bigint(row[6]) > 0}
 }
 
-// describe needs a majority of the stream's members.
+// describe reads the stream's row of walle.streams. It needs a majority of the stream's members.
 func (s stream) describe(conn *conn) (description, error) {
 	conn.sendPrepared(describeStreams+"$1", s)
 	conn.wire.SendSync(&pgproto3.Sync{})
@@ -55,8 +55,9 @@ func (p *partition) refresh() (tail int64, err error) {
 	return d.last.Entry, p.noteExtent(d.extent)
 }
 
-// watch listens until the replica stops. Before each new LISTEN it waits for the stream's majority, as start has done
-// for the first: without one, the statement would stall a shared session.
+// watch listens for notifications until the replica stops. Before it repeats a LISTEN, it waits until the stream
+// has a majority, as start did before the first LISTEN. Without a majority, the statement would stall a shared
+// session.
 func (p *partition) watch() {
 	again := false
 	err := p.client.retry(p.ctx, p.stream, func() error {

@@ -27,10 +27,11 @@ type Partitions struct {
 	claims, listeners *sessionPool
 	campaigns         chan struct{} // has an element for each partition that is claiming its stream
 	starts            *gate         // so that the first partitions lead before the last are opened
-	firstReplays      *gate         // they are long, and partitions that have caught up must not wait behind them
-	replays           *gate
-	fetches           fetchTurns
-	leaving           atomic.Bool
+	// First replays are long, and partitions that have already caught up must not wait behind them.
+	firstReplays *gate
+	replays      *gate
+	fetches      fetchTurns
+	leaving      atomic.Bool
 
 	ctx      context.Context
 	stop     context.CancelCauseFunc
@@ -40,11 +41,11 @@ type Partitions struct {
 	mu     sync.RWMutex // guards what follows, and orders additions to running before the end
 	byName map[stream]*partition
 	sorted []*partition // nil if it has to be rebuilt
-	known  *names       // of each partition's State.Commands; nil before the first Add
+	known  *names       // the names in State.Commands, which all partitions share; nil before the first Add
 }
 
 const (
-	// defaultLease is that of a new stream. It paces an instance that has no Options.Lease.
+	// defaultLease is the lease of a new stream. An instance without Options.Lease derives its timing from it.
 	defaultLease = 10 * time.Second
 	// defaultBatchInterval is how often a partition fetches the entries of a busy stream.
 	defaultBatchInterval = 100 * time.Millisecond
@@ -97,7 +98,8 @@ func (c *Client) ReplicatePartitions(
 	return ps, nil
 }
 
-// checkPartition takes the names of the service's other partitions, or nil if there are none.
+// checkPartition validates a new partition. known is the command names of the other partitions, or nil if there
+// are none.
 func checkPartition(name string, state State, known *names) error {
 	if known != nil && !slices.Equal(*known, state.names()) {
 		return fmt.Errorf("partition %q has other names in State.Commands than the other partitions, but a service is "+
@@ -287,7 +289,8 @@ func (ps *Partitions) noteRoster() {
 	}
 }
 
-// noteRefusal tells the leaders that the announcements find no space.
+// noteRefusal tells the partitions that this instance leads that announcements are being refused for lack of
+// space.
 func (ps *Partitions) noteRefusal(lasted time.Duration) {
 	for _, p := range ps.list() {
 		if g := p.reign.Load(); g != nil {

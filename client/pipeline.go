@@ -30,7 +30,7 @@ type pipeline struct {
 
 	mu      sync.Mutex // guards what follows
 	unsent  []*batch   // each has a caller that waits
-	sent    []*batch   // and not answered, oldest first
+	sent    []*batch   // sent and not answered, oldest first
 	retired bool
 }
 
@@ -49,13 +49,14 @@ type outcome struct {
 	uncompared bool // a repeated row cannot be compared, because its version is trimmed
 }
 
-// A pipeline is slower to leave its node than a claim, because that makes outcomes unknown. A node that finds no
-// sequencer says so before the pipeline's patience ends.
+// A pipeline is slower to leave its node than a claim is, because leaving makes the outcomes of its batches
+// unknown. publishTimeout is shorter than publishPatience, so a node that finds no sequencer says so before the
+// pipeline gives up.
 const (
 	publishProbeAfter = time.Second
 	publishTimeout    = "5s"
 	publishPatience   = 8 * time.Second
-	publishIdle       = time.Minute // after which the connection is closed
+	publishIdle       = time.Minute // an idle connection is closed after this time
 )
 
 var errRetired = temporaryError{errors.New("the connection is being replaced")}
@@ -96,7 +97,7 @@ func (p *pipeline) run() {
 	p.retire()
 	cancel()
 	sender.Wait()
-	for _, b := range p.sent { // nothing else uses it any more
+	for _, b := range p.sent { // no other goroutine uses p.sent any more
 		b.settle(outcome{err: cmp.Or(context.Cause(p.client.ctx), err), unknown: true})
 	}
 }
@@ -113,7 +114,8 @@ func (p *pipeline) open(ctx context.Context) (err error) {
 	if p.layout, err = p.stream.layout(p.conn); err != nil {
 		return err
 	}
-	// With the id, no batch reaches another stream that takes the name. Warnings tell of trimmed versions.
+	// Setting the stream's id keeps batches from reaching another stream that takes over the name. Warnings are
+	// enabled because they report trimmed versions.
 	_, err = p.conn.query(fmt.Sprintf("SELECT set_config('shared_stream_id', '%d', false), "+
 		"set_config('append_timeout', '%s', false), set_config('client_min_messages', 'warning', false)",
 		p.layout.identity.id, publishTimeout))
@@ -247,7 +249,7 @@ func (p *pipeline) receiveAll() error {
 				o.receipt.Version = bigint(msg.Values[2])
 			}
 		case *pgproto3.NoticeResponse:
-			if msg.Severity != "DEBUG" { // with those, a node checks that its client is still connected
+			if msg.Severity != "DEBUG" { // a node sends DEBUG notices to check that its client is still connected
 				p.client.log().Warn("walle: "+msg.Message, "stream", string(p.stream), "detail", msg.Detail, "hint", msg.Hint)
 			}
 		case *pgproto3.ErrorResponse:
@@ -276,7 +278,7 @@ func (p *pipeline) refused(e serverError) outcome {
 			return outcome{err: temporaryError{e}}
 		}
 		return outcome{err: e, unknown: true}
-	case e.Code == "26000": // the batch that was to prepare the statement has failed before that
+	case e.Code == "26000": // the batch that should have prepared the statement failed before it did so
 		p.retire()
 		return outcome{err: temporaryError{e}}
 	case isAboutStatement(e):

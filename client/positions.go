@@ -39,7 +39,8 @@ func (p *positions) note(columns []pgconn.FieldDescription) {
 	}
 }
 
-// check returns an error if as many values have stood for a column that has been dropped since.
+// check returns an error if a list of this many values was used before, and included a column that has since been
+// dropped.
 func (p *positions) check(columns []pgconn.FieldDescription) error {
 	list, last := listOf(columns)
 	if before, known := p.last.Load(list); known && before.(uint16) != last {

@@ -20,24 +20,24 @@ type presence struct {
 	stream   stream
 	create   bool
 	self     string
-	run      string // tells this instance from another with the same name
+	run      string // a random id that distinguishes this instance from another with the same name
 	twins    sync.Once
-	interval time.Duration                     // between two announcements if nothing changes
+	interval time.Duration                     // the time between two announcements if nothing changes
 	report   func() (streams, behind []stream) // what to announce, in sorted lists
 	details  func(behind []stream) details
 	changed  func()                     // is called after each new roster
-	refused  func(lasted time.Duration) // is called for each announcement that finds no space
+	refused  func(lasted time.Duration) // is called for each announcement that is refused for lack of space
 
 	due    chan struct{} // the announcer should look now
-	asked  atomic.Bool   // an instance lacks this one's streams
-	news   atomic.Bool   // the details should not wait
-	lacks  atomic.Bool   // this instance lacks another's
+	asked  atomic.Bool   // another instance lacks this instance's list of streams
+	news   atomic.Bool   // announce the details at the next tick
+	lacks  atomic.Bool   // this instance lacks another instance's list of streams
 	mu     sync.Mutex    // is held while the next roster is built
 	roster atomic.Pointer[roster]
 	heard  event // there is a new roster
 }
 
-// announcement is an entry of that stream, as JSON. Later releases may add fields.
+// announcement is an entry of the instances' shared stream, encoded as JSON. Later releases may add fields.
 type announcement struct {
 	Instance string   `json:"instance"`
 	Run      string   `json:"run"`
@@ -168,7 +168,8 @@ func (p *presence) forgetSilent() {
 	}
 }
 
-// update publishes a roster with other instances. change reports whether the partitions have to be spread anew.
+// update publishes a new roster, whose instances change has edited. change reports whether the partitions must be
+// spread anew.
 func (p *presence) update(change func(map[string]*instance) bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -235,10 +236,12 @@ func (p *presence) publish(ctx context.Context, a announcement) error {
 	return err
 }
 
-// announceNow waits, for a second at most, until the roster shows a change of this instance. self may be nil.
+// announceNow triggers an announcement, and waits up to a second until shown is true for this instance's entry in
+// the roster. shown gets nil if there is no such entry.
 func (p *presence) announceNow(ctx context.Context, shown func(self *instance) bool) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	signal(p.due)
-	_ = p.heard.await(ctx, func() bool { return shown(p.roster.Load().instances[p.self]) }) // else successors start later
+	// After a timeout, the successors merely start later.
+	_ = p.heard.await(ctx, func() bool { return shown(p.roster.Load().instances[p.self]) })
 }

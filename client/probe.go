@@ -12,14 +12,15 @@ import (
 	"github.com/walle-log/walle/internal/pghost"
 )
 
-// Leaving a node is expensive: a claim needs several round trips and syncs on the next one. That pays if one node is
-// frozen. If all nodes stall, it turns a slow renewal into a lost lease. So a silent node is left early only for a
-// witness, which is a node that answers twice while the silent one does not answer at all:
+// Leaving a node is expensive: a claim needs several round trips and syncs on the next node. That pays off if only
+// one node is frozen. If all nodes stall, it turns a slow renewal into a lost lease. So a connection leaves a
+// silent node early only if there is a witness, a node that answers two probes while the silent node answers none:
 //
 //	own node    ── silence ──┤ probe ································┤ frozen
 //	a witness                    ├ probe ┤── steadyFor ──├ probe ┤
 
-// steadyFor is longer than the 100 ms for which a container that has used up its quota of processor time runs at most.
+// steadyFor is the pause between a witness's two probes. A container that is throttled by its CPU quota runs for
+// at most 100 ms at a time, and steadyFor is longer than that.
 const steadyFor = 120 * time.Millisecond
 
 type dialer = func(context.Context) (net.Conn, error)
@@ -33,7 +34,8 @@ func (c *conn) probe(ctx context.Context, timeout time.Duration) error {
 	witnessed := make(chan bool, 1)
 	go func() {
 		defer cancel()
-		witnessed <- sleep(ctx, timeout/8) && c.client.hasWitness(ctx, timeout) // a healthy node has answered before
+		// The delay lets a healthy node answer before any witness is asked.
+		witnessed <- sleep(ctx, timeout/8) && c.client.hasWitness(ctx, timeout)
 		sleep(ctx, timeout-time.Since(began))
 	}()
 	silent := pghost.Frozen(ctx, c.redial) || ctx.Err() != nil
@@ -51,7 +53,8 @@ func (c *conn) probe(ctx context.Context, timeout time.Duration) error {
 // maxStall limits how far stalls postpone the next probe.
 const maxStall = time.Second
 
-// hasWitness tries all addresses of all hosts. That includes the silent one, which may be a balancer's.
+// hasWitness probes all addresses of all hosts. That includes the silent address, because it may belong to a load
+// balancer.
 func (c *Client) hasWitness(ctx context.Context, timeout time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, 2*timeout+steadyFor)
 	defer cancel()
@@ -79,7 +82,7 @@ func answers(ctx context.Context, dial dialer, timeout time.Duration) bool {
 	return pghost.Probe(ctx, dial) == nil
 }
 
-// dialers returns one for each address of a host.
+// dialers returns a dialer for each address of a host.
 func dialers(ctx context.Context, host *pgconn.Config) (all []dialer) {
 	names := []string{host.Host}
 	if network, _ := pgconn.NetworkAddress(host.Host, host.Port); network != "unix" {

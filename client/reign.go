@@ -103,7 +103,12 @@ func (r *Replica) Update(ctx context.Context, change func(commit func(command []
 	return err
 }
 
-// reign is one period in which a replica leads. Its entries go to the claim and to the machine in the same order.
+// reign is one period in which a replica leads, from the moment it has applied the whole log until its claim ends.
+// It sends entries to the claim and to the machine in the same order.
+//
+// For example, Call takes the lock turn, queues its command with the claim, adds a proposal to the channel
+// proposals, and releases the lock. applyAll then waits for each proposal's commit in order, and applies it. The
+// lock is not held during the commit, so concurrent calls are pipelined.
 type reign struct {
 	replica *Replica
 	claim   *Claim
@@ -112,11 +117,12 @@ type reign struct {
 	last      *proposal
 	proposals chan *proposal // sent and not yet applied; if it is full, submit blocks
 
-	snapshotting chan struct{} // a lock
+	snapshotting chan struct{} // a lock that is held while a snapshot or checkpoint is taken
 	shortage     shortage
 	schedule     *schedule
 	trimmer      *trimmer
-	guarded      atomic.Int64 // the first entry for which guardSnapshot has done its work
+	// The stream's first entry when guardSnapshot last found the stream covered by a snapshot.
+	guarded atomic.Int64
 }
 
 // proposal is an entry on its way to the log and the machine.
@@ -149,7 +155,7 @@ func newReign(r *Replica, claim *Claim) *reign {
 	return g
 }
 
-// noteAppend takes the outcome of an append, after the machine has got it.
+// noteAppend records the outcome of an append, after the machine has consumed it.
 func (g *reign) noteAppend(err error) {
 	if lasted, refused := g.shortage.note(err); refused {
 		g.trimmer.noteFull()
@@ -170,7 +176,7 @@ func (g *reign) run(ctx context.Context) {
 		workers.Go(func() { p.group.upgrader.serve(ctx, g) })
 	}
 	<-ctx.Done()
-	_ = g.claim.resignSoon() // otherwise its lease expires
+	_ = g.claim.resignSoon() // if this fails, the lease expires
 	g.turn <- struct{}{}
 	close(g.proposals)
 	g.snapshotting <- struct{}{}
@@ -211,7 +217,8 @@ func (g *reign) awaitApplied(ctx context.Context) error {
 	}
 }
 
-// submit appends entries with no others between them, and returns the last one. After an error, that one was not sent.
+// submit appends entries with no other entries between them, and returns the proposal of the last one. After an
+// error, the last entry was not sent.
 func (g *reign) submit(ctx context.Context, s *series, entries ...[]byte) (*proposal, error) {
 	if err := g.lock(ctx); err != nil {
 		return nil, err
@@ -220,8 +227,8 @@ func (g *reign) submit(ctx context.Context, s *series, entries ...[]byte) (*prop
 	return g.submitInTurn(ctx, s, entries...)
 }
 
-// submitInTurn is submit for a caller that has the turn. Marks get the enabled names here, since those cannot change
-// during a turn.
+// submitInTurn is submit for a caller that holds the lock turn. It adds the enabled names to marks, because the
+// names cannot change while that lock is held.
 func (g *reign) submitInTurn(ctx context.Context, s *series, entries ...[]byte) (*proposal, error) {
 	for _, data := range entries {
 		if statelog.IsPlainMark(data) {
@@ -287,7 +294,8 @@ func (g *reign) commitLocked(s *series, command []byte) (Position, error) {
 		m.appliedLocked(reached, len(command))
 		return reached, nil
 	case hasCode(err, codeDiskFull) && !errors.Is(err, ErrUnknown):
-		m.at = reached // the reign goes on, and Sync must not wait for the parts that have found space
+		// The reign continues, and Sync must not wait for the parts that were appended before the log filled up.
+		m.at = reached
 	}
 	return Position{}, err
 }

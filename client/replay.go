@@ -69,7 +69,8 @@ func (r *Replica) consume(ctx context.Context, until int64) error {
 	return nil
 }
 
-// loadLast replaces the state with the last usable snapshot or checkpoint, if that helps.
+// loadLast replaces the state with the last usable snapshot or checkpoint, provided that helps returns true for
+// its mark.
 func (r *Replica) loadLast(ctx context.Context, helps func(mark) bool) (mark, error) {
 	place, err := r.client.loading.enter(ctx, r.client.MaxSnapshots)
 	if err != nil {
@@ -83,7 +84,7 @@ func (r *Replica) loadLast(ctx context.Context, helps func(mark) bool) (mark, er
 	case !helps(m):
 		return m, errUncovered
 	}
-	if err := r.recallNames(ctx); err != nil { // after the choice, so that it finds at least the names of that mark
+	if err := r.recallNames(ctx); err != nil { // after the choice, so that the lookup finds at least the names of the chosen mark
 		return m, err
 	}
 	if m.isCheckpoint() {
@@ -104,7 +105,7 @@ type snapshotReader struct {
 	mark   mark
 	hash   hash.Hash
 	parts  int64
-	rest   []byte // of the last part
+	rest   []byte // the unread bytes of the last part
 	err    error
 }
 

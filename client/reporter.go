@@ -8,10 +8,11 @@ import (
 type report struct {
 	verdict
 	receipt string
-	outcome chan error // has room for it
+	outcome chan error // buffered, so that sending the outcome never blocks
 }
 
-// reporter sends a worker's receipts, to whichever node answers. Those that arrive during a statement go into the next.
+// reporter sends a worker's verdicts on its deliveries to whichever node answers. Reports that arrive while a
+// statement is running are batched into the next statement.
 type reporter struct {
 	pool    *workPool
 	waiting chan report // if it is full, send waits
@@ -39,7 +40,7 @@ func (w *worker) startReporter(fail func(error)) *reporter {
 // close must follow the last send, and precede the closing of the pool.
 func (r *reporter) close() { close(r.waiting) }
 
-// send returns nil once the receipt has counted.
+// send reports a verdict, and returns nil once the cluster has accepted the receipt.
 func (r *reporter) send(ctx context.Context, v verdict, receipt string) error {
 	outcome := make(chan error, 1)
 	select {

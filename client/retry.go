@@ -11,8 +11,8 @@ import (
 const (
 	minPause  = 2 * time.Millisecond // between attempts
 	maxPause  = 200 * time.Millisecond
-	warnAfter = 2 * time.Second  // of failed attempts
-	warnEvery = 30 * time.Second // from then on
+	warnAfter = 2 * time.Second  // how long attempts fail before the first warning
+	warnEvery = 30 * time.Second // the time between later warnings
 )
 
 // temporaryError is a failure that another attempt, perhaps on another node, may cure.
@@ -30,7 +30,8 @@ type interruption struct{ error }
 
 func (e interruption) Unwrap() error { return e.error }
 
-// interruptedIf makes retry forget earlier failures, if the attempt has worked.
+// interruptedIf wraps a temporary error in an interruption if the attempt had been working. That resets the
+// backoff of retry.
 func interruptedIf(worked bool, err error) error {
 	if worked && isTemporary(err) {
 		return interruption{err}

@@ -11,7 +11,7 @@ import (
 // instance is what one instance of a service has last announced. It is never changed.
 type instance struct {
 	streams map[stream]bool // the partitions that it may lead
-	behind  map[stream]bool // those of them that it should not get now
+	behind  map[stream]bool // the partitions in streams that it is not ready to lead
 	heard   time.Duration   // by now()
 	expires time.Duration
 	details
@@ -66,7 +66,7 @@ func spread(instances map[string]*instance) map[stream]string {
 		}
 	}
 	slices.SortFunc(bids, func(a, b bid) int { return cmp.Compare(b.affinity, a.affinity) })
-	const whole = 720720 // one partition; all numbers up to 16 divide it
+	const whole = 720720 // the weight of one partition; every number up to 16 divides it
 	room := make(map[string]int64)
 	for _, b := range bids {
 		room[b.instance] += whole / int64(len(hosts[b.stream]))
@@ -78,7 +78,7 @@ func spread(instances map[string]*instance) map[stream]string {
 			give(b.stream, b.instance)
 		}
 	}
-	for _, b := range bids { // the remainder of the division
+	for _, b := range bids { // assign the partitions that the even shares have left over
 		if preferred[b.stream] == "" {
 			give(b.stream, slices.MaxFunc(hosts[b.stream], func(x, y string) int { return cmp.Compare(room[x], room[y]) }))
 		}

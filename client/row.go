@@ -18,7 +18,7 @@ import (
 type row struct {
 	columns []pgconn.FieldDescription
 	values  [][]byte
-	scanned *positions // of its Client
+	scanned *positions // shared by all rows of its Client
 }
 
 // epoch is 2000-01-01, from which PostgreSQL counts, in microseconds since 1970.
@@ -89,8 +89,9 @@ func columnList(columns []pgconn.FieldDescription) string {
 }
 
 // Scan copies the entry's declared columns into dest, in their order, as pgx does for a row. A nil skips a column.
-// There may be more columns than destinations, so a reader keeps working when one is added. Scan fails if one of
-// the columns that this Client has scanned into as many destinations has been dropped, and others have moved up.
+// There may be more columns than destinations, so a reader keeps working when one is added. Scan fails if this
+// Client has scanned the same number of columns before, and one of those has since been dropped, because the
+// destinations would now get other columns.
 func (e Entry) Scan(dest ...any) error {
 	columns, values := e.Raw()
 	if len(dest) > len(columns) {
@@ -188,7 +189,7 @@ func encodeRow(columns []pgconn.FieldDescription, values []any) (texts [][]byte,
 		if v == Default {
 			return nil, fmt.Errorf("column %q: only Publish takes Default", columns[i].Name)
 		}
-		if id, ok := v.([]byte); ok && len(id) == 16 && columns[i].DataTypeOID == pgtype.UUIDOID { // pgx takes it for text
+		if id, ok := v.([]byte); ok && len(id) == 16 && columns[i].DataTypeOID == pgtype.UUIDOID { // pgx would treat a []byte as text
 			v = [16]byte(id)
 		}
 		if texts[i], err = types.Encode(columns[i].DataTypeOID, pgtype.TextFormatCode, v, []byte{}); err != nil {

@@ -11,13 +11,14 @@ import (
 
 // schema is what followers must agree on to share entries: the stream, its declared columns and its key.
 type schema struct {
-	stream    int64 // as in Position
+	stream    int64 // the fingerprint, as in Position.Stream
 	columns   []pgconn.FieldDescription
 	key       int  // an index into columns, or -1
 	versioned bool // rows have a version before these columns
 }
 
-// newSchema takes the columns after the system's, and the name of the key, which may be empty.
+// newSchema builds a schema from the columns that follow the system columns, and the name of the key, which may be
+// empty.
 func newSchema(fingerprint int64, columns []pgconn.FieldDescription, key string, versioned bool) schema {
 	if versioned {
 		columns = columns[1:]

@@ -6,43 +6,50 @@ import (
 	"time"
 )
 
-// A renewal needs no disk and one round trip, while a move needs a login and several syncs. And a move cannot be taken
-// back, since its CLAIM fences the old session. So a claim keeps a silent session open, and goes on reading from it, while a
-// scout logs in on another node and asks how slow that is:
+// scout decides whether a claim should leave a silent session, and prepares the session to move to.
+//
+// A renewal needs one round trip and no disk, while a move needs a login and several syncs. A move also cannot be
+// taken back, because its CLAIM fences the old session. So a claim keeps a silent session open and goes on reading
+// from it, while the scout logs in on another node. The scout asks that node for its step, the time of one sync
+// plus one round trip between nodes, from which it estimates the cost of the move:
 //
 //	old session   ── silence ──┤ frozen or late ······················┤ closed, unless it has answered
 //	scout                      ├ login ┤├ walle.step_ms ┤ time enough? ├ CLAIM …
 //
-// If all nodes stall, or the network is slow, the answer comes before the login ends. If disks are slow, the scout waits,
-// if need be until the lease ends: the silent node may yet answer, while a move that ends too late loses the claim for certain.
+// If all nodes stall, or the network is slow, the old session answers before the login ends. If disks are slow,
+// the scout waits, if necessary until the lease ends. The silent node may still answer, whereas a move that ends
+// too late is certain to lose the claim.
 type scout struct {
 	client   *Client
-	service  string // of the claims that would move
+	service  string // the service of the claims that would move
 	lease    time.Duration
 	deadline func() time.Duration // when a move has to end, by now(); forever if no claim has been granted yet
 	noteStep func(time.Duration)
 }
 
 const (
-	// moveSteps is for the two writes of a CLAIM. When many claims move at once, each write waits for three syncs: one until
-	// the node has room for another batch, one that has begun just before that batch, and its own.
+	// moveSteps is how many steps the two writes of a CLAIM take. When many claims move at once, each write waits
+	// for three syncs: one until the node has room for another batch, one that began just before that batch, and
+	// its own.
 	moveSteps = 6
-	// moveTrips is for the scout's question and the CLAIM.
+	// moveTrips counts the client's round trips in a move: the scout's query and the CLAIM.
 	moveTrips = 2
-	// minLeaseSteps is what the manual asks of a lease. On slower nodes a claim waits even if a move would just fit. It would
-	// have no reserve for a slower sync, a pause of the next node, or a third write to a member that has missed an append.
+	// minLeaseSteps is the shortest lease that the manual allows, in steps. On slower nodes a claim waits even if
+	// a move would just fit, because the move would have no reserve for a slower sync, a pause of the next node,
+	// or a third write to a member that has missed an append.
 	minLeaseSteps = 20
 )
 
 // suspect is a session that the watchdog would leave.
 type suspect struct {
 	*conn
-	since time.Duration // it has been silent, by now()
+	since time.Duration // since when the session has been silent, by now()
 	why   error
 }
 
-// isAppending reports whether the node runs, and slow disks explain its silence. The append would then take as long on any
-// node. It usually waits for two syncs, and gets more while the lease allows that: the node may also be cut off from its peers.
+// isAppending reports whether the node is alive and slow disks explain its silence. The append would then take
+// just as long on any other node. An append usually waits for two syncs. It is given twice as long if the lease
+// allows that (canWait), but no more, because the node may also be cut off from its peers.
 func (s suspect) isAppending(ctx context.Context, step time.Duration, canWait bool) bool {
 	limit := step * 5 / 2
 	if canWait {
@@ -84,8 +91,9 @@ func (s *scout) prefers(ctx context.Context, next *conn, silent suspect) bool {
 	return s.movePays(ctx, next, silent) && stop()
 }
 
-// movePays reports whether a move to next would help, and end in time. If the node has to test an idle disk before it tells
-// its step, that wait counts as the move's first step, since the CLAIM then finds no sync under way.
+// movePays reports whether a move to next would help, and would end in time. The node may have to test an idle
+// disk before it can report its step. That wait counts as the move's first step, because the CLAIM then finds no
+// sync under way.
 func (s *scout) movePays(ctx context.Context, next *conn, silent suspect) bool {
 	began := now()
 	if next.declare(s.service) != nil {

@@ -74,7 +74,7 @@ func (s *sharedSession) run() {
 	defer sender.Wait()
 	sender.Go(s.sendAll)
 	err = s.receiveAll()
-	if conn.successor != nil { // each claim finds a seat by itself
+	if conn.successor != nil { // each claim finds a new seat for itself
 		conn.successor.terminate()
 	}
 	s.blame(err)
@@ -137,7 +137,8 @@ func (s *sharedSession) sendAll() {
 	for {
 		select {
 		case <-s.wake:
-			runtime.Gosched() // Go runs the goroutine first that was woken last; other seats may be about to send too
+			// Go first runs the goroutine that was woken last, so let other seats queue their requests too.
+			runtime.Gosched()
 		case <-ping.C:
 			s.mu.Lock()
 			s.queueLocked(sharedRequest{}, encode(&pgproto3.Sync{}))
@@ -157,14 +158,15 @@ func (s *sharedSession) sendAll() {
 	}
 }
 
-// maxFailures is how many errors in a row, such as a missing majority, are put down to the node. Fewer concern only their
-// seats: moving hundreds of others would deepen an overload.
+// maxFailures is how many consecutive errors, such as a missing majority, are blamed on the node and end the
+// session. Fewer errors affect only their own seats, because moving hundreds of other claims would deepen an
+// overload.
 const maxFailures = 4
 
 func (s *sharedSession) receiveAll() error {
 	failures := 0
 	var reply []byte
-	claimed := false // it is that of a CLAIM that has succeeded
+	claimed := false // reply is the answer to a successful CLAIM
 	for {
 		s.pool.watch(s)
 		msg, err := s.conn.wire.Receive()
@@ -235,7 +237,8 @@ func (s *sharedSession) notify(msg *pgproto3.NotificationResponse) {
 	}
 }
 
-// notice tells of a lost claim or a dropped stream. It is only a reason to ask, so a wrong match does no harm.
+// notice passes a notice about a lost claim or a dropped stream to the seats whose stream it names. A seat reacts
+// only by checking with the node, so a wrong match does no harm.
 func (s *sharedSession) notice(msg *pgproto3.NoticeResponse) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

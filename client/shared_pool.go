@@ -11,23 +11,25 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// sessionPool hands out the seats of shared sessions. Claims and LISTEN have a pool each: notifications would hide the
-// silence by which a claim's session notices a stall.
+// sessionPool hands out the seats of shared sessions. Claims and LISTEN use separate pools, because a claim's
+// session detects a stall by silence, and notifications would break that silence.
 type sessionPool struct {
 	client  *Client
 	prepare func(*conn) error   // runs on each new session
 	cleanUp func(stream) string // the statements to run when a seat is closed
-	width   int                 // how many sessions it opens before they are full, so that statements run side by side
-	window  *window             // of all its claims, also those that have sessions of their own
+	// How many sessions the pool opens before any is full, so that statements run in parallel.
+	width  int
+	window *window // shared by all its claims, including those that have their own sessions
 
-	lease     atomic.Int64 // the shortest of its claims; zero if it has none
+	lease     atomic.Int64 // the shortest lease of its claims; zero if it has none
 	claimTime atomic.Int64 // how long the quickest CLAIM has taken; zero before the first
 	slowest   atomic.Int64 // how long the slowest of the recent requests has taken
-	steps     pace         // as nodes report them, and of renewals, also in the sessions of single claims
-	held      atomic.Int64 // how many claims it has
-	seated    atomic.Int64 // counts the seats, to give their statements different names
+	// Recent steps, as nodes report them or as renewals measure them, also in the sessions of single claims.
+	steps  pace
+	held   atomic.Int64 // how many claims it has
+	seated atomic.Int64 // counts the seats, to give their statements different names
 
-	ctx     context.Context // outlasts the client's, because claims still resign when that has ended
+	ctx     context.Context // outlasts the client's context, because claims still resign after that has ended
 	stop    context.CancelFunc
 	running sync.WaitGroup
 
@@ -36,7 +38,7 @@ type sessionPool struct {
 }
 
 const (
-	// fewSeats is the number of seats in each session from which a pool grows to its width.
+	// fewSeats is how many seats every session must have before a pool below its width opens another session.
 	fewSeats = 16
 	// maxSeats is well below a session's limit of 1,000 channels, of which a partition takes two.
 	maxSeats = 350
@@ -92,9 +94,9 @@ func (p *sessionPool) probeAfter() time.Duration {
 	return min(max(p.leaseShare(10)/2, 2*p.steps.recent()), p.leaseShare(10))
 }
 
-// watch sets how long a session waits for a reply. When a renewal is sent, half of the lease is left. That is enough
-// for two sessions to fail, and for a move to a session of the claim's own. While replies are slow it waits longer:
-// the cluster is overloaded then, and moves would only add to that.
+// watch sets how long a session waits for a reply. When a renewal is sent, half of the lease is left. That is
+// enough time for two shared sessions to fail in turn, and for the claim to then move to its own session. While
+// replies are slow it waits longer: the cluster is overloaded then, and moves would only add to that.
 func (p *sessionPool) watch(s *sharedSession) {
 	conn, lease := s.conn, time.Duration(p.lease.Load())
 	if lease == 0 {
@@ -126,7 +128,8 @@ func (p *sessionPool) isSlow() bool { return p.steps.recent() > p.leaseShare(40)
 // cheapRenewals is how many renewals a second cost an idle cluster next to nothing.
 const cheapRenewals = 200
 
-// beat is the time between the renewals of a claim. It is that of a single claim, unless that is costly and a move would be quick.
+// beat returns the time between the renewals of a claim. It is a tenth of the lease, as for a single claim. If
+// that would cause many renewals and a move would be quick, it is a quarter of the lease.
 func (p *sessionPool) beat(lease time.Duration) time.Duration {
 	if rate := float64(p.held.Load()) / (lease / 10).Seconds(); rate > cheapRenewals && !p.isSlow() {
 		return lease / 4
@@ -156,12 +159,12 @@ func (p *sessionPool) noteReply(took time.Duration, claimed bool) {
 	p.slowest.Store(max(int64(took), p.slowest.Load()/32*31))
 	if claimed {
 		lower(&p.claimTime, took)
-		p.steps.note(took / 2) // it syncs twice
+		p.steps.note(took / 2) // a CLAIM syncs twice
 	}
 }
 
-// capacity is how many seats a session has. Between regions they are fewer, so that all its claims can move in a small
-// part of the lease.
+// capacity is how many seats a session has. If a CLAIM is slow, as between regions, there are fewer seats, so that
+// all claims of a session can move within a small part of the lease.
 func (p *sessionPool) capacity() int {
 	if claimTime := p.claimTime.Load(); claimTime != 0 {
 		return int(min(max(p.lease.Load()/8/claimTime, fewSeats), maxSeats))

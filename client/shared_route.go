@@ -7,16 +7,16 @@ import (
 	"time"
 )
 
-// route decides whether the claims of one partition use a shared session. A claim gets a session of its own if it has
-// held up a shared one, or if two have failed under it in quick succession: several streams may have stalled, and its
-// lease would not last until each of them is found.
+// route decides whether the claims of one partition use a shared session. A claim gets its own session for a while
+// if it has held up a shared session, or if two shared sessions have failed under it in quick succession. In the
+// second case several streams may have stalled, and the claim's lease would not last until each of them is found.
 type route struct {
 	pool   *sessionPool
 	stream stream
 
 	mu         sync.Mutex    // guards what follows
-	last       *conn         // nil if it has been judged
-	waryUntil  time.Duration // by now(); until then, another failure is the second
+	last       *conn         // the last connection; nil once staysAlone has judged it
+	waryUntil  time.Duration // by now(); a failure before this time counts as the second in a row
 	aloneUntil time.Duration
 	aloneFor   time.Duration // doubles if the claim has to leave again soon
 }
@@ -30,15 +30,15 @@ func (r *route) connect(ctx context.Context, inHurry bool) (session *conn, err e
 	if alone || inHurry {
 		session, err = r.pool.client.connect(ctx)
 	}
-	if !alone && session == nil { // the nodes may have no further sessions
+	if !alone && session == nil { // the nodes may have no connection slots left
 		session, err = r.pool.connect(ctx, r.stream)
 	}
 	r.use(session)
 	return session, err
 }
 
-// isInHurry reports whether a move has no time to wait for its turn. The claims of a failed session all move at once, so
-// for them that begins at shorter steps.
+// isInHurry reports whether a move has no time to wait for its turn in a shared session. The claims of a failed
+// session all move at once, so they are in a hurry even if the nodes are only half as slow.
 func (r *route) isInHurry() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -56,7 +56,7 @@ func (r *route) use(session *conn) {
 	r.last = session
 }
 
-// staysAlone judges how the last connection has ended.
+// staysAlone reports whether the claim should use its own session. It first judges how the last connection ended.
 func (r *route) staysAlone() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -91,7 +91,8 @@ func (p *sessionPool) gather(ctx context.Context, claims []*Claim) {
 	if len(claims) == 0 || !p.isCalm() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, p.leaseShare(10)) // the leases have to be fresh afterwards
+	// The check must be quick, so that the leases are still fresh afterwards.
+	ctx, cancel := context.WithTimeout(ctx, p.leaseShare(10))
 	defer cancel()
 	err := p.client.borrow(ctx, func(conn *conn) error {
 		step, err := conn.step()
@@ -106,8 +107,9 @@ func (p *sessionPool) gather(ctx context.Context, claims []*Claim) {
 	}
 }
 
-// mayRejoin reports whether a claim's time alone is over, or its session is among those that are being emptied. It takes a
-// fresh renewal, which shows that the stream works and leaves time for the move.
+// mayRejoin reports whether a claim should move to a shared session: its time alone is over, or its session is
+// being emptied. It also requires a recent renewal, which shows that the stream works and leaves time for the
+// move.
 func (r *route) mayRejoin(claim *Claim, emptying []*sharedSession) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

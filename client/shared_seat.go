@@ -109,7 +109,8 @@ func takesTurn(statement []byte) bool {
 	return string(verb) == "CLAIM" || string(verb) == "RELEASE" || string(verb) == "LISTEN"
 }
 
-// awaitTurn closes the seat if the line is so long that its lease would suffer.
+// awaitTurn waits for the session's turn. If the wait is so long that it endangers the lease, awaitTurn closes the
+// seat.
 func (s *seat) awaitTurn() error {
 	select {
 	case s.session.turn <- struct{}{}:

@@ -29,12 +29,13 @@ func (s *shortage) note(err error) (lasted time.Duration, refused bool) {
 
 func (s *shortage) lasts() bool { return s.since.Load() != 0 }
 
-// minGain is the least that a checkpoint must free to be taken for that reason.
+// minGain is the least space that a checkpoint must free to be taken because of a shortage.
 const minGain = 4 << 10
 
-// worthAfter is how long a shortage must last to be worth a checkpoint that frees so many bytes: 3 s for 1 MiB, a minute
-// for minGain. A checkpoint may upload gigabytes, and another program may have filled the disk. In this way the longest
-// logs of a service go first, on whichever instance, and the others only if that was not enough.
+// worthAfter returns how long a shortage must last to justify a checkpoint that frees gain bytes: 3 s for 1 MiB,
+// and a minute for minGain. The delay exists because a checkpoint may upload gigabytes, and it may be another
+// program that has filled the disk. As a result, the longest logs of a service are checkpointed first, on
+// whichever instance they are, and the others only if that was not enough.
 func worthAfter(gain int64) time.Duration {
 	const atOnce = 16 << 20
 	if gain < minGain {

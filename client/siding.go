@@ -5,11 +5,13 @@ import (
 	"time"
 )
 
-// siding is a second connection to a node, on which claims renew by their tokens. Answers keep their order, so a RENEW in a
-// claim's own session waits for the syncs of the appends before it, or for a large append or result. At 10 Mbit/s the
-// largest takes longer than the default lease.
+// siding is a second connection to a node, on which claims renew by their tokens. It lets a renewal overtake the
+// claim's other requests. A session answers in order, so a RENEW in the claim's own session waits for the syncs of
+// earlier appends, and for any large append or result. At 10 Mbit/s, the largest append takes longer than the
+// default lease.
 //
-// The claims of a client share one siding, because a login for each of a thousand partitions would add to an overload.
+// The claims of a client share one siding, because a login for each of a thousand partitions would add to an
+// overload.
 type siding struct {
 	client   *Client
 	host     int32
@@ -35,8 +37,9 @@ const (
 	maxSidingBatch = 256
 )
 
-// passTransfer renews the claim on a siding until stop is called, if a transfer of this size on busy is a large one. Each
-// success also shows that the node reaches a majority, so the watchdog of busy goes on waiting.
+// passTransfer keeps the claim alive during a large transfer on the connection busy, by renewing on a siding until
+// stop is called. It does nothing for a small transfer. Each renewal also shows that the node reaches a majority,
+// so the watchdog of busy keeps waiting.
 func (c *Claim) passTransfer(busy *conn, bytes int64) (stop func()) {
 	if bytes <= sharedGroupCost {
 		return func() {}
@@ -117,7 +120,8 @@ func (s *siding) collect(batch ...sidingRequest) []sidingRequest {
 	return batch
 }
 
-// send answers requests. If one ends the connection, as that of a stream without a majority does, it returns those behind it.
+// send sends a batch of renewals, and delivers their results. One renewal may end the connection, for example if
+// its stream has no majority. send then returns the requests that were behind it.
 func (s *siding) send(batch []sidingRequest) (rest []sidingRequest) {
 	if !s.connect() {
 		for _, r := range batch {

@@ -39,7 +39,7 @@ func (r *Replica) Snapshot(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	least := max(e.first-1, 2) // new instances look for one only if entry 1 is trimmed
+	least := max(e.first-1, 2) // new instances look for a snapshot only if entry 1 is trimmed
 	taken, err := g.snapshot(withFromScratch(ctx), nil, least)
 	if err != nil {
 		return err
@@ -48,7 +48,8 @@ func (r *Replica) Snapshot(ctx context.Context) error {
 	return g.trimmer.trimTo(ctx, taken, ignoreNeeds)
 }
 
-// trim keeps the snapshot's own entry, with which readers compare their position.
+// trim trims the log up to the snapshot of m. It keeps the entry at the snapshot's position, with which readers
+// compare their own position.
 func (g *reign) trim(ctx context.Context, m mark) error {
 	if m.Entry == 0 {
 		return nil
@@ -66,8 +67,8 @@ func (g *reign) snapshotInTurn(ctx context.Context) (mark, error) {
 	return g.snapshot(ctx, place, 0)
 }
 
-// snapshot appends a snapshot or a checkpoint of the present state. If the last command lies before the entry least, it
-// gets an anchor.
+// snapshot appends a snapshot or a checkpoint of the present state. If the last command's entry id is below least,
+// it first appends an anchor, which gives the snapshot a later position.
 func (g *reign) snapshot(ctx context.Context, place *snapshotPlace, least int64) (mark, error) {
 	if err := g.acquire(ctx, g.snapshotting); err != nil {
 		return mark{}, err
@@ -124,7 +125,8 @@ func (g *reign) writeParts(w *snapshotWriter) error {
 	return nil
 }
 
-// capture calls read between two commands, and notes that position in next, unless next has a later one.
+// capture calls read between two commands, and stores that position in next, unless next already has a later
+// position.
 func (g *reign) capture(next *mark, read func() error) error {
 	m := g.replica.machine
 	m.mu.Lock()
@@ -135,7 +137,7 @@ func (g *reign) capture(next *mark, read func() error) error {
 	if m.applied.Entry > next.Entry {
 		next.Entry, next.Term = m.applied.Entry, m.applied.Term
 	}
-	next.ID = max(rand.Uint64(), 1) // 0 is that of anchors
+	next.ID = max(rand.Uint64(), 1) // the ID 0 is reserved for anchors
 	m.captured = next.ID
 	return read()
 }

@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// A TRIM by an operator, or retention, can take the only snapshot. The running instances still have the state, but none
-// could start again. So the leader checks each new beginning of its stream, and replaces a snapshot that is gone.
+// A TRIM by an operator, or retention, can delete the only snapshot. The running instances still have the state,
+// but none could start again. So the leader checks the log whenever its first entry changes, and replaces a
+// snapshot that is gone.
 
 // guardSnapshot runs until ctx ends. After a failure it tries again at growing intervals: the parts of each attempt
 // take space, and a full disk is the usual reason for a TRIM.
@@ -46,7 +47,7 @@ func (r *Replica) leaveSnapshot(ctx context.Context) error {
 	}
 	brief, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	_, _ = r.extent(brief) // without an answer, the last one counts
+	_, _ = r.extent(brief) // if this fails, the last known extent is used
 	ctx, cancel = context.WithTimeout(ctx, replacementTime)
 	defer cancel()
 	if r.trimmed.await(ctx, func() bool { return r.first.Load() <= max(g.guarded.Load(), 1) }) != nil {
@@ -57,7 +58,7 @@ func (r *Replica) leaveSnapshot(ctx context.Context) error {
 
 var errNoSnapshots = errors.New("State.Snapshot is nil, and so is State.Checkpoint")
 
-// ensureSnapshot sees to it that an empty instance can start from the stream, which begins at first.
+// ensureSnapshot makes sure that a new, empty instance can start from the stream, whose first entry is first.
 func (g *reign) ensureSnapshot(ctx context.Context, first int64) error {
 	r, m := g.replica, g.replica.machine
 	if first <= 1 { // an import may have been interrupted before its trim

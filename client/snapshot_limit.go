@@ -9,7 +9,7 @@ import (
 
 const defaultMaxSnapshots = 4
 
-// How long work may go without a sign of progress, and keep its place.
+// These limit how long work may go without a sign of progress before it loses its place.
 const (
 	snapshotStall   = 10 * time.Second // in the program, between two parts
 	checkpointStall = 5 * time.Minute  // in Checkpoint or Fetch, which give no such sign

@@ -12,7 +12,8 @@ const (
 	// The pause after a checkpoint has failed doubles up to one of these.
 	maxCheckpointPause = 30 * time.Second
 	maxPauseWhenFull   = 5 * time.Second
-	// handOverGap is how long no snapshot begins after one has held up a hand-over. The next offer comes before that.
+	// handOverGap is how long the next snapshot is postponed after a snapshot has held up a hand-over. The
+	// hand-over is offered again within that time.
 	handOverGap = 4 * lookEvery
 )
 
@@ -24,17 +25,19 @@ const (
 //   - an instance cannot fetch the last one.
 type schedule struct {
 	*reign
-	dueAt   atomic.Int64  // the bytes in machine.logged from which a snapshot may be due; zero if none is awaited
-	due     chan struct{} // one may be due
+	// A snapshot may be due once machine.logged has this many bytes; zero if nothing waits for that.
+	dueAt   atomic.Int64
+	due     chan struct{} // a snapshot may be due
 	urgent  atomic.Bool   // the log is full, and waits for a checkpoint
 	failure lastError
 
 	// Times by now().
-	dueSince atomic.Int64 // zero while none is due
-	takenAt  atomic.Int64 // zero before the first of this reign
+	dueSince atomic.Int64 // zero while no snapshot is due
+	takenAt  atomic.Int64 // zero before the first snapshot of this reign
 	gapUntil atomic.Int64
 
-	// The fault may lie with the instance that cannot fetch, so replacements become rare. run owns these.
+	// These back off the replacement of checkpoints, because the fault may lie with the instance that cannot fetch
+	// them. Only run uses them.
 	replaceFrom, replacePause time.Duration
 }
 
@@ -46,16 +49,20 @@ func (s *schedule) noteCommands() {
 	}
 }
 
-// noteFull takes a shortage of space, and the bytes of commands that a checkpoint would free.
+// noteFull records that the log has been full for the time lasted. commands is the bytes that a checkpoint would
+// free.
 func (s *schedule) noteFull(lasted time.Duration, commands int64) {
 	if lasted >= worthAfter(commands-int64(len(s.replica.machine.lastSeen().Reference))) {
 		s.urge()
 	}
 }
 
-// noteFullNearby takes a shortage that another stream of the service has met. This log may have no commands to be
-// refused, and yet take the space. It gives nothing up before it has a new checkpoint, whose mark finds out whether it is
-// full too. So the commands before the last checkpoint count as well, once in each shortage.
+// noteFullNearby records that another stream of the service has run out of space. This log may be the one that
+// takes the space, even though it has no new commands that could be refused.
+//
+// The log is not trimmed before it has a new checkpoint, and only the append of that checkpoint's mark shows
+// whether this log is full too. So the commands before the last checkpoint also count as space to be freed, once
+// in each shortage.
 func (s *schedule) noteFullNearby(lasted time.Duration) {
 	r, m := s.replica, s.replica.machine
 	commands, last := m.logged.bytes(), m.lastSeen()
@@ -73,7 +80,7 @@ func (s *schedule) urge() {
 	}
 }
 
-// noteTaken follows any snapshot or checkpoint, even one that was not due.
+// noteTaken must be called after every snapshot or checkpoint, even one that was not due.
 func (s *schedule) noteTaken() {
 	s.takenAt.Store(int64(now()))
 	s.urgent.Store(false)
@@ -81,8 +88,8 @@ func (s *schedule) noteTaken() {
 	s.failure.set(nil)
 }
 
-// allowsHandOver reports whether no work would be lost if the reign ended now. If some would, the next snapshot leaves
-// a gap for the hand-over.
+// allowsHandOver reports whether the reign could end now without losing a snapshot or trim in progress. If not, it
+// postpones the next snapshot, to leave a gap for the hand-over.
 func (s *schedule) allowsHandOver() bool {
 	idle := len(s.snapshotting) == 0 && len(s.trimmer.trimming) == 0
 	if !idle {
@@ -121,7 +128,8 @@ func (s *schedule) take(ctx context.Context) error {
 	return err
 }
 
-// replace takes a checkpoint in place of one that is in doubt. It sets no new goal for the trimmer, which would be that one.
+// replace takes a checkpoint in place of one that some instance cannot fetch. It does not advance the trimmer's
+// goal, because the new goal would be that doubtful checkpoint.
 func (s *schedule) replace(ctx context.Context) error {
 	if _, err := s.snapshotInTurn(withFromScratch(ctx)); err != nil {
 		return err
@@ -135,7 +143,7 @@ func (s *schedule) replace(ctx context.Context) error {
 // the parts of each attempt stay in the log.
 type setback struct {
 	pause  time.Duration
-	logged int64 // the bytes of commands that have to follow the mark since
+	logged int64 // how many bytes of commands must follow the mark in the field since
 	since  mark
 }
 
@@ -146,14 +154,15 @@ func (s *schedule) nextSetback(last setback, err error) setback {
 	}
 	if m.state.Checkpoint != nil {
 		longest := maxCheckpointPause
-		if s.urgent.Load() && !hasCode(err, codeDiskFull) { // when the store returns, long logs go first again
+		if s.urgent.Load() && !hasCode(err, codeDiskFull) { // once the store is back, long logs should again go first
 			longest = min(max(worthAfter(m.logged.bytes()), maxPauseWhenFull), longest)
 		}
 		return setback{pause: min(max(2*last.pause, time.Second), longest)}
 	}
 	since := m.lastSeen()
 	if hasCode(err, codeDiskFull) && since != last.since {
-		// The next command that succeeds shows that trimWhenFull has made room. Commands must not use that up.
+		// Wait for only one more command: its success shows that trimWhenFull has made room. Waiting longer would
+		// let commands use up that room.
 		return setback{logged: m.logged.bytes() + 1, since: since}
 	}
 	return setback{logged: m.logged.bytes() + s.interval(), since: since}
@@ -186,7 +195,7 @@ func (s *schedule) awaitDue(ctx context.Context, failed setback) bool {
 	for ctx.Err() == nil {
 		needed := s.interval()
 		s.dueAt.Store(needed)
-		if m.lastSeen() == failed.since { // or else Replica.Snapshot has succeeded meanwhile
+		if m.lastSeen() == failed.since { // if they differ, Replica.Snapshot has succeeded meanwhile
 			needed = max(needed, failed.logged)
 		}
 		if m.logged.bytes() >= needed || s.urgent.Load() || s.shouldReplace() {

@@ -38,7 +38,7 @@ func (s *solo) watch() {
 func (s *solo) watchTrims() {
 	for sleep(s.ctx, auditEvery) {
 		if s.reign.Load() != nil || s.Lag() > 0 {
-			_, _ = s.extentInTurn(s.ctx) // the claim or the tail reports an error that matters
+			_, _ = s.extentInTurn(s.ctx) // if the error matters, the claim or the read of the tail reports it
 		}
 	}
 }
@@ -125,7 +125,7 @@ func (s *solo) awaitLag(ctx context.Context) {
 func (s *solo) lags(ctx context.Context) bool {
 	e, err := s.extentInTurn(ctx)
 	if err != nil {
-		return false // the campaign or the tail reports it
+		return false // the campaign or the read of the tail reports the error
 	}
 	ctx, cancel := context.WithTimeout(ctx, maxLag)
 	defer cancel()

@@ -19,7 +19,7 @@ import (
 type Command struct {
 	Name     string
 	Data     []byte   // yours to keep
-	Position Position // of its last entry
+	Position Position // the position of its last entry
 	// Time is that entry's appended_at, in UTC. It is the same on every instance, so use it in place of time.Now.
 	Time time.Time
 }
@@ -105,31 +105,39 @@ func (s State) check() error {
 	return s.names().check()
 }
 
-// machine feeds the entries of a log to a State.
+// machine feeds the entries of a log to a State. Not every entry is a command: a large command is split into
+// several entries, and the log also holds the parts of snapshots, marks, anchors and the entries that enable
+// names. The machine reassembles the commands, notes the other entries, and tracks how far the state has got.
+//
+// That is why it has several positions. After the entries "40 command, 41 anchor, 42 part, 43 mark (entry 41)", at
+// is 43, applied is 41, and known is 40.
 type machine struct {
 	stream      stream
 	fingerprint int64
 	vocabulary  vocabulary
 
-	mu        sync.Mutex // held while a function of the state runs; guards the next block
-	state     State
-	at        Position  // of the last entry that was consumed
-	applied   Position  // of the last command, or of a later snapshot
-	known     Position  // the last one that the state was given; it lacks the anchors that applied has
+	mu      sync.Mutex // held while a function of the state runs; guards the next block
+	state   State
+	at      Position // the position of the last entry that was consumed
+	applied Position // the position of the last command, or of a later snapshot
+	// The last position that the state was given; unlike applied, it is never an anchor that the state has not
+	// seen.
+	known     Position
 	appliedAt time.Time // when the last command was applied
 	partial   *Command  // the parts so far of a large command
 	invalid   bool      // the state must be rebuilt
 	previous  mark      // see lastButOne
-	resumed   bool      // the state has come with its position, so it may have passed a snapshot unseen
-	captured  uint64    // the ID of the last snapshot of this very state
+	resumed   bool      // the state came with its own position, so it may be past a snapshot that it has not seen
+	captured  uint64    // the ID of the last snapshot that was taken from this instance's state
 
 	broken atomic.Pointer[stateError] // Apply or Sync has failed, perhaps halfway; set under mu
 
-	snapshot  atomic.Pointer[mark]         // the last one that was seen, or nil; set under mu
-	doubted   atomic.Uint64                // the ID of a checkpoint that another instance has failed to fetch
-	unfetched atomic.Pointer[fetchFailure] // of the newest checkpoint; nil once that is fetched or replaced
+	snapshot atomic.Pointer[mark] // the last mark that was seen, or nil; set under mu
+	doubted  atomic.Uint64        // the ID of a checkpoint that another instance has failed to fetch
+	// The failure to fetch the newest checkpoint; nil once that is fetched or replaced.
+	unfetched atomic.Pointer[fetchFailure]
 
-	reached  atomic.Int64 // at.Entry, or -1 if the state is unusable; for those who must not wait for the state
+	reached  atomic.Int64 // at.Entry, or -1 if the state is unusable; it can be read without mu
 	progress event        // reached has changed
 	logged   tally        // the commands since the last snapshot
 	spanned  atomic.Int64 // bytes of commands between the last two checkpoints
@@ -169,8 +177,8 @@ func (m *machine) isLastInDoubt() bool {
 	return m.unfetched.Load() != nil || (last.isCheckpoint() && last.ID == m.doubted.Load())
 }
 
-// lastButOne is the mark before the last, if the machine has met it. Marks at one position count as one, since they may
-// refer to the same data.
+// lastButOne returns the mark before the last one, if the machine has seen it. Marks at the same position count as
+// one, because they may refer to the same data.
 func (m *machine) lastButOne() mark {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -183,7 +191,7 @@ func (m *machine) sinceLastCommand() time.Duration {
 	return time.Since(m.appliedAt)
 }
 
-// tieTo names the stream whose entries the machine gets. It precedes all other calls.
+// tieTo binds the machine to the stream with this fingerprint. It must be called before any other method.
 func (m *machine) tieTo(fingerprint int64) error {
 	m.fingerprint, m.at.Stream = fingerprint, cmp.Or(m.at.Stream, fingerprint)
 	m.known, m.resumed = m.at, m.at.Entry > 0
@@ -288,7 +296,8 @@ func (m *machine) appliedLocked(at Position, size int) {
 	m.logged.add(at.Entry, int64(size)+entryOverhead)
 }
 
-// decodeLocked drops the parts of a large command if anything else follows them: its leader has given up, or died.
+// decodeLocked returns the command that e completes, if any. It drops the collected parts of a large command if
+// any other entry follows them, because their leader has given up or died.
 func (m *machine) decodeLocked(e statelog.Entry) (command Command, complete bool, err error) {
 	before := m.partial
 	m.partial = nil
@@ -312,7 +321,8 @@ func (m *machine) decodeLocked(e statelog.Entry) (command Command, complete bool
 // errImported says that the state must be restored, like one whose next entries were trimmed.
 var errImported = fmt.Errorf("%w: the log begins with imported data", ErrTrimmed)
 
-// noteSnapshotLocked takes a mark. A snapshot that no command precedes has data from elsewhere.
+// noteSnapshotLocked processes a mark. If no command precedes the snapshot, its data were imported, and the state
+// must be restored from it.
 func (m *machine) noteSnapshotLocked(e statelog.Entry, appended time.Time) error {
 	end, err := decodeMark(e)
 	if err != nil {
@@ -336,7 +346,7 @@ func (m *machine) noteSnapshotLocked(e statelog.Entry, appended time.Time) error
 		m.unfetched.Store(nil)
 	}
 	if !end.isCheckpoint() {
-		m.logged.drop(forever) // or a busy log would get one copy of the state after the other
+		m.logged.drop(forever) // otherwise a busy log would get one snapshot right after another
 		return nil
 	}
 	m.spanned.Store(m.logged.drop(end.Entry))

@@ -7,10 +7,11 @@ import (
 
 // tally counts the bytes of the commands that no snapshot or checkpoint covers yet.
 //
-// Commands go on during a checkpoint, and only its mark tells which of them it covers. So the tally keeps runs of
-// commands, each up to a sixteenth of the total at its time. It needs few of them, and errs by one run at most, upwards.
+// Commands go on during a checkpoint, and only its mark tells which of them it covers. So the tally groups the
+// commands into runs, each at most a sixteenth of the total when the run was filled. That needs few runs, and
+// overestimates by at most one run.
 //
-// The machine's lock guards it, except for bytes.
+// The machine's lock guards it, except for the method bytes.
 type tally struct {
 	total atomic.Int64
 	runs  []commandRun

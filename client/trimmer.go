@@ -25,24 +25,28 @@ const (
 
 // trimmer decides how far a leader trims its log. It always trims up to a snapshot or a checkpoint.
 //
-// Its goal is usually the last but one. So a follower that lags a little does not have to start again, and a damaged
-// checkpoint has a substitute. Whoever sets the goal, only advance trims. It stops short for Options.KeepLog, holds, and what
-// other instances need (needs.go), and does nothing while the last checkpoint is in doubt. trimLater then makes up for
-// that, even if no command follows.
+// Its goal is usually the second newest snapshot or checkpoint. That way a follower that lags a little does not
+// have to reload its state, and a damaged checkpoint has a substitute.
+//
+// Several goroutines set the goal, but only advance trims. advance stops short of the goal for Options.KeepLog,
+// for the holds of consumers, and for entries that other instances still need (needs.go). It does nothing while
+// some instance cannot fetch the last checkpoint. trimLater finishes such trims afterwards, even if no command
+// follows.
 type trimmer struct {
 	*reign
 	full       chan struct{} // an append was refused for lack of space
 	unfinished chan struct{} // a trim has not reached the goal
-	withheld   atomic.Int64  // the entry up to which the last trim would have gone without the needs of others, or zero
-	held       atomic.Bool   // a consumer's hold has stopped the last trim
-	failure    lastError
-	obstacle   lastError // what has kept the last trim from its goal, while the log was full
+	// The entry to which the last trim would have gone, had other instances not needed the log; or zero.
+	withheld atomic.Int64
+	held     atomic.Bool // a consumer's hold has stopped the last trim
+	failure  lastError
+	obstacle lastError // what has kept the last trim from its goal, while the log was full
 
 	trimming chan struct{} // a lock; it guards the rest of this block
 	goal     mark
 	released Position
 
-	shortUntil atomic.Int64 // of space, by now()
+	shortUntil atomic.Int64 // until when the log counts as short of space, by now()
 }
 
 func newTrimmer(g *reign) *trimmer {
@@ -64,7 +68,7 @@ func (t *trimmer) warn(ctx context.Context, err error) {
 	}
 }
 
-// trimAfter follows a snapshot that was due.
+// trimAfter trims the log after the scheduled snapshot taken.
 func (t *trimmer) trimAfter(ctx context.Context, taken mark) error {
 	if !t.isShortOfSpace() {
 		return t.trimTo(ctx, t.replica.machine.lastButOne(), heedNeeds)
@@ -113,8 +117,9 @@ func (t *trimmer) trimLater(ctx context.Context) {
 	}
 }
 
-// inherit takes over the goal of the previous leader. A restored stream has no such goal before its first own
-// checkpoint: those of the original may be released or lost, and the commands may have been restored for that reason.
+// inherit takes over the trim goal of the previous leader. A stream that was restored from a backup inherits no
+// goal until it has a checkpoint of its own. The original stream's checkpoints may have been released or lost, and
+// that may be the very reason why its commands were restored.
 func (t *trimmer) inherit(ctx context.Context) error {
 	r, m := t.replica, t.replica.machine
 	err := r.recallSnapshot(ctx)
@@ -276,8 +281,9 @@ func (t *trimmer) limitByNeeds(ctx context.Context, goal mark) (mark, error) {
 	return goal, nil
 }
 
-// needsBefore returns the needs that a trim up to an entry would disappoint, in ascending order. A log with snapshots
-// heeds none, since it would also keep their copies of the state.
+// needsBefore returns the positions of the other instances that would lose entries they need by a trim up to
+// entry, in ascending order. It returns none for a log with snapshots, because keeping its commands would also
+// keep the copies of the state among them.
 func (t *trimmer) needsBefore(entry int64) []int64 {
 	r := t.replica
 	if r.machine.state.Checkpoint == nil || r.opts.CatchUpBytes < 0 {
@@ -286,10 +292,12 @@ func (t *trimmer) needsBefore(entry int64) []int64 {
 	return r.peers.needsWithin(r.stream, r.first.Load()-1, entry)
 }
 
-// release tells the program which checkpoints the log no longer needs.
+// release calls State.Release to tell the program which checkpoints the log no longer needs.
 //
-// The call may take effect under a later leader, so it only names a command, which no later checkpoint can precede. An
-// anchor is the position of the instances that have restored its snapshot, while the others are still at the command before.
+// The call may take effect only under a later leader, so its position must be one that no later checkpoint can
+// precede. The position of a command is safe. The position of an anchor is not: the instances that restored its
+// snapshot are at the anchor, while the others are still at the command before it. So release does nothing for an
+// anchor.
 func (t *trimmer) release(ctx context.Context, oldest mark) error {
 	m := t.replica.machine
 	before := oldest.statePosition(m.fingerprint)

@@ -9,11 +9,11 @@ import (
 	"time"
 )
 
-// This file decides when names are enabled. The leader of an empty log enables its first names before it serves. All later
-// names wait for Upgrade, since they end the rollbacks.
+// This file decides when names are enabled. The leader of an empty log enables its first names before it serves.
+// All later names wait for Upgrade, because enabling a name makes a rollback to older versions impossible.
 //
-// Rejected: enabling a name as soon as all instances have it, as etcd does. A service has no list of its members, and
-// rollbacks would end just when the deployment is complete.
+// Rejected: enabling a name as soon as all instances have it, as etcd does. A service has no list of its members,
+// and a rollback would become impossible just when the deployment is complete.
 
 var errNoCommands = errors.New("State.Commands is empty, so there is nothing to enable")
 
@@ -40,8 +40,8 @@ func (s *solo) upgrade(ctx context.Context) error {
 	return g.enable(ctx, known)
 }
 
-// mayBeUnnamed reports whether an empty log may be that of a version without names. That version has led before this one,
-// and this one has kept Apply for it.
+// mayBeUnnamed reports whether an empty log may belong to an older version of the program, whose commands have no
+// names. That is possible if another leader has come before this one, and this version still has State.Apply.
 func (r *Replica) mayBeUnnamed(claim *Claim) bool {
 	return r.machine.state.Apply != nil && claim.Term() > 1
 }
@@ -75,8 +75,9 @@ func (p *partition) firstNames(ctx context.Context, claim *Claim) (names, error)
 	}
 }
 
-// firstNamesOf returns the names for an empty partition. It gets those that other partitions have, so that it ends no
-// rollback. If all logs are empty, it gets those that all instances know.
+// firstNamesOf returns the names to enable in an empty partition. These are the names that other partitions have
+// enabled, so that the new partition rules out no further rollback. If all logs are empty, they are the names that
+// all instances know.
 func firstNamesOf(own nameReport, others []announcement) (first names, decided bool) {
 	common, unnamed, unsure := own.Known, own.Unnamed, own.Unsure
 	for _, a := range others {
@@ -91,9 +92,9 @@ func firstNamesOf(own nameReport, others []announcement) (first names, decided b
 
 // nameReport is the part of an announcement that is about names. It is zero for an instance with the client of 0.11.
 type nameReport struct {
-	Known      names `json:"known,omitempty"`      // those of State.Commands
+	Known      names `json:"known,omitempty"`      // the names in State.Commands
 	Anywhere   names `json:"anywhere,omitempty"`   // enabled in one of the instance's partitions
-	Everywhere names `json:"everywhere,omitempty"` // enabled in all that run
+	Everywhere names `json:"everywhere,omitempty"` // enabled in all of its running partitions
 	Unnamed    bool  `json:"unnamed,omitempty"`    // a log has entries, and no names
 	Unsure     bool  `json:"unsure,omitempty"`     // a log has not been read far enough to tell
 	Idle       bool  `json:"idle,omitempty"`       // no partition runs, so the instance has no say
@@ -104,7 +105,7 @@ type nameReport struct {
 // and each leader enables the names in its own log.
 type upgrader struct {
 	calls     atomic.Int32          // of Upgrade, on this instance
-	requested atomic.Pointer[names] // by all live instances
+	requested atomic.Pointer[names] // the names that any live instance has requested
 	changed   event                 // requested has changed
 }
 
@@ -153,9 +154,9 @@ func (u *upgrader) noteRoster(r *roster) bool {
 	return len(requested) > 0
 }
 
-// serve enables the requested names in the log of a leader, until ctx ends. It leaves out those that the leader lacks: a
-// stray announcement must not stop the service for good. If the leader has started since Upgrade made its check, the next
-// check reports it.
+// serve enables the requested names in the log of a leader, until ctx ends. It leaves out those that the leader
+// lacks: a stray announcement must not stop the service for good. If such a leader has started since Upgrade made
+// its check, the next check reports its missing names.
 func (u *upgrader) serve(ctx context.Context, g *reign) {
 	r, v := g.replica, &g.replica.machine.vocabulary
 	var missing names
@@ -212,8 +213,8 @@ func withoutOutdated(err error) error {
 	return err
 }
 
-// checkUpgrade fails if an instance lacks one of this program's names. Otherwise it returns an instance that has a partition
-// in which some are not enabled, or the empty string.
+// checkUpgrade fails if an instance lacks one of this program's names. Otherwise it returns the name of an
+// instance that has a partition in which some names are not enabled yet, or "" if there is none.
 func (ps *Partitions) checkUpgrade(ctx context.Context) (unfinished string, err error) {
 	own := ps.upgrader.report(ps.list())
 	switch {

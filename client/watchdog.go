@@ -12,22 +12,25 @@ import (
 	"time"
 )
 
-// A frozen node breaks no connection, and its kernel answers TCP keepalives. So a connection watches for silence while
-// an answer is due. After a short silence it probes the node on a second connection, which tells a frozen or unreachable
-// node from a slow statement (probe.go). After a long one it gives up anyway: the node may be cut off from its peers.
-// The connection of a claim is given up only for a better one (scout.go).
+// watchdog makes a connection fail instead of hanging. A frozen node breaks no connection, and its kernel still
+// answers TCP keepalives. So the watchdog measures how long the node is silent while an answer is due.
 //
-// Both times grow while the cluster is slow. A wait that was given up counts as a slow answer, so the next attempt waits
-// twice as long, and a statement that is merely slow succeeds in the end.
+// After a short silence, probeAfter, it probes the node on a second connection, which distinguishes a frozen or
+// unreachable node from a slow statement (probe.go). After a long silence, patience, it gives up anyway, because
+// the node may be cut off from its peers. The connection of a claim is given up only for a better connection
+// (scout.go).
 //
-// Whatever the node sends on another connection of the client makes a probe needless. So a hundred waiting claims cost
-// no more probes than one.
+// Both timeouts grow while the cluster is slow. A wait that was given up counts as a slow answer. So the next
+// attempt waits twice as long, and a statement that is merely slow succeeds in the end.
+//
+// Any data that the node sends on another connection of the client makes a probe unnecessary. So a hundred waiting
+// claims cost no more probes than one.
 type watchdog struct {
 	probeAfter  time.Duration // the receiving goroutine owns these five
 	patience    time.Duration
-	maxPatience time.Duration // up to which patience may grow
+	maxPatience time.Duration // the limit to which patience may grow
 	scout       *scout        // nil unless a lease depends on the connection
-	successor   *conn         // that the scout has opened, after Read has failed
+	successor   *conn         // the connection that the scout has opened; set when Read fails
 
 	signsOfLife *atomic.Uint64 // counts the reads and probes that have succeeded, on all connections to the node
 
@@ -38,7 +41,7 @@ type watchdog struct {
 	probeDelay atomic.Int64 // is added to probeAfter during a large transfer
 }
 
-// The defaults. A claim has its own.
+// These are the default timeouts. A claim sets its own.
 const (
 	probeAfter = 500 * time.Millisecond
 	patience   = 3 * time.Second
@@ -65,14 +68,15 @@ func (c *conn) timeouts() (probeAfter, patience time.Duration) {
 	return max(c.probeAfter, min(2*stall, patience/2)), patience
 }
 
-// noteSilence records a wait that has used up most of the usual patience. Shorter ones are intended, as that of a standby.
+// noteSilence records a wait that has used up most of the usual patience. Shorter waits are ignored, because they
+// may be intended, as when a standby waits for the claim.
 func (c *conn) noteSilence(silence time.Duration) {
 	if silence > c.patience/4*3 {
 		c.client.delays.note(silence)
 	}
 }
 
-// expect says whether an answer is due. One is, unless this is called.
+// expect tells the watchdog whether an answer is due. A new connection assumes that one is.
 func (c *conn) expect(due bool) {
 	if due && c.idle.Load() {
 		c.due.Store(int64(now()))
@@ -118,7 +122,7 @@ func (c *conn) Read(p []byte) (int, error) {
 			return 0, fmt.Errorf("%w after %v", s.verdict, s.length.Round(time.Millisecond))
 		}
 		s.judge(wait)
-		if s.verdict != nil { // one more look: it may be this process that was paused
+		if s.verdict != nil { // read once more, because it may be this process that was paused
 			wait = 5 * time.Millisecond
 		}
 	}
@@ -134,7 +138,7 @@ type silence struct {
 	patience time.Duration
 
 	probing, scouting inquiry
-	finding           // the final one
+	finding           // the finding that ends the Read
 }
 
 func (s *silence) end() {
@@ -143,7 +147,7 @@ func (s *silence) end() {
 	s.discard()
 }
 
-// judge is called after each wait in vain.
+// judge is called after each read that has timed out. It starts a probe or a scout, or gives the connection up.
 func (s *silence) judge(waited time.Duration) {
 	c := s.conn
 	s.began = max(cmp.Or(s.began, now()-waited), time.Duration(c.due.Load()))
@@ -170,8 +174,8 @@ func (s *silence) judge(waited time.Duration) {
 	}
 }
 
-// quietBeforeProbe is how long a silence goes without a probe. On slow nodes, a claim gives the probe more time, but cannot
-// afford to begin it much later too: a move needs most of the lease there.
+// quietBeforeProbe returns how long a silence lasts before a probe starts. On slow nodes a claim allows the probe
+// more time, but it cannot also start the probe much later, because a move needs most of the lease there.
 func (c *conn) quietBeforeProbe(probeAfter time.Duration) time.Duration {
 	if c.scout != nil {
 		probeAfter = min(probeAfter, max(c.scout.lease/20, claimProbeAfter))

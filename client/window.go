@@ -5,12 +5,12 @@ import (
 	"sync"
 )
 
-// window limits the appends that are sent and not answered. A renewal waits behind them, so on a slow link or disk a
-// fixed amount would outlast a short lease. As in TCP, the limit doubles in each round of prompt answers, and halves in
-// each round of late ones.
+// window limits the bytes of the appends that are sent and not answered. A renewal waits behind those appends, so
+// on a slow network or disk a fixed limit could delay it beyond a short lease. As in TCP, the limit doubles in
+// each round of prompt answers, and halves in each round of late ones.
 //
-// All partitions of an instance have one window, because they share its sessions and its network. They get their turns
-// in the order in which they have asked.
+// All partitions of an instance share one window, because they share its sessions and its network. Links that have
+// to wait are served in the order in which they asked.
 type window struct {
 	most int64 // the greatest limit
 
@@ -64,7 +64,7 @@ func (s *windowShare) answered(cost int64, late bool) {
 	switch {
 	case late:
 		w.limit = max(w.limit-cost/2, minWindow)
-	case w.used >= w.limit/2: // a limit that is not used has not been tried
+	case w.used >= w.limit/2: // grow the limit only while it is being used
 		w.limit = min(w.limit+cost, w.most)
 	}
 	s.used -= cost

@@ -8,18 +8,20 @@ import (
 	"time"
 )
 
-// workPool is the connections of one call of Work. Its RECEIVE, its results and its renewals each get one if the cluster
-// admits that many, and otherwise take turns. So a worker that was able to receive an entry is able to report on it.
+// workPool holds the connections of one call of Work. RECEIVE, the results and the renewals each get their own
+// connection if the cluster admits that many, and otherwise they take turns. So a worker that was able to receive
+// an entry is also able to report on it.
 type workPool struct {
 	client   *Client
 	consumer stream
-	settings []string // of each session
+	settings []string // applied to each session
 
 	ctx     context.Context // its end interrupts all statements
 	cancel  context.CancelFunc
 	running sync.WaitGroup // supply, and the reporters
 
-	// The cluster counts each session that receives as a worker, so only one does. A channel serves its waiters in order.
+	// The cluster counts each session that runs RECEIVE as a worker, so only one connection is used for that. Idle
+	// connections wait in channels, which serve their waiters in order.
 	idleReceiver, idleSpares chan *conn
 
 	mu       sync.Mutex // guards receiver, and is held while a connection becomes idle
@@ -38,7 +40,8 @@ const (
 func (w *worker) startPool(fail func(error)) *workPool {
 	p := &workPool{client: w.client, consumer: w.consumer}
 	p.idleReceiver, p.idleSpares = make(chan *conn, 1), make(chan *conn, workConnections)
-	// A full PgBouncer accepts the login, and delays the first statement. So there always is one.
+	// A full PgBouncer accepts the login, but delays the first statement. So always run at least one SET, which
+	// shows that the connection is usable.
 	p.settings = []string{"DateStyle = 'ISO'"}
 	if w.opts.Text {
 		p.settings = append(p.settings, "bytea_output = 'hex'")

@@ -1,13 +1,15 @@
 //go:build unix
 
-// Package clienttest runs a WALLE cluster for the tests of programs that use it: three processes on loopback, which a
-// test can kill, freeze and restart. It works on Unix systems.
+// Package clienttest runs a WALLE cluster for the tests of programs that use it: three processes on loopback,
+// which a test can kill, freeze and restart. It works on Unix systems.
 //
 // The program that it runs is $WALLE_PROGRAM, or else walle in PATH. Install it with
 //
 //	go install github.com/walle-log/walle/cmd/walle@latest
 //
 // The tests of WALLE's own repository, and of modules that replace it with a directory, build it from there.
+//
+// To test it: go test ./client
 package clienttest
 
 import (

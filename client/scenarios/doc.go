@@ -16,10 +16,10 @@
 //	URL queue C                         CONTROL [ID]     changed COUNT
 //	URL work C [LIMIT_MS]                                job K ATTEMPT ID, finished K, interrupted K
 //
-// A FLAG is idempotent, or the version that the row must get.
-// A worker has four handlers and a grace of two seconds. A job takes N milliseconds, unless its K is fail, park,
-// postpone or crash. So does an entry of consume, whose lease is 3 s. A CONTROL is pause, resume, cancel or retry.
-// A crowd follows each key N up to COUNT from entry N. It has resumed when all have VERSION, and ends with the next.
-// If SECOND_FOLLOWER is an entry's id, a silent follower from there runs in the same client as follow or key.
-// An error is printed as "error KIND", and the orderly end after SIGTERM as "stopped".
+// A FLAG is idempotent, or the version that the row must get. A worker has four handlers and a grace of two
+// seconds. A job takes N milliseconds, unless its K is fail, park, postpone or crash. So does an entry of consume,
+// whose lease is 3 s. A CONTROL is pause, resume, cancel or retry. A crowd follows each key N up to COUNT from
+// entry N. It has resumed when all have VERSION, and ends with the next. If SECOND_FOLLOWER is an entry's id, a
+// silent follower from there runs in the same client as follow or key. An error is printed as "error KIND", and
+// the orderly end after SIGTERM as "stopped".
 package scenarios

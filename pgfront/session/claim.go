@@ -166,3 +166,21 @@ func (s *Session) Acknowledge(ctx context.Context, c *Claim, n replication.Entry
 	c.NoteSuccess()
 	return nil
 }
+
+// The limits of the time in which a client's machine must acknowledge the answer to its CLAIM. Between them it is half
+// the lease. The lower one allows for three retransmissions.
+const minReceiptTimeout, maxReceiptTimeout = 2 * time.Second, 30 * time.Second
+
+// ExpectClaimReceipt closes a connection if the answer to a CLAIM, which is about to be written, never arrives. A
+// standby's machine may have died while it waited in line. Its node would renew the claim until the keepalives have
+// failed, and no program would lead for a minute.
+//
+// The lease still has to run out: perhaps only the acknowledgement was lost, and the client goes by valid_ms.
+func (s *Session) ExpectClaimReceipt(lease time.Duration) {
+	timeout := min(max(lease/2, minReceiptTimeout), maxReceiptTimeout)
+	conn, log := s.conn, s.node.cfg.Logger // the timer must not keep a closed server in memory
+	conn.ExpectReceipt(timeout, func() {
+		log.Info("connection lost before the answer to a claim", "client", conn.RemoteAddr(), "silent", timeout)
+		conn.Close()
+	})
+}

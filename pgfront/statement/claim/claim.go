@@ -164,7 +164,7 @@ func claimNamed(ctx context.Context, s *session.Session, stmt *sql.ClaimStream, 
 	answer := claimResult(ctx, s, stmt, c, desc)
 	if !o.Quiet { // the node renews the lease
 		answer.Urgent = true
-		expectClaimReceipt(s, o.Lease)
+		s.ExpectClaimReceipt(o.Lease)
 	}
 	if reader == nil {
 		s.Tx().Reads().Pins().Advance(desc.ID, c.Commit())

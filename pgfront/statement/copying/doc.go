@@ -5,6 +5,6 @@
 //	in.go, columns.go, form.go     read rows from the client, and make entries of them
 //	memory.go                      what an open COPY may keep meanwhile
 //	end.go                         commits them, with spool.go, keys.go, room.go and groups.go if they are many
-//	out.go, raw_lines_out.go       COPY TO
+//	out.go                         COPY TO
 //	restore.go, restore_roles.go   the statements of walle restore
 package copying

@@ -76,16 +76,10 @@ func (s *conversation) serve() {
 	s.Close(err)
 }
 
-// These make a conversation a session.Conversation, together with Pin, CheckUnpinned and MayReplan.
+// These make a conversation a session.Conversation, together with Pin, CheckUnpinned, MayReplan and VisitFollowing.
 
 func (s *conversation) PreparedStatements() []pgcatalog.PreparedStatement { return s.statements.list() }
-func (s *conversation) StatementNamed(name string) sql.Statement {
-	if kept, ok := s.statements[name]; ok {
-		return kept.stmt
-	}
-	return nil
-}
-func (s *conversation) DropPlans() { s.plans.clear() }
+func (s *conversation) DropPlans()                                        { s.plans.clear() }
 func (s *conversation) IsIrrevocable(stmt sql.Statement) bool {
 	return s.kinds.kindOf(stmt).has(irrevocable)
 }

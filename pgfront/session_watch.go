@@ -43,6 +43,10 @@ func (w *watch) start() {
 	w.armed = true
 }
 
+// isOn reports whether a statement is being watched. Only the session's goroutine may call it: that goroutine is the
+// only one to write since, so it needs no lock to read it.
+func (w *watch) isOn() bool { return !w.since.IsZero() }
+
 // look is what the timer does.
 func (w *watch) look() {
 	w.mu.Lock()

@@ -55,7 +55,7 @@ func (s *Session) Shared() *SharedStreams      { return &s.shared }
 func (s *Session) Channels() *Channels         { return &s.channels }
 func (s *Session) Slots() *slots.Manager       { return &s.slots }
 func (s *Session) SlotChanges() int            { return s.slotChanges }
-func (s *Session) Protocol() Conversation      { return s.protocol }
+func (s *Session) Protocol() Running           { return s.protocol }
 
 // IsGoPackage reports whether the client seems to be package client.
 func (s *Session) IsGoPackage() bool { return s.goPackage }

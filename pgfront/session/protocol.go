@@ -9,15 +9,15 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// A session calls upwards only through the three interfaces of this file. The protocol implements them with pointers, so a
+// A session calls upwards only through the interfaces of this file. The protocol implements them with pointers, so a
 // call allocates nothing. Only the session's goroutine calls them.
 
 // Conversation is what a session needs of the prepared statements, their plans and the table of statements.
 type Conversation interface {
+	Running
+
 	// PreparedStatements is for pg_prepared_statements.
 	PreparedStatements() []pgcatalog.PreparedStatement
-	// StatementNamed returns the prepared statement with a name, or nil.
-	StatementNamed(name string) sql.Statement
 	// DropPlans forgets the cached plans, which were made with other settings.
 	DropPlans()
 	// IsIrrevocable reports whether no rollback can undo a statement: see close_group.go.
@@ -26,10 +26,18 @@ type Conversation interface {
 	// Pin pins the streams of the running statement. That brings the catalog up to date, so it returns ErrOutdated if the
 	// statement has yet to be checked, and its plan no longer fits.
 	Pin(ctx context.Context, tables []relation.Relation, growing bool) (relation.Snapshot, error)
-	// CheckUnpinned makes that check for a statement that shows the columns of a stream which it does not read.
-	CheckUnpinned() error
 	// MayReplan reports whether ErrOutdated would make the running statement start again with a new plan.
 	MayReplan() bool
+}
+
+// Running is the part of a Conversation that the running statement may use.
+type Running interface {
+	// CheckUnpinned makes the check of Pin for a statement that shows the columns of a stream which it does not read.
+	CheckUnpinned() error
+	// VisitFollowing passes the statements that have arrived behind the running one to accept, until accept returns
+	// false. An unknown statement is passed as nil. VisitFollowing never waits for the client, and may stop early. It
+	// returns the offset in the client's input up to which the messages were accepted.
+	VisitFollowing(running sql.Statement, accept func(sql.Statement) bool) (until int64)
 }
 
 // Portals has the portals and cursors of a session. They follow its transaction and its savepoints, which count from 0.

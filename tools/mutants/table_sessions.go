@@ -26,7 +26,7 @@ func sessionMutants() []mutant {
 			rests: ownAnswer, test: test{"pgfront", "TestWire"}, old: "_, is := stmt.(*sql.Execute)", new: "is := false"},
 
 		{name: "sessions: a dead standby keeps its claim", dir: "pgfront/statement/claim", file: "claim.go", rests: majority,
-			test: standby, old: "expectClaimReceipt(s, o.Lease)", new: ""},
+			test: standby, old: "s.ExpectClaimReceipt(o.Lease)", new: ""},
 		{name: "sessions: the answer to a claim waits for later statements", dir: "pgfront/statement/claim", file: "claim.go", rests: majority,
 			test: standby, old: "answer.Urgent = true", new: ""},
 		{name: "sessions: a relay keeps a dead standby", dir: "pgfront/relay", file: "claims.go", rests: majority,

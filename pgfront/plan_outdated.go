@@ -158,13 +158,13 @@ func (s *conversation) MayReplan() bool { return s.unchecked != nil }
 // start runs the plan of a portal. A second plan needs no check: it has all changes from before the statement began.
 func (s *conversation) start(ctx context.Context, p *portal) (*session.Result, error) {
 	if !p.checkAtStart || pinningPlan(p.prepared.plan) == nil {
-		return p.runPlan(ctx)
+		return s.runPlan(ctx, p)
 	}
 	s.unchecked = p.prepared
 	var r *session.Result
 	err := checkRowTypes(s)
 	if err == nil {
-		r, err = p.runPlan(ctx)
+		r, err = s.runPlan(ctx, p)
 	}
 	s.unchecked = nil
 	if !errors.Is(err, session.ErrOutdated) {
@@ -173,13 +173,13 @@ func (s *conversation) start(ctx context.Context, p *portal) (*session.Result, e
 	if err := s.replanPortal(p); err != nil {
 		return nil, err
 	}
-	return p.runPlan(ctx)
+	return s.runPlan(ctx, p)
 }
 
-// runPlan returns no result for COPY, which sends its own messages.
-func (p *portal) runPlan(ctx context.Context) (*session.Result, error) {
+// runPlan returns no result for COPY, whose messages have all been sent by then.
+func (s *conversation) runPlan(ctx context.Context, p *portal) (*session.Result, error) {
 	if plan, ok := p.prepared.plan.(*copying.Plan); ok {
-		return nil, plan.Transfer(ctx)
+		return nil, s.transfer(ctx, plan)
 	}
 	return p.prepared.plan.Run(ctx, p.args)
 }

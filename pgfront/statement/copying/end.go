@@ -41,8 +41,8 @@ func mayAppendEarly(s *session.Session) bool {
 	return !tx.Block() && !tx.HasWork() && tx.Reads().Pins() == nil && !slices.ContainsFunc(s.Batch().Following(), mayUndo)
 }
 
-// finish ends a COPY whose input has ended, with an error or without.
-func (in *copyIn) finish(ctx context.Context, err error) error {
+// finish ends a COPY whose input has ended, with an error or without. It returns the number of rows.
+func (in *copyIn) finish(ctx context.Context, err error) (int64, error) {
 	s, g := in.session, in.group
 	loan := &memory.Loan{Account: s.Account(), Purpose: memory.Copy, Cost: copyAppendCost}
 	defer loan.Repay()
@@ -68,11 +68,10 @@ func (in *copyIn) finish(ctx context.Context, err error) error {
 		g.ForgetSpooled()
 		g.Cut(min(in.start, g.Len()))
 		s.Meter().AddRows(int64(outcome.durable))
-		return in.explain(outcome, failure.Ended(ctx, outcome.failed))
+		return 0, in.explain(outcome, failure.Ended(ctx, outcome.failed))
 	}
 	s.Meter().AddRows(int64(rows))
-	s.Out().SendTag(session.CountedTag("COPY", int64(rows)))
-	return nil
+	return int64(rows), nil
 }
 
 // unspool brings all rows into the group if they fit, and otherwise all into the spool.

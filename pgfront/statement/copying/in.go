@@ -3,17 +3,13 @@ package copying
 import (
 	"bytes"
 	"context"
-	"errors"
-	"fmt"
 	"io"
 	"slices"
-	"time"
 
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/internal/turn"
-	"github.com/walle-log/walle/pgfront/failure"
 	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/pgfront/statement"
 	"github.com/walle-log/walle/pgfront/wire"
@@ -26,22 +22,22 @@ import (
 )
 
 // copyFrom takes the rows that the client sends. end.go says what becomes of them.
-func (p *Plan) copyFrom(ctx context.Context) error {
+func (p *Plan) copyFrom(ctx context.Context, client Client) (int64, error) {
 	s := p.session
 	if err := s.DropSkipped(ctx, &p.desc); err != nil {
-		return err
+		return 0, err
 	}
 	if err := s.Out().MustHaveNoGaps(); err != nil { // the request for the rows would have to wait behind that result
-		return err
+		return 0, err
 	}
 	in := &copyIn{session: s, plan: p, columns: p.inputColumns(), group: s.Tx().GroupOf(p.desc.ID)}
 	if err := in.mayAppend(); err != nil {
-		return err
+		return 0, err
 	}
 	in.loan = &memory.Loan{Account: s.Account(), Purpose: memory.Input}
 	defer in.loan.Repay()
 	if err := in.borrowInput(ctx); err != nil {
-		return err
+		return 0, err
 	}
 	in.codec = p.codec()
 	in.decoder = copyformat.NewDecoder(p.options.Format, p.options.LineEncoding(s.Codec().Client))
@@ -52,10 +48,10 @@ func (p *Plan) copyFrom(ctx context.Context) error {
 		defer in.spool.close()
 	}
 	if err := in.openGroup(ctx); err != nil {
-		return err
+		return 0, err
 	}
 	if err := p.given.StillMeant(s); err != nil {
-		return err
+		return 0, err
 	}
 	in.start, in.use = in.group.Len(), in.row
 	if p.desc.Schema != nil {
@@ -64,10 +60,7 @@ func (p *Plan) copyFrom(ctx context.Context) error {
 	}
 	s.Counters().NoteAppend(&p.desc)
 
-	buf, mark := s.Out().Begin('G')
-	s.Out().End(appendCopyFormats(buf, p.options.Format, p.width), mark)
-	s.Out().Flush()
-	err := in.receive(ctx)
+	err := in.receive(ctx, client, p.options.Format)
 	if err == nil && in.typed != nil {
 		if err = in.typed.flush(ctx); err != nil {
 			err = in.at(err)
@@ -92,7 +85,7 @@ func (p *Plan) inputColumns() []string {
 	return names
 }
 
-// copyIn is one COPY … FROM STDIN.
+// copyIn is one COPY … FROM STDIN. It implements Receiver.
 type copyIn struct {
 	session *session.Session
 	plan    *Plan
@@ -140,69 +133,32 @@ func (in *copyIn) openGroup(ctx context.Context) error {
 	return in.group.Open(c)
 }
 
-// receive reads messages up to CopyDone.
-func (in *copyIn) receive(ctx context.Context) error {
-	s := in.session
+// receive takes all data of the client.
+func (in *copyIn) receive(ctx context.Context, client Client, format copyformat.Format) error {
 	defer in.kept.Release()
-	stop := context.AfterFunc(ctx, func() { _ = s.Life().SetReadDeadline(time.Unix(1, 0)) })
-	defer func() {
-		if !stop() {
-			_ = s.Life().SetReadDeadline(time.Time{}) // what is wrong with the connection the next read will say
-		}
-	}()
-	for {
-		if len(in.rest) <= wire.ShortMax {
-			s.Reserved().Release()
-		}
-		refills := !s.Reader().Ready()
-		if refills {
-			if err := in.limitMemory(ctx); err != nil {
-				return err
-			}
-			if !s.Conn().HasInput() {
-				s.Life().Turns().Pause()
-			}
-		}
-		kind, body, err := s.Reader().Message()
-		if long, ok := errors.AsType[*wire.LongError](err); ok {
-			body, err = s.ReceiveLong(ctx, kind, long.Length)
-		}
-		if refused := new(session.Refusal); errors.As(err, &refused) {
-			return refused.Reason
-		}
-		if err != nil {
-			if ctx.Err() != nil {
-				return ctx.Err()
-			}
-			s.BreakWith(s.ReadError(err))
-			return failure.ErrClientGone
-		}
-		switch kind {
-		case 'd':
-			if refills {
-				turn.Step(ctx)
-			}
-			if err := in.keepClaim(ctx); err != nil {
-				return err
-			}
-			if err := in.readRows(ctx, body, false); err != nil {
-				return err
-			}
-		case 'c':
-			return in.readRows(ctx, nil, true)
-		case 'f':
-			if body, err = s.Encoding().Decode(kind, body); err != nil {
-				return in.at(err)
-			}
-			m := wire.NewBody(body)
-			return in.at(&pgerror.Error{Code: pgerrcode.QueryCanceled, Message: fmt.Sprintf("COPY from stdin failed: %s", m.CString())})
-		case 'H', 'S':
-		default:
-			s.BreakWith(pgerror.Protocol("unexpected message type 0x%02X during COPY from stdin", kind))
-			return s.Broken()
-		}
-	}
+	return client.Receive(ctx, Layout{Format: format, Columns: in.plan.width}, in)
 }
+
+func (in *copyIn) BeforeRead(ctx context.Context, mayWait bool) error {
+	if len(in.rest) <= wire.ShortMax {
+		in.session.Reserved().Release()
+	}
+	if !mayWait {
+		return nil
+	}
+	return in.limitMemory(ctx)
+}
+
+func (in *copyIn) Data(ctx context.Context, data []byte) error {
+	if err := in.keepClaim(ctx); err != nil {
+		return err
+	}
+	return in.readRows(ctx, data, false)
+}
+
+func (in *copyIn) Done(ctx context.Context) error { return in.readRows(ctx, nil, true) }
+
+func (in *copyIn) Aborted(reason error) error { return in.at(reason) }
 
 // keepClaim renews a lease that appends would have renewed, had they not to wait for the end of the input.
 func (in *copyIn) keepClaim(ctx context.Context) error {

@@ -2,7 +2,6 @@ package copying
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
 	"sync"
 
@@ -18,10 +17,10 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// copyTo sends the rows of a query as CopyData, one message a row.
-func (p *Plan) copyTo(ctx context.Context) error {
+// copyTo sends the rows of a query to the client, one message a row.
+func (p *Plan) copyTo(ctx context.Context, client Client) (int64, error) {
 	s := p.session
-	out := &copyOut{session: s, plan: p, fields: p.source.Columns(),
+	out := &copyOut{session: s, client: client, plan: p, fields: p.source.Columns(),
 		encoder: encode.NewRows(p.codec(), s.Node().Memory()), encoding: p.options.LineEncoding(s.Codec().Client)}
 	out.writer = copyformat.Writer{Options: p.options, Columns: len(out.fields)}
 	begin := sync.OnceValue(out.begin)
@@ -37,16 +36,16 @@ func (p *Plan) copyTo(ctx context.Context) error {
 		return out.rows(ctx, r)
 	})
 	if err != nil {
-		return err
+		return 0, err
 	}
 	out.end()
-	s.Out().SendTag(session.CountedTag("COPY", n))
-	return nil
+	return n, nil
 }
 
 // copyOut writes rows in one of COPY's formats.
 type copyOut struct {
 	session  *session.Session
+	client   Client
 	plan     *Plan
 	writer   copyformat.Writer // its options are those of all formats
 	fields   []query.Field
@@ -72,7 +71,7 @@ func (c *copyOut) rows(ctx context.Context, r *session.Result) (n int64, _ error
 		}
 		n++
 		s.Meter().AddRows(1)
-		if err := s.SpillRows(); err != nil {
+		if err := c.client.Spill(); err != nil {
 			return n, err
 		}
 		if s.Reserved().Held() {
@@ -83,62 +82,50 @@ func (c *copyOut) rows(ctx context.Context, r *session.Result) (n int64, _ error
 	return n, r.Rows.Err()
 }
 
-// begin sends CopyOutResponse and the header of text and csv, if there is one.
+// begin announces the rows, and sends the header of text and csv, if there is one.
 func (c *copyOut) begin() error {
-	out := c.session.Out()
-	buf, mark := out.Begin('H')
 	width := len(c.fields)
 	if c.writer.Format == copyformat.Lines {
 		width = 1
 	}
-	out.End(appendCopyFormats(buf, c.writer.Format, width), mark)
+	c.client.BeginOut(Layout{Format: c.writer.Format, Columns: width})
 	switch {
 	case c.writer.Format == copyformat.Binary:
 		c.head = copyformat.BinaryHeader
 	case c.writer.Header:
-		buf, mark := out.Begin('d')
+		buf := c.client.NewData()
+		start := len(buf)
 		for i, f := range c.fields {
 			buf = c.writer.Separate(buf, i)
 			buf = c.writer.Append(buf, []byte(f.Name), false)
 		}
-		return c.endLine(buf, mark)
+		return c.endLine(buf, start)
 	}
 	return nil
 }
 
-// endLine completes a line and its message.
-func (c *copyOut) endLine(buf []byte, mark int) error {
-	const head = 5 // of the message
-	buf, err := c.encoding.EncodeFrom(append(buf, '\n'), mark+head)
+// endLine completes and sends the line that begins at buf[start].
+func (c *copyOut) endLine(buf []byte, start int) error {
+	buf, err := c.encoding.EncodeFrom(append(buf, '\n'), start)
 	if err != nil {
 		return err
 	}
-	c.session.Out().End(buf, mark)
+	c.client.SendData(buf)
 	return nil
-}
-
-// appendCopyFormats adds the body of CopyInResponse and CopyOutResponse.
-func appendCopyFormats(buf []byte, f copyformat.Format, columns int) []byte {
-	buf = append(buf, f.Code())
-	buf = binary.BigEndian.AppendUint16(buf, uint16(columns))
-	for range columns {
-		buf = append(buf, 0, f.Code())
-	}
-	return buf
 }
 
 func (c *copyOut) row(ctx context.Context, row []query.Value) (err error) {
 	if c.writer.Format == copyformat.Lines {
 		return c.rawLine(ctx, row)
 	}
-	out := c.session.Out()
-	buf, mark := out.Begin('d')
+	buf := c.client.NewData()
+	start := len(buf)
 	if c.writer.Format == copyformat.Binary {
 		if buf, err = c.encoder.AppendRow(ctx, append(buf, c.head...), c.fields, []int16{datum.BinaryFormat}, row); err != nil {
 			return err
 		}
 		c.head = ""
-		out.End(buf, mark)
+		c.client.SendData(buf)
 		return nil
 	}
 	for i, f := range c.fields {
@@ -152,18 +139,15 @@ func (c *copyOut) row(ctx context.Context, row []query.Value) (err error) {
 		}
 		buf = c.writer.Append(buf, c.scratch, c.writer.ForceAll || c.writer.ForceQuote[f.Name])
 	}
-	return c.endLine(buf, mark)
+	return c.endLine(buf, start)
 }
 
-// end sends the trailer and CopyDone.
+// end sends the trailer, if the format has one, and ends the data.
 func (c *copyOut) end() {
-	out := c.session.Out()
 	if c.writer.Format == copyformat.Binary {
-		buf, mark := out.Begin('d')
-		out.End(append(append(buf, c.head...), copyformat.BinaryTrailer...), mark)
+		c.client.SendData(append(append(c.client.NewData(), c.head...), copyformat.BinaryTrailer...))
 	}
-	buf, mark := out.Begin('c')
-	out.End(buf, mark)
+	c.client.EndOut()
 }
 
 // rawLine sends a row in the format lines. What would not be read back as it is
@@ -182,9 +166,7 @@ func (c *copyOut) rawLine(ctx context.Context, row []query.Value) (err error) {
 	if fault := copyformat.LineFault(c.scratch); fault != "" {
 		return &pgerror.Error{Code: pgerrcode.BadCopyFileFormat, Message: c.rowName(row) + " " + fault, Hint: "Use another format."}
 	}
-	out := c.session.Out()
-	buf, mark := out.Begin('d')
-	out.End(copyformat.AppendLine(buf, c.scratch, c.written == 1), mark)
+	c.client.SendData(copyformat.AppendLine(c.client.NewData(), c.scratch, c.written == 1))
 	return nil
 }
 

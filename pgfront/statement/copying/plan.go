@@ -23,7 +23,7 @@ import (
 	"github.com/walle-log/walle/query/rowcodec"
 )
 
-// Plan is COPY. It talks to the client itself, so it has transfer in place of run.
+// Plan is COPY. It exchanges data with the client while it runs, so the protocol calls Transfer in place of Run.
 type Plan struct {
 	session *session.Session
 	stmt    *sql.Copy
@@ -182,17 +182,17 @@ func tableTree(stmt *sql.Copy, columns []sql.Column) *pg_query.SelectStmt {
 		LimitOption: pg_query.LimitOption_LIMIT_OPTION_DEFAULT, Op: pg_query.SetOperation_SETOP_NONE}
 }
 
-// Transfer runs the COPY, up to its command tag.
-func (p *Plan) Transfer(ctx context.Context) error {
+// Transfer runs the COPY, and returns the number for its command tag.
+func (p *Plan) Transfer(ctx context.Context, client Client) (rows int64, err error) {
 	switch {
 	case p.restore != nil:
-		return p.restoreStream(ctx)
+		return p.restoreStream(ctx, client)
 	case IsRestore(p.stmt):
-		return p.restoreRoles(ctx)
+		return p.restoreRoles(ctx, client)
 	case p.stmt.From:
-		return p.copyFrom(ctx)
+		return p.copyFrom(ctx, client)
 	}
-	return p.copyTo(ctx)
+	return p.copyTo(ctx, client)
 }
 
 // tableColumns are the columns that COPY s TO reads; nil means all. Without a list, a stream with columns writes what

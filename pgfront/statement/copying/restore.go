@@ -97,27 +97,27 @@ func PlanRestore(s *session.Session, stmt *sql.Copy, _ []query.OID, _ *session.R
 }
 
 // restoreStream makes the stream.
-func (p *Plan) restoreStream(ctx context.Context) error {
+func (p *Plan) restoreStream(ctx context.Context, client Client) (int64, error) {
 	s := p.session
 	req := *p.restore
 	var err error
 	if req.Owner, err = s.Access().MayCreate(); err != nil {
-		return err
+		return 0, err
 	}
 	access, err := p.restoredAccess()
 	if err != nil {
-		return err
+		return 0, err
 	}
 	rows, err := rowcodec.NewVerifier(req.Schema)
 	if err == nil && req.Schema.HasRules() && req.Schema.Check() == nil { // BeginRestore reports that error
 		err = rowrule.Verify(s.Admin().Planner(), req.Name, req.Schema)
 	}
 	if err != nil {
-		return pgerror.Newf(pgerrcode.InvalidTableDefinition, "the columns cannot be restored: %v", err)
+		return 0, pgerror.Newf(pgerrcode.InvalidTableDefinition, "the columns cannot be restored: %v", err)
 	}
 	restore, err := s.Config().Catalog.Statements.BeginRestore(ctx, req, access)
 	if err != nil {
-		return failure.Ended(ctx, err)
+		return 0, failure.Ended(ctx, err)
 	}
 	restore.Inheritance = p.inheritance
 	restore.Inheritance.Indexes = restorableIndexes(ctx, s, req.Schema, p.inheritance.Indexes)
@@ -132,7 +132,7 @@ func (p *Plan) restoreStream(ctx context.Context) error {
 	for _, c := range reading.BackupDesc.Columns {
 		columns = append(columns, c.Name)
 	}
-	err = p.receiveBinary(ctx, req.Name, columns, func(in *copyIn, fields [][]byte) error {
+	err = p.receiveBinary(ctx, client, req.Name, columns, func(in *copyIn, fields [][]byte) error {
 		return to.row(ctx, in, fields)
 	})
 	if err == nil {
@@ -145,11 +145,10 @@ func (p *Plan) restoreStream(ctx context.Context) error {
 	to.close()
 	if err != nil {
 		restore.Abandon()
-		return failure.Ended(ctx, failure.WholeStreamError(err, p.restore.Name))
+		return 0, failure.Ended(ctx, failure.WholeStreamError(err, p.restore.Name))
 	}
 	admin.WarnFewMembers(s.Admin(), restored)
-	s.Out().SendTag(session.CountedTag("COPY", to.entries))
-	return nil
+	return to.entries, nil
 }
 
 // restoredAccess returns the owner and grants that the statement names, as far as their roles exist; nil if it names
@@ -175,7 +174,7 @@ func (p *Plan) restoredAccess() (*rights.Access, error) {
 }
 
 // receiveBinary passes the rows that the client sends to use. name and columns are for errors.
-func (p *Plan) receiveBinary(ctx context.Context, name string, columns []string,
+func (p *Plan) receiveBinary(ctx context.Context, client Client, name string, columns []string,
 	use func(in *copyIn, fields [][]byte) error) error {
 	s := p.session
 	in := &copyIn{session: s, plan: p, codec: s.Codec(), columns: columns}
@@ -183,10 +182,7 @@ func (p *Plan) receiveBinary(ctx context.Context, name string, columns []string,
 	in.place.Relation = name
 	in.reader = copyformat.NewReader(p.options, in.columns, &in.place)
 	in.use = func(_ context.Context, fields [][]byte) error { return use(in, fields) }
-	buf, mark := s.Out().Begin('G')
-	s.Out().End(appendCopyFormats(buf, copyformat.Binary, p.width), mark)
-	s.Out().Flush()
-	return in.receive(ctx)
+	return in.receive(ctx, client, copyformat.Binary)
 }
 
 // restoreIn writes the rows of a COPY into the log of a new stream.

@@ -43,13 +43,13 @@ func planRestoreRoles(s *session.Session, stmt *sql.Copy) (statement.Plan, error
 	return p, nil
 }
 
-func (p *Plan) restoreRoles(ctx context.Context) error {
+func (p *Plan) restoreRoles(ctx context.Context, client Client) (int64, error) {
 	s := p.session
 	if err := s.Access().MustBeSuper(p.stmt); err != nil {
-		return err
+		return 0, err
 	}
 	var dump *rights.Dump
-	err := p.receiveBinary(ctx, restoreRolesName, []string{"dump"}, func(_ *copyIn, fields [][]byte) (err error) {
+	err := p.receiveBinary(ctx, client, restoreRolesName, []string{"dump"}, func(_ *copyIn, fields [][]byte) (err error) {
 		if dump != nil || len(fields) != 1 {
 			return errNotOneDump
 		}
@@ -60,14 +60,13 @@ func (p *Plan) restoreRoles(ctx context.Context) error {
 		err = errNotOneDump
 	}
 	if err != nil {
-		return failure.Ended(ctx, err)
+		return 0, failure.Ended(ctx, err)
 	}
 	restored, err := admin.RestoreRoles(ctx, s.Admin(), dump, p.onlyMissing)
 	if err != nil {
-		return failure.Ended(ctx, err)
+		return 0, failure.Ended(ctx, err)
 	}
-	s.Out().SendTag(session.CountedTag("COPY", int64(restored)))
-	return nil
+	return int64(restored), nil
 }
 
 var errNotOneDump = &pgerror.Error{Code: pgerrcode.BadCopyFileFormat,

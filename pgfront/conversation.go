@@ -24,6 +24,7 @@ import (
 // name. Its goroutine is the session's, and owns all fields unless they say otherwise.
 type conversation struct {
 	*session.Session
+	cfg    *Config        // the server's
 	kinds  statementTable // the server's
 	secret int32          // of requests to cancel; it never changes once the server has registered the conversation
 
@@ -42,7 +43,7 @@ type conversation struct {
 
 // newConversation opens a session for a client that has logged in, and welcomes the client.
 func (s *Server) newConversation(client *login.Client) (_ *conversation, err error) {
-	c := &conversation{kinds: s.kinds, statements: make(statements), portals: make(portals)}
+	c := &conversation{cfg: s.cfg, kinds: s.kinds, statements: make(statements), portals: make(portals)}
 	c.plans.conv, c.overlapped.conv, c.watch.conv = c, c, c
 	if client.Replication {
 		if err := s.admitSubscriber(); err != nil {
@@ -183,7 +184,7 @@ func (s *conversation) refuseMessage(kind byte, err error) {
 func (s *conversation) message(kind byte, body []byte) (err error) {
 	defer func() {
 		if bug := recover(); bug != nil {
-			s.Config().Logger.Error("session ended by a bug", "pid", s.PID(), "panic", bug, "stack", string(debug.Stack()))
+			s.cfg.Logger.Error("session ended by a bug", "pid", s.PID(), "panic", bug, "stack", string(debug.Stack()))
 			err = &pgerror.Error{Code: pgerrcode.InternalError, Message: fmt.Sprintf("internal error: %v", bug), Hint: "This is a bug in WALLE; see the node's log."}
 		}
 	}()

@@ -49,7 +49,7 @@ func appendTimed(ctx context.Context, s *session.Session) (*appendTimes, error) 
 	c := s.Tx().Group().Claim()
 	config := c.Desc().Config
 	asked := time.Now()
-	network := roundTrips(ctx, s.Config().Engine, c.Desc().ID, config)
+	network := roundTrips(ctx, s.Cluster().Engine, c.Desc().ID, config)
 	measured := time.Since(asked)
 	began := time.Now()
 	trace := c.NewTrace(len(config.Members))
@@ -67,8 +67,8 @@ func appendTimed(ctx context.Context, s *session.Session) (*appendTimes, error) 
 	t.queue, _ = trace.Queued()
 	for i, m := range config.Members {
 		total, known := trace.Durable(m)
-		name := cluster.NodeName(s.Config().Catalog.Snapshot(), m)
-		t.replicas = append(t.replicas, replicaTimes{node: name, here: name == s.Config().Node, known: known, total: total, network: network[i]})
+		name := cluster.NodeName(s.Cluster().Catalog.Snapshot(), m)
+		t.replicas = append(t.replicas, replicaTimes{node: name, here: name == s.Cluster().Node, known: known, total: total, network: network[i]})
 	}
 	slices.SortFunc(t.replicas, func(a, b replicaTimes) int { return strings.Compare(a.node, b.node) })
 	return t, nil

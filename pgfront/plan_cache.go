@@ -60,7 +60,7 @@ func (c *planCache) plan(p *prepared) (reusable bool, err error) {
 	if err := c.conv.makePlan(p); err != nil {
 		return false, err
 	}
-	small := p.stmt.Footprint() <= min(fewBytes, int64(c.conv.Config().CacheBytes))
+	small := p.stmt.Footprint() <= min(fewBytes, int64(c.conv.cfg.CacheBytes))
 	return p.isRepeatable() && !p.names.AsksOthers() && p.from == c.catalog && small, nil
 }
 

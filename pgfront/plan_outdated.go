@@ -71,7 +71,7 @@ func (s *conversation) askMembers(p *prepared) (unconfirmed []session.Dependency
 		return nil
 	}
 	deps := p.audited().deps
-	if s.Config().Engine.Ends.ConfirmDefinitions(s.Life().Running(), s.TargetsOf(deps)...) {
+	if s.Cluster().Engine.Ends.ConfirmDefinitions(s.Life().Running(), s.TargetsOf(deps)...) {
 		return nil
 	}
 	return deps

@@ -64,7 +64,7 @@ func (c *subscriber) run(text string) (is bool, err error) {
 func (c *subscriber) runCommand(ctx context.Context, cmd logical.Command) error {
 	s := c.conv
 	if start, ok := cmd.(logical.Start); ok {
-		s.Conn().CapUnsent(s.Config().UnsentCap())
+		s.Conn().CapUnsent(s.cfg.UnsentCap())
 		return s.Audit().Slot(start.Tag(), start.Slot, c.startReplication(ctx, start))
 	}
 	s.watch.start()
@@ -79,7 +79,7 @@ func (c *subscriber) runCommand(ctx context.Context, cmd logical.Command) error 
 		return s.Audit().Slot(cmd.Tag(), cmd.Slot, failure.Ended(ctx, s.Slots().Drop(ctx, cmd)))
 	}
 	// IDENTIFY_SYSTEM. Programs start at its position, and 0/0 leaves the choice to the slot.
-	return c.sendOneRow(ctx, identifyFields, datum.String(fmt.Sprint(s.Config().Catalog.Number())), datum.Int(1),
+	return c.sendOneRow(ctx, identifyFields, datum.String(fmt.Sprint(s.Cluster().Catalog.Number())), datum.Int(1),
 		datum.String(logical.LSN(0).String()), datum.String(s.Database()))
 }
 

@@ -27,7 +27,7 @@ const LevelAudit = session.LevelAudit
 // Server answers clients. Serve may be called for several listeners.
 type Server struct {
 	node   *session.Node
-	cfg    *Config // the node's
+	cfg    *Config // with the defaults that NewNode has filled in
 	kinds  statementTable
 	logins *login.Authenticator
 	review login.Review
@@ -47,13 +47,12 @@ type Server struct {
 // New makes a server that does not listen yet.
 func New(c Config) (_ *Server, err error) {
 	s := &Server{
-		kinds: newStatementTable(), lastPID: activity.AnyPID(c.Node), drained: make(chan struct{}),
+		cfg: &c, kinds: newStatementTable(), lastPID: activity.AnyPID(c.Node), drained: make(chan struct{}),
 		listeners: make(map[net.Listener]struct{}), sessions: make(map[int32]*conversation), conns: make(map[net.Conn]struct{}),
 	}
-	if s.node, err = session.NewNode(c, localSessions{s}, s.kinds.grammar()); err != nil {
+	if s.node, err = session.NewNode(s.cfg, localSessions{s}, s.kinds.grammar()); err != nil {
 		return nil, err
 	}
-	s.cfg = s.node.Config()
 	c.Catalog.RightsFeed.Listen(s.review.Note)
 	s.logins = login.NewAuthenticator(login.Config{
 		Catalog: loginCatalog{c.Catalog}, Database: s.cfg.Database,

@@ -65,7 +65,7 @@ func trimStream(
 ) (*session.Result, error) {
 	desc, err := s.Admin().FindStream(ctx, stmt, stmt.Stream, rights.Truncate) // fresh: it cannot be taken back
 	if err == nil {
-		desc, err = s.Config().Catalog.AwaitRecovered(ctx, desc)
+		desc, err = s.Cluster().Catalog.AwaitRecovered(ctx, desc)
 	}
 	if err != nil {
 		return nil, err
@@ -77,7 +77,7 @@ func trimStream(
 			Hint:    "Repeat the statement to trim that stream."}
 	}
 	// Any bound may come from now(), in this statement or in the one before.
-	if ahead := s.Config().Engine.Ahead(ctx, s.Tx().StatementTime()); ahead > 0 {
+	if ahead := s.Cluster().Engine.Ahead(ctx, s.Tx().StatementTime()); ahead > 0 {
 		return nil, failure.ErrClockInDoubt(ahead)
 	}
 	if to.IsNull() {
@@ -97,14 +97,14 @@ func trimStream(
 	if err := admin.CheckTrim(ctx, s.Admin(), desc, replication.EntryID(first), stmt.Force); err != nil {
 		return nil, explainTrim(failure.Ended(ctx, err), desc.Name, first)
 	}
-	before, _ := s.Config().Engine.Known(desc.ID)
+	before, _ := s.Cluster().Engine.Known(desc.ID)
 	req := engine.TrimRequest{Stream: desc.ID, Config: desc.Config, First: replication.EntryID(first)}
-	if _, err := s.Config().Engine.Trim(ctx, req); err != nil {
+	if _, err := s.Cluster().Engine.Trim(ctx, req); err != nil {
 		return nil, explainTrim(failure.Ended(ctx, err), desc.Name, first)
 	}
 	admin.NoticeArchivedDeleted(s.Admin(), desc, req.First)
 	admin.WarnLostConsumers(ctx, s.Admin(), desc, before.First, req.First)
-	if first > 1 && !s.Config().Engine.Ends.AwaitTrimmed(ctx, req) {
+	if first > 1 && !s.Cluster().Engine.Ends.AwaitTrimmed(ctx, req) {
 		return nil, failure.ErrTrimUnheard(desc.Name)
 	}
 	return &session.Result{Tag: stmt.Tag()}, nil
@@ -123,11 +123,11 @@ func explainTrim(err error, stream string, first int64) error {
 // firstSince returns the first entry that was appended at a time or later; the next entry of the stream
 // if there is none. It returns 1 unless it has seen an older entry: a trim must not rest on the bounds alone.
 func firstSince(ctx context.Context, s *session.Session, desc state.Desc, at int64) (replication.EntryID, error) {
-	b, err := s.Config().Engine.Latest(ctx, desc.ID, desc.Config)
+	b, err := s.Cluster().Engine.Latest(ctx, desc.ID, desc.Config)
 	if err != nil || b.First > b.Commit {
 		return 1, err
 	}
-	first, err := s.Config().Engine.FirstSince(ctx, engine.ReadRequest{Stream: desc.ID, Config: desc.Config, From: b.First, To: b.Commit}, reading.Wall(at))
+	first, err := s.Cluster().Engine.FirstSince(ctx, engine.ReadRequest{Stream: desc.ID, Config: desc.Config, From: b.First, To: b.Commit}, reading.Wall(at))
 	if first == b.First {
 		return 1, err
 	}

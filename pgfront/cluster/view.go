@@ -18,6 +18,7 @@ import (
 	"github.com/walle-log/walle/control/quota"
 	"github.com/walle-log/walle/control/remote"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/monitor/health"
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/monitor/usage"
@@ -38,6 +39,7 @@ type View struct {
 	History   *metrics.History
 	Usage     *usage.Cluster
 	Indexes   *index.Registry
+	Keys      *keys.Index // nil if the node keeps no index of keys
 	Quotas    *quota.Keeper
 	Purger    *purge.Purger
 	Node      string // this node's name

@@ -58,7 +58,7 @@ type Config struct {
 
 	Database       string          // the cluster's name to clients; "": walle
 	MaxConnections int             // 0: 2000
-	Reserved       int             // of these, for the user postgres
+	Reserved       int             // of these, for superusers
 	StartupTimeout time.Duration   // for a client to send its user name; 0: 1 min
 	QueryMemory    int64           // bytes of heap beyond which statements fail that keep rows; 0 is 2 GiB
 	HeapPadding    int64           // bytes of the heap that take no memory, and so do not count for QueryMemory
@@ -75,7 +75,6 @@ type Config struct {
 	FoundsAlone bool // see health.Config
 	ForTests    bool // see cluster.View
 	Loopback    bool // only this machine can reach the node
-
 }
 
 func (c *Config) complete() error {

@@ -26,6 +26,9 @@ import (
 const cachedTexts = 4096
 
 // Node is what all sessions of a server share. Its fields never change after NewNode, and any goroutine may use them.
+//
+// A Node does not hand out its Config, which also decides who may log in, and where the node listens. A statement gets
+// the services that it works with from Cluster, and the node's limits and counters from the other methods.
 type Node struct {
 	*failure.Explainer
 	cfg       Config
@@ -58,8 +61,9 @@ type Sessions interface {
 	IsStopping() bool
 }
 
-// NewNode completes the configuration. grammar has the statements that package sql does not know by itself.
-func NewNode(c Config, sessions Sessions, grammar []sql.Syntax) (*Node, error) {
+// NewNode fills in the defaults of c, and keeps a copy of it. grammar has the statements that package sql does not know by
+// itself.
+func NewNode(c *Config, sessions Sessions, grammar []sql.Syntax) (*Node, error) {
 	if err := c.complete(); err != nil {
 		return nil, err
 	}
@@ -68,15 +72,15 @@ func NewNode(c Config, sessions Sessions, grammar []sql.Syntax) (*Node, error) {
 	}
 	n := &Node{
 		Explainer: failure.NewExplainer(c.Catalog, c.Engine, c.Node, c.Alive),
-		cfg:       c, sessions: sessions, started: time.Now(), memory: memory.NewLimit(c.QueryMemory, c.MessageMemory),
+		cfg:       *c, sessions: sessions, started: time.Now(), memory: memory.NewLimit(c.QueryMemory, c.MessageMemory),
 		turns:     turn.NewScheduler(c.Processors, c.Engine.Appending),
-		overdraft: newOverdraft(c),
+		overdraft: newOverdraft(*c),
 	}
 	n.memory.Padding = c.HeapPadding
 	n.cluster = &cluster.View{
 		Catalog: c.Catalog, Remote: c.Remote, Quotas: c.Quotas, Engine: c.Engine, Archive: c.Archive,
 		Node: c.Node, Database: c.Database, Alive: c.Alive, ForTests: c.ForTests, Sequencer: c.Sequencer, Purger: c.Purger,
-		WithoutCertificates: c.Certificates == nil,
+		Keys: c.Keys, WithoutCertificates: c.Certificates == nil,
 	}
 	n.cluster.Dispatch = &dispatch.Service{Catalog: c.Catalog, Engine: c.Engine, Sequencer: c.Sequencer}
 	n.cluster.Usage = &usage.Cluster{Self: c.Node, Local: usage.NewLedger(), Peers: c.Peers}
@@ -108,7 +112,7 @@ func NewNode(c Config, sessions Sessions, grammar []sql.Syntax) (*Node, error) {
 	return n, nil
 }
 
-func (n *Node) Config() *Config             { return &n.cfg }
+func (n *Node) Metrics() *metrics.Meters    { return n.cfg.Metrics }
 func (n *Node) Cluster() *cluster.View      { return n.cluster }
 func (n *Node) Cache() *sql.Cache           { return n.cache }
 func (n *Node) Memory() *memory.Limit       { return n.memory }

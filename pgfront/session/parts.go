@@ -22,7 +22,6 @@ import (
 // The parts of a session, as statements and the protocol reach them. The type Session says who may use each, and when.
 
 func (s *Session) Node() *Node                 { return s.node }
-func (s *Session) Config() *Config             { return &s.node.cfg }
 func (s *Session) Cluster() *cluster.View      { return s.node.cluster }
 func (s *Session) Conn() *socket.Conn          { return s.conn }
 func (s *Session) PID() int32                  { return s.pid }

@@ -73,22 +73,22 @@ func leaseBound(ctx context.Context, s *session.Session, c *session.Claim, desc 
 	if c.Lease() <= desc.LeaseBound() {
 		return desc.LeaseBound()
 	}
-	absent := func(n replication.NodeID) bool { return !s.Config().Alive(n) }
+	absent := func(n replication.NodeID) bool { return !s.Cluster().Alive(n) }
 	note := func(ctx context.Context) time.Duration {
 		ctx, cancel := context.WithTimeout(ctx, noteWait)
 		defer cancel()
-		return s.Config().Catalog.Statements.NoteLease(ctx, desc, c.Lease())
+		return s.Cluster().Catalog.Statements.NoteLease(ctx, desc, c.Lease())
 	}
-	known := s.Config().Catalog.Snapshot()
+	known := s.Cluster().Catalog.Snapshot()
 	independent, hasToken := known.IsIndependent(desc), !c.Attempt().IsZero()
 	unanimous := false
 	if (independent || !hasToken) && !slices.ContainsFunc(desc.Config.Nodes(), absent) {
-		ctx, cancel := context.WithTimeout(ctx, unanimousWait+s.Config().Engine.Patience.Pace().Trips(1))
+		ctx, cancel := context.WithTimeout(ctx, unanimousWait+s.Cluster().Engine.Patience.Pace().Trips(1))
 		defer cancel()
 		unanimous = c.AwaitUnanimous(ctx, time.Since(s.Tx().StatementAt()))
 	}
 	switch {
-	case independent && !known.System().Majority(s.Config().Alive):
+	case independent && !known.System().Majority(s.Cluster().Alive):
 	case !unanimous:
 		return note(ctx)
 	case hasToken:
@@ -115,7 +115,7 @@ func claimStream(ctx context.Context, s *session.Session, stmt *sql.ClaimStream)
 	}
 	if stmt.Mode == sql.ClaimNoWait {
 		var cancel context.CancelFunc
-		ctx, cancel = s.Node().Bounded(ctx, s.Config().Engine.Patience.For(session.NoWaitTimeout), "claim", desc)
+		ctx, cancel = s.Node().Bounded(ctx, s.Cluster().Engine.Patience.For(session.NoWaitTimeout), "claim", desc)
 		defer cancel()
 	}
 	slow := slowClaim{session: s, desc: desc}
@@ -123,7 +123,7 @@ func claimStream(ctx context.Context, s *session.Session, stmt *sql.ClaimStream)
 	ctx, endWait := s.WaitForLease(ctx)
 	defer endWait()
 	noticeLeaseWait(s, desc, claimModes[stmt.Mode])
-	decided := s.Config().Metrics.ClaimBegun(claimModes[stmt.Mode])
+	decided := s.Node().Metrics().ClaimBegun(claimModes[stmt.Mode])
 	defer func() { decided(outcomeOfClaim(err)) }()
 	for {
 		r, err := claimNamed(ctx, s, stmt, desc)
@@ -137,7 +137,7 @@ func claimStream(ctx context.Context, s *session.Session, stmt *sql.ClaimStream)
 func claimNamed(ctx context.Context, s *session.Session, stmt *sql.ClaimStream, desc state.Desc) (*session.Result, error) {
 	var o claiming.Options
 	mode := claimModes[stmt.Mode]
-	got, desc, err := s.Config().Catalog.Statements.Claim(ctx, desc.Ref(), mode, func(ctx context.Context, desc state.Desc, elected func()) (*engine.Claim, error) {
+	got, desc, err := s.Cluster().Catalog.Statements.Claim(ctx, desc.Ref(), mode, func(ctx context.Context, desc state.Desc, elected func()) (*engine.Claim, error) {
 		var err error
 		if o, err = readClaimOptions(stmt, desc, s.Access().Role()); err != nil {
 			return nil, err
@@ -168,7 +168,7 @@ func claimNamed(ctx context.Context, s *session.Session, stmt *sql.ClaimStream, 
 	}
 	if reader == nil {
 		s.Tx().Reads().Pins().Advance(desc.ID, c.Commit())
-	} else if known, ok := s.Config().Engine.Known(reader.Stream().ID); ok {
+	} else if known, ok := s.Cluster().Engine.Known(reader.Stream().ID); ok {
 		s.Tx().Reads().Pins().Advance(reader.Stream().ID, known.Commit)
 	}
 	return answer, nil
@@ -183,7 +183,7 @@ func claimOnce(ctx context.Context, s *session.Session, desc state.Desc, mode en
 		return nil, err
 	}
 	if s.Node().IsDrained() {
-		return nil, failure.ErrDrained(s.Config().Node)
+		return nil, failure.ErrDrained(s.Cluster().Node)
 	}
 	switch err := s.Claims().MakeWay(ctx, desc, mode, o.Attempt); {
 	case errors.Is(err, claiming.ErrInUse):
@@ -237,7 +237,7 @@ func renewStream(ctx context.Context, s *session.Session, stmt *sql.RenewStream)
 		return nil, err
 	}
 	c.Count()
-	s.Config().Metrics.Renewed(time.Since(s.Tx().StatementAt()))
+	s.Node().Metrics().Renewed(time.Since(s.Tx().StatementAt()))
 	return claimResult(ctx, s, stmt, c, desc), nil
 }
 

@@ -48,10 +48,10 @@ func fieldsOfClaim(stmt sql.Statement) []query.Field {
 func readerRow(s *session.Session, r *consumer.Reader, row []query.Value) []query.Value {
 	const name, tail = 0, 3
 	stream := r.Stream()
-	if now, ok := s.Config().Catalog.Snapshot().StreamByID(stream.ID); ok {
+	if now, ok := s.Cluster().Catalog.Snapshot().StreamByID(stream.ID); ok {
 		stream = now
 	}
-	known, _ := s.Config().Engine.Known(stream.ID)
+	known, _ := s.Cluster().Engine.Known(stream.ID)
 	row[name], row[tail] = datum.String(stream.Name), session.Number(max(known.Commit, r.Position()))
 	return append(row, session.Number(r.Position()+1), datum.Int(int64(stream.ID)))
 }
@@ -68,11 +68,11 @@ func Find(ctx context.Context, s *session.Session, stmt sql.Statement, n sql.Nam
 
 // FindConsumer finds a consumer, if the session may read it.
 func FindConsumer(ctx context.Context, s *session.Session, name string) (state.Desc, error) {
-	bounded, cancel := context.WithTimeout(ctx, s.Config().Engine.Patience.For(session.LookupTimeout))
+	bounded, cancel := context.WithTimeout(ctx, s.Cluster().Engine.Patience.For(session.LookupTimeout))
 	defer cancel()
-	d, ok, err := s.Config().Catalog.FindConsumer(bounded, name)
+	d, ok, err := s.Cluster().Catalog.FindConsumer(bounded, name)
 	if ok && !s.Access().Sees(&d) { // as in streamNamed
-		d, ok, err = s.Config().Catalog.FreshConsumer(bounded, name)
+		d, ok, err = s.Cluster().Catalog.FreshConsumer(bounded, name)
 	}
 	switch {
 	case err != nil:

@@ -49,7 +49,7 @@ func renewByToken(ctx context.Context, s *session.Session, stmt *sql.ClaimStream
 	}
 	c := s.Node().FindClaim(desc.ID, o.Attempt)
 	if c == nil {
-		return nil, errNoAttempt(desc, s.Config().Node)
+		return nil, errNoAttempt(desc, s.Cluster().Node)
 	}
 	if err := c.Capped(); err != nil {
 		return nil, err

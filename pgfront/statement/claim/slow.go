@@ -26,15 +26,15 @@ func (c *slowClaim) observe(ctx context.Context) context.Context {
 }
 
 func (c *slowClaim) correct(err error) error {
-	server := c.session.Node()
-	if err == nil || !c.worked.Load() && server.Config().Engine.Patience.Pace() == 0 {
+	view := c.session.Cluster()
+	if err == nil || !c.worked.Load() && view.Engine.Patience.Pace() == 0 {
 		return err
 	}
-	switch told := server.Explain(err); {
+	switch told := c.session.Node().Explain(err); {
 	case told.Message == failure.ErrStatementTimeout.Message && session.LocksFirst(c.session.Settings().Timeouts):
 		return withDetail(failure.ErrLockTimeout, told.Detail) // it was due first, and programs repeat the CLAIM after it
-	case c.worked.Load() && server.Config().Engine.Patience.Slowness() == "" &&
-		c.desc.Config.Majority(server.Config().Alive) && strings.HasPrefix(told.Message, "no majority of the replicas"):
+	case c.worked.Load() && view.Engine.Patience.Slowness() == "" &&
+		c.desc.Config.Majority(view.Alive) && strings.HasPrefix(told.Message, "no majority of the replicas"):
 		return pgerror.Newf(told.Code, "the replicas of %s \"%s\" are slow", cluster.Noun(c.desc), quote.Line(c.desc.Name)).
 			WithDetail("A majority has answered, but has not stored the claim in time.").WithHint(failure.HintSlow)
 	}

@@ -103,11 +103,11 @@ func (w *claimWait) run(ctx context.Context, quiet bool) {
 // look asks the members. kind changes when something else is waited for; reason
 // is a sentence with the particulars.
 func (w *claimWait) look(ctx context.Context) (kind, reason string) {
-	cfg := w.session.Config()
-	if now, ok := cfg.Catalog.Snapshot().StreamByID(w.desc.ID); ok {
+	view := w.session.Cluster()
+	if now, ok := view.Catalog.Snapshot().StreamByID(w.desc.ID); ok {
 		w.desc.Config = now.Config
 	}
-	replicas, err := cfg.Engine.Status.Replicas(ctx, w.desc.ID, w.desc.Config)
+	replicas, err := view.Engine.Status.Replicas(ctx, w.desc.ID, w.desc.Config)
 	if err != nil {
 		return "a majority of its replicas", ""
 	}
@@ -116,10 +116,10 @@ func (w *claimWait) look(ctx context.Context) (kind, reason string) {
 		return "a majority of its replicas", fmt.Sprintf("%d of %s %s.", reached,
 			plural.Count(len(w.desc.Config.Members), "member", "members"), plural.Form(reached, "answers", "answer"))
 	}
-	writer, written := cfg.Engine.Status.WriterOf(ctx, w.desc.ID, w.desc.Config, replicas)
+	writer, written := view.Engine.Status.WriterOf(ctx, w.desc.ID, w.desc.Config, replicas)
 	kind, reason = w.blocker(replicas, writer, written)
 	if kind != w.plain {
-		restart := w.session.Cluster().RestartDetail(ctx, w.desc.ID, w.desc.Config.Nodes()...)
+		restart := view.RestartDetail(ctx, w.desc.ID, w.desc.Config.Nodes()...)
 		if restart != "" {
 			return kind, strings.TrimSpace(reason + " " + restart)
 		}
@@ -133,9 +133,9 @@ func (w *claimWait) look(ctx context.Context) (kind, reason string) {
 func (w *claimWait) explainHeld(ctx context.Context, err error) error {
 	held, _ := errors.AsType[*engine.Error](err)
 	explained := *held
-	server := w.session.Node()
-	self, _ := server.Config().Catalog.Snapshot().Node(server.Config().Node)
-	explained.Detail = server.Cluster().RestartDetail(ctx, w.desc.ID, self.ID)
+	view := w.session.Cluster()
+	self, _ := view.Catalog.Snapshot().Node(view.Node)
+	explained.Detail = view.RestartDetail(ctx, w.desc.ID, self.ID)
 	if explained.Detail != "" {
 		explained.Hint = "Wait for the lease to end. FORCE has to wait for it too."
 	}
@@ -159,7 +159,7 @@ func (w *claimWait) blocker(replicas []status.Replica, writer status.Writer, wri
 	case won:
 		return "its replicas", "It has won the stream, but a majority has not stored that yet. Their disks may be slow or full."
 	case written:
-		return fmt.Sprintf("the lease of term %d", writer.Term), holder(w.session.Config().Catalog.Snapshot(), writer)
+		return fmt.Sprintf("the lease of term %d", writer.Term), holder(w.session.Cluster().Catalog.Snapshot(), writer)
 	case own > 0 && w.force:
 		return "the lease of the writer that it has fenced", fmt.Sprintf("The lease runs for another %v.", own.Round(time.Millisecond))
 	case others > 0:
@@ -178,7 +178,7 @@ func holder(known *state.Snapshot, w status.Writer) string {
 
 // noticeLeaseWait tells the client if its claim has to wait because the stream was recovered.
 func noticeLeaseWait(s *session.Session, desc state.Desc, mode engine.Mode) {
-	left := s.Config().Catalog.LeaseWait(desc)
+	left := s.Cluster().Catalog.LeaseWait(desc)
 	if left > 0 && mode != engine.NoWait && s.Settings().Wants("NOTICE") {
 		tellOfWait(s, desc, "the leases of its lost replicas", catalog.LeaseWaitDetail(left))
 	}

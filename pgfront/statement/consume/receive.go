@@ -58,7 +58,7 @@ func PlanReceive(s *session.Session, stmt *sql.Receive, types []query.OID, r *se
 	if err != nil {
 		return nil, err
 	}
-	stream, ok := s.Config().Catalog.Snapshot().StreamByID(t.Log.Consumer.Stream)
+	stream, ok := s.Cluster().Catalog.Snapshot().StreamByID(t.Log.Consumer.Stream)
 	if !ok {
 		return nil, consumer.NoStreamError(t.Log)
 	}
@@ -138,7 +138,7 @@ func (rc *receiver) run(ctx context.Context, values []query.Value) (*session.Res
 // hasLostColumn reports whether a column of the result was dropped during the wait. It would be null in new entries,
 // and the worker would finish them with that value.
 func (rc *receiver) hasLostColumn() bool {
-	now, ok := rc.session.Config().Catalog.Snapshot().StreamByID(rc.stream.Planned().ID)
+	now, ok := rc.session.Cluster().Catalog.Snapshot().StreamByID(rc.stream.Planned().ID)
 	if !ok || now.Schema == rc.stream.Planned().Schema {
 		return false
 	}
@@ -165,7 +165,7 @@ func (rc *receiver) whilePermitted(ctx context.Context, t dispatch.Target, want 
 func (rc *receiver) receive(ctx context.Context, t dispatch.Target, want dispatch.Demand) (*dispatch.Batch, error) {
 	s := rc.session
 	if t.Log.HasWorkers() {
-		want.Worker = rc.worker(s.Config().Catalog.Snapshot(), want.Worker.Session)
+		want.Worker = rc.worker(s.Cluster().Catalog.Snapshot(), want.Worker.Session)
 		return s.Cluster().Dispatch.Receive(ctx, t, want)
 	}
 	c, err := s.Claims().Find(ctx, t.Log)
@@ -178,7 +178,7 @@ func (rc *receiver) receive(ctx context.Context, t dispatch.Target, want dispatc
 // worker describes the session as the receiver of one batch.
 func (rc *receiver) worker(snapshot *state.Snapshot, session uint32) queue.Worker {
 	s := rc.session
-	self, _ := snapshot.Node(s.Config().Node)
+	self, _ := snapshot.Node(s.Cluster().Node)
 	w := queue.Worker{Token: rand.Uint64(), Name: s.Life().Seen().Application, Node: self.ID, Session: session}
 	if role, ok := snapshot.Rights().ByOID(s.Access().Role()); ok && w.Name == "" {
 		w.Name = role.Name
@@ -227,7 +227,7 @@ func (e *fittingEntries) Next(ctx context.Context) bool {
 	planned := e.receiver.stream.Planned()
 	if e.receiver.columns.all && rowcodec.HasMoreFields(planned.Schema, e.Entry().Data) {
 		// This node may have yet to hear of the column, or a recovery may have lost it.
-		fresh, err := e.receiver.session.Config().Catalog.Refresh(ctx)
+		fresh, err := e.receiver.session.Cluster().Catalog.Refresh(ctx)
 		if err != nil {
 			e.Unread()
 			e.err = err

@@ -30,7 +30,7 @@ func (p *Plan) mayConflict(desc *state.Desc) bool {
 // check returns the error that one of the groups would get, unless another session appends meanwhile.
 func (k copyKeys) check(ctx context.Context) error {
 	desc, check := k.bulk.Desc(), keycheck.New(k.spool.file)
-	last, err := k.session.Config().Engine.ReadPoint(ctx, desc.ID, desc.Config)
+	last, err := k.session.Cluster().Engine.ReadPoint(ctx, desc.ID, desc.Config)
 	if err != nil {
 		return desc.Ref().Named(err)
 	}

@@ -115,15 +115,15 @@ func (p *Plan) restoreStream(ctx context.Context, client Client) (int64, error) 
 	if err != nil {
 		return 0, pgerror.Newf(pgerrcode.InvalidTableDefinition, "the columns cannot be restored: %v", err)
 	}
-	restore, err := s.Config().Catalog.Statements.BeginRestore(ctx, req, access)
+	restore, err := s.Cluster().Catalog.Statements.BeginRestore(ctx, req, access)
 	if err != nil {
 		return 0, failure.Ended(ctx, err)
 	}
 	restore.Inheritance = p.inheritance
 	restore.Inheritance.Indexes = restorableIndexes(ctx, s, req.Schema, p.inheritance.Indexes)
-	to := restoreIn{engine: s.Config().Engine, restore: restore, rows: rows, limit: state.RestoreMaxUnprivileged}
+	to := restoreIn{engine: s.Cluster().Engine, restore: restore, rows: rows, limit: state.RestoreMaxUnprivileged}
 	if p.archived {
-		to.archive, to.keys, to.schema = s.Config().Archive, s.Config().Keys, req.Schema
+		to.archive, to.keys, to.schema = s.Cluster().Archive, s.Cluster().Keys, req.Schema
 	}
 	if s.Access().MustBeSuper(p.stmt) == nil {
 		to.limit = state.RestoreMax
@@ -165,7 +165,7 @@ func (p *Plan) restoredAccess() (*rights.Access, error) {
 			return nil, err
 		}
 	}
-	access, missing := s.Config().Catalog.Snapshot().Rights().LoadAccess(rights.Streams, *p.access, s.Access().Role())
+	access, missing := s.Cluster().Catalog.Snapshot().Rights().LoadAccess(rights.Streams, *p.access, s.Access().Role())
 	for _, role := range missing {
 		s.Out().Notice("WARNING", pgerror.Newf(pgerrcode.Warning,
 			"role %q does not exist, so its rights on stream %q are not restored", role, p.restore.Name))

@@ -32,13 +32,13 @@ func checkRoom(ctx context.Context, s *session.Session, d *state.Desc, spool *co
 		records += 2 // for its values, and for their ranges
 	}
 	need := int64(spool.bytes) + int64(spool.rows)*int64(records*storedOverhead)
-	if excess, exceeds := s.Config().Quotas.WouldExceed(ctx, d.ID, need); exceeds {
+	if excess, exceeds := s.Cluster().Quotas.WouldExceed(ctx, d.ID, need); exceeds {
 		return pgerror.Newf(failure.CodeOf(engine.KindDiskFull), "the rows would exceed the quota of the owner of stream \"%s\"", quote.Line(d.Name)).
 			WithDetail("They take up to %s. The streams of role \"%s\" take %s, and its max_stored_bytes is %s.",
 				size.Text(need), quote.Line(excess.Role), size.Text(excess.Stored), size.Text(excess.Limit)).
 			WithHint(failure.NothingAppended+"Trim a stream, or have a superuser run ALTER ROLE %s SET max_stored_bytes. "+hintCopyLess, quote.Name(excess.Role))
 	}
-	return checkDisks(ctx, s.Config().Engine, d, need)
+	return checkDisks(ctx, s.Cluster().Engine, d, need)
 }
 
 // slowMemberTimeout is how long a COPY waits for a member whose answer decides whether it may begin.

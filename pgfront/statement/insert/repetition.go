@@ -95,7 +95,7 @@ func (c *repetitionCheck) checkName() error {
 	if !c.mayBeRenamed || s.Settings().Get("shared_stream_id") != "" {
 		return nil
 	}
-	for _, change := range slices.Backward(s.Config().Catalog.Snapshot().NameChanges()) {
+	for _, change := range slices.Backward(s.Cluster().Catalog.Snapshot().NameChanges()) {
 		if s.Tx().StatementTime().Sub(change.At) > renameWindow {
 			break
 		}

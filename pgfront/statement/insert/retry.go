@@ -27,7 +27,7 @@ func (in *insertion) repeats(ctx context.Context, id replication.EntryID, data [
 	if err != nil {
 		return err
 	}
-	if now, _ := s.Config().Catalog.Snapshot().StreamByID(in.plan.desc.ID); now.Schema.Repeats(stored, data, given) {
+	if now, _ := s.Cluster().Catalog.Snapshot().StreamByID(in.plan.desc.ID); now.Schema.Repeats(stored, data, given) {
 		return nil
 	}
 	desc := g.Claim().Desc()

@@ -20,10 +20,20 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// conversation is the protocol's side of a conv: the messages of one client, and the statements and portals that they
-// name. Its goroutine is the session's, and owns all fields unless they say otherwise.
+// conversation is the protocol's side of a session. It reads the messages of one client, keeps the prepared statements and
+// portals that these messages name, and drives the session through its steps.
+//
+// For example, a driver sends Parse, Bind, Execute and Sync. Parse makes a prepared statement with a plan, and Bind makes a
+// portal of that statement and its arguments. Execute runs the plan, which gets only the session.Session, and then sends the
+// result. Sync ends the implicit transaction. If any message fails, the conversation skips the others up to the Sync.
+//
+// The conversation and the session could be one type, since they have the same goroutine and the same lifetime. They are
+// apart so that a statement cannot depend on the messages that have brought it. The same INSERT runs from a Query, an
+// Execute, an EXECUTE or an EXPLAIN ANALYZE, and only the conversation knows which of them it was.
+//
+// The session's goroutine owns all fields, unless they say otherwise.
 type conversation struct {
-	*session.Session
+	session.Driver
 	cfg    *Config        // the server's
 	kinds  statementTable // the server's
 	secret int32          // of requests to cancel; it never changes once the server has registered the conversation
@@ -51,7 +61,7 @@ func (s *Server) newConversation(client *login.Client) (_ *conversation, err err
 		}
 		c.subscriber = &subscriber{conv: c}
 	}
-	if c.Session, err = s.node.NewSession(client, c, c.portals, &c.overlapped); err != nil {
+	if c.Driver, err = s.node.NewSession(client, c, c.portals, &c.overlapped); err != nil {
 		return nil, err
 	}
 	if err := s.register(c); err != nil { // from here on other sessions find it

@@ -47,11 +47,11 @@ func planExplain(s *conversation, stmt *sql.Explain, types []query.OID, r *sessi
 	e := &explainPlan{conv: s, stmt: stmt, options: options}
 	switch inner := stmt.Statement.(type) {
 	case *sql.Insert:
-		e.inner, err = insert.NewPlan(s.Session, inner, types, r)
+		e.inner, err = insert.NewPlan(s.Session(), inner, types, r)
 	case *sql.Select:
-		e.inner, err = statement.PlanSelect(s.Session, inner, types, r)
+		e.inner, err = statement.PlanSelect(s.Session(), inner, types, r)
 	case *sql.TailStream:
-		e.inner, err = statement.PlanTail(s.Session, inner, types, r)
+		e.inner, err = statement.PlanTail(s.Session(), inner, types, r)
 	case *sql.DeclareCursor:
 		return planExplain(s, &sql.Explain{Source: stmt.Source, Options: stmt.Options, Analyze: stmt.Analyze, Format: stmt.Format, Statement: inner.Query}, types, r)
 	case *sql.Execute:
@@ -217,7 +217,7 @@ func (e *explainPlan) analyzeInsert(
 	ctx context.Context, p *insert.Plan, args []query.Value, top *query.ExplainNode,
 ) (times *appendTimes, err error) {
 	s, g := e.conv, e.conv.Tx().GroupOf(p.Target().ID)
-	if err := s.kinds.kindOf(p.Stmt()).admit(ctx, s.Session, p.Stmt()); err != nil {
+	if err := s.kinds.kindOf(p.Stmt()).admit(ctx, s.Driver, p.Stmt()); err != nil {
 		return nil, err
 	}
 	s.Batch().NoteExplained()
@@ -239,7 +239,7 @@ func (e *explainPlan) analyzeInsert(
 			return nil, err
 		}
 	case !g.Empty():
-		times, err = appendTimed(ctx, s.Session)
+		times, err = appendTimed(ctx, s.Session())
 		if err != nil {
 			return nil, err
 		}

@@ -300,7 +300,7 @@ func (s *conversation) execute(p *portal, most int64) error {
 			defer s.watch.stop()
 		}
 		// What the session has appended comes before all that it asks for now.
-		if err := s.Out().Box().AwaitAppends(ctx); err != nil {
+		if err := s.Out().AwaitAppends(ctx); err != nil {
 			return failure.Ended(ctx, err)
 		}
 	}
@@ -402,7 +402,7 @@ func (s *conversation) run(ctx context.Context, p *portal) error {
 		return s.mayGoOn(p)
 	}
 	hadDraft := s.Tx().HasDraft()
-	if err := p.prepared.kind.admit(ctx, s.Session, p.prepared.stmt); err != nil {
+	if err := p.prepared.kind.admit(ctx, s.Driver, p.prepared.stmt); err != nil {
 		return err
 	}
 	committed := hadDraft && !s.Tx().HasDraft() // by admit, so its tables have other ids than in the plan

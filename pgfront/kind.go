@@ -58,7 +58,7 @@ const irrevocable = notInBlock | closesGroup
 func (k *kind) has(r rules) bool { return k.rules&r != 0 }
 
 // admit returns an error if the row of a statement does not let it run now. All ways to run a statement pass here.
-func (k *kind) admit(ctx context.Context, s *session.Session, stmt sql.Statement) error {
+func (k *kind) admit(ctx context.Context, s session.Driver, stmt sql.Statement) error {
 	if k.has(irrevocable) && !s.Tx().Block() {
 		s.KeepSessionChanges()
 	}
@@ -73,7 +73,7 @@ func (k *kind) admit(ctx context.Context, s *session.Session, stmt sql.Statement
 			return err
 		}
 	}
-	if s.Tx().HasDraft() && k.seesDraft(s, stmt) {
+	if s.Tx().HasDraft() && k.seesDraft(s.Session(), stmt) {
 		if err := s.Tx().ExposeDraft(); err != nil {
 			return err
 		}
@@ -118,7 +118,7 @@ func planned[S sql.Statement](
 ) row[S] {
 	return row[S]{&kind{of: reflect.TypeFor[S](), needs: needs, rules: rules,
 		plan: func(c *conversation, stmt sql.Statement, types []query.OID, r *session.Resolver) (statement.Plan, error) {
-			return plan(c.Session, stmt.(S), types, r)
+			return plan(c.Session(), stmt.(S), types, r)
 		}}}
 }
 

@@ -55,7 +55,7 @@ func (s *conversation) sendRows(ctx context.Context, p *portal, most int64) (n i
 
 // executeFirst is executeIn for a query that has not started.
 func (s *conversation) executeFirst(ctx context.Context, p *portal, q *query.Prepared, most int64) error {
-	_, err := statement.RepeatOvertaken(s.Session, q, func() (int64, error) {
+	_, err := statement.RepeatOvertaken(s.Session(), q, func() (int64, error) {
 		if p.result != nil {
 			_ = p.result.Rows.Close() // they have failed
 			p.result = nil

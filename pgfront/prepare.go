@@ -107,7 +107,7 @@ func (p *executePlan) Params() []query.OID    { return nil }
 func (p *executePlan) Columns() []query.Field { return p.inner.columns() }
 
 func (p *executePlan) Run(ctx context.Context, _ []query.Value) (*session.Result, error) {
-	if err := p.inner.kind.admit(ctx, p.conv.Session, p.inner.stmt); err != nil {
+	if err := p.inner.kind.admit(ctx, p.conv.Driver, p.inner.stmt); err != nil {
 		return nil, err
 	}
 	args, err := p.args.Eval(ctx, nil, nil)

@@ -52,7 +52,7 @@ func (c *subscriber) run(text string) (is bool, err error) {
 	}
 	ctx := s.Life().Begin(text, 0, time.Now()) // statement_timeout does not apply
 	defer s.End()
-	if err = s.Out().Box().AwaitAppends(ctx); err == nil {
+	if err = s.Out().AwaitAppends(ctx); err == nil {
 		err = c.runCommand(ctx, cmd)
 	}
 	if err = failure.Ended(ctx, err); err == nil {

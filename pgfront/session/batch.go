@@ -67,7 +67,7 @@ func (b *Batch) Several() bool { return b.several }
 func (b *Batch) Following() []sql.Statement { return b.following }
 
 // AdmitToBatch returns an error if a statement must not come next.
-func (s *Session) AdmitToBatch(stmt sql.Statement) error {
+func (s Driver) AdmitToBatch(stmt sql.Statement) error {
 	b, refused := &s.batch, false
 	switch stmt := stmt.(type) {
 	case *sql.AckConsumer, *sql.Receipts:

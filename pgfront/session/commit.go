@@ -14,7 +14,7 @@ import (
 
 // commitImplicit starts to append what was buffered without BEGIN, and queues
 // ReadyForQuery behind the outcome.
-func (s *Session) commitImplicit() {
+func (s Driver) commitImplicit() {
 	if s.tx.draft != nil {
 		s.commitNow()
 		return
@@ -73,7 +73,7 @@ func (s *Session) appendRequest() engine.AppendRequest {
 }
 
 // commitNow is commitImplicit for a reply that only the session can write. It waits for the outcome.
-func (s *Session) commitNow() {
+func (s Driver) commitNow() {
 	if err := s.awaitCommit(); err != nil {
 		s.Fail(err)
 	}
@@ -82,7 +82,7 @@ func (s *Session) commitNow() {
 }
 
 // CommitDraft commits an implicit transaction that has a draft, ahead of EndBatch. So the caller can Restart it.
-func (s *Session) CommitDraft() error {
+func (s Driver) CommitDraft() error {
 	if s.tx.block || s.tx.draft == nil {
 		return nil
 	}
@@ -90,7 +90,7 @@ func (s *Session) CommitDraft() error {
 }
 
 // awaitCommit commits the work of an implicit transaction after its last statement, and ends its reply.
-func (s *Session) awaitCommit() error {
+func (s Driver) awaitCommit() error {
 	ctx := s.life.Resume()
 	defer s.End()
 	inserts := s.tx.group.inserts
@@ -104,14 +104,14 @@ func (s *Session) awaitCommit() error {
 }
 
 // queueReply ends the implicit transaction, and hands its reply to the outbox. It returns false if the client has gone.
-func (s *Session) queueReply() bool {
+func (s Driver) queueReply() bool {
 	s.finish(false)
 	s.SendReady()
 	return s.out.queue()
 }
 
 // commitShared is commitImplicit for a shared stream.
-func (s *Session) commitShared() {
+func (s Driver) commitShared() {
 	g, r := s.tx.group, s.out.openReply()
 	var gaps *results
 	if r.hasGaps() {

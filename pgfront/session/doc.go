@@ -2,7 +2,8 @@
 // has yet to get. Only this package changes a transaction's rows or a pending reply. It does not know how a statement is
 // planned, or which message comes next: that is left to the packages below pgfront/statement, and to pgfront.
 //
-// Start at the type Session, whose fields say who owns them and when they are reset. Node has what all sessions share.
+// Start at the type Session, whose fields say who owns them and when they are reset. Statements get a Session, and the protocol
+// gets a Driver, which can also move the session from message to message. Node has what all sessions share.
 //
 // # An append
 //
@@ -25,9 +26,9 @@
 //	change a table   Session.RunDrafted
 //	hold a stream    Session.KeepClaim, Session.RenewClaim
 //	warn             Output.Notice
-//	end the session  Session.BreakWith, if the client's input cannot be read
 //
-// The methods in steps.go and end.go are for the protocol alone. The session calls it back through protocol.go.
+// A statement cannot reach the connection, the client's messages, or the steps in steps.go and end.go: they belong to Driver.
+// The session calls the protocol back through protocol.go.
 //
 // # The parts of a session
 //
@@ -58,4 +59,6 @@
 // One goroutine per connection, the session's, runs everything. The outbox's goroutine writes what had to wait, and each channel
 // of LISTEN has one. A claimWatcher has none while its claim is held: the goroutine that watches the catalog visits all of them.
 // A method that other goroutines may call says so.
+//
+// Most tests of a session need a client, and are in package pgfront. To test it: go test ./pgfront ./pgfront/session
 package session

@@ -61,7 +61,7 @@ func (s *Session) RunDrafted(ctx context.Context, stmt sql.Statement, run func(c
 		if err := s.CloseGroup(ctx, stmt); err != nil {
 			return err
 		}
-		s.ForbidRestart()
+		Driver{s}.ForbidRestart()
 		err := run(ctx, adminSession{s})
 		s.batch.changed = s.batch.changed || err == nil // after the drop of an independent table, a later statement may fail
 		return err

@@ -18,14 +18,14 @@ var ErrStuck = &pgerror.Error{Code: pgerrcode.ConfigurationLimitExceeded,
 	Hint:    "Continue from the entry after the last one received."}
 
 // Abort ends a new session in place of Welcome.
-func (s *Session) Abort(err error) {
+func (s Driver) Abort(err error) {
 	s.out.box.Close(err)
 	s.account.Close()
 }
 
 // CheckWaits notices a client that has gone while the session waits, and warns a follower whose node is cut off. One
 // goroutine of the server calls it for all sessions.
-func (s *Session) CheckWaits() {
+func (s Driver) CheckWaits() {
 	s.unlimited.checkClient()
 	s.tailed.checkReach()
 	s.listened.checkReach()
@@ -33,7 +33,7 @@ func (s *Session) CheckWaits() {
 
 // Close ends a session whose portals are closed. err is nil after a Terminate, a *pgerror.Error that the client is to be
 // told, or the connection's error.
-func (s *Session) Close(err error) {
+func (s Driver) Close(err error) {
 	s.drop()
 	s.reserved.Release()
 	s.account.RepayAll()
@@ -77,7 +77,7 @@ func (s *Session) Close(err error) {
 }
 
 // drop forgets the rows that were buffered and not committed, and the answers to them.
-func (s *Session) drop() {
+func (s Driver) drop() {
 	s.retries.close()
 	s.shared.marks.end()
 	s.tx.group = Group{}
@@ -86,7 +86,7 @@ func (s *Session) drop() {
 }
 
 // ReadError says what to tell the client, if anything, when no message can be read.
-func (s *Session) ReadError(err error) error {
+func (s Driver) ReadError(err error) error {
 	switch {
 	case errors.Is(err, wire.ErrLength), errors.As(err, new(*Refusal)):
 		return pgerror.Protocol("%v", err)
@@ -97,4 +97,4 @@ func (s *Session) ReadError(err error) error {
 }
 
 // BreakWith notes an error of the connection, or of the protocol, after which the session cannot go on.
-func (s *Session) BreakWith(err error) { s.broken = err }
+func (s Driver) BreakWith(err error) { s.broken = err }

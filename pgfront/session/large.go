@@ -48,7 +48,7 @@ type Refusal struct{ Reason error }
 func (r *Refusal) Error() string { return r.Reason.Error() }
 
 // ReceiveLong reads a long message.
-func (s *Session) ReceiveLong(ctx context.Context, kind byte, size int) ([]byte, error) {
+func (s Driver) ReceiveLong(ctx context.Context, kind byte, size int) ([]byte, error) {
 	err := checkLength(kind, size)
 	if err == nil {
 		err = s.reserved.hold(ctx, &s.reserved.message, costOf(kind)*int64(size))
@@ -65,7 +65,7 @@ func (s *Session) ReceiveLong(ctx context.Context, kind byte, size int) ([]byte,
 }
 
 // ReceiveBetween is ReceiveLong between two statements. The client can cancel the wait for memory.
-func (s *Session) ReceiveBetween(kind byte, size int) ([]byte, error) {
+func (s Driver) ReceiveBetween(kind byte, size int) ([]byte, error) {
 	s.readLong = true
 	ctx := s.life.Resume()
 	defer s.End()

@@ -83,7 +83,7 @@ func endOfClaim(c *Claim, revoked error) metrics.ClaimEnd {
 }
 
 // TimeStatement records how long a statement has run. One that follows a stream runs as long as its client likes.
-func (s *Session) TimeStatement(kind metrics.StatementKind, took time.Duration) {
+func (s Driver) TimeStatement(kind metrics.StatementKind, took time.Duration) {
 	if !s.followed && s.followers == 0 {
 		s.node.cfg.Metrics.Ran(kind, took)
 	}

@@ -23,6 +23,13 @@ import (
 )
 
 // Output gathers a session's messages, and hands them to its outbox. The session's goroutine owns it.
+//
+// Most messages are final, and Flush passes them on before the session waits for input. The answer to an INSERT is not
+// final. For example, "INSERT 0 1" is written when the statement runs, but becomes true only when the append succeeds, and
+// an error has to replace it otherwise. Such messages form a reply, which the outbox keeps until the outcome is known.
+//
+// A plain buffered writer would not do, because PostgreSQL's protocol answers in the order of the requests, while the
+// outcomes of appends arrive later. So Output has to know where the uncertain messages begin, and be able to take them back.
 type Output struct {
 	buf  wire.Buffer
 	box  *outbox.Outbox
@@ -51,7 +58,7 @@ type Output struct {
 }
 
 // These add messages, as those of wire.Buffer do. The slice that Begin returns starts with the earlier messages, so its caller
-// must only append to it. Only the protocol takes messages back, with DropHeld and RetractColumns.
+// must only append to it.
 
 func (o *Output) Send(m pgproto3.BackendMessage)         { o.buf.Send(m) }
 func (o *Output) Begin(kind byte) (buf []byte, mark int) { return o.buf.Begin(kind) }
@@ -63,7 +70,6 @@ func (o *Output) Err() error                             { return o.buf.Err() }
 // Sender is an outbox.Outbox without the methods that queue, resolve or abandon replies.
 type Sender interface {
 	Send(messages []byte) error
-	AwaitAppends(context.Context) error
 	InFlight() int
 	SetWriteTimeout(time.Duration)
 	Err() error
@@ -71,6 +77,9 @@ type Sender interface {
 
 // Box returns the outbox.
 func (o *Output) Box() Sender { return o.box }
+
+// AwaitAppends waits until the appends of the session's earlier transactions have been answered.
+func (o *Output) AwaitAppends(ctx context.Context) error { return o.box.AwaitAppends(ctx) }
 
 // Hold keeps the messages back, because a result is missing at their end. It returns that place among the held messages.
 func (o *Output) Hold() (at int) {
@@ -141,7 +150,7 @@ func (o *Output) spillWithin(g *Group) error {
 }
 
 // SpillRows sends the rows so far if they are many.
-func (s *Session) SpillRows() error { return s.out.spillWithin(&s.tx.group) }
+func (s Driver) SpillRows() error { return s.out.spillWithin(&s.tx.group) }
 
 // endRows says that no more rows follow for now.
 func (o *Output) endRows() {

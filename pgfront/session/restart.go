@@ -26,7 +26,7 @@ func (s *Session) restartPointAt(statement, output int) restartPoint {
 
 // OfferRestart precedes a statement of a Query. If that begins a transaction, Restart can return to it. afterIrrevocable says
 // that the statement before it has ended a transaction by committing early.
-func (s *Session) OfferRestart(statement int, afterIrrevocable bool) {
+func (s Driver) OfferRestart(statement int, afterIrrevocable bool) {
 	begins := !s.tx.isOpen() || (afterIrrevocable && !s.settings.HasLocal())
 	if begins && !s.tx.block && !s.tx.HasWork() && s.out.reply == nil {
 		s.batch.restart = new(s.restartPointAt(statement, s.out.Len()))
@@ -34,11 +34,11 @@ func (s *Session) OfferRestart(statement int, afterIrrevocable bool) {
 }
 
 // ForbidRestart says that the transaction has done something which must not happen twice.
-func (s *Session) ForbidRestart() { s.batch.restart = nil }
+func (s Driver) ForbidRestart() { s.batch.restart = nil }
 
 // Restart rolls the transaction back and removes its results, if err says that it was overtaken and the client has seen none of
 // them. It returns the statement of the Query with which to go on.
-func (s *Session) Restart(err error) (statement int, ok bool) {
+func (s Driver) Restart(err error) (statement int, ok bool) {
 	p := s.batch.restart
 	told, _ := errors.AsType[*pgerror.Error](err)
 	if p == nil || told == nil || told.Message != messageOvertaken {

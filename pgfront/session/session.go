@@ -24,7 +24,18 @@ import (
 )
 
 // Session is the state of one client: its role and settings, its transaction, its claims, and the answers that it has yet
-// to get. The session's goroutine owns all fields, unless they say otherwise. Other packages read them through parts.go.
+// to get. It is what a statement works with. The protocol holds the same session as a Driver, which has more methods.
+//
+// For example, an INSERT finds its stream with a Resolver, opens the Group of the transaction in tx, adds its rows with
+// AddRow, and returns a Result. It sends nothing and appends nothing. When the client's Sync arrives, Driver.EndBatch
+// starts the append, and hands the answer to the outbox, which writes it once a quorum has the rows.
+//
+// A session would be simpler if it finished each statement before it read the next one, as a PostgreSQL backend does. But
+// then a client could have only one append in flight, and would get one append for each sync of the disks. So a session
+// goes on while its earlier transactions are undecided, and several fields exist for that: out keeps the answers in order,
+// pipeline stops the appends that were sent behind a failed one, and shared and claims keep the appends themselves in order.
+//
+// The session's goroutine owns all fields, unless they say otherwise. Statements read them through parts.go.
 type Session struct {
 	// These are set when the client logs in, and never change. Any goroutine may read them.
 	node           *Node
@@ -42,13 +53,13 @@ type Session struct {
 	ahead    ReadAhead
 
 	// reader has the client's messages. While a statement runs that is neither a pipelined INSERT nor COPY FROM, the
-	// protocol's watch may read from it on another goroutine, so such a statement must not.
+	// protocol's watch may read from it on another goroutine, so the session must not use it then.
 	reader *wire.Reader
 	// out has the messages that have yet to go to the outbox. It has a reply only while the transaction is implicit.
 	out Output
 	// readLong says that a long message has arrived since the session last waited. Rest resets it.
 	readLong bool
-	// broken is an error of the connection that a statement has met. It ends the protocol's loop.
+	// broken is an error of the connection that COPY or logical replication has met. It ends the protocol's loop.
 	broken error
 
 	// life says what the session is doing, and whether it has to end. Other goroutines cancel, end and list the session
@@ -56,7 +67,7 @@ type Session struct {
 	life lifecycle.Lifecycle
 	// current is the context of the statement that is being planned or run, with its timeout. It is nil between statements.
 	current context.Context
-	// ending is the method end, made a value once and not with each statement.
+	// ending is Driver.End, made a value once and not with each statement.
 	ending func()
 	// unlimited ends the waits for appends when the client has long been gone, or the server stops. That is final.
 	unlimited UnlimitedWaits
@@ -123,9 +134,9 @@ type Session struct {
 	slotChanges int
 }
 
-// NewSession makes the session of a client that has logged in. The caller then gives it a pid and calls Welcome, or else
-// Abort.
-func (n *Node) NewSession(c *login.Client, above Conversation, portals Portals, ahead ReadAhead) (_ *Session, err error) {
+// NewSession makes the session of a client that has logged in, and returns its only Driver. The caller then gives it a pid
+// and calls Welcome, or else Abort.
+func (n *Node) NewSession(c *login.Client, above Conversation, portals Portals, ahead ReadAhead) (_ Driver, err error) {
 	s := n.makeSession(c)
 	s.protocol, s.portals, s.ahead = above, portals, ahead
 	s.access = n.access.NewSession(c, s.Catalog)
@@ -139,7 +150,7 @@ func (n *Node) NewSession(c *login.Client, above Conversation, portals Portals, 
 	s.takeRoleDefaults()
 	for _, given := range c.Settings {
 		if err := s.settings.Request(given.Name, given.Value); err != nil {
-			return nil, err
+			return Driver{}, err
 		}
 	}
 	s.settings.Apply()
@@ -148,7 +159,7 @@ func (n *Node) NewSession(c *login.Client, above Conversation, portals Portals, 
 	if s.goPackage {
 		s.life.SignalProgress(s.out.box.Notify)
 	}
-	return s, nil
+	return Driver{s}, nil
 }
 
 // makeSession makes a session that has only its parts.
@@ -162,7 +173,7 @@ func (n *Node) makeSession(c *login.Client) *Session {
 	s.meter = Meter{session: s, node: n.cfg.Metrics, role: role, acting: role}
 	s.unlimited.session = s
 	s.unlimited.over, s.unlimited.giveUp = context.WithCancel(context.Background())
-	s.shared.session, s.ending = s, s.End
+	s.shared.session, s.ending = s, Driver{s}.End
 	s.tailed.out, s.listened.out = &s.out, &s.out
 	s.pipeline = Pipeline{reader: c.Reader, conn: c.Conn, out: &s.out, shared: &s.shared, claims: &s.claims}
 	s.channels = Channels{session: s, listening: make(map[string]*listener)}
@@ -176,11 +187,11 @@ func (n *Node) makeSession(c *login.Client) *Session {
 }
 
 // SetPID gives a new session its process number.
-func (s *Session) SetPID(pid int32) { s.pid = pid }
+func (s Driver) SetPID(pid int32) { s.pid = pid }
 
 // Welcome sends what the client of a new session hears first. secret is for its requests to cancel.
-func (s *Session) Welcome(c *login.Client, secret int32) {
-	s.audit = newAuditTrail(s) // now that it has a pid
+func (s Driver) Welcome(c *login.Client, secret int32) {
+	s.audit = newAuditTrail(s.driven) // now that it has a pid
 	c.Reader.Admit()
 	s.End()
 	c.Welcome(&s.out.buf)

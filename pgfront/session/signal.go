@@ -78,7 +78,7 @@ func (s *Session) currentName() string {
 }
 
 // Activity returns what others see of the session. Any goroutine may call it.
-func (s *Session) Activity() activity.Session {
+func (s Driver) Activity() activity.Session {
 	now, inFlight := s.life.Seen(), s.out.box.InFlight()
 	if inFlight > 0 && now.State == "idle" { // its goroutine is, but the client waits for appends
 		now.State = "active"

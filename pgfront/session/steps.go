@@ -14,16 +14,16 @@ import (
 //	Rest → NoteMessage → BeginStep … → Begin … End → Fail, after an error → EndBatch, at a Sync or the end of a Query
 
 // NoteMessage is called when a message has been read.
-func (s *Session) NoteMessage(kind byte) {
+func (s Driver) NoteMessage(kind byte) {
 	s.pipeline.noteMessage(kind)
 	s.cadence.moreInput = s.reader.Buffered()
 }
 
 // NoteStatement is called when a statement is parsed, bound or about to run. An error from then on is that statement's.
-func (s *Session) NoteStatement(stmt sql.Statement) { s.tx.latest = stmt }
+func (s Driver) NoteStatement(stmt sql.Statement) { s.tx.latest = stmt }
 
 // Rest prepares for a wait for the next message. It returns an error if the session has to end instead.
-func (s *Session) Rest() error {
+func (s Driver) Rest() error {
 	if s.readLong {
 		s.readLong = false
 		s.life.Shorten()
@@ -44,7 +44,7 @@ func (s *Session) Rest() error {
 }
 
 // BeginStep makes ctx, which the lifecycle has just returned, the current context of work that precedes a statement.
-func (s *Session) BeginStep(ctx context.Context) (end func()) {
+func (s Driver) BeginStep(ctx context.Context) (end func()) {
 	cancel := s.bound(ctx)
 	return func() {
 		cancel()
@@ -55,7 +55,7 @@ func (s *Session) BeginStep(ctx context.Context) (end func()) {
 }
 
 // Begin starts a statement: until end is called, it can be cancelled. The context is for what may take long.
-func (s *Session) Begin(text string, queryID uint64) (ctx context.Context, end func()) {
+func (s Driver) Begin(text string, queryID uint64) (ctx context.Context, end func()) {
 	now := time.Now()
 	ctx = s.life.Begin(text, queryID, now)
 	s.tx.statementAt, s.tx.statementTime = now, s.node.cfg.Engine.TimeOfDay(now)
@@ -70,7 +70,7 @@ func (s *Session) Begin(text string, queryID uint64) (ctx context.Context, end f
 }
 
 // bound makes ctx, with statement_timeout, the current context.
-func (s *Session) bound(ctx context.Context) (cancel func()) {
+func (s Driver) bound(ctx context.Context) (cancel func()) {
 	s.current, cancel = ctx, func() {}
 	if timeout := s.settings.Timeouts.Statement; timeout > 0 {
 		s.current, cancel = context.WithTimeoutCause(ctx, timeout, failure.ErrStatementTimeout)
@@ -79,7 +79,7 @@ func (s *Session) bound(ctx context.Context) (cancel func()) {
 }
 
 // End ends a statement, or other work that the lifecycle has resumed.
-func (s *Session) End() {
+func (s Driver) End() {
 	s.current = nil
 	s.account.LeaveWorkspaces()
 	s.account.Park()
@@ -100,7 +100,7 @@ func (s *Session) End() {
 }
 
 // Interrupt cancels what the session is doing. Any goroutine may call it.
-func (s *Session) Interrupt(cause *pgerror.Error) {
+func (s Driver) Interrupt(cause *pgerror.Error) {
 	if !s.life.Interrupt(cause) && cause == failure.ErrCancelled {
 		// What the client waits for can only be appends.
 		s.out.box.Abandon()
@@ -108,7 +108,7 @@ func (s *Session) Interrupt(cause *pgerror.Error) {
 }
 
 // Fail tells the client of a statement's error, and dooms the transaction.
-func (s *Session) Fail(err error) {
+func (s Driver) Fail(err error) {
 	s.tx.fail()
 	if n := len(s.tx.savepoints); n == 0 || s.tx.savepoints[n-1].group.Empty() { // none of its rows can be committed
 		s.shared.marks.end()
@@ -120,19 +120,19 @@ func (s *Session) Fail(err error) {
 	s.out.release() // no append follows, and the client may wait for the error before it sends Sync
 	s.out.buf.SendError("ERROR", s.out.reported(s.noteClosed(err)))
 	if !s.tx.block {
-		undoSessionChanges(s)
+		undoSessionChanges(s.driven)
 	}
 }
 
 // SendReady says that the session waits for the next statement.
-func (s *Session) SendReady() {
+func (s Driver) SendReady() {
 	s.pipeline.noteReady()
 	buf, mark := s.out.Begin('Z')
 	s.out.End(append(buf, s.tx.status()), mark)
 }
 
 // EndBatch ends the implicit transaction, if it is one, and says that the session is ready for the next.
-func (s *Session) EndBatch() {
+func (s Driver) EndBatch() {
 	if s.tx.block {
 		s.SendReady()
 	} else {
@@ -143,4 +143,4 @@ func (s *Session) EndBatch() {
 }
 
 // Rewind goes back to an earlier statement of a transaction block, which is about to fail. then is the batch at that time.
-func (s *Session) Rewind(stmt sql.Statement, then Batch) { s.tx.latest, s.batch = stmt, then }
+func (s Driver) Rewind(stmt sql.Statement, then Batch) { s.tx.latest, s.batch = stmt, then }

@@ -471,7 +471,7 @@ func (in *insertion) place(ctx context.Context, id int64, data []byte, defaults 
 		}
 	}
 	if g.Empty() { // what is in flight may yet fail, and then the next id is another
-		if err := p.session.Out().Box().AwaitAppends(ctx); err != nil {
+		if err := p.session.Out().AwaitAppends(ctx); err != nil {
 			return false, err
 		}
 		g.Renumber()

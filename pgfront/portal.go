@@ -21,7 +21,12 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// portal is a statement with its arguments, and its result once it runs.
+// portal is a statement with its arguments, and its result once it runs. Bind makes one, as do DECLARE and each statement
+// of a Query.
+//
+// A function call would do if every statement ran to its end at once. But a client may, for example, execute a SELECT with a
+// limit of 100 rows, run other statements, and then ask for the next 100. In between, the portal keeps the open rows, the
+// memory that they are charged for, and the role that has to be allowed to read them.
 type portal struct {
 	name     string
 	prepared *prepared

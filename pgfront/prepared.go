@@ -18,7 +18,12 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// prepared is a statement with its plan, if it has one.
+// prepared is a statement with its plan, if it has one. Parse and PREPARE make one that lasts, and each statement of a
+// Query gets one for a single run, so all statements run in the same way.
+//
+// The plan can become outdated while the client keeps the statement. For example, another session may add a column to its
+// table, perhaps on another node, where no lock of this node could hold it up. So a prepared statement also remembers what
+// its plan was made from, and is planned again when that has changed: see plan_outdated.go.
 type prepared struct {
 	name  string
 	stmt  sql.Statement

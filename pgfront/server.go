@@ -24,7 +24,15 @@ type Config = session.Config
 // LevelAudit is the level of the lines of the audit trail. No --log-level hides it.
 const LevelAudit = session.LevelAudit
 
-// Server answers clients. Serve may be called for several listeners.
+// Server answers the PostgreSQL clients of one node. Serve may be called for several listeners.
+//
+// Each connection gets a goroutine, which lets the client log in and then runs its conversation. The server keeps a list of
+// all conversations, because much has to find a session from outside. For example, a request to cancel arrives on a new
+// connection, and names its session only by the pid and a secret. walle.sessions, the watch for dead clients and Shutdown
+// use the same list.
+//
+// Shutdown cannot just close the connections, since a client would then never learn the outcomes of its appends in flight.
+// So it first lets the sessions finish their transactions, and stops the remaining ones only at its deadline.
 type Server struct {
 	node   *session.Node
 	cfg    *Config // with the defaults that NewNode has filled in

@@ -61,7 +61,7 @@ func (s *Session) RunDrafted(ctx context.Context, stmt sql.Statement, run func(c
 		if err := s.CloseGroup(ctx, stmt); err != nil {
 			return err
 		}
-		Driver{s}.ForbidRestart()
+		s.batch.restart = nil // what follows must not happen twice
 		err := run(ctx, adminSession{s})
 		s.batch.changed = s.batch.changed || err == nil // after the drop of an independent table, a later statement may fail
 		return err

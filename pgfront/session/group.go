@@ -18,9 +18,14 @@ import (
 // Group is what a transaction is going to append, atomically: rows of one stream. The zero group is empty. The session's
 // goroutine owns it.
 //
+// For example, three INSERTs before one Sync add their rows to the same group, which becomes one append with consecutive
+// ids. A list of payloads would be enough if the client learned nothing before that append. But RETURNING may already have
+// shown the ids or the term, and a statement may have relied on a key being free. The other fields record such promises and
+// conditions, so that the append either keeps them or fails.
+//
 // The first statement that appends opens the group, which resets all fields but repeats. The group is reset again when its
-// append starts, its implicit transaction fails, or its transaction ends. A savepoint is a copy of it. A trial is a group of
-// its own, which is never appended.
+// append starts, its implicit transaction fails, or its transaction ends. A savepoint is a copy of it. A trial is a dry run
+// of some rows at the sequencer, to find their conflicts before COMMIT. It has a group of its own, which is never appended.
 type Group struct {
 	// claim or shared is the stream, as Open or openShared has set it. A group with rows has exactly one of the two.
 	claim  *Claim

@@ -21,6 +21,12 @@ import (
 // without BEGIN it lasts up to a Sync, or to the end of a simple Query.
 //
 // What it appends is its group, and what it changes in the catalog is its draft. Both are kept here until the end.
+// For example, after BEGIN, CREATE TABLE t and INSERT INTO t, the draft has the table and the group has the row. No other
+// session sees either of them. COMMIT publishes both, and ROLLBACK only has to forget them.
+//
+// PostgreSQL writes rows at once, and hides them until the commit. A log cannot do that: an appended entry has its id and is
+// final, and readers would have to wait behind an undecided one. So the transaction buffers its work, which limits
+// its size, and its statements have to look at that buffer in order to see their own rows and tables.
 type Transaction struct {
 	block       bool      // BEGIN was said
 	failed      bool      // only its end, or a ROLLBACK TO, is accepted

@@ -13,7 +13,7 @@ import (
 
 // newStatementTable has a row for each kind of statement: the function that handles it, the right that it needs,
 // and the rules that the session applies before and after that function. The first row that matches counts.
-// kind.go explains the columns, and CONTRIBUTING.md how to add a statement.
+// kind.go explains the columns, and docs/internals/recipes.md how to add a statement.
 func newStatementTable() statementTable {
 	const ddl = writes | audited | notInBlock
 	return tableOf(

@@ -1,6 +1,6 @@
 // Package statelog has the framing of the entries that the Go client's Replicate writes. The client writes and
 // reads them, and SQL, the commands and the console show them. It is a stored format: see
-// docs/internals/client.md.
+// docs/internals/replicate.md.
 //
 //	f8 DATA                    a command
 //	f9 DATA, fa DATA, fb DATA  the first, a middle and the last part of a large command

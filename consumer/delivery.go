@@ -6,8 +6,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Delivery is what a Reader is known to have got of its stream. A reader in SQL finds its entries with a query of its
-// own, and a query without a plain lower bound begins at the first entry that is kept:
+// Delivery tracks which entries of the stream a Reader is known to have received. A reader in SQL finds its entries
+// with a query of its own, and a query without a plain lower bound begins at the first entry that is kept:
 //
 //  1. The reader is at entry 5, and the stream is trimmed to entry 16.
 //  2. Its query returns entries 16 to 20, without an error.
@@ -17,14 +17,15 @@ import (
 // Delivery and its Scans.
 type Delivery struct {
 	reader  *Reader
-	startID uint64              // the start of the consumer since which got counts
-	got     replication.EntryID // the reader has all entries that it wants from the position up to this one
+	startID uint64 // the StartID of the consumer when got was set; a restart invalidates got
+	// The reader has received every entry that it wants between its position and this entry.
+	got replication.EntryID
 }
 
 // NewDelivery returns the Delivery of a reader that has got nothing yet.
 func NewDelivery(r *Reader) *Delivery { return &Delivery{reader: r} }
 
-// Through returns the entry up to which all are acknowledged or delivered.
+// Through returns the highest id up to which every entry is acknowledged or delivered.
 func (d *Delivery) Through() replication.EntryID {
 	if d.startID != d.reader.at.StartID {
 		return d.reader.Position()
@@ -35,7 +36,8 @@ func (d *Delivery) Through() replication.EntryID {
 // Got notes that a query has returned an entry.
 func (d *Delivery) Got(id replication.EntryID) { d.Scan(id).Passed(id) }
 
-// Scan is one ascending scan of the reader's stream, whose query returns each entry that it wants before the scan goes on.
+// Scan is one ascending scan of the reader's stream. The query must return each entry that it wants before it advances
+// the scan, so that an entry that the scan has passed counts as delivered.
 type Scan struct {
 	delivery *Delivery
 	startID  uint64
@@ -73,8 +75,8 @@ func (d *Delivery) MayAck(ctx context.Context, n replication.EntryID) error {
 	if err != nil || n <= d.Through() {
 		return err
 	}
-	// The reader has its entries from elsewhere, perhaps from a node that knows of a later trim. Without a majority of
-	// the stream there is none.
+	// The reader got its entries some other way, perhaps from a node that knows of a later trim. Ask the stream's
+	// members for news of such a trim. The error is ignored, because a stream without a majority cannot be trimmed.
 	_, _ = r.service.Engine.ReadPoint(ctx, stream.ID, stream.Config)
 	lost := d.Check()
 	if lost == nil {

@@ -1,8 +1,9 @@
-// Package consumer keeps the places of a stream's readers.
+// Package consumer keeps the positions of a stream's readers.
 //
-// A consumer is a child stream in the catalog, its log. To read, a program claims that log as it would claim any stream,
-// and each acknowledgement is an entry in it. So leases, fencing, placement and repair are those of streams. The package
-// reads no entries of the stream itself, checks no rights, and has no goroutines between calls.
+// Each consumer has a log of its own, which is a child stream in the catalog. To read, a program claims that log as it
+// would claim any stream, and each acknowledgement is an entry in it. So leases, fencing, placement and repair are
+// those of streams. The package reads no entries of the stream itself, checks no rights, and has no goroutines between
+// calls.
 //
 //	service.go   Service creates and restarts consumers, and tells where they stand
 //	reader.go    Reader is the holder of a claim, and acknowledges                       start here
@@ -21,5 +22,8 @@
 // How a position follows from the log and the catalog is in catalog/position.go, because retention needs that too.
 // docs/internals/consumers.md gives the reasons.
 //
-// docs/concepts.md explains the terms.
+// A consumer's position is the last entry that it has acknowledged. A consumer is lost when an entry that it still
+// needs has been trimmed. docs/concepts.md explains the other terms.
+//
+// To test it: go test ./sqltests ./server/sim
 package consumer

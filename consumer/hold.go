@@ -18,8 +18,8 @@ const holdTimeout = 5 * time.Second
 // Hold is what a consumer with the option hold needs of its stream.
 type Hold struct {
 	Consumer state.Desc
-	From     replication.EntryID // the first entry that it needs
-	Lost     bool                // it cannot acknowledge them before a person has accepted a gap
+	From     replication.EntryID // the first entry that the consumer needs
+	Lost     bool                // the consumer is lost, and cannot acknowledge until a person has accepted the gap
 	Unknown  bool                // its position could not be read, so it may need all entries
 }
 
@@ -45,7 +45,7 @@ func (s Service) HoldsBelow(ctx context.Context, stream replication.StreamID, fi
 			return nil
 		})
 	}
-	_ = asking.Wait() // none fails
+	_ = asking.Wait() // no goroutine returns an error
 	holds = slices.DeleteFunc(holds, func(h Hold) bool { return h.From < first || h.From >= end })
 	slices.SortStableFunc(holds, func(a, b Hold) int { return cmp.Compare(a.From, b.From) })
 	return holds

@@ -16,13 +16,13 @@ const askedAtOnce = 16
 // Victims are the consumers that had not finished all the entries that a trim has removed.
 type Victims struct {
 	Lost []state.Desc
-	// Unfinished are those whose workers go on for now, because they have had each of these entries, or an earlier one
-	// of its key.
+	// Unfinished are consumers with workers that can continue for now: each removed entry has already been delivered,
+	// or waits behind an entry of the same key that has.
 	Unfinished []state.Desc
 	Unknown    []state.Desc // their positions could not be read in time
 }
 
-// VictimsOfTrim is for a trim that has removed the entries from first up to, but not including, end.
+// VictimsOfTrim returns the consumers affected by a trim that removed the entries in [first, end).
 func (s Service) VictimsOfTrim(ctx context.Context, stream replication.StreamID, first, end replication.EntryID) (v Victims) {
 	snapshot := s.Catalog.Snapshot()
 	suspects := slices.DeleteFunc(slices.Collect(snapshot.ConsumersOf(stream)), func(d state.Desc) bool {
@@ -41,7 +41,7 @@ func (s Service) VictimsOfTrim(ctx context.Context, stream replication.StreamID,
 			return nil
 		})
 	}
-	_ = asking.Wait() // none fails
+	_ = asking.Wait() // no goroutine returns an error
 	for i, d := range suspects {
 		switch p := progress[i]; {
 		case p == nil:

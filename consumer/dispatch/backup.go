@@ -14,7 +14,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A backup has a queue as text: savedFormat, and an extended snapshot, compressed with gzip and in base64.
+// A backup stores a queue as text: the prefix savedFormat, then an extended snapshot that is gzipped and
+// base64-encoded.
 const (
 	savedFormat = "1:"
 	savedMax    = 16 << 20 // bytes of the snapshot
@@ -36,7 +37,8 @@ func Save(q *queue.Queue) string {
 	return savedFormat + text.String()
 }
 
-// ParseSaved returns the snapshot in a text of Save, if it fits a consumer's options.
+// ParseSaved decodes a text that Save produced, and returns the snapshot. It fails if the snapshot does not fit the
+// consumer's options.
 func ParseSaved(text string, options *state.Workers) ([]byte, error) {
 	text, ok := strings.CutPrefix(text, savedFormat)
 	if !ok {
@@ -54,7 +56,8 @@ func ParseSaved(text string, options *state.Workers) ([]byte, error) {
 	return snapshot, err
 }
 
-// Load gives a new, paused consumer its saved state. loaded is false if it has a state already, perhaps this one.
+// Load restores a saved queue into a new, paused consumer. loaded is false if the consumer already has a state, which
+// may come from an earlier Load of the same queue.
 func (s *Service) Load(ctx context.Context, log state.Desc, saved Saved) (loaded bool, err error) {
 	t := Target{Log: log, Timeout: 3 * loadTimeout}
 	stream, bounds, err := s.latestOf(ctx, t)

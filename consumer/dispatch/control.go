@@ -17,11 +17,11 @@ var ErrTooManyCancelled = errors.New("too many entries are cancelled")
 // Effect is what Control has done.
 type Effect struct {
 	Changed []replication.EntryID
-	Trimmed bool // entries stay parked, because they are trimmed
+	Trimmed bool // some entries stay parked, because they have been trimmed
 }
 
-// Control applies a verb that needs no receipts, and returns the entries that it has changed. It is not repeated after
-// an unknown outcome: other entries may be parked or delayed by then.
+// Control applies a verb that needs no receipts, and returns the entries that it has changed. Control does not retry
+// after an unknown outcome, because other entries may be parked or delayed by then.
 func (s *Service) Control(ctx context.Context, t Target, v Verb, ids []replication.EntryID) (Effect, error) {
 	c := call{Settlement: Settlement{Verb: v}, entries: ids}
 	stream, _ := s.Catalog.Snapshot().StreamByID(t.Log.Consumer.Stream)
@@ -52,7 +52,8 @@ func (s *Service) Control(ctx context.Context, t Target, v Verb, ids []replicati
 	return Effect{Changed: r.entries, Trimmed: r.outlook == bereft}, err
 }
 
-// latestOf is streamOf with all appends and trims that were answered before the call, and without failed trims.
+// latestOf is like streamOf, but the bounds reflect every append and trim that was acknowledged before the call, and
+// no trim that failed.
 func (s *Service) latestOf(ctx context.Context, t Target) (state.Desc, engine.Bounds, error) {
 	stream, bounds, err := s.streamOf(ctx, t, engine.Recent)
 	if err != nil {
@@ -62,8 +63,8 @@ func (s *Service) latestOf(ctx context.Context, t Target) (state.Desc, engine.Bo
 	return stream, b, stream.Ref().Named(err)
 }
 
-// lookUp describes the entries with some ids, in order, as far as they are committed and not abandoned. Trimmed ones
-// count as excluded.
+// lookUp returns the queue.Entry for each of ids, in ascending order. It omits uncommitted and abandoned entries, and
+// marks trimmed entries as excluded.
 func (r entryReader) lookUp(ctx context.Context, ids []replication.EntryID, b engine.Bounds) (entries []queue.Entry, err error) {
 	ids = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(ids))), func(id replication.EntryID) bool {
 		return id == 0 || id > b.Commit || r.stream.Lost().Has(id)

@@ -29,4 +29,11 @@
 //	journal.go     the consumer's log: records, snapshots, trims, and the fold
 //	purge.go       removes the keys and errors of trimmed entries from that log
 //	reader.go      RECEIVE and receipts for a consumer with one reader, which needs no dispatcher
+//
+// A few terms recur. In a round, the dispatcher decides a batch of calls and appends at most one record to the
+// consumer's log. To fold the log is to replay its records, which rebuilds the queue. A ring is the dispatcher's
+// notification to other nodes that entries are ready. To settle a delivery is to acknowledge, retry, renew, postpone
+// or park it. Package queue defines the cursor, Items and their phases.
+//
+// To test it: go test ./consumer/... ./sqltests ./server/sim
 package dispatch

@@ -22,7 +22,7 @@ type entryReader struct {
 	options *state.Workers
 }
 
-// read passes the committed entries from..last to visit, until that returns false. It leaves out abandoned ones.
+// read calls visit for each committed entry in from..last, until visit returns false. It skips abandoned entries.
 func (r entryReader) read(ctx context.Context, from, last replication.EntryID, visit func(queue.Entry, *replication.Entry) bool) error {
 	from, to := r.stream.Lost().FirstRun(from, last)
 	if from > to {
@@ -45,7 +45,8 @@ func (r entryReader) read(ctx context.Context, from, last replication.EntryID, v
 		}
 		from += replication.EntryID(1 + len(ahead))
 	}
-	if scan.Err() == nil && from <= to { // a Survey must not take that for the end of its stretch
+	// The scan ended early, which a Survey must not mistake for the end of its range.
+	if scan.Err() == nil && from <= to {
 		return errRecovered(r.stream)
 	}
 	if err := r.readError(scan, from); err != nil {
@@ -93,8 +94,8 @@ func (r *entryReader) describe(stored *replication.Entry) queue.Entry {
 	return e
 }
 
-// hasAnyScale reports whether a column is a plain numeric, which stores 19 and 19.0 differently. A filter gets such a
-// column when that is widened.
+// hasAnyScale reports whether a column is a plain numeric, which stores 19 and 19.0 differently. A filter's column can
+// become a plain numeric when its type is widened.
 func hasAnyScale(c *state.Column) bool {
 	const numericOID = 1700
 	return c.Type == numericOID && c.Typmod < 0

@@ -14,18 +14,18 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// journal makes the entries of a consumer's log for one dispatcher. Its first one is a snapshot.
+// journal builds the records that one dispatcher appends to the consumer's log. Its first record is a snapshot.
 type journal struct {
 	seat          sequencer.Seat
 	snapshotAfter int
-	last          state.Ack           // what the log says of the consumer
-	snapshot      replication.EntryID // the latest one; 0 before the first
-	untilSnapshot int                 // bytes of records
+	last          state.Ack           // the summary in the log's last record
+	snapshot      replication.EntryID // the id of the latest snapshot; 0 before the first
+	untilSnapshot int                 // bytes of records left until the next snapshot
 	trimDue       bool
-	snapshotDue   bool          // even if nothing has changed
-	clock         time.Duration // of the queue, at this dispatcher's last record
+	snapshotDue   bool          // write a snapshot even if nothing has changed
+	clock         time.Duration // the queue's clock at this dispatcher's last record
 	blank         bool          // the log has no record since the consumer's start
-	owed          bool          // the last round has put a record off
+	owed          bool          // the last round deferred its record; see totalsInterval
 }
 
 func newJournal(seat sequencer.Seat, p state.Progress, q *queue.Queue, snapshotAfter int) journal {
@@ -36,8 +36,8 @@ func newJournal(seat sequencer.Seat, p state.Progress, q *queue.Queue, snapshotA
 	return j
 }
 
-// totalsInterval is how often a dispatcher without calls records that the cursor has passed entries which are filtered
-// out or scheduled. Otherwise each append to the stream would cause one to the log.
+// totalsInterval limits how often an idle dispatcher records that the cursor has passed filtered or scheduled entries.
+// Without this limit, each append to the stream would cause an append to the consumer's log.
 const totalsInterval = 250 * time.Millisecond
 
 // clockInterval is how often the clock is recorded while entries are delayed. The next dispatcher goes on from there.
@@ -52,7 +52,8 @@ func (j *journal) record(q *queue.Queue, called bool) []byte {
 		now.FinishedAt = max(now.FinishedAt, uint64(q.Now.Wall))
 	}
 	clockDue := now.Delayed > 0 && q.Now.Clock-j.clock >= clockInterval
-	changed := now != j.last && !(j.blank && q.Flow.Paused == state.On) // a restore has yet to load its state
+	// A blank, paused consumer must stay blank, because a restore may be about to load its state.
+	changed := now != j.last && !(j.blank && q.Flow.Paused == state.On)
 	j.owed = changed && !q.Decided() && !called && q.Now.Clock-j.clock < totalsInterval
 	if j.owed || !q.Decided() && !changed && !clockDue && !j.snapshotDue {
 		return nil
@@ -73,14 +74,16 @@ func (j *journal) record(q *queue.Queue, called bool) []byte {
 const (
 	// trimTimeout is how long a round waits for a trim of the log.
 	trimTimeout = 250 * time.Millisecond
-	// trimMargin is how many entries stay before a snapshot, so that a replica that is a little behind keeps a position.
+	// trimMargin is how many records are kept before a snapshot, so that a slightly lagging replica still holds a
+	// position.
 	trimMargin = 16
 )
 
 // trim removes what precedes a snapshot that has just been committed.
 func (j *journal) trim(ctx context.Context, log state.Desc) {
 	first := j.snapshot
-	if !log.Backfill.Open { // after a recovery, its members may wait for entries that none has
+	// No margin during a backfill: after a recovery, the members may be waiting for entries that no replica has.
+	if !log.Backfill.Open {
 		first -= min(first, trimMargin)
 	}
 	if !j.trimDue || first <= 1 {
@@ -89,10 +92,12 @@ func (j *journal) trim(ctx context.Context, log state.Desc) {
 	j.trimDue = false
 	ctx, cancel := context.WithTimeout(ctx, trimTimeout)
 	defer cancel()
-	_, _ = j.seat.Engine.Trim(ctx, engine.TrimRequest{Stream: log.ID, Config: log.Config, First: first}) // or the next one
+	// If this trim fails, the next one removes these records too.
+	_, _ = j.seat.Engine.Trim(ctx, engine.TrimRequest{Stream: log.ID, Config: log.Config, First: first})
 }
 
-// fold returns the queue of a consumer whose log ends with entry last, which says p.
+// fold rebuilds a consumer's queue by replaying its log, from the latest snapshot up to entry last. p is the progress
+// that entry last records.
 func fold(
 	ctx context.Context, e *engine.Engine, p state.Progress, last replication.EntryID, limits queue.Limits,
 ) (*queue.Queue, error) {
@@ -115,8 +120,8 @@ func fold(
 		return nil, err
 	}
 	if err != nil {
-		// The survivors of the log lack entry req.From. The queue is as it was before, and the later records that
-		// can be read still tell which entries are done.
+		// The log was recovered, and its surviving replicas lack entry req.From. The queue holds the state before that
+		// record. The later records that are readable still tell which entries are done.
 		req.From, req.Descending = req.From+1, true
 		_ = readRecords(ctx, e, req, func(r state.Dispatch) error { return q.Salvage(r.Changes, r.Extended) })
 		q.Advance(p.Entry)
@@ -139,7 +144,8 @@ func readRecords(ctx context.Context, e *engine.Engine, req engine.ReadRequest, 
 	return scan.Err()
 }
 
-// Inspect returns the queue of a consumer with all that was answered before the call. It needs no dispatcher.
+// Inspect folds a consumer's log and returns the queue. The result includes every decision that was answered before
+// the call. Inspect needs no dispatcher.
 func (s *Service) Inspect(ctx context.Context, log state.Desc) (*queue.Queue, error) {
 	log, err := s.Catalog.AwaitRecovered(ctx, log)
 	if err != nil {
@@ -155,7 +161,8 @@ func (s *Service) Inspect(ctx context.Context, log state.Desc) (*queue.Queue, er
 		if err == nil {
 			q, err = fold(ctx, s.Engine, p, last, queue.DefaultLimits())
 		}
-		if engine.KindOf(err) != engine.KindTrimmed || last == tried { // otherwise there is a newer snapshot
+		// Retry only if a newer snapshot has let the log be trimmed meanwhile.
+		if engine.KindOf(err) != engine.KindTrimmed || last == tried {
 			return q, log.Ref().Named(err)
 		}
 		tried = last

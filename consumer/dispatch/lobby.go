@@ -9,14 +9,16 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// lobby is where the workers of one node wait for the entries of one consumer. Each ring sends one of them to the
-// dispatcher, the one that has waited longest. If it leaves entries behind, it rings for two more.
+// lobby is where the workers of one node wait for the entries of one consumer. Each ring wakes the worker that has
+// waited longest, which then asks the dispatcher. If that worker leaves entries in the queue, it wakes two more
+// workers.
 //
-// One worker also asks four times in each lease. That keeps the dispatcher's claim, and finds out if its node hangs.
+// In addition, one worker polls at least four times per lease. Polling keeps the dispatcher's claim alive, and detects
+// a dispatcher whose node hangs.
 type lobby struct {
-	rings   chan struct{} // keeps those that come while all workers are asking
+	rings   chan struct{} // buffers the rings that arrive while no worker is waiting
 	polls   *time.Ticker
-	workers int // the mutex of lobbies guards it
+	workers int // guarded by lobbies.mu
 }
 
 func (l *lobby) ring() {

@@ -15,8 +15,8 @@ import (
 // ErrTrimmedUnfinished means that a queue still needs the keys or errors of trimmed entries, for example of parked ones.
 var ErrTrimmedUnfinished = errors.New("trimmed entries are unfinished")
 
-// Purge trims from a consumer's log the records with the keys and errors of the stream's entries below first. It has the
-// dispatcher write a snapshot if that is needed. The state of the queue stays as it is.
+// Purge trims a consumer's log, so that no record contains the key or the error of a stream entry below first. If
+// necessary, it asks the dispatcher to write a new snapshot. The state of the queue does not change.
 func (s *Service) Purge(ctx context.Context, t Target, first replication.EntryID) error {
 	found, err := s.findQuotes(ctx, t.Log, first)
 	if err != nil || found.last == 0 {
@@ -39,10 +39,10 @@ func (s *Service) Purge(ctx context.Context, t Target, first replication.EntryID
 	return nil
 }
 
-// quotes names two entries of a consumer's log.
+// quotes is the result of findQuotes. A record quotes an entry if it contains that entry's key or error.
 type quotes struct {
 	last     replication.EntryID // the last record that quotes a trimmed entry; 0 if none does
-	snapshot replication.EntryID // the latest one
+	snapshot replication.EntryID // the latest snapshot
 }
 
 func (s *Service) findQuotes(ctx context.Context, log state.Desc, first replication.EntryID) (found quotes, err error) {
@@ -64,7 +64,8 @@ func (s *Service) findQuotes(ctx context.Context, log state.Desc, first replicat
 	return found, err
 }
 
-// trimToSnapshot cannot leave a trimMargin. It first gives the members time to commit the snapshot instead.
+// trimToSnapshot trims all records before a snapshot. A purge cannot keep the usual trimMargin for lagging replicas,
+// so trimToSnapshot first gives all members time to commit the snapshot.
 func (s *Service) trimToSnapshot(ctx context.Context, t Target, snapshot replication.EntryID) error {
 	waiting, cancel := context.WithTimeout(ctx, t.Timeout)
 	defer cancel()

@@ -39,7 +39,7 @@ func (s *Service) Read(ctx context.Context, r *consumer.Reader, want Demand, ren
 		waiting, cancel := context.WithTimeout(ctx, min(time.Until(want.Until), r.Lease()/4, time.Second))
 		_, err = s.Engine.WaitCommit(waiting, stream.ID, stream.Config, r.Position())
 		if err != nil {
-			<-waiting.Done() // the next turn reports what is wrong
+			<-waiting.Done() // the next iteration reports the error
 		}
 		cancel()
 		if ctx.Err() != nil {
@@ -61,8 +61,8 @@ func Judge(r *consumer.Reader, receipts []Receipt) []queue.Verdict {
 	return verdicts
 }
 
-// PositionAfter returns the position to which some receipts take the one reader of a consumer. It fails if they leave
-// an entry out.
+// PositionAfter returns the position that a consumer's single reader reaches by acknowledging receipts. It fails if
+// the receipts would skip an entry.
 func PositionAfter(r *consumer.Reader, receipts []Receipt) (replication.EntryID, error) {
 	var ids []replication.EntryID
 	for i, verdict := range Judge(r, receipts) {

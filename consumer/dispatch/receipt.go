@@ -23,7 +23,8 @@ type Receipt struct {
 	history history
 }
 
-// history identifies the time from a start of a consumer, or a recovery of its log or its stream, to the next.
+// history identifies a period in which a consumer's receipts are valid. A new history begins when the consumer is
+// created or restarted, and when its log or its stream is recovered.
 type history uint32
 
 func historyOf(log, stream state.Desc) history {
@@ -31,7 +32,7 @@ func historyOf(log, stream state.Desc) history {
 	return history(crc32.ChecksumIEEE(b))
 }
 
-// sealed returns the bytes after the hyphen.
+// sealed returns the bytes that follow the hyphen in the receipt's text: token, history and checksum.
 func (r Receipt) sealed(consumer replication.StreamID) []byte {
 	b := make([]byte, 0, 32)
 	for _, n := range [...]uint64{uint64(consumer), uint64(r.Entry), r.token} {

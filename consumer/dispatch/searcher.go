@@ -19,15 +19,15 @@ const (
 	searchTurn = 10 * time.Millisecond
 )
 
-// searcher finds the next entries of the keys that a queue has not remembered. Such a search may have to pass millions of
-// entries that the filter excludes, or that the index does not cover yet. So it runs in turns, and the queue keeps its
-// place in between.
+// searcher finds the next entries of a key when the queue does not remember them. Such a search may have to pass
+// millions of entries that the filter excludes, or that the index does not cover yet. So a search runs for one short
+// turn in each round, and the queue remembers where it stopped.
 type searcher struct {
 	index  *keys.Index
 	reader entryReader
 }
 
-// serve makes the searches of one round. It ends after one that has used up its turn, or has failed.
+// serve runs the searches of one round. It stops after the first search that fails or uses up its turn.
 func (s searcher) serve(ctx context.Context, q *queue.Queue) error {
 	for range searchesPerRound {
 		search, ok := q.NextSearch()
@@ -50,7 +50,7 @@ type turn struct {
 	search   queue.Search
 	found    []replication.EntryID
 	ends     time.Time // zero until it has passed an entry
-	cutShort bool      // search.To has become the last entry that it has passed
+	cutShort bool      // the turn ended early, and search.To was lowered to the last entry searched
 }
 
 func (t *turn) take(ctx context.Context) error {

@@ -17,11 +17,12 @@ import (
 )
 
 const (
-	// A round passes so many bytes of entries that do not become Ready, and reads so many in all. Then it answers with
-	// what it has.
+	// A round stops reading after passedPerRound bytes of entries that do not become Ready, or after readPerRound
+	// bytes in total. It then answers with the entries that it has.
 	passedPerRound = 1 << 20
 	readPerRound   = 64 << 20
-	// readTimeout is how long a read may stand still. After a failure reads pause, so that receipts are still settled quickly.
+	// readTimeout is how long a read may make no progress. After a failed read, reading stops for readPause, so that
+	// receipts are still settled quickly.
 	readTimeout = 3 * time.Second
 	readPause   = 250 * time.Millisecond
 )
@@ -30,30 +31,31 @@ const (
 type source struct {
 	seat      sequencer.Seat
 	queue     *queue.Queue
-	options   *state.Workers // of which it uses those that never change
+	options   *state.Workers // source uses only the options that never change
 	readAhead int
-	stream    state.Desc          // as of this round
-	bounds    engine.Bounds       // First is confirmed, and may lack trims that do not affect the queue
-	heard     replication.EntryID // the first entry by the news of this round, which may be that of a failed trim
-	trims     trimCheck
-	failed    *failure // of the last read; nil if that has succeeded
-	failedAt  time.Time
-	surveyor  surveyor
+	stream    state.Desc    // as of this round
+	bounds    engine.Bounds // First counts only confirmed trims, and may omit trims that do not affect the queue
+	// The highest first entry reported in this round; it may come from a trim that failed.
+	heard    replication.EntryID
+	trims    trimCheck
+	failed   *failure // of the last read; nil if that has succeeded
+	failedAt time.Time
+	surveyor surveyor
 
 	// One goroutine at a time waits for the stream's next entry.
 	watcher  sync.WaitGroup
 	watching atomic.Bool
-	stop     context.CancelFunc // nil before the first
+	stop     context.CancelFunc // cancels the watcher; nil until one has started
 }
 
-// learn takes note of what some node knows of the stream.
+// learn records the bounds of the stream that some node has reported.
 func (s *source) learn(b engine.Bounds) {
 	s.heard, s.bounds.Commit = max(s.heard, b.First), max(s.bounds.Commit, b.Commit)
 }
 
 func (s *source) reader() entryReader { return entryReader{s.seat.Engine, s.stream, s.options} }
 
-// lost reports whether an entry is trimmed that has yet to be delivered.
+// lost reports whether an entry that still awaits delivery has been trimmed.
 func (s *source) lost() bool { return s.queue.Needed() < s.bounds.First }
 
 func (s *source) canAdmit() bool { return s.queue.Cursor() < s.bounds.Commit && !s.queue.Full() }
@@ -63,7 +65,7 @@ func (s *source) hasMore() bool {
 	return s.queue.Count(queue.Seeking) > 0 || s.canAdmit() || s.queue.MayRelease()
 }
 
-// fill tries to make as many entries Ready as workers demand, and one more, which tells whether to ring.
+// fill tries to make demand+1 entries Ready. The extra entry shows whether other waiting workers should be notified.
 func (s *source) fill(ctx context.Context, demand int) {
 	wanted := demand + 1
 	s.skipAbandoned()
@@ -78,7 +80,7 @@ func (s *source) fill(ctx context.Context, demand int) {
 	if s.lost() || time.Since(s.failedAt) < readPause {
 		return
 	}
-	// Entries that are due do not wait for those that the cursor has read ahead.
+	// Release scheduled entries first, so that due entries do not wait behind those that the cursor has read ahead.
 	s.release(ctx, max(demand, wanted-s.queue.Supply()))
 	err := cmp.Or(searcher{s.seat.Keys, s.reader()}.serve(ctx, s.queue), s.scan(ctx, wanted))
 	if err != nil {
@@ -91,7 +93,7 @@ func (s *source) fill(ctx context.Context, demand int) {
 	s.note(err)
 }
 
-// skipAbandoned keeps abandoned entries from the workers. Their only other way past them would be a RESTART, which
+// skipAbandoned moves the queue past abandoned entries. Otherwise workers could pass them only by a RESTART, which
 // forgets all delayed, parked and scheduled entries.
 func (s *source) skipAbandoned() {
 	for _, lost := range s.stream.Lost() {
@@ -103,7 +105,7 @@ func (s *source) skipAbandoned() {
 // surveyPatience is how long a round waits for surveys while it has nothing else to deliver.
 const surveyPatience = 5 * time.Millisecond
 
-// release makes up to n entries Ready that are due, and starts the survey that the next one needs.
+// release makes up to n due entries Ready, and starts a survey if the next release needs one.
 func (s *source) release(ctx context.Context, n int) {
 	if s.options.Due == 0 {
 		return
@@ -126,7 +128,8 @@ func (s *source) note(err error) {
 	case err == nil:
 		s.failed = nil
 	case kind == engine.KindTrimmed:
-		s.learn(engine.Bounds{First: e.First}) // once that is confirmed, workers hear that the consumer is lost
+		// Once the trim is confirmed, workers are told that the consumer is lost.
+		s.learn(engine.Bounds{First: e.First})
 		s.failed = &failure{kind: engine.KindNoQuorum}
 	case kind == engine.KindCorrupt, kind == engine.KindIO:
 		s.failed = &failure{kind: kind, entry: e.Entry}
@@ -159,7 +162,8 @@ func (s *source) scan(ctx context.Context, wanted int) error {
 	})
 }
 
-// wakeForMore asks for another round as soon as fill has work. After a failure that is left to the next call.
+// wakeForMore asks for another round as soon as fill has work to do. After a failed read it does nothing, and the next
+// call of a worker starts the round.
 func (s *source) wakeForMore(ctx context.Context) {
 	switch q := s.queue; {
 	case s.failed != nil || s.lost():

@@ -14,8 +14,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A queue stands still if this node's workers get nothing while it owes them the same entry. The node finds that out
-// from the consumer's log and the stream. It does not ask the dispatcher, which may be the cause.
+// A queue is stalled if this node's workers receive nothing while the same entry stays deliverable. The node detects a
+// stall from the consumer's log and the stream. It does not ask the dispatcher, which may be the cause.
 
 const (
 	lookEvery = 15 * time.Second
@@ -23,20 +23,21 @@ const (
 	askingPause = 30 * time.Second
 )
 
-// debt is what a queue owes to its workers. It changes when the queue advances. The zero value means nothing.
+// debt identifies an entry that a queue should deliver but has not. It changes whenever the queue advances. The zero
+// value means that nothing is deliverable.
 type debt struct {
 	entry      replication.EntryID
 	unreadable bool
 	finishedAt uint64 // as in state.Backlog
 }
 
-// wait is that of this node's workers for the entries of one consumer.
+// wait tracks how long this node's workers have waited for the entries of one consumer.
 type wait struct {
 	workers           int
 	askedAt, servedAt time.Time
 	debt              debt
 	owedSince         time.Time
-	idle              time.Duration // from then to the last look
+	idle              time.Duration // the time from owedSince to the last check
 }
 
 type waits struct {
@@ -91,7 +92,8 @@ func (ws *waits) note(log replication.StreamID, d debt) {
 	w.idle = now.Sub(w.owedSince)
 }
 
-// Idle returns for how long Watch has seen queues stand still, by their logs.
+// Idle returns how long each queue has been stalled, as observed by Watch. The keys are the ids of the consumers'
+// logs.
 func (s *Service) Idle() map[replication.StreamID]time.Duration {
 	s.waits.mu.Lock()
 	defer s.waits.mu.Unlock()
@@ -116,7 +118,8 @@ func (s *Service) Watch(ctx context.Context) {
 	}
 }
 
-// debtOf finds no debt in a consumer that is lost, unconfirmed or full. Those have findings of their own.
+// debtOf returns the debt of a consumer. It returns no debt if the consumer is lost, unconfirmed or full, because
+// those conditions are reported separately.
 func (s *Service) debtOf(ctx context.Context, id replication.StreamID) (debt, error) {
 	ctx, cancel := progress.WithTimeout(ctx, loadTimeout)
 	defer cancel()
@@ -153,8 +156,8 @@ func (s *Service) debtOf(ctx context.Context, id replication.StreamID) (debt, er
 	return debt{entry: owed, finishedAt: p.FinishedAt}, nil
 }
 
-// firstOwed returns a scheduled or unread entry that a queue Owes, or 0 if a sample has none. The cursor alone does not
-// tell: a dispatcher need not record that it has passed entries whose keys are busy.
+// firstOwed samples the scheduled and unread entries, and returns the first one for which Queue.Owes is true, or 0.
+// The cursor alone is not enough, because a dispatcher need not record that it has passed entries whose keys are busy.
 func (r entryReader) firstOwed(ctx context.Context, q *queue.Queue, b engine.Bounds) (id replication.EntryID, err error) {
 	var s sample
 	for _, span := range append(q.Spans(), queue.Span{From: q.Cursor() + 1, To: b.Commit}) {

@@ -14,10 +14,10 @@ import (
 type surveyor struct {
 	survey *queue.Survey // nil if none is under way
 	stop   context.CancelFunc
-	done   chan struct{} // the goroutine owns survey and err until it closes this
+	done   chan struct{} // the goroutine owns survey and err until it closes done
 	err    error
 
-	optional bool  // only the position needs the survey that is under way, or that has failed
+	optional bool  // the running or failed survey serves only to advance the position; no release needs it
 	failure  error // of the last survey that has ended, unless that was optional
 	failedAt time.Time
 }
@@ -27,9 +27,10 @@ type readFunc func(ctx context.Context, from, last replication.EntryID, visit vi
 
 type visitor = func(queue.Entry, *replication.Entry) bool
 
-// start begins the survey that a queue needs, unless one is under way. It calls wake at its end.
+// start begins the survey that the queue needs, unless one is running. It calls wake when the survey ends.
 //
-// An optional survey gives way to one that a release needs: it may wait for an archive that the other one does not read.
+// If a release needs a survey, start cancels a running optional survey. The optional one may be waiting for the
+// archive, which the needed one may not have to read.
 func (s *surveyor) start(ctx context.Context, q *queue.Queue, read readFunc, wake func()) {
 	if s.optional && q.NeedsSurvey() {
 		s.close()

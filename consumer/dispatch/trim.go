@@ -19,7 +19,7 @@ const trimPatience = 500 * time.Millisecond
 //  2. The dispatcher parks a delayed job as trimmed, and tells the workers that the consumer is lost.
 //  3. C is lost. A and B still have the job, and it never runs.
 type trimCheck struct {
-	first    replication.EntryID // of the last attempt
+	first    replication.EntryID // the first kept entry of the trim that the last attempt tried to confirm
 	until    time.Time           // when rounds stop waiting for that trim
 	failedAt time.Time
 
@@ -27,7 +27,8 @@ type trimCheck struct {
 	stop context.CancelFunc
 }
 
-// start begins an attempt, unless one is under way or has just failed. It asks for a round if that succeeds.
+// start begins an attempt to confirm a trim, unless an attempt is running or has just failed. A successful attempt
+// asks for a round.
 func (c *trimCheck) start(ctx context.Context, seat sequencer.Seat, stream engine.Target, first replication.EntryID) {
 	if c.done != nil || first == c.first && time.Since(c.failedAt) < readPause {
 		return
@@ -78,8 +79,8 @@ func (c *trimCheck) close() {
 	}
 }
 
-// confirmTrim raises the first entry of the source to the one that it has heard of, once that trim is durable on a
-// majority. It ignores a trim that would change nothing in the queue.
+// confirmTrim raises s.bounds.First to s.heard once that trim is durable on a majority. It ignores a trim that would
+// change nothing in the queue.
 func (s *source) confirmTrim(ctx context.Context, wait bool) {
 	s.bounds.First = max(s.bounds.First, s.trims.collect(false))
 	if s.heard > s.bounds.First && s.queue.IsAffectedByTrim(s.heard) {

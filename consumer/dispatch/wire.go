@@ -55,14 +55,15 @@ type call struct {
 	Settlement
 	worker queue.Worker
 	limit  int
-	// at is the commit of the stream that the worker's node knows. For giveBack it is the last entry that stays out, and
-	// for load the last one that the snapshot may tell of.
+	// at is the stream's commit as the worker's node knows it. For giveBack it is instead the last entry that the
+	// worker keeps. For load it is the last entry for which the snapshot is valid.
 	at        state.Position
 	entries   []replication.EntryID
 	cancelled []queue.Entry
 	snapshot  []byte
 
-	first replication.EntryID // that the stream of at.Recovered keeps; 0 if the sender has not looked
+	// The first kept entry of the stream, as of recovery at.Recovered; 0 if the sender has not looked.
+	first replication.EntryID
 }
 
 func (c *call) receives() bool { return c.Verb == receive || c.Verb == repeat }
@@ -136,16 +137,17 @@ func (c *call) decode(b []byte) error {
 type outlook uint8
 
 const (
-	drained     outlook = iota // nothing, until the dispatcher rings
-	ready                      // entries
-	searching                  // perhaps entries: the dispatcher has more of the stream to read
-	clogged                    // nothing: parked entries fill the queue
-	unconfirmed                // see state.Consumer; reply.failure has the next Entry
-	unreadable                 // reply.failure
-	jammed                     // nothing: delayed entries fill the queue
-	bereft                     // nothing, and parked entries have just been found to be trimmed
-	refused                    // a Cancel has no room, or a load comes too late
-	outdated                   // the call is about the stream before or after a recovery
+	drained   outlook = iota // nothing, until the dispatcher rings
+	ready                    // entries
+	searching                // perhaps entries: the dispatcher has more of the stream to read
+	clogged                  // nothing: parked entries fill the queue
+	// nothing: the position is unconfirmed (see state.Consumer); reply.failure has the next entry.
+	unconfirmed
+	unreadable // nothing: the stream cannot be read, and reply.failure says why
+	jammed     // nothing: delayed entries fill the queue
+	bereft     // nothing, and parked entries have just been found to be trimmed
+	refused    // a Cancel has no room, or a load comes too late
+	outdated   // the caller and the dispatcher know different recoveries of the stream
 )
 
 // reply answers a call.
@@ -156,11 +158,11 @@ const (
 type reply struct {
 	outlook    outlook
 	history    history
-	recovered  replication.ConfigNumber // of the stream
+	recovered  replication.ConfigNumber // the stream's last recovery
 	failure    failure
 	deliveries []queue.Delivery
 	verdicts   []queue.Verdict       // for each receipt
-	entries    []replication.EntryID // that the call has changed
+	entries    []replication.EntryID // the entries that the call changed
 	workers    int                   // for countWorkers
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// slot is the place of a scheduled entry in the order of release.
+// slot is the sort key of a scheduled entry. Entries are released by due time, and then by id.
 type slot struct {
 	due int64
 	id  replication.EntryID
@@ -21,7 +21,7 @@ func (e Entry) slot() slot { return slot{e.Due, e.ID} }
 func (s slot) compare(o slot) int { return cmp.Or(cmp.Compare(s.due, o.due), cmp.Compare(s.id, o.id)) }
 func (s slot) before(o slot) bool { return s.compare(o) < 0 }
 
-// agenda has the entries that the cursor has passed, and that wait for their due time. They take no memory of their
+// agenda tracks the entries that the cursor has passed, and that wait for their due time. They take no memory of their
 // own: an entry waits if it is in a stretch, and its slot is above the horizon (W7).
 //
 //	entry     1    2    3    4    5    6    7    8
@@ -35,30 +35,31 @@ func (s slot) before(o slot) bool { return s.compare(o) < 0 }
 // the next Survey of its stretch would find it, and release it again.
 type agenda struct {
 	limits    Limits
-	horizon   slot           // only rises
-	stretches byID[*stretch] // by their names
+	horizon   slot           // the slot of the last released entry; it only rises
+	stretches byID[*stretch] // keyed by stretch.name
 
 	// These follow from the stretches.
 	byLeast    sorted[*stretch]
 	waiting    int
 	remembered int
 
-	survey *Survey    // that is under way, or nil. Its stretch neither grows nor is merged
+	survey *Survey    // the running survey, or nil; its stretch must not grow or be merged
 	dirty  []*stretch // changed since the last record
 }
 
-// stretch is a range of entries of which some wait. Stretches do not overlap.
+// stretch is a range of entry ids that contains scheduled entries. Stretches do not overlap.
 type stretch struct {
-	name        replication.EntryID // the entry with which it began
+	name        replication.EntryID // the first entry at the stretch's creation; it identifies the stretch
 	first, last replication.EntryID
-	waiting     int    // with the cancelled ones. After cut it is an upper bound, until the next Survey
-	least       slot   // no waiting entry has a lower one
-	soon        []slot // the lowest, in order; no record has them. If there are none, it needs a Survey
-	tight       bool   // the entry first is known to wait; no record has this
-	dirty       bool
+	// The number of scheduled entries, including cancelled ones. After cut it is an upper bound until the next Survey.
+	waiting int
+	least   slot   // a lower bound for the slots of the waiting entries
+	soon    []slot // the lowest slots, in order; kept only in memory. If soon is empty, the stretch needs a Survey
+	tight   bool   // entry first is known to be waiting; kept only in memory
+	dirty   bool
 }
 
-// soonMicros is how far ahead stretches remember more entries than Limits.Soon.
+// soonMicros is the look-ahead in which a stretch may remember more than Limits.Soon due entries.
 const soonMicros = 10_000_000
 
 func newAgenda(limits Limits) agenda {
@@ -67,7 +68,7 @@ func newAgenda(limits Limits) agenda {
 		byLeast: btree.NewBTreeGOptions(sooner, btree.Options{NoLocks: true})}
 }
 
-// first returns an entry below which none waits.
+// first returns a lower bound for the ids of the waiting entries.
 func (a *agenda) first() replication.EntryID {
 	if _, s, ok := a.stretches.Min(); ok {
 		return s.first
@@ -75,12 +76,13 @@ func (a *agenda) first() replication.EntryID {
 	return math.MaxUint64
 }
 
-// has reports whether an entry that the cursor has passed waits.
+// has reports whether e, which the cursor has passed, is still waiting in the agenda.
 func (a *agenda) has(e Entry) bool {
 	return e.Due != 0 && e.ID >= a.first() && a.horizon.before(e.slot())
 }
 
-// edit changes a stretch, which is part of the agenda as long as it has waiting entries.
+// edit applies change to a stretch, and updates the agenda's totals and indexes. A stretch without waiting entries
+// leaves the agenda.
 func (a *agenda) edit(s *stretch, change func()) {
 	old := *s
 	change()
@@ -99,7 +101,7 @@ func (a *agenda) edit(s *stretch, change func()) {
 	}
 }
 
-// reindex moves a stretch from the place that it had with its former least slot.
+// reindex updates the indexes after a stretch has changed. former is the stretch's previous least slot.
 func (a *agenda) reindex(s *stretch, former slot) {
 	least := s.least
 	s.least = former
@@ -122,7 +124,7 @@ func (a *agenda) drop(s *stretch) {
 
 func (a *agenda) isSurveyed(s *stretch) bool { return a.survey != nil && a.survey.stretch == s }
 
-// add takes the entry at the cursor.
+// add schedules the entry at the cursor.
 func (a *agenda) add(e slot, now int64) {
 	_, s, ok := a.stretches.Max()
 	if !ok || int(e.id-s.first) >= a.limits.Stretch || a.isSurveyed(s) {
@@ -139,7 +141,8 @@ func (a *agenda) add(e slot, now int64) {
 	})
 }
 
-// affordable cuts the slots of a stretch to those that it may remember. It has had some already.
+// affordable truncates soon to the number of slots that a stretch may remember. had is how many slots the stretch
+// remembered before, which are already counted in a.remembered.
 func (a *agenda) affordable(soon []slot, had int, now int64) []slot {
 	n := min(len(soon), max(a.limits.Soon, had+a.limits.Followers-a.remembered))
 	for n > a.limits.Soon && soon[n-1].due > now+soonMicros {
@@ -148,7 +151,8 @@ func (a *agenda) affordable(soon []slot, had int, now int64) []slot {
 	return soon[:n]
 }
 
-// makeRoom merges the two neighbours that are quickest to read, if there may be no further stretch.
+// makeRoom frees a place if the agenda has reached Limits.Stretches. It merges the two neighbouring stretches that
+// together span the fewest ids.
 func (a *agenda) makeRoom() {
 	if a.stretches.Len() < a.limits.Stretches {
 		return
@@ -214,7 +218,7 @@ func (q *Queue) MayRelease() bool {
 	return ok && due <= q.Now.Wall && !q.Full()
 }
 
-// Release makes up to n entries Ready that are due, and returns how many. It stops where it needs a Survey.
+// Release makes up to n due entries Ready, and returns how many. It stops early at a stretch that needs a Survey.
 func (q *Queue) Release(n int) (released int) {
 	for a := &q.agenda; released < n && q.MayRelease(); {
 		s, _ := a.byLeast.Min()

@@ -7,8 +7,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// cancellations are the entries that were given up before they became Items. Such an entry keeps its place ahead of the
-// cursor, in its lane or in the agenda, because any read of the stream finds it there. Queue.open drops it in its turn.
+// cancellations are the entries that were cancelled before they became Items. Such an entry cannot simply be removed,
+// because every read of the stream finds it again. It therefore stays ahead of the cursor, in its lane or in the
+// agenda. When its turn comes, Queue.open drops it.
 type cancellations struct {
 	ids   idSet
 	dirty []replication.EntryID // added or removed since the last record
@@ -29,7 +30,7 @@ func (c *cancellations) remove(id replication.EntryID) bool {
 	return true
 }
 
-// upTo counts those up to an entry.
+// upTo counts the cancelled entries with ids up to last.
 func (c *cancellations) upTo(last replication.EntryID) int {
 	return sort.Search(c.ids.Len(), func(i int) bool {
 		id, _ := c.ids.GetAt(i)
@@ -55,8 +56,8 @@ func (q *Queue) Awaits(e Entry) bool {
 	return e.ID > q.cursor || q.agenda.has(e) || head != nil && e.ID > max(head.ID, head.givenUp)
 }
 
-// Cancel gives up those of some committed entries that are neither done nor InFlight, and returns them. If there is no
-// room to remember them all, it changes nothing, and ok is false.
+// Cancel cancels the given committed entries, except those that are done or InFlight, and returns the cancelled ids.
+// If that would exceed Limits.Cancelled, Cancel changes nothing and ok is false.
 func (q *Queue) Cancel(entries []Entry) (ids []replication.EntryID, ok bool) {
 	awaited := slices.DeleteFunc(slices.Clone(entries), func(e Entry) bool { return !q.Awaits(e) })
 	if len(awaited) > max(0, q.limits.Cancelled-q.cancelled.ids.Len()) {
@@ -79,8 +80,9 @@ func (q *Queue) Cancel(entries []Entry) (ids []replication.EntryID, ok bool) {
 	return ids, true
 }
 
-// CancelInFlight cancels those of some entries that are InFlight, and returns them. Each stays with its worker until the
-// delivery ends, in whatever way. If it were done at once, the next entry of its key would run beside its handler.
+// CancelInFlight cancels the given entries that are InFlight, and returns their ids. Each entry stays with its worker
+// until the delivery ends. If the entry were finished at once, the next entry of its key could run while its handler
+// is still running.
 func (q *Queue) CancelInFlight(entries []Entry) (ids []replication.EntryID) {
 	for _, e := range entries {
 		if it := q.items[e.ID]; it != nil && it.Phase == InFlight && !it.Cancelled {
@@ -92,7 +94,8 @@ func (q *Queue) CancelInFlight(entries []Entry) (ids []replication.EntryID) {
 	return ids
 }
 
-// endCancelled is called when a delivery ends without an Ack. It reports whether that has finished the Item.
+// endCancelled is called when a delivery ends without an Ack. If the Item was cancelled, endCancelled finishes it and
+// returns true.
 func (q *Queue) endCancelled(it *Item) bool {
 	if it.Cancelled {
 		q.finish(it)
@@ -109,8 +112,9 @@ func (q *Queue) cancelAwaited(e Entry) {
 	}
 }
 
-// dropCancelled lets the position pass the first stretches if only cancelled entries wait in them. A later stretch has
-// to stay: its neighbours may be merged, and their Survey would find those entries again.
+// dropCancelled drops the leading stretches in which only cancelled entries wait, so that the position can advance. A
+// stretch in the middle has to stay: its neighbours may be merged, and a Survey of the merged stretch would find the
+// cancelled entries again.
 func (q *Queue) dropCancelled() {
 	for q.cancelled.ids.Len() > 0 {
 		q.cancelled.removeUpTo(q.Position())

@@ -17,13 +17,15 @@ func (q *Queue) among(p Phase, ids []replication.EntryID) []replication.EntryID 
 	})
 }
 
-// Unpark gives parked entries all their attempts again, and returns which of ids those are. Trimmed ones stay parked.
+// Unpark makes the parked entries among ids Ready, resets their attempts, and returns their ids. Trimmed entries stay
+// parked.
 func (q *Queue) Unpark(ids []replication.EntryID) []replication.EntryID {
 	ids = slices.DeleteFunc(q.among(Parked, ids), func(id replication.EntryID) bool { return id < q.kept })
 	for _, id := range ids {
 		it := q.items[id]
 		it.Attempts = 0
-		q.setError(it, cmp.Or(it.Error, "parked without an error")) // only that tells it from an untried one
+		// Only the error distinguishes the Item from an untried one.
+		q.setError(it, cmp.Or(it.Error, "parked without an error"))
 		q.move(it, Ready, 0)
 	}
 	return ids
@@ -32,8 +34,8 @@ func (q *Queue) Unpark(ids []replication.EntryID) []replication.EntryID {
 // AnyParked reports whether one of some entries is parked.
 func (q *Queue) AnyParked(ids []replication.EntryID) bool { return len(q.among(Parked, ids)) > 0 }
 
-// Hasten ends the delays of some entries, and returns which of ids were delayed. One that no worker has had stays: it
-// waits for its due time, and is Delayed only because a clock was ahead.
+// Hasten ends the delays of the delayed entries among ids, and returns their ids. It skips an entry that was never
+// delivered: such an entry waits for its due time, and is Delayed only because a clock was ahead.
 func (q *Queue) Hasten(ids []replication.EntryID) []replication.EntryID {
 	ids = slices.DeleteFunc(q.among(Delayed, ids), func(id replication.EntryID) bool { return q.items[id].Worker == Worker{} })
 	for _, id := range ids {
@@ -42,7 +44,7 @@ func (q *Queue) Hasten(ids []replication.EntryID) []replication.EntryID {
 	return ids
 }
 
-// Skip gives parked entries up, and returns which of ids were parked.
+// Skip finishes the parked entries among ids without delivering them, and returns their ids.
 func (q *Queue) Skip(ids []replication.EntryID) []replication.EntryID {
 	ids = q.among(Parked, ids)
 	for _, id := range ids {
@@ -52,7 +54,7 @@ func (q *Queue) Skip(ids []replication.EntryID) []replication.EntryID {
 }
 
 // giveUp finishes an Item without a delivery. An Item that is InFlight stays with its worker, and one that is Seeking
-// stays until its Search is done. If the next entry of its key is trimmed, the consumer is lost then.
+// stays until its Search is done. If the next entry of the key has been trimmed, the consumer becomes lost.
 func (q *Queue) giveUp(it *Item) {
 	it.givenUp = max(it.givenUp, it.ID)
 	q.touch(it)
@@ -62,7 +64,7 @@ func (q *Queue) giveUp(it *Item) {
 	}
 }
 
-// trimmed returns the Items of some phases that are trimmed.
+// trimmed returns the Items in the given phases whose entries have been trimmed.
 func (q *Queue) trimmed(of ...Phase) (items []*Item) {
 	for _, p := range of {
 		for it := range q.Items(p) {
@@ -75,8 +77,9 @@ func (q *Queue) trimmed(of ...Phase) (items []*Item) {
 	return items
 }
 
-// Trim tells a queue that its stream begins with first. Entries that have failed or were delayed until they were
-// trimmed are parked, so that they stop only their keys. It reports whether it has found parked entries to be gone.
+// Trim tells the queue that its stream now begins at first. Trimmed entries that had failed or were delayed are
+// parked, so that they block only their own keys. Trim reports whether it has newly found trimmed entries that are
+// parked.
 func (q *Queue) Trim(first replication.EntryID) (found bool) {
 	if q.Position()+1 >= first {
 		return false
@@ -92,8 +95,8 @@ func (q *Queue) Trim(first replication.EntryID) (found bool) {
 	return found
 }
 
-// IsAffectedByTrim reports whether a stream that begins with first lacks an entry that waits, or a parked one that
-// Trim has not found yet.
+// IsAffectedByTrim reports whether a trim up to first removes a waiting entry, or a parked entry that Trim has not
+// reported yet.
 func (q *Queue) IsAffectedByTrim(first replication.EntryID) bool {
 	return min(q.Needed(), q.first(Ready, Delayed)) < first || q.keepsParkedBelow(first)
 }
@@ -125,8 +128,8 @@ func (q *Queue) SkipTrimmed() (ids []replication.EntryID) {
 	return ids
 }
 
-// SkipAbandoned gives up those of the entries first..last whose turn has come, since nobody can read them. Surveys and
-// searches must leave them out, so they no longer count as cancelled either.
+// SkipAbandoned gives up the abandoned entries first..last when their turn comes, since nobody can read them. It also
+// forgets their cancellations, because surveys and searches must leave these entries out.
 func (q *Queue) SkipAbandoned(first, last replication.EntryID) {
 	if first <= q.cursor+1 && q.cursor < last {
 		q.cursor, q.decided, q.finished = last, true, true

@@ -15,13 +15,14 @@ import (
 type Delivery struct {
 	ID      replication.EntryID
 	Attempt int  // from 1 on
-	Alone   bool // it may be what kills its workers, so it should share no process with other entries
+	Alone   bool // the entry may be crashing its workers, so it should share no process with other entries
 }
 
 // Limits of texts, in bytes.
 const (
-	ErrorMax   = 1024
-	errorShort = 48 // once half of Limits.Bytes is used, so that errors alone never stop the cursor
+	ErrorMax = 1024
+	// The limit for errors once half of Limits.Bytes is used, so that errors alone never stop the cursor.
+	errorShort = 48
 	nameMax    = 63
 )
 
@@ -36,7 +37,7 @@ func (q *Queue) Room() int {
 // Offers reports whether Receive would return an entry to a worker that has none.
 func (q *Queue) Offers() bool { return q.Count(Ready) > 0 && q.Room() > 0 }
 
-// OffersToAll reports whether Receive would return an entry to any worker, whatever suspects that has.
+// OffersToAll reports whether Receive would return an entry to any worker, even one that is already running suspects.
 func (q *Queue) OffersToAll() bool { return q.Count(Ready) > q.readyAgain && q.Room() > 0 }
 
 // OffersTo reports whether Receive would return an entry to one worker.
@@ -77,7 +78,8 @@ func (q *Queue) Repeat(token uint64) (batch []Delivery) {
 	return batch
 }
 
-// Return takes back the entries of a batch after an id, which its worker has never seen. Their attempts do not count.
+// Return takes back those entries of a batch whose ids are above after. The worker has never seen them, so their
+// attempts do not count.
 func (q *Queue) Return(token uint64, after replication.EntryID) {
 	for _, it := range q.batchOf(token) {
 		if it.ID > after {
@@ -110,7 +112,7 @@ func (v Verdict) String() string {
 	return [...]string{"counts", "expired", "done", "restarted", "cancelled"}[v]
 }
 
-// Find returns the Item of a receipt, if that Counts (W5).
+// Find returns the Verdict on a receipt, and the Item if the verdict is Counts (W5).
 func (q *Queue) Find(id replication.EntryID, token uint64) (*Item, Verdict) {
 	switch it := q.items[id]; {
 	case id > q.cursor:
@@ -138,17 +140,18 @@ func (q *Queue) Ack(it *Item) {
 	q.finish(it)
 }
 
-// Renew starts the timeout of an Item that Find has returned again. It stays as long even if the option was lowered.
+// Renew restarts the timeout of an Item that Find has returned. The timeout does not shrink, even if the consumer's
+// timeout option was lowered.
 func (q *Queue) Renew(it *Item) {
-	since := it.Since // it tells how long the handler has been running
+	since := it.Since // keep Since, which shows how long the handler has been running
 	q.move(it, InFlight, max(it.Wait, q.Retries.Timeout))
 	it.Since = since
 }
 
-// GrowingDelay stands for the delay that Retries give.
+// GrowingDelay is passed as a delay to select the backoff that Queue.Retries configures.
 const GrowingDelay time.Duration = -1
 
-// Retry ends the attempt of an Item that Find has returned as a failure.
+// Retry records a failed attempt for an Item that Find has returned.
 func (q *Queue) Retry(it *Item, delay time.Duration, why string) {
 	it.timeouts = 0
 	q.fail(it, delay, why)
@@ -188,7 +191,7 @@ func (q *Queue) isWithinRetryFor(it *Item) bool {
 }
 
 // withJitter adds up to a fifth to a delay, so that entries which have failed together do not come again together. The
-// chance is that of the worker's token.
+// randomness comes from the worker's token.
 func (it *Item) withJitter(delay time.Duration) time.Duration {
 	const bits = 10
 	share := it.Worker.Token * (2*uint64(it.ID) + 1) >> (64 - bits)
@@ -202,7 +205,7 @@ func (q *Queue) setError(it *Item, why string) {
 	q.bytes += it.size()
 }
 
-// Postpone ends the delivery of an Item that Find has returned, which then has not been an attempt.
+// Postpone ends the delivery of an Item that Find has returned, and does not count the delivery as an attempt.
 func (q *Queue) Postpone(it *Item, delay time.Duration) {
 	if q.endCancelled(it) {
 		return
@@ -215,7 +218,7 @@ func (q *Queue) Postpone(it *Item, delay time.Duration) {
 	}
 }
 
-// putOff delays an Item that has not failed, so it does not count as waiting meanwhile.
+// putOff delays an Item that has not failed. The Item does not count as waiting until the delay ends.
 func (q *Queue) putOff(it *Item, delay time.Duration) {
 	it.putOffTo = q.Now.Wall + delay.Microseconds()
 	q.move(it, Delayed, delay)
@@ -268,7 +271,8 @@ func (q *Queue) Expire() {
 	}
 }
 
-// Clip returns the whole characters in the first n bytes of a text, without keeping the rest in memory.
+// Clip truncates text to at most n bytes, at a character boundary. It copies the result, so that the rest of the text
+// can be garbage collected.
 func Clip(text string, n int) string {
 	if len(text) <= n {
 		return text

@@ -1,5 +1,5 @@
-// Package queue decides which entries of a stream go to which worker. It is the state of a consumer with
-// readers = 'any', and has no I/O, clock, goroutine or chance: package dispatch supplies those.
+// Package queue decides which entries of a stream go to which worker. It is the state of a consumer with readers =
+// 'any', and has no I/O, clock, goroutine or randomness: package dispatch supplies those.
 //
 // A cursor moves over the stream as workers ask for entries. An entry that it passes becomes an Item, unless an earlier
 // entry of its key is unfinished. Finished entries take no memory, and neither does the backlog:
@@ -39,4 +39,11 @@
 //	control.go   what people do to entries, and what trims do; cancel.go has the cancelled ones
 //	record.go    the changes as bytes, and their fold
 //	rebuild.go   a queue after a takeover, a recovery or a restore
+//
+// The terms in those rules are defined at their types: lane, agenda, stretch, slot and Survey. The horizon is the slot
+// of the last scheduled entry that was released. A record is an entry of the consumer's log that describes changes to
+// the queue, and a fold replays the records. A parked entry gets no further attempt until a person intervenes. A
+// suspect is an entry that may be crashing its workers, and it runs alone if no other entry shares its process.
+//
+// To test it: go test ./consumer/queue
 package queue

@@ -6,28 +6,30 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// lane is what an Item knows of the later entries of its key, up to the cursor. Unless it is Seeking, it knows the
-// first of them, and so do the records: after a trim, no search could tell whether that one was among the trimmed.
+// lane describes the entries that wait behind an Item: the later entries of the same key, up to the cursor.
+//
+// Unless the Item is Seeking, the lane knows the first such entry, and the records store it too. This matters after a
+// trim, when a search could no longer tell whether the key's next entry was among the trimmed ones.
 type lane struct {
 	key     string
-	next    []replication.EntryID // the first of them
-	partial bool                  // there may be more than those
-	// behind counts them all, except for the cancelled ones. In a partial lane it is an estimate after a recovery, a
-	// trim, or the fold of records that are not extended.
+	next    []replication.EntryID // the first waiting entries, in order
+	partial bool                  // more entries may be waiting than next lists
+	// behind counts the waiting entries, without the cancelled ones. In a partial lane it is only an estimate after a
+	// recovery, a trim, or a fold of records in the format of release 0.4.
 	behind  int
-	givenUp replication.EntryID // those up to this one are done without a delivery
-	// searched is how far searches have come without finding one of them. No record has it.
+	givenUp replication.EntryID // the key's entries up to this id are done without a delivery
+	// searched is the id up to which searches have found no entry of the key. It is kept only in memory.
 	searched replication.EntryID
 	turn     turn
 }
 
-// hasSeveral reports whether there may be entries that a record does not name.
+// hasSeveral reports whether the lane may hold more than the one next entry that a record stores.
 func (l *lane) hasSeveral() bool { return len(l.next) > 1 || l.partial }
 
 // Cursor returns the last entry that was admitted.
 func (q *Queue) Cursor() replication.EntryID { return q.cursor }
 
-// Unread counts the entries after the cursor, up to a later one, that are not cancelled.
+// Unread counts the entries after the cursor and up to last, without the cancelled ones.
 func (q *Queue) Unread(last replication.EntryID) int {
 	return int(last-q.cursor) - (q.cancelled.upTo(last) - q.cancelled.upTo(q.cursor))
 }
@@ -35,7 +37,7 @@ func (q *Queue) Unread(last replication.EntryID) int {
 // Full reports whether the cursor has to wait until Items are done.
 func (q *Queue) Full() bool { return len(q.items) >= q.limits.Items || q.bytes >= q.limits.Bytes }
 
-// Jammed reports whether the queue is Full mostly of entries that no worker can finish now.
+// Jammed reports whether the queue is Full and more than half of its Items are delayed or parked.
 func (q *Queue) Jammed() bool { return q.Full() && 2*(q.Count(Delayed)+q.Count(Parked)) > len(q.items) }
 
 // Entry is what a queue needs to know of an entry of its stream.
@@ -90,7 +92,7 @@ func (q *Queue) setBehind(it *Item, n int) {
 	it.behind = n
 }
 
-// recount corrects the estimate of the entries behind an Item, as far as its lane tells.
+// recount corrects it.behind, as far as the entries in the Item's lane allow.
 func (q *Queue) recount(it *Item) {
 	known := 0
 	for _, id := range it.next {
@@ -104,8 +106,8 @@ func (q *Queue) recount(it *Item) {
 	q.setBehind(it, known)
 }
 
-// open makes an Item of an entry whose turn has come. It returns nil if the entry was given up, unless its lane needs
-// a Search: then the Item stands in for the next entry of its key until that is found.
+// open creates the Item for an entry whose turn has come. If the entry was given up, open normally returns nil. The
+// exception is a lane that needs a Search: the Item then serves as a placeholder until the key's next entry is found.
 func (q *Queue) open(id replication.EntryID, l lane) *Item {
 	if q.cancelled.remove(id) {
 		l.givenUp = max(l.givenUp, id)
@@ -124,7 +126,7 @@ func (q *Queue) open(id replication.EntryID, l lane) *Item {
 	return it
 }
 
-// standsIn reports whether an Item is given up, and only waits for its Search.
+// standsIn reports whether an Item is only a placeholder: its entry was given up, and it waits for its Search.
 func (it *Item) standsIn() bool { return it.Phase == Seeking && it.ID <= it.givenUp }
 
 // finish replaces an Item that is done with the next entry of its key (W2).
@@ -158,8 +160,8 @@ type Search struct {
 // searchLimit is the most entries that a Search asks for. Each costs a read, and workers wait meanwhile.
 const searchLimit = 64
 
-// NextSearch returns what an Item that is Seeking needs. Pass the result to Found before any other change. The Items take
-// turns in the order of their ids, so that a long search does not hold up the others.
+// NextSearch returns the Search that a Seeking Item needs. Pass the result to Found before any other change to the
+// queue. The Items take turns in the order of their ids, so that a long search does not hold up the others.
 func (q *Queue) NextSearch() (s Search, ok bool) {
 	_, it, ok := q.byPhase[Seeking].Min()
 	if !ok {

@@ -9,21 +9,23 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// line has the Ready Items of an ordered queue in the order of their delivery. That is the order of their ids, but then
-// a quiet key would wait for the whole backlog of a few busy ones. So a key that has finished turnLength entries in a
-// row yields to all keys that the cursor has passed. No record has the turns, and no rule depends on them.
+// line holds the Ready Items of an ordered queue in the order of their delivery.
+//
+// Items are normally delivered by id. With that rule alone, a quiet key would wait for the whole backlog of a few busy
+// keys. So a key that has finished turnLength entries in a row yields: it moves behind all keys that the cursor has
+// passed. Turns are kept only in memory, and none of the rules W1 to W9 depends on them.
 type line struct {
 	items   sorted[*Item]
-	yielded int    // how many of them stand further back than their ids
-	turns   uint64 // how many have ended
+	yielded int    // the number of Items that stand further back than their ids would put them
+	turns   uint64 // the number of turns that have ended
 }
 
 const turnLength = 16
 
 // turn is the place of a key in the line.
 type turn struct {
-	served int                 // entries since it last yielded
-	at     replication.EntryID // its entries stand no further ahead than this one
+	served int                 // entries finished since the key last yielded
+	at     replication.EntryID // the key's entries are ordered as if their ids were at least this high
 	number uint64              // orders the keys that have yielded at the same entry
 }
 
@@ -61,14 +63,15 @@ func (l *line) next(t turn, cursor replication.EntryID) turn {
 	return turn{at: cursor + 1, number: l.turns}
 }
 
-// Supply returns how many Items are Ready at least, without retries and those of keys that have yielded. The cursor
-// should go on while that is less than workers ask for, so that it finds the quiet keys.
+// Supply returns a lower bound for the number of Ready Items, not counting retries and keys that have yielded. The
+// cursor should advance while workers ask for more than the supply, so that it finds the quiet keys.
 func (q *Queue) Supply() int { return q.Count(Ready) - q.line.yielded - q.readyAgain }
 
 // readyInTurn yields the Ready Items in the order of their delivery. The queue must not change meanwhile.
 //
-// Without keys, that is the order of their ids, except that scheduled entries share their places by due time. Otherwise
-// a late entry that is due early would be overtaken by each one that is released after it.
+// In an unordered queue, Items are delivered by id. However, the places of released scheduled entries are filled in
+// the order of their due times. Otherwise an entry with a high id and an early due time would be overtaken by every
+// entry that is released after it.
 func (q *Queue) readyInTurn() iter.Seq[*Item] {
 	if q.ordered {
 		return q.line.items.Scan

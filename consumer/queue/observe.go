@@ -7,9 +7,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// These questions are for a queue that was folded to be looked at.
+// The methods in this file are for a queue that was folded only to be inspected.
 
-// Oldest is Backlog.Oldest without the postponed entries. It also returns when the first of those is or was due, or 0.
+// Oldest is like Backlog.Oldest, but ignores postponed entries. It also returns the earliest due time of a postponed
+// entry, or 0 if there is none.
 func (q *Queue) Oldest() (id replication.EntryID, postponedTo int64) {
 	id = q.cursor + 1
 	for it := range q.Items(Ready, InFlight, Delayed, Seeking) {
@@ -22,10 +23,11 @@ func (q *Queue) Oldest() (id replication.EntryID, postponedTo int64) {
 	return id, postponedTo
 }
 
-// OwedItem returns an Item that waits only for the dispatcher at some time after the last record, or 0.
+// OwedItem returns the id of an Item that the dispatcher could deliver once the duration after has passed since the
+// last record. It returns 0 if there is none.
 func (q *Queue) OwedItem(after time.Duration) replication.EntryID {
 	for it := range q.Items(Ready, Seeking, Delayed) {
-		if q.mindsNeighbours(it) && q.Count(InFlight) > 0 { // it may wait for those
+		if q.mindsNeighbours(it) && q.Count(InFlight) > 0 { // the Item may be waiting for the deliveries in flight
 			continue
 		}
 		if it.Phase != Delayed || it.due <= q.Now.Clock+after {
@@ -41,7 +43,7 @@ func (q *Queue) IsBehindParked(e Entry) bool {
 	return e.Due == 0 && head != nil && head.Phase == Parked
 }
 
-// Owes reports whether an entry that is no Item yet is due, and its key is free.
+// Owes reports whether e could be delivered now, although it is not an Item yet: it is due, and its key is free.
 func (q *Queue) Owes(e Entry) bool {
 	return q.Awaits(e) && e.Due <= q.Now.Wall && q.byKey[string(e.Key)] == nil
 }

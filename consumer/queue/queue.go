@@ -11,16 +11,16 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Phase is what an Item waits for. The numbers are part of the format.
+// Phase is the state of an Item. The numbers are part of the record format.
 type Phase uint8
 
 const (
 	done     Phase = iota // it has left the queue
-	Ready                 // a worker
-	InFlight              // its acknowledgement
-	Delayed               // the end of its delay
-	Parked                // a person
-	Seeking               // a Search for the entries behind it
+	Ready                 // waits for a worker
+	InFlight              // waits for its acknowledgement
+	Delayed               // waits for the end of its delay
+	Parked                // waits for a person to unpark or skip it
+	Seeking               // waits for a Search for the next entries of its key
 	phases
 )
 
@@ -33,7 +33,7 @@ type Worker struct {
 	Token   uint64 // a random number for each RECEIVE. With an entry's id it names one delivery
 	Name    string
 	Node    replication.NodeID
-	Session uint32 // tells the workers of a node apart, unless it is SessionNamed
+	Session uint32 // distinguishes the workers of a node, or names a whole process (see SessionNamed)
 }
 
 // Item is an unfinished entry that the cursor has passed.
@@ -43,7 +43,7 @@ type Item struct {
 	Attempts  int
 	Worker    Worker        // of the last attempt
 	Error     string        // of the last attempt that failed
-	Since     int64         // the wall clock in µs when the Phase began; only for people
+	Since     int64         // the wall clock in µs when the Phase began; only for display
 	Wait      time.Duration // its timeout or its delay
 	Cancelled bool          // it is InFlight, and will be done when that delivery ends
 
@@ -51,9 +51,9 @@ type Item struct {
 	recorded time.Duration // due as the log has it, before Resume has started the timeout again
 	putOffTo int64         // when its last postponement ends or has ended, by Time.Wall; 0 if it has had none
 	failedAt time.Duration // when its first attempt failed, by Time.Clock
-	timeouts int           // since a worker last reported a failure
+	timeouts int           // the number of timeouts since a worker last reported a failure
 	timedOut bool          // the last delivery has ended with its timeout, so an acknowledgement still counts
-	alone    bool          // as in the last Delivery
+	alone    bool          // the last Delivery was Alone
 	dirty    bool          // it is in Queue.dirty
 	released bool          // it is in Queue.released
 	lane
@@ -73,12 +73,12 @@ type Time struct {
 
 // Limits bound the memory of a Queue (W6).
 type Limits struct {
-	Items     int // the cursor stops when there are so many
-	Bytes     int // or when their keys and errors take so much
-	Followers int // how many entries behind Items are remembered; the first behind each always is
-	PerKey    int // and how many of them for one key
-	Cancelled int // entries that are cancelled, and whose turn has not come
-	Stretches int // of the agenda
+	Items     int // the cursor stops at this many Items
+	Bytes     int // the cursor also stops when the Items' keys and errors take this many bytes
+	Followers int // how many entries the lanes remember in total; each lane may always remember its first entry
+	PerKey    int // how many entries one lane remembers
+	Cancelled int // how many cancelled entries may await their turn
+	Stretches int // how many stretches the agenda may have
 	Stretch   int // how many ids a stretch spans until it is merged
 	Soon      int // how many of its earliest entries each stretch may remember; Followers bounds any further ones
 }
@@ -89,7 +89,16 @@ func DefaultLimits() Limits {
 		Cancelled: 1 << 18, Stretches: 1 << 12, Stretch: 1 << 10, Soon: 16}
 }
 
-// Queue is the state of one consumer. Its owner sets the exported fields before each round of decisions.
+// Queue is the state of one consumer with workers. It decides which entry each worker gets, and tracks each delivery
+// until the entry is done.
+//
+// For example, in an ordered queue where entries 1 and 3 have key a and entry 2 has key b, Receive delivers 1 and 2.
+// Entry 3 becomes Ready only when entry 1 is acknowledged.
+//
+// A list of all unfinished entries would be simpler, but it would grow with the backlog. A Queue keeps only a cursor
+// and a bounded number of Items, and reads the stream again for the rest (W6).
+//
+// The owner sets the exported fields before each round of decisions.
 type Queue struct {
 	Retries state.Retries
 	Flow    state.Flow
@@ -106,24 +115,24 @@ type Queue struct {
 	// These follow from the items.
 	byKey     map[string]*Item // empty unless ordered
 	byPhase   [phases]byID[*Item]
-	untried   idSet         // those that are isUntried
-	timers    sorted[*Item] // those that are InFlight or Delayed, by due
+	untried   idSet         // the Items for which isUntried is true
+	timers    sorted[*Item] // the InFlight and Delayed Items, ordered by Item.due
 	bytes     int
 	followers int
 	behind    [phases]int // the sum of lane.behind
 	line      line        // empty unless ordered
 
-	sought replication.EntryID // the Item of the last Search. No record has it
+	sought replication.EntryID // the Item of the last Search; kept only in memory
 
-	// released has the scheduled entries that are Ready for the first time, in the order of their due times. No record
-	// has that order, and no rule depends on it.
+	// released has the scheduled entries that are Ready for the first time, in the order of their due times. That
+	// order is kept only in memory, and no rule depends on it.
 	released []*Item
 
-	readyAgain int  // how many Ready Items have failed before. Only those may not suit a process
-	ranAlone   bool // an entry has run alone since the last delivery, so it is the others' turn. No record has it
+	readyAgain int  // the number of Ready Items that have failed before; only these can be withheld from a process
+	ranAlone   bool // an entry has run alone since the last delivery, so other entries go first; kept only in memory
 
 	dirty    []*Item // changed since the last record
-	decided  bool    // by more than the cursor's advance
+	decided  bool    // more than the cursor has changed since the last record
 	finished bool    // an entry was acknowledged or given up since the last record
 	starting []*Item // InFlight, and their timeouts have not begun
 }
@@ -161,13 +170,15 @@ func (q *Queue) Items(of ...Phase) iter.Seq[*Item] {
 
 func (q *Queue) all() iter.Seq[*Item] { return q.Items(Ready, InFlight, Delayed, Parked, Seeking) }
 
-// Position returns the last entry up to which all are done.
+// Position returns the highest id up to which every entry is done.
 func (q *Queue) Position() replication.EntryID {
 	return min(q.first(Ready, InFlight, Delayed, Parked, Seeking), q.agenda.first()) - 1
 }
 
-// Needed returns the first entry that waits for its first attempt. If that is trimmed, the consumer is lost. It leaves out
-// those that Trim would park, because states and warnings go by the last record, and no round may have seen the trim yet.
+// Needed returns the first entry that waits for its first attempt. If that entry is trimmed, the consumer is lost.
+//
+// Needed ignores the entries that Trim would park. The consumer's state and warnings are computed from the last
+// record, which may have been written before any round saw the trim.
 func (q *Queue) Needed() replication.EntryID {
 	needed := min(q.cursor+1, q.agenda.first())
 	if id, ok := q.untried.Min(); ok {
@@ -182,14 +193,15 @@ func (q *Queue) Needed() replication.EntryID {
 	return needed
 }
 
-// Backlog sums the queue up.
+// Backlog returns a summary of the queue.
 func (q *Queue) Backlog() state.Backlog {
 	b := state.Backlog{InFlight: q.Count(InFlight), Delayed: q.Count(Delayed), Parked: q.Count(Parked),
 		Oldest: q.first(Ready, InFlight, Delayed, Seeking)}
 	b.Extended, b.Needed, b.Blocked, b.Full = true, q.Needed(), q.behind[Parked], q.Jammed()
 	passed := q.cancelled.upTo(q.cursor)
 	b.Scheduled = max(0, q.agenda.waiting-passed)
-	if s, ok := q.agenda.byLeast.Min(); ok && !q.Cancelled(s.least.id) { // otherwise only a read of the Spans tells
+	// if the earliest entry is cancelled, only reading the Spans finds the next due time.
+	if s, ok := q.agenda.byLeast.Min(); ok && !q.Cancelled(s.least.id) {
 		b.NextDue = s.least.due
 	}
 	b.Finished = int(q.cursor) - len(q.items) - b.Scheduled + q.cancelled.ids.Len() - passed
@@ -279,7 +291,7 @@ func (q *Queue) unindex(it *Item) {
 	}
 }
 
-// move begins a phase, which ends after wait if it is timed.
+// move puts an Item into another phase. For InFlight and Delayed, the phase ends after wait.
 func (q *Queue) move(it *Item, to Phase, wait time.Duration) {
 	q.unindex(it)
 	it.Phase, it.Since, it.Wait, it.due = to, q.Now.Wall, wait, q.Now.Clock+wait

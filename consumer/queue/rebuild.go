@@ -8,8 +8,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Resume ends a fold. It forgets the entries after surviving, whose ids a recovery or a restore of the stream may have
-// given to others. The next record must be a snapshot.
+// Resume prepares a folded queue for use. It forgets the entries after surviving, because a recovery or a restore of
+// the stream may have reassigned their ids. The next record must be a snapshot.
 func (q *Queue) Resume(surviving replication.EntryID) {
 	q.cursor = min(q.cursor, surviving)
 	q.agenda.cut(0, q.cursor)
@@ -34,8 +34,8 @@ func (q *Queue) Resume(surviving replication.EntryID) {
 	q.StartTimeouts()
 }
 
-// Restore folds an extended snapshot that comes from outside the cluster, and refuses one that no queue with these
-// options can have had. Resume has to follow.
+// Restore builds a queue from an extended snapshot that comes from outside the cluster. It rejects a snapshot that no
+// queue with these options could have produced. The caller must then call Resume.
 func Restore(options state.Workers, snapshot []byte, limits Limits) (*Queue, error) {
 	q := New(options, 0, limits)
 	if err := q.Fold(snapshot, true); err != nil {
@@ -68,7 +68,8 @@ func (q *Queue) Recall() {
 	}
 }
 
-// Salvage is Fold for a record after missing ones, which fits no state any more. But what it finishes is done (W8).
+// Salvage replaces Fold for a record that follows a gap in the log. Such a record cannot be applied in full, so
+// Salvage takes from it only which entries are done (W8).
 func (q *Queue) Salvage(data []byte, extended bool) error {
 	r, err := decodeRecord(data, extended)
 	if err != nil {
@@ -91,7 +92,8 @@ func (q *Queue) Salvage(data []byte, extended bool) error {
 	return nil
 }
 
-// Advance finishes all entries up to the position of a later record, in a queue that lacks some records.
+// Advance finishes all entries up to position. It is for a queue whose log has a gap, and position comes from a record
+// after the gap.
 func (q *Queue) Advance(position replication.EntryID) {
 	q.Recall()
 	q.kept = position + 1

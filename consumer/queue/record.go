@@ -10,9 +10,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A record has the new state of all that has changed, so its fold repeats no decision, and depends on no option. A
-// snapshot is a record with the whole state. Numbers are uvarints, and texts and lists follow their length. Only an
-// extended record has the parts in brackets. Only release 0.4 has written others.
+// A record stores the new state of everything that changed. Replaying it therefore repeats no decision and depends on
+// no option. A snapshot is a record with the whole state. Numbers are uvarints, and texts and lists follow their
+// length. Only an extended record has the parts in brackets. All records are extended, except those that release 0.4
+// wrote.
 //
 //	record   | cursor | clock | [horizon | stretches | cancelled | no longer cancelled] | item … |
 //	stretch  | name | first - name | last - name | waiting | least |    it is gone if none waits
@@ -25,7 +26,7 @@ import (
 const (
 	flagSeveral = 1 << iota
 	flagTimedOut
-	// These are for extended records.
+	// The following flags occur only in extended records.
 	flagAlone
 	flagHandled
 	flagLane

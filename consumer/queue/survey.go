@@ -7,17 +7,17 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Survey finds the waiting entries of one stretch of the agenda. Its reader passes the entries From..To to Add. That
-// may be another goroutine, while the queue goes on.
+// Survey reads one stretch of the agenda again, to find the entries that wait in it. The caller reads the entries
+// From..To and passes each to Add. It may do so on another goroutine while the queue is in use.
 type Survey struct {
 	From, To replication.EntryID
 
 	stretch *stretch // only the queue's owner follows this pointer
 	horizon slot
 	limit   int
-	first   replication.EntryID // of the waiting entries
+	first   replication.EntryID // the lowest id of a waiting entry
 	waiting int
-	soon    []slot // has the lowest limit of them, in no order
+	soon    []slot // includes the limit lowest slots, in no order
 }
 
 func (a *agenda) surveyOf(s *stretch) *Survey {
@@ -30,10 +30,11 @@ func (q *Queue) NeedsSurvey() bool {
 	return ok && len(s.soon) == 0
 }
 
-// NextSurvey returns the Survey that the next release needs, or else the position, or nil. It replaces any earlier one.
+// NextSurvey returns the next Survey to run, or nil, and invalidates any earlier Survey. It prefers a Survey that the
+// next release needs. Otherwise it returns one that may let the position advance.
 //
-// The position stops before the first stretch, whose first entries may all be done by now. If a release in that stretch
-// is near, the Survey is put off until after it, because the release would make it void.
+// The position stops before the first stretch, even if the first entries of that stretch are all done by now. If a
+// release in that stretch is near, the Survey is deferred, because the release would invalidate it.
 func (q *Queue) NextSurvey() *Survey {
 	a := &q.agenda
 	a.survey = nil
@@ -61,7 +62,7 @@ func (s *Survey) keepLowest() {
 	s.soon = s.soon[:min(len(s.soon), s.limit)]
 }
 
-// Surveyed takes a Survey that has had all its entries. It ignores one whose stretch has changed meanwhile.
+// Surveyed applies the result of a completed Survey. It ignores the result if the stretch has changed meanwhile.
 func (q *Queue) Surveyed(found *Survey) {
 	a, s := &q.agenda, found.stretch
 	if a.survey != found {
@@ -79,8 +80,8 @@ func (q *Queue) Surveyed(found *Survey) {
 type Span struct {
 	From, To  replication.EntryID
 	Scheduled int
-	Due       int64 // none of those is due earlier
-	Stale     bool  // Due is that of a cancelled entry
+	Due       int64 // no scheduled entry in the span is due earlier
+	Stale     bool  // Due comes from a cancelled entry
 }
 
 // Spans lists where the scheduled entries are, in the order of Span.Due.

@@ -47,7 +47,8 @@ func (it *Item) IsSuspect(maxAttempts int) bool {
 	return it.timeouts > 1 || (it.timeouts > 0 && it.spareAttempts(maxAttempts) <= 0)
 }
 
-// isLastRetry reports whether an Item has failed before, and a neighbour's crash would now park it.
+// isLastRetry reports whether an Item has failed before and is on its last attempt. A crash that another entry causes
+// in the same process would then park the Item.
 func (q *Queue) isLastRetry(it *Item) bool {
 	return q.Retries.For == 0 && q.Retries.MaxAttempts > 1 && it.spareAttempts(q.Retries.MaxAttempts) <= 0
 }
@@ -56,7 +57,8 @@ func (q *Queue) mindsNeighbours(it *Item) bool {
 	return it.IsSuspect(q.Retries.MaxAttempts) || q.isLastRetry(it)
 }
 
-// groupSize returns how many suspects a named process may have while it has this one; 0 if it has to run alone.
+// groupSize returns how many suspects a named process may run at once if this suspect is one of them. It returns 0 if
+// the suspect has to run alone.
 func (q *Queue) groupSize(suspect *Item) int {
 	steps := timeoutsAlone - suspect.timeouts
 	if !q.isWithinRetryFor(suspect) {
@@ -72,8 +74,8 @@ func (q *Queue) groupSize(suspect *Item) int {
 type process struct {
 	worker    Worker
 	suspects  int
-	groupSize int             // the least of those suspects; 0 if it has a last retry
-	passed    bool            // a suspect waits for it, so it takes no more last retries
+	groupSize int             // the smallest groupSize of those suspects; 0 if the process runs a last retry
+	passed    bool            // a suspect is waiting for this process, so the process takes no more last retries
 	busy      map[uint32]bool // the Worker.Session of all workers that have entries
 }
 
@@ -99,8 +101,9 @@ func (p *process) add(groupSize int) {
 	p.suspects, p.groupSize = p.suspects+1, min(p.groupSize, groupSize)
 }
 
-// leavesToOther reports whether another process has handed an Item back, and is finishing its entries to run that Item
-// alone. If each busy process got the Item in turn, they would all stop receiving.
+// leavesToOther reports whether p should leave an Item to another process, which has handed the Item back and is
+// draining its entries to run the Item alone. If each busy process got the Item in turn, they would all stop
+// receiving.
 func (p *process) leavesToOther(it *Item) bool {
 	handedBack := it.alone && !it.timedOut && it.Worker.Session != p.worker.Session
 	return handedBack && p.busy[it.Worker.Session] && p.busy[p.worker.Session]
@@ -108,7 +111,7 @@ func (p *process) leavesToOther(it *Item) bool {
 
 // choose returns the Items that a worker would receive now. If alone is set, there is only one.
 func (q *Queue) choose(w Worker, limit int) (items []*Item, alone bool) {
-	var p *process // most calls do without
+	var p *process // computed lazily, since most calls do not need it
 	limit = min(limit, q.Room())
 	othersFirst := q.ranAlone && q.OffersToAll()
 	for it := range q.readyInTurn() {

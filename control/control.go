@@ -29,16 +29,16 @@ type Config struct {
 	Self    replication.NodeID
 	Random  func() uint64
 	Logger  *slog.Logger
-	// Alive reports whether a node is this one or connected to it; nil: all are.
+	// Alive reports whether a node is this one or connected to it. If Alive is nil, all nodes count as alive.
 	Alive func(replication.NodeID) bool
-	// Links returns a channel that is closed when Alive may have changed; nil: never.
+	// Links returns a channel that is closed when Alive may have changed. If Links is nil, no change is signalled.
 	Links func() <-chan struct{}
 	// RetainEvery is the interval of retention; 0 is 3 minutes.
 	RetainEvery time.Duration
 	// Archive may be nil if the cluster never gets one.
 	Archive      *archive.Service
 	ArchiveScale archiver.Scale
-	// Ask asks a node of another cluster; nil: other clusters cannot be reached.
+	// Ask queries a node of another cluster. If Ask is nil, other clusters cannot be reached.
 	Ask remote.Ask
 }
 

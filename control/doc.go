@@ -23,8 +23,10 @@
 // Three rules hold for all jobs:
 //
 //   - The catalog has all progress. A job starts from the latest Snapshot, so any node may crash at any step.
-//   - A proposed change names the state that it follows, and has no effect if another node was faster.
+//   - A proposed change names the state that it is based on, and has no effect if another node was faster.
 //   - A job that deletes entries does not trust an old Snapshot. It first asks the members, or reads the catalog afresh.
 //
 // To see what happens when a node is drained, read package mover. docs/concepts.md explains the terms.
+//
+// To test it: go test ./control/...
 package control

@@ -38,18 +38,19 @@ type Config struct {
 // Scale sets sizes and times. A zero field has its default.
 type Scale struct {
 	Tick        time.Duration // the unit of all intervals; 1 s
-	ObjectBytes int           // the entries of a full object, by Entry.Size; 16 MiB
-	FrameBytes  int           // object.FrameBytes
-	MemoryBytes int           // for the objects that all visits hold; four objects, and at least one
+	ObjectBytes int           // the size of a full object's entries, by Entry.Size; 16 MiB
+	FrameBytes  int           // the size of a frame within an object; object.FrameBytes
+	// Memory for the objects of all visits; room for four objects, and never for less than one.
+	MemoryBytes int
 }
 
 // Intervals, in ticks.
 const (
-	idleTicks    = 8    // at most between two visits
-	standbyTicks = 60   // without a change of a stream, before its other members visit it too
+	idleTicks    = 8    // the longest pause between two visits
+	standbyTicks = 60   // how long a stream may stay unchanged before its other members visit it too
 	checkTicks   = 15   // between two requests that show whether the store can be reached
-	doubtTicks   = 5    // for which a node waits for others that may know better
-	roundTicks   = 60   // at most for a round of deletions
+	doubtTicks   = 5    // how long a node waits for other nodes that may know more
+	roundTicks   = 60   // the time limit of a round of deletions
 	scrubTicks   = 3600 // between two scrubs of a stream
 )
 
@@ -59,7 +60,12 @@ const (
 	visitTimeout = 5 * time.Minute
 )
 
-// Archiver does one node's part of the archiving.
+// Archiver does one node's part of the archiving. It visits the streams of which the node is a member, checks that the
+// store is reachable, and on one node deletes the objects of trims and drops.
+//
+// For example, once a stream's oldest entries exceed local_retention, a visit uploads them, notes that in the catalog,
+// writes the stream's record, and only then evicts them. No member is elected for this work. Every step can be
+// repeated safely, so another member simply takes over when it sees no progress.
 type Archiver struct {
 	cfg     Config
 	objects *memory
@@ -167,8 +173,8 @@ func (a *Archiver) checkedRoot(ctx context.Context, at state.Location) (archive.
 	return root, root.Check(ctx)
 }
 
-// schedule says when this node visits a stream. While busy is true the visit owns the other fields, and otherwise
-// visitStreams does.
+// schedule says when this node visits a stream, and keeps state between visits. While busy is true, the visit owns the
+// other fields. Otherwise visitStreams owns them.
 type schedule struct {
 	busy    atomic.Bool
 	next    time.Time
@@ -229,8 +235,9 @@ func (a *Archiver) newSchedule() *schedule {
 	}
 }
 
-// isDue reports whether this node should visit a stream now. The first member may be connected, and still unable to do
-// the work. So the others look too if nothing has happened for a while, and go on as long as they find work.
+// isDue reports whether this node should visit a stream now. Normally only the first connected member does. That
+// member may be unable to do the work, so the others also visit a stream that has not changed for a while. They keep
+// visiting as long as they find work.
 func (a *Archiver) isDue(d state.Desc, plan *schedule) bool {
 	now := time.Now()
 	local, _ := a.cfg.Engine.Tiers.Local(d.ID)
@@ -247,8 +254,8 @@ func (a *Archiver) isDue(d state.Desc, plan *schedule) bool {
 	return now.Sub(plan.changed) >= standbyTicks*a.cfg.Tick
 }
 
-// isFirst reports whether this node is the first connected node in a list, which is rotated by turn to spread the
-// work.
+// isFirst reports whether this node is the first connected node in a list, after the list is rotated by turn places to
+// spread the work.
 func (a *Archiver) isFirst(nodes []replication.NodeID, turn uint64) bool {
 	turn %= uint64(len(nodes))
 	nodes = slices.Concat(nodes[turn:], nodes[:turn])

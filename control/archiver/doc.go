@@ -2,7 +2,7 @@
 // more. Package archive has the rules, A1 to A9.
 //
 // One member of each stream visits it every few seconds (archiver.go). Each step of a visit ends with an entry in the
-// catalog, or can be repeated, so a crash costs nothing, and two members may work at the same time:
+// catalog, or can be repeated, so a crash loses nothing. Two members may work at the same time:
 //
 //	upload.go ─────────────▶ move.go ──────────▶ visit.go ─────────▶ evict.go
 //	write objects; another   copy objects to a   write the stream's  read an object once more, and
@@ -21,4 +21,11 @@
 //	keeper.go    begins a timeline, and finds out what the cluster may do in the archive (A7, A8)
 //	sweep.go     one node deletes the objects of trims and drops (A3)
 //	shorten.go   and replaces an object that a trim splits by its remainder
+//
+// Some terms come from package archive. A stream's record is the file in the archive that describes the stream and the
+// range of its archived entries. To evict entries is to delete them from the members while they stay readable in the
+// archive. A timeline identifies one history of the cluster, and a rival is a copy of the cluster that uses the same
+// archive. A finding is a problem that the node reports to operators.
+//
+// To test it: go test ./control/archiver
 package archiver

@@ -14,8 +14,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// evict deletes archived entries from the members, whole objects at a time (A2). The limits need no majority and no
-// agreed clock, because the entries stay in the stream.
+// evict deletes archived entries from the members, whole objects at a time (A2). Checking the local limits needs
+// neither a majority nor an agreed clock, because evicted entries stay readable.
 func (v *visit) evict(ctx context.Context) error {
 	st := v.stream
 	both := v.alsoLocal()
@@ -23,7 +23,7 @@ func (v *visit) evict(ctx context.Context) error {
 		return nil
 	}
 	if _, pending := v.cfg.Catalog.Snapshot().PendingChange(st.ID); pending {
-		return nil // members that do not know of the archiving would take an eviction for a trim
+		return nil // members that do not know that the stream is archived would mistake an eviction for a trim
 	}
 	m, err := v.cfg.Archive.ManifestStart(ctx, st, both, 2*objectsPerStep)
 	if err != nil {
@@ -55,8 +55,8 @@ func (v *visit) evict(ctx context.Context) error {
 	return err
 }
 
-// rivalMayBeDeleting reports whether a round of deletions may be under way that began before this cluster announced its
-// timeline. It could delete an object just after this node has read it back.
+// rivalMayBeDeleting reports whether a rival cluster may still be in a round of deletions that began before this
+// cluster announced its timeline. Such a round could delete an object just after this node has read it back.
 func (v *visit) rivalMayBeDeleting() bool {
 	return v.stream.Contested && time.Since(v.cfg.Archive.Ownership.Access(v.stream.Location).Since) < roundTicks*v.cfg.Tick
 }
@@ -104,8 +104,8 @@ func (v *visit) compareChain(ctx context.Context, n object.Name) error {
 	return nil
 }
 
-// readBack checks objects in order, and returns the entry after those that are intact; 0 if the first is not. They may
-// have been written long ago, and removed or altered since.
+// readBack verifies objects in order, and returns the id of the entry after the last intact one. It returns 0 if the
+// first object is not intact. The objects may have been written long ago, and removed or altered since.
 func (v *visit) readBack(ctx context.Context, objects object.Manifest) (next replication.EntryID, err error) {
 	for _, n := range objects {
 		if !slices.Contains(v.verified, n) {

@@ -17,8 +17,8 @@ import (
 type keeper struct {
 	*Archiver
 	seen   situation
-	turns  int       // since seen has changed
-	next   time.Time // of the next look, unless the situation changes
+	turns  int       // the number of turns since seen last changed
+	next   time.Time // when to check the archive again, unless the situation changes first
 	failed backoff.Delay
 }
 
@@ -61,7 +61,8 @@ func (k *keeper) turn(ctx context.Context) {
 	}
 }
 
-// report waits some turns before it begins a finding, because the other nodes may know better.
+// report publishes the cluster's standing as a finding. It first waits doubtTicks turns, because other nodes may know
+// more than this one.
 func (k *keeper) report() {
 	set := func(standing timeline.Standing, t archive.Trouble, reason error) {
 		if k.seen.standing != standing {
@@ -74,9 +75,11 @@ func (k *keeper) report() {
 	set(timeline.Unconfirmed, archive.AddOnly, archive.ErrUnconfirmed)
 }
 
-// beginTimeline gives the cluster a timeline of its own, unless another node knows that it has one. It does not wait
-// for the store: a clone of the cluster takes appends while the store is away, and a later recovery of the clone must
-// not follow the original's timeline. A needless timeline does no harm.
+// beginTimeline gives the cluster a timeline of its own, unless another node knows that it already has one. An
+// unnecessary timeline does no harm.
+//
+// beginTimeline does not wait for the store. A clone of the cluster accepts appends while the store is unreachable,
+// and a later recovery of the clone must not follow the original's timeline.
 func (a *Archiver) beginTimeline(ctx context.Context) {
 	o := a.cfg.Archive.Ownership
 	o.Learn(ctx)

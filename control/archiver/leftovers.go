@@ -7,15 +7,16 @@ import (
 	"github.com/walle-log/walle/archive/object"
 )
 
-// An upload may fail after it has written objects. The same node repeats it with the same entries, which gives the same
-// names. After a restart, or on another member, the objects end elsewhere, and the first ones would stay until a trim.
-// So a visit notes all objects that its uploads write or see, and deletes those that others have replaced (A3).
+// A leftover is an object that an upload wrote before it failed. If the same node retries, it writes the same entries
+// under the same names, and nothing is left over. After a restart, or on another member, the retry may split the
+// entries differently, and the first objects would stay until a trim. So a visit notes every object that its uploads
+// write or see, and deletes those that other objects have replaced (A3).
 
 // leftoversMax limits the objects that a node remembers for one stream. Further leftovers are deleted only when their
 // entries are trimmed.
 const leftoversMax = 1000
 
-// noteLeftovers remembers objects that the catalog may never get.
+// noteLeftovers remembers objects that may never be recorded in the catalog.
 func (v *visit) noteLeftovers(names ...object.Name) {
 	for _, n := range names {
 		isNew := n.First > v.stream.Extent().Last.ID
@@ -25,7 +26,8 @@ func (v *visit) noteLeftovers(names ...object.Name) {
 	}
 }
 
-// removeLeftovers deletes the noted objects whose entries are all in other objects that the record includes.
+// removeLeftovers deletes each noted object whose entries are all in other objects, once the stream's record includes
+// those objects.
 func (v *visit) removeLeftovers(ctx context.Context) error {
 	st := v.stream
 	for i, n := range slices.Backward(v.plan.leftovers) {

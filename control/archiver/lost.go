@@ -10,9 +10,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A replica's log has no holes, but the archive may. So if the members have lost a range, the entries on both sides of it
-// are archived and evicted at once. A replica cannot begin right behind the range, since it lacks the chain there. The
-// range therefore leaves the members together with the next object.
+// A replica's log has no holes, but the archive may have some. So if the members have lost a range of entries, the
+// entries on both sides of it are archived and evicted at once. A replica cannot begin directly after the lost range,
+// since it lacks the chain checksum at that point. The range is therefore evicted together with the next object.
 
 // firstRun returns the first run of the entries first..last that are not abandoned.
 func (v *visit) firstRun(first, last replication.EntryID) (s object.Span) {
@@ -20,14 +20,14 @@ func (v *visit) firstRun(first, last replication.EntryID) (s object.Span) {
 	return s
 }
 
-// holdsUpLoss reports whether the entries in s adjoin a lost range that the members still have. The range can leave
-// the members only if these entries are archived and evicted.
+// holdsUpLoss reports whether the entries in s adjoin a lost range that is not evicted yet. That range can be evicted
+// only after these entries are archived and evicted.
 func (v *visit) holdsUpLoss(s object.Span) bool {
 	_, ok := v.stream.Lost().Among(max(s.First-1, v.local.First), s.Last+1)
 	return ok
 }
 
-// explainDamage adds to the error of an upload how to go on, if the members have lost an entry.
+// explainDamage adds a hint on how to proceed to an upload's error, if the members have lost an entry.
 func (v *visit) explainDamage(ctx context.Context, err error) error {
 	e, ok := errors.AsType[*engine.Error](err)
 	if !ok || e.Kind != engine.KindCorrupt || e.Entry <= v.stream.Extent().Last.ID {

@@ -9,10 +9,10 @@ import (
 	"github.com/walle-log/walle/internal/progress"
 )
 
-// memory limits the objects that all visits and the sweeper hold. Any goroutine may use it.
+// memory limits how many objects the visits and the sweeper hold in memory at once. Any goroutine may use it.
 type memory struct {
 	objects *semaphore.Weighted
-	waiting sync.Map // its keys point to the contexts of the calls of hold that wait
+	waiting sync.Map // the keys point to the contexts of the hold calls that are waiting
 }
 
 func newMemory(objects int) *memory { return &memory{objects: semaphore.NewWeighted(int64(objects))} }
@@ -20,8 +20,9 @@ func newMemory(objects int) *memory { return &memory{objects: semaphore.NewWeigh
 // hold waits until one more object fits. It returns the context for the work on that object, and the function that frees
 // the memory.
 //
-// The progress of that work also counts for all callers that wait. A visit that timed out in the queue would lose the
-// objects of its unfinished step, so on a slow link, a backlog of many streams would never be archived.
+// Progress on that object also counts as progress for all waiting callers. Otherwise a visit could time out while it
+// waits, and lose the objects of its unfinished step. On a slow link, a backlog of many streams would never be
+// archived.
 func (m *memory) hold(ctx context.Context) (held context.Context, release func(), _ error) {
 	m.waiting.Store(&ctx, nil)
 	defer m.waiting.Delete(&ctx)

@@ -13,8 +13,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// move copies some objects to the cluster's current location, if the stream is elsewhere. Readers and uploads use the
-// old location until all are there. Nothing is deleted from it: two addresses may mean the same place.
+// move copies the next few objects to the cluster's current archive location, if the stream is archived elsewhere.
+// Readers and uploads use the old location until all objects are copied. Nothing is deleted from the old location,
+// because its address and the new one may refer to the same place.
 func (v *visit) move(ctx context.Context) error {
 	settings := v.snapshot.Archive()
 	at, ok := settings.Location(settings.Current)
@@ -32,15 +33,16 @@ func (v *visit) move(ctx context.Context) error {
 	rest := object.Span{First: to.Archived.NextToCopy(at.ID), Last: to.Archived.Last.ID}
 	step := state.StreamArchived{Step: state.ArchiveCopied, Location: at.ID, Extent: state.Extent{First: rest.First}}
 	step.Last.ID, err = v.transfer(ctx, rest, to)
-	v.verified = nil // they are at only one of the locations
+	v.verified = nil // these objects were verified at only one of the two locations
 	if err != nil {
 		return err
 	}
 	return v.commit(ctx, step)
 }
 
-// transfer brings the first of some entries to the new location, and returns the last one that is there. It takes those
-// of a missing or damaged object from the members, since the cluster may be unable to repair the old location.
+// transfer copies a prefix of rest to the new location, and returns the last entry that it copied. If an object is
+// missing or damaged, transfer reads its entries from the members instead, since the cluster may be unable to repair
+// the old location.
 func (v *visit) transfer(ctx context.Context, rest object.Span, to *archive.Stream) (replication.EntryID, error) {
 	last, err := v.copyObjects(ctx, rest, to)
 	damage, ok := errors.AsType[*archive.DamageError](err)
@@ -52,11 +54,12 @@ func (v *visit) transfer(ctx context.Context, rest object.Span, to *archive.Stre
 	}
 	there := *v
 	there.stream = to
-	_, end, err := there.write(ctx, damage.Within(rest), damage.Last, 0, bySize) // their chains link the objects (object.Link)
+	// No previous checksum is passed: the entries' chains link the objects (object.Link).
+	_, end, err := there.write(ctx, damage.Within(rest), damage.Last, 0, bySize)
 	return end.ID, err
 }
 
-// copyObjects copies the first objects of some entries, and returns their last entry.
+// copyObjects copies the first few objects that hold the entries in rest, and returns the last entry copied.
 func (v *visit) copyObjects(ctx context.Context, rest object.Span, to *archive.Stream) (replication.EntryID, error) {
 	m, err := v.cfg.Archive.ManifestStart(ctx, v.stream, rest, 2*objectsPerStep)
 	if err != nil {

@@ -15,15 +15,17 @@ import (
 // full, and records without a new object. Their entries just stay on the members a little longer.
 
 const (
-	// paceTicks is the time between two small writes of a payer, once it has used up its burst.
+	// paceTicks is the time between two small writes of a payer that has used up its burst.
 	paceTicks = 10
-	// The bursts of a role, and of a superuser's stream.
+	// A burst is the number of small writes that a payer may make without a pause. An ordinary role gets roleBurst,
+	// and each stream of a superuser gets superuserBurst.
 	roleBurst, superuserBurst = 10, 200
-	// overdueTicks is the age at which an entry is not held back any more. A role may have thousands of quiet streams.
+	// overdueTicks is the age at which an entry is uploaded regardless of pacing. Without it, a role with thousands of
+	// quiet streams would fall far behind.
 	overdueTicks = 3600
 )
 
-// payer is an ordinary role with all its streams, or one stream of a superuser.
+// payer is the unit whose small writes are paced: an ordinary role with all its streams, or one stream of a superuser.
 type payer struct {
 	role   rights.OID
 	stream replication.StreamID
@@ -34,7 +36,7 @@ type pacer struct {
 	every time.Duration
 
 	mu   sync.Mutex          // guards paid
-	paid map[payer]time.Time // when each payer has its whole burst again
+	paid map[payer]time.Time // when each payer regains its full burst
 }
 
 // credit returns the time that a whole burst costs.
@@ -51,7 +53,8 @@ func (p *pacer) allows(who payer) bool {
 	return time.Until(p.paid[who]) <= p.credit(who)-p.every
 }
 
-// charge counts a write. The debt is limited: a thousand overdue writes would otherwise stop their role for three hours.
+// charge counts a small write against a payer. It caps the payer's debt, because a thousand overdue writes would
+// otherwise stop the role for three hours.
 func (p *pacer) charge(who payer) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -68,12 +71,12 @@ func (v *visit) payer() payer {
 	return payer{stream: v.id}
 }
 
-// pacedRecord calls record, unless the pacer holds that back. Each TRIM needs a new record, so a role could otherwise
-// cause any number of them. The record for objects that this run has written is never held back.
+// pacedRecord calls record, unless the pacer defers it. Each TRIM needs a new record, so without pacing a role could
+// cause any number of writes. A record for objects that this run has written is never deferred.
 //
-// The role's other streams may take every turn, while evictions and moves wait for this record. And a restore fails if
-// the record lacks a trim whose objects are deleted. So each stream also has a rare turn of its own, well within
-// archive_delete_after.
+// The role's other streams could use up its whole allowance, while evictions and moves wait for this record. Also, a
+// restore fails if the record lacks a trim whose objects are already deleted. So each stream may write an occasional
+// record regardless of the pacer, well within archive_delete_after.
 func (v *visit) pacedRecord(ctx context.Context) error {
 	if v.worked || v.isRecorded() {
 		return v.record(ctx)

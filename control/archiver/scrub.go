@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// scrub looks for missing objects and for those of the wrong size, reads one at random, and writes the record again if
-// it is gone. It returns an error if it has to be repeated.
+// scrub checks a stream's archive. It looks for objects that are missing or have the wrong size, reads one object at
+// random, and rewrites the record if it is gone. An error means that the scrub has to be repeated.
 func (v *visit) scrub(ctx context.Context) error {
 	st := v.stream
 	if st.Extent().Empty() {
@@ -51,11 +51,11 @@ func (v *visit) repairRecord(ctx context.Context) error {
 	return err
 }
 
-// scrubPages limits the pages whose objects one scrub lists. Uploads wait meanwhile.
+// scrubPages limits how many manifest pages one scrub covers, because uploads wait during a scrub.
 const scrubPages = 50
 
-// nextToScrub returns the entries whose objects this scrub lists. The scrubs of a long stream take turns by the clock, so
-// a restart does not make them begin again.
+// nextToScrub returns the entries whose objects this scrub lists. A long stream is scrubbed one part at a time. The
+// wall clock selects the part, so that a restart does not begin with the first part again.
 func (v *visit) nextToScrub(ctx context.Context) (object.Span, error) {
 	entries := archive.SpanOf(v.stream.Extent())
 	outline, err := v.cfg.Archive.Outline(ctx, v.stream)
@@ -71,7 +71,8 @@ func (v *visit) nextToScrub(ctx context.Context) (object.Span, error) {
 	return entries, err
 }
 
-// findDamage compares the store's listing of some entries with the catalog, and reads the object that has an entry.
+// findDamage compares the store's listing of the entries in listed with the catalog. It also reads the object that
+// contains the entry sample.
 func (v *visit) findDamage(ctx context.Context, listed object.Span, sample replication.EntryID) error {
 	st := v.stream
 	m, suspects, err := v.cfg.Archive.Relist(ctx, st, listed)
@@ -86,7 +87,7 @@ func (v *visit) findDamage(ctx context.Context, listed object.Span, sample repli
 		i, ok := m.Find(n.Last)
 		return !ok || m[i] != n || st.IsAbandoned(n.First, n.Last)
 	})
-	suspects = suspects[:min(len(suspects), 1)] // some stores list no sizes
+	suspects = suspects[:min(len(suspects), 1)] // read only one suspect, because some stores list no sizes
 	for _, n := range append(suspects, m.Within(object.Span{First: sample, Last: sample})...) {
 		if err := st.Unexpected(v.check(ctx, n)); err != nil {
 			return err
@@ -95,7 +96,7 @@ func (v *visit) findDamage(ctx context.Context, listed object.Span, sample repli
 	return nil
 }
 
-// recheck ends the finding about some entries once they are intact, abandoned, trimmed or dropped.
+// recheck clears the finding about damaged entries once they are intact, abandoned, trimmed or dropped.
 func (a *Archiver) recheck(ctx context.Context, id replication.StreamID, damaged object.Span) {
 	v := &visit{Archiver: a, id: id}
 	err := v.look(ctx)
@@ -124,8 +125,8 @@ func (v *visit) repair(ctx context.Context, m object.Manifest, damage *archive.D
 	}
 	entries := object.Span{First: max(damage.First, v.alsoLocal().First), Last: damage.Last}
 	var names []object.Name
-	// After a fork, an object counts only if a later one proves it, so the repair goes on for as long as it may write.
-	// Otherwise the uploads get a turn.
+	// After a fork, an object is trusted only if a later object links to it, so repair the whole range while writing
+	// is allowed. Without a fork, stop after one step so that uploads get a turn.
 	for rest := entries; names == nil || st.Contested && rest.First <= rest.Last && v.mayWrite(st) == nil; {
 		written, last, err := v.write(ctx, rest, rest.Last, prev, bySize)
 		if err != nil {

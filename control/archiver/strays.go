@@ -14,7 +14,8 @@ import (
 	"github.com/walle-log/walle/internal/backoff"
 )
 
-// Records show a fork, but a history may end between an upload and its record:
+// A stray is an object that another history of the cluster uploaded. Records normally reveal such a fork, but a
+// history may end between an upload and its record:
 //
 //  1. The disks are copied. The cluster takes more entries, uploads them, and stops before it writes the record.
 //  2. It is rolled back to the copies, and finds no rival.
@@ -23,7 +24,7 @@ import (
 // So on each new timeline, a visit compares the objects after the archive's end with the stream. The original of a copy
 // may still be running, and take step 1 later. So the check is repeated, less and less often, and with each upload.
 
-// strayCheck says where and when a stream's objects are compared.
+// strayCheck is the schedule of the search for strays, for one location and timeline.
 type strayCheck struct {
 	at       state.LocationID
 	timeline timeline.ID
@@ -51,7 +52,7 @@ func (v *visit) findStrays(ctx context.Context) error {
 	return nil
 }
 
-// contestStrays marks the location as contested if one of some objects is from another history.
+// contestStrays marks the location as contested if any of the listed objects comes from another history.
 func (v *visit) contestStrays(ctx context.Context, listed []object.Name) error {
 	for _, n := range listed {
 		if stray, err := v.isStray(ctx, n); err != nil {

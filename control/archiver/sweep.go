@@ -17,13 +17,15 @@ import (
 // sweeper ends moves and deletes objects, on the first connected member of the catalog.
 type sweeper struct {
 	*Archiver
-	pause   time.Time                               // after a failure, no sweep runs before this time
-	marked  map[replication.StreamID]state.Cut      // the dropped streams that the archive shows as such
+	pause time.Time // after a failure, no sweep runs before this time
+	// The dropped streams that are already marked as dropped in the archive.
+	marked  map[replication.StreamID]state.Cut
 	nodes   map[state.Location][]replication.NodeID // the cluster's nodes when unregisterDropped last ran
 	settled state.Location                          // the location from which the notes of moves were removed
 }
 
-// removalsAtOnce objects are deleted at the same time, and removalsPerRound after each check for a rival cluster.
+// removalsAtOnce is how many objects are deleted concurrently. removalsPerRound is how many are deleted after each
+// check for a rival cluster.
 const removalsAtOnce, removalsPerRound = 8, 256
 
 func (w *sweeper) turn(ctx context.Context) {
@@ -55,7 +57,8 @@ func (w *sweeper) sweep(ctx context.Context, s *state.Snapshot, at state.Locatio
 	return err
 }
 
-// unregisterDropped keeps a cluster that is recovered from a dropped node's disk from owning the archive (A8).
+// unregisterDropped removes the registrations of dropped nodes from the archive. Otherwise a cluster that is recovered
+// from a dropped node's disk could own the archive (A8).
 func (w *sweeper) unregisterDropped(ctx context.Context, s *state.Snapshot, at state.Location) error {
 	nodes := s.Remaining()
 	if slices.Equal(nodes, w.nodes[at]) {
@@ -129,10 +132,10 @@ func (w *sweeper) markDropped(ctx context.Context, s *state.Snapshot, at state.L
 	if err := f.MarkDropped(ctx, own.Current(), own.Reach+1); err != nil {
 		return err
 	}
-	return f.Check(ctx) // a directory that is not mounted takes the mark too
+	return f.Check(ctx) // check again, because writing the mark also succeeds in an unmounted directory
 }
 
-// isOver reports whether the objects of a trim or a drop have stayed long enough.
+// isOver reports whether the grace period of a trim or a drop has passed, so that its objects may be deleted.
 func (w *sweeper) isOver(ctx context.Context, cut state.Cut, grace time.Duration) bool {
 	return cut.At <= w.cfg.Engine.Limits.OldBefore(ctx, grace).UnixMicro()
 }
@@ -155,7 +158,8 @@ func (w *sweeper) delete(ctx context.Context, at state.Location, f archive.Folde
 		}
 		around = append(around, slices.DeleteFunc(listed.Names, func(n object.Name) bool { return cut.Below > n.Last })...)
 	}
-	// A full store takes no remainder. That must not hold up a later cut, which frees space and covers these entries too.
+	// A full store cannot accept a remainder. That failure must not block a later cut, which frees space and covers
+	// these entries too.
 	done, failed := w.shorten(ctx, at, f.Stream, cut, around)
 	if leftToLater := failed != nil && g.Latest != cut; !done && !leftToLater {
 		return failed
@@ -187,10 +191,11 @@ func removalsOf(f archive.Folder, listed []object.Name, cut state.Cut) (removals
 	return append(removals, func(ctx context.Context) error { return f.RemovePages(ctx, cut.Below) })
 }
 
-// round removes files that the caller has listed, after it has checked again that the cut allows their removal. A
-// recovery may have undone the trim since the listing, and issued the same ids again. Or a rival cluster may have
-// written some of the files; it has then announced its timeline first (T1). Look reads both the timelines and the
-// catalog afresh, so it notices either case.
+// round runs one batch of removals, after it has checked again that the cut still allows them.
+//
+// Two things may have happened since the caller listed the files. A recovery may have undone the trim and issued the
+// same ids again. Or a rival cluster may have written some of the files, in which case it has announced its timeline
+// first (T1). Ownership.Look rereads both the timelines and the catalog, so it notices either case.
 func (w *sweeper) round(
 	ctx context.Context, at state.Location, id replication.StreamID, cut state.Cut, removals ...func(context.Context) error,
 ) (done bool, err error) {

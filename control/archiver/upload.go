@@ -15,11 +15,12 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// objectsPerStep limits the objects of one entry in the catalog.
+// objectsPerStep limits how many objects one upload adds to the catalog.
 const objectsPerStep = 8
 
-// attempt is what an upload writes. After a failure the next one writes the same objects again, and leaves newer entries
-// for later. Otherwise a store that takes objects but does not return them would get a new one every few seconds.
+// attempt describes the entries that an upload writes. After a failure, the next upload writes the same objects again
+// and leaves newer entries for later. Otherwise a store that accepts objects but does not return them would get a new
+// object every few seconds.
 type attempt struct {
 	entries   object.Span
 	due       replication.EntryID
@@ -29,7 +30,8 @@ type attempt struct {
 // upload archives the next entries, if they are due.
 func (v *visit) upload(ctx context.Context) error {
 	st := v.stream
-	if err := v.findStrays(ctx); err != nil { // an upload would move the end of the archive past them
+	// first, because an upload would move the end of the archive past the strays.
+	if err := v.findStrays(ctx); err != nil {
 		return err
 	}
 	if !st.Archives() {
@@ -75,8 +77,8 @@ func (v *visit) unarchived() object.Span {
 	return v.firstRun(max(x.Last.ID+1, x.First, v.local.First), v.local.Commit)
 }
 
-// lastDue returns the last entry with which an object should begin now; 0 if there is none. small says that the object
-// will not be full.
+// lastDue returns the last entry that is due for upload, or 0 if none is. No object should begin after that entry.
+// small reports that the object will not be full.
 func (v *visit) lastDue(ctx context.Context) (due replication.EntryID, small bool, err error) {
 	rest, limit := v.unarchived(), v.stream.Local
 	if rest.First > rest.Last {
@@ -109,7 +111,7 @@ func (v *visit) lastBeyond(entries object.Span, bytes int64) (replication.EntryI
 	return within - 1, nil
 }
 
-// allIfOlder returns the last of some entries if the first has reached an age, and otherwise 0.
+// allIfOlder returns entries.Last if the first of the entries is older than age. Otherwise it returns 0.
 func (v *visit) allIfOlder(ctx context.Context, entries object.Span, age time.Duration) (replication.EntryID, error) {
 	oldest := engine.ReadRequest{Stream: v.id, Config: v.stream.Config, From: entries.First, To: entries.First}
 	young, err := v.cfg.Engine.FirstSince(ctx, oldest, v.cfg.Engine.TimeOfDay(time.Now()).Add(-age).UnixMicro())
@@ -127,8 +129,8 @@ const (
 	bySize                        // for a repair, which has to reproduce the longer objects of release 0.7 too
 )
 
-// write puts the first entries of a span into verified objects, which follow the object prev. No object begins after
-// entry due. It returns their last entry too.
+// write uploads a prefix of entries as objects, and verifies them. prev is the checksum of the preceding object. No
+// object begins after entry due. write returns the objects' names and their last entry.
 func (v *visit) write(
 	ctx context.Context, entries object.Span, due replication.EntryID, prev uint64, divide division,
 ) (names []object.Name, last engine.Mark, err error) {
@@ -214,7 +216,7 @@ func (l *lookahead) Next(ctx context.Context) bool {
 	return l.Scanner.Next(ctx)
 }
 
-// fill adds whole groups to an object until it is full or the scan ends, and returns the last entry.
+// fill adds whole groups of entries to an object until it is full or the scan ends, and returns the last entry.
 func (v *visit) fill(ctx context.Context, w *object.Writer, scan *lookahead, divide division) (last engine.Mark, err error) {
 	whole := false
 	for (!whole || w.Size() < v.cfg.ObjectBytes) && scan.Next(ctx) {
@@ -228,7 +230,7 @@ func (v *visit) fill(ctx context.Context, w *object.Writer, scan *lookahead, div
 		last, whole = markOf(scan.Entry()), scan.Entry().GroupEnd
 		whole = whole || v.stream.Lost().Has(last.ID+1) // the rest of the group is lost
 	}
-	if scan.Err() == nil && !whole { // a commit is the end of a group, unless a recovery has intervened
+	if scan.Err() == nil && !whole { // the commit always ends a group, so a recovery must have intervened
 		return last, state.ErrMovedOn
 	}
 	return last, scan.Err()
@@ -242,7 +244,7 @@ func (a *Archiver) store(ctx context.Context, st *archive.Stream, name object.Na
 	return a.cfg.Archive.Verify(ctx, st, name)
 }
 
-// awaitListed returns once readers can find some new objects.
+// awaitListed waits until the store lists the named objects, so that readers can find them.
 func (v *visit) awaitListed(ctx context.Context, st *archive.Stream, names []object.Name) error {
 	if len(names) == 0 {
 		return nil

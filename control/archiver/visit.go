@@ -14,20 +14,20 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// visit is some seconds of one member's work on a stream.
+// visit is one member's work on one stream's archive, which takes a few seconds.
 type visit struct {
 	*Archiver
 	id   replication.StreamID
-	plan *schedule // nil if it only looks
+	plan *schedule // nil for a visit that only checks the archive
 
 	// These are set by look.
 	snapshot *state.Snapshot
-	stream   *archive.Stream // nil if nothing can be done for it
+	stream   *archive.Stream // nil if no work can be done on the stream now
 	local    engine.Bounds
 
 	verified []object.Name // the objects that were read back during this run
 	worked   bool          // this run has changed something
-	full     bool          // it has uploaded as much as a run may
+	full     bool          // this run has uploaded as many objects as a run may
 }
 
 // run takes each step once. A step that fails does not keep the others from making progress.
@@ -44,7 +44,7 @@ func (v *visit) run(ctx context.Context) (failed error) {
 	return failed
 }
 
-// look takes the stream's present state.
+// look reloads the stream's current state from the catalog and the local replica.
 func (v *visit) look(ctx context.Context) (err error) {
 	v.snapshot, v.stream = v.cfg.Catalog.Snapshot(), nil
 	v.local, _ = v.cfg.Engine.Tiers.Local(v.id)
@@ -65,7 +65,7 @@ func (v *visit) look(ctx context.Context) (err error) {
 
 func (v *visit) noteDamage(err error) { v.cfg.Archive.NoteDamage(v.id, err) }
 
-// commit enters a step into the catalog.
+// commit records a completed step in the catalog.
 func (v *visit) commit(ctx context.Context, step state.StreamArchived) error {
 	step.ID, step.Recovered = v.id, v.stream.Config.Recovered
 	_, err := v.cfg.Catalog.Propose(ctx, "archive", &step)
@@ -81,7 +81,7 @@ func hasPresentRecord(st *archive.Stream) bool {
 	return a.Recorded == a.Revision && a.RecordedAt == st.Location.ID
 }
 
-// record writes the stream's record if that has changed.
+// record writes the stream's record to the archive, unless the archived record is up to date.
 func (v *visit) record(ctx context.Context) error {
 	st := v.stream
 	if st.Archived.Last.ID == 0 || v.isRecorded() {
@@ -123,8 +123,8 @@ func (v *visit) putRecord(ctx context.Context) (_ archive.History, outline objec
 	return records.On(line), outline, err
 }
 
-// untilListed repeats try for a while, as long as the store lists a new object late. Then it checks the archive
-// again: a directory that was unmounted meanwhile takes files too, and lists them.
+// untilListed retries try for a while, as long as it reports that the store does not list a new object yet. After a
+// success it checks the archive again, because an unmounted directory also accepts files and lists them.
 func (a *Archiver) untilListed(ctx context.Context, st *archive.Stream, try func() error) error {
 	delay := backoff.Delay{Min: a.cfg.Tick / 8, Max: idleTicks * a.cfg.Tick}
 	for end := time.Now().Add(standbyTicks * a.cfg.Tick); ; {

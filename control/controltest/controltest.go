@@ -1,4 +1,6 @@
-// Package controltest runs clusters for tests whose nodes have a catalog and all jobs of package control.
+// Package controltest starts test clusters whose nodes run a catalog and all jobs of package control.
+//
+// To test it: go test ./control/mover ./control/archiver
 package controltest
 
 import (

@@ -1,6 +1,8 @@
 // Package enforcer completes the pending changes of independent streams, such as a RENAME that the stream's members
 // have yet to hear of. It is a job and not a part of the statement, because a region may be cut off for much longer than
 // a statement waits. catalog.Pending.Enforce takes the steps; this package decides which node takes them, and when.
+//
+// To test it: go test ./sqltests ./server/sim
 package enforcer
 
 import (
@@ -68,8 +70,8 @@ func (e Enforcer) Run(ctx context.Context) {
 	}
 }
 
-// enforce tries until some node has completed the present changes of a log, or ctx ends. A statement is waiting for the
-// writer's first try, which therefore does not queue behind the retries of other logs.
+// enforce retries until some node has completed the pending changes of a log, or ctx ends. A statement is waiting for
+// the first try of the catalog's writer, so that try does not queue behind the retries of other logs.
 func (e Enforcer) enforce(ctx context.Context, log replication.StreamID, retries *semaphore.Weighted) {
 	if e.Catalog.IsWriter() && e.try(ctx, log) {
 		return

@@ -7,8 +7,8 @@ import (
 	"github.com/walle-log/walle/engine"
 )
 
-// closeBackfill lets a member end the phase Backfilling once all members are complete. It reports whether nothing is
-// left to do for that on this node, in this configuration.
+// closeBackfill proposes to end the phase Backfilling once all members have every entry. It reports whether this node
+// has nothing more to do for that phase in this configuration.
 func (m *Mover) closeBackfill(ctx context.Context, p *change, d state.Desc, r reports) (done bool) {
 	switch {
 	case !d.Config.Has(m.cfg.Self):
@@ -20,7 +20,7 @@ func (m *Mover) closeBackfill(ctx context.Context, p *change, d state.Desc, r re
 		sources := m.cfg.Catalog.Snapshot().Sources(d)
 		hasSources := !d.Backfill.Guessed && len(sources.Former)+len(sources.Lost) > 0
 		if hasSources && !m.cfg.Engine.Verifier.MembersVerified(ctx, d.ID, d.Config) {
-			return false // the members fetch damaged entries from those copies
+			return false // keep the former copies: the members may need them to repair damaged entries
 		}
 		_, err := m.cfg.Catalog.Propose(ctx, "alter", &state.StreamBackfilled{ID: d.ID, From: d.Config.Number})
 		return err == nil

@@ -14,16 +14,17 @@ import (
 )
 
 const (
-	// stepsPerLease is how many steps have to fit into a lease for its writer to survive a change of members.
+	// stepsPerLease is how many steps of the slowest node must fit into a lease for the writer to survive a change of
+	// members. engine.Steps measures how long a step takes.
 	stepsPerLease = 20
-	// slowFor is how long a slow step is remembered, since an overloaded machine is quick in between.
+	// slowFor is how long a slow step is remembered, since an overloaded machine is fast at times.
 	slowFor = 30 * time.Second
 	// explainEvery is how often the log repeats why balancing waits.
 	explainEvery = 10 * time.Minute
 )
 
-// brake holds back a move that only balances the nodes, while one of the stream's old or new members is so slow that the
-// move could depose its writer. The planner's goroutine owns it.
+// brake defers a move that only rebalances the nodes, as long as an old or new member of the stream is so slow that
+// the move could cost the writer its lease. The planner's goroutine owns the brake.
 type brake struct {
 	cfg       Config
 	balancing map[replication.StreamID]bool // the streams that the present plan would move for balance
@@ -48,8 +49,8 @@ func newBrake(cfg Config) *brake {
 	return &brake{cfg: cfg, steps: make(recent[replication.NodeID]), leases: make(recent[replication.StreamID])}
 }
 
-// forPlan returns the state.View.BalanceWaits of the next plan. It goes by earlier measurements, so that slow nodes are not
-// measured for each plan.
+// forPlan returns the function for state.View.BalanceWaits in the next plan. That function uses earlier measurements,
+// so that slow nodes are not measured again for each plan.
 func (b *brake) forPlan() func(*state.Desc, []replication.NodeID) bool {
 	b.steps.expire()
 	b.leases.expire()

@@ -1,5 +1,5 @@
 // Package mover changes the members of streams while they stay in use. The Planner decides which replicas should move,
-// and the Mover carries out every move, also one that a statement has started. docs/concepts.md explains the terms.
+// and the Mover carries out every move, including those that statements start. docs/concepts.md explains the terms.
 //
 // # Draining a node
 //
@@ -20,8 +20,9 @@
 // The node is drained once no stream has it as a member or needs its copy. The system stream and the logs of consumers
 // move in the same way. A node that is dropped, or absent for long, is replaced like a drained one.
 //
-// The writer keeps its claim throughout. A term has one configuration, so its node moves it to a new term at each of
-// the first two arrows (writer.go). On a stream without a writer, the Mover claims and releases to start that term.
+// The writer keeps its claim throughout. A term has only one configuration, so the writer's node moves the writer to a
+// new term at each of the first two arrows (writer.go). On a stream without a writer, the Mover claims and releases to
+// start that term.
 //
 // # When nodes fail
 //
@@ -31,10 +32,13 @@
 //
 // If a new member runs short of room, its node pauses the copy, and the Planner takes the move back.
 //
-// Only the node that writes the catalog proposes plans, so that no room is given away twice. While there is no writer,
-// another node plans, and its first change makes one. Every node with a replica, a copy or the claim runs the Mover on
-// the stream, and these nodes take turns to propose, so a move does not depend on any one of them.
+// Only the node that writes the catalog proposes plans, so that no disk space is allocated twice. While the catalog
+// has no writer, another node plans, and its first change elects a writer. Every node with a replica, a copy or the
+// claim runs the Mover on the stream, and these nodes take turns to propose, so a move does not depend on any one of
+// them.
 //
 // The choice of nodes is pure, and is in catalog/state (plan.go); catalog.Survey collects the sizes that it weighs.
 // docs/internals/membership.md explains why no entry is lost.
+//
+// To test it: go test ./control/mover
 package mover

@@ -15,7 +15,7 @@ import (
 // move is a stream that the Mover visits.
 type move struct {
 	id     replication.StreamID
-	next   time.Time     // of the next visit; Mover.mu guards it, and delay
+	next   time.Time     // when to visit next; Mover.mu guards next and delay
 	delay  backoff.Delay // between visits
 	change change        // only the visit uses it
 }
@@ -91,9 +91,10 @@ func (m *Mover) due() (due []*move, wait time.Duration) {
 			due = append(due, mv)
 		}
 	}
-	slices.SortFunc(due, func(a, b *move) int { return cmp.Compare(a.id, b.id) }) // so that a seed repeats its run
+	// sorted, so that simulations are deterministic.
+	slices.SortFunc(due, func(a, b *move) int { return cmp.Compare(a.id, b.id) })
 	for _, mv := range due {
-		// With equal pauses, two nodes whose claims have refused each other would collide again at each visit.
+		// Add jitter. With equal pauses, two nodes whose claims have collided would collide again at each visit.
 		pause := mv.delay.Next()
 		mv.next = now.Add(pause - time.Duration(m.cfg.Random()%uint64(pause/8)))
 	}

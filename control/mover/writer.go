@@ -21,12 +21,13 @@ const (
 	stalledGrace = 50 * time.Millisecond
 )
 
-// writer is a claim on this node of a stream whose members are changing. The goroutine of watchWriter owns it.
+// writer tracks a claim that this node holds on a stream whose members are changing. The goroutine of watchWriter owns
+// it.
 type writer struct {
 	id      replication.StreamID
 	changed chan struct{}            // capacity 1: signals a new configuration
 	number  replication.ConfigNumber // the configuration to which the writer has moved
-	commit  replication.EntryID      // at time since
+	commit  replication.EntryID      // the stream's commit at the time in since
 	since   time.Time                // when appends were last seen to make progress
 	stalled bool                     // appends are waiting for the next configuration
 }

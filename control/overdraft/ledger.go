@@ -5,7 +5,9 @@
 // check that promise, so it lends the bytes, and counts them until they are trimmed.
 //
 // Each node counts the appends of its own sessions, in memory. The disks do not depend on that count: replicas admit
-// these entries like all others that are on their way, and so keep the last part of the reserve (replication/node).
+// these entries like any other entries in flight, and so still keep the last part of the reserve (replication/node).
+//
+// To test it: go test ./control/overdraft
 package overdraft
 
 import (
@@ -18,19 +20,20 @@ import (
 )
 
 const (
-	// perStream holds four of the Go client's largest references. At most two outlast the trim that they allow.
+	// perStream is the most that one stream may borrow. It has room for four of the Go client's largest checkpoint
+	// references, of which at most two remain after the trim that they allow.
 	perStream = 320 << 10
-	// perEntry is what an entry counts besides its data. It also bounds the size of the ledger.
+	// perEntry is charged for each entry in addition to its data. It also bounds the size of the ledger.
 	perEntry = 1 << 10
 	// ownersPerNode is how many roles it takes to reach the node's limit. A single role must not be able to keep the
 	// other roles from freeing space.
 	ownersPerNode = 4
 )
 
-// NodeLimit returns how much a node with such a reserve on its disk lends in all.
+// NodeLimit returns the total bytes that a node may lend, given the reserve on its disk.
 func NodeLimit(reserve uint64) int { return int(min(max(reserve/4, 2<<20), 64<<20)) }
 
-// Loan is one append.
+// Loan is an append that was allowed past a full disk or a quota. It stays open until its entries are trimmed.
 type Loan struct {
 	Owner          rights.OID
 	Stream         replication.StreamID
@@ -55,8 +58,8 @@ type record struct {
 	cancelled atomic.Bool
 }
 
-// Borrow records a loan if it stays within the limits. The caller cancels it if the append is surely not applied; cancel
-// does not block.
+// Borrow records a loan if it stays within the limits. The caller must call cancel if the append was definitely not
+// applied. cancel does not block.
 func (l *Ledger) Borrow(loan Loan) (cancel func(), ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

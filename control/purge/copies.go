@@ -19,20 +19,21 @@ import (
 type stored struct {
 	key      replication.StreamID // see node.Copy
 	first    replication.EntryID  // the stream's first entry at some time during the pass; 0 until known
-	obstacle error                // of the last check
-	since    time.Time            // when checks began to fail; zero if the last one has not
+	obstacle error                // the error of the last check
+	since    time.Time            // when checks began to fail; zero if the last check did not fail
 }
 
 // checksAtOnce is how many streams' members are asked at the same time.
 const checksAtOnce = 16
 
-// errHidden never becomes a Hold, because hidden entries are erased when their grace ends, if the disk has room.
+// errHidden reports trimmed entries that are kept for running statements. It never becomes a Hold, because such
+// entries are erased when their grace period ends, if the disk has room.
 var errHidden = errors.New("trimmed entries are kept for running statements")
 
-// briefGrace is longer than the trimmed entries of a stream without readers stay hidden.
+// briefGrace is an upper bound for how long trimmed entries stay hidden if the stream has no readers.
 const briefGrace = 15 * time.Second
 
-// awaitDeletions waits until the store has deleted all that was trimmed or dropped before the call.
+// awaitDeletions waits until the store has deleted everything that was trimmed or dropped before the call.
 //
 // A node that becomes a member again moves its void copy to another key. That may happen after the listing and before
 // the check of the old key, which then finds nothing. So the keys are listed again until there is no new copy.
@@ -99,8 +100,8 @@ func (p *pass) checkAll(ctx context.Context, list []*stored) {
 	_ = checks.Wait()
 }
 
-// check returns nil if the store has no trimmed or dropped entry under a key. It asks the store, and not the replica,
-// whose deletions may be put off or on their way.
+// check returns nil if the store has no trimmed or dropped entry under c.key. It asks the store rather than the
+// replica, whose deletions may be deferred or still in progress.
 func (p *pass) check(ctx context.Context, c *stored) (err error) {
 	s, id := p.Catalog.Snapshot(), node.StreamOf(c.key)
 	d, exists := s.StreamByID(id)
@@ -136,7 +137,7 @@ func (p *pass) check(ctx context.Context, c *stored) (err error) {
 	return missedTrim(d)
 }
 
-// allEntries is the first entry of a stream that does not exist.
+// allEntries stands in for the first entry of a stream that does not exist, so that all entries lie below it.
 const allEntries = ^replication.EntryID(0)
 
 // firstOf asks a majority where a stream begins (P3). If the stream is the log of a consumer with workers, firstOf

@@ -1,5 +1,5 @@
-// Package purge removes from a node's files all that was trimmed or dropped before a time. Each node purges itself, when
-// VACUUM FULL asks for that or purge_interval has passed, and then notes that time in the catalog.
+// Package purge erases from a node's files all data that was trimmed or dropped before a given time. Each node purges
+// itself, when VACUUM FULL asks for that or purge_interval has passed, and then notes that time in the catalog.
 //
 //	the time ─► a fresh catalog ─► the first entry of each stream here, from a majority
 //	                                 ├─► consumers' logs are trimmed          consumer/dispatch/purge.go
@@ -16,4 +16,6 @@
 //	P4  A request is answered by a purge that begins after it.
 //
 // Start at pass.run. purger.go decides when a pass runs, and cluster.go has all nodes run one.
+//
+// To test it: go test ./control/purge
 package purge

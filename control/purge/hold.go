@@ -11,10 +11,10 @@ import (
 	"github.com/walle-log/walle/internal/quote"
 )
 
-// Hold is something on a node that may still have deleted bytes (P2). Nodes exchange it as JSON.
+// Hold is a reason why a node's files may still contain deleted data (P2). Nodes exchange it as JSON.
 type Hold struct {
 	Reason   string // in lower case, without a full stop
-	NextStep string // sentences
+	NextStep string // what the operator should do, in whole sentences
 }
 
 func (h Hold) Error() string { return h.Reason }
@@ -28,7 +28,7 @@ func Reasons(holds []Hold) string {
 	return strings.Join(reasons, "; ")
 }
 
-// NextSteps joins their next steps, each once.
+// NextSteps joins the next steps of some holds, without duplicates.
 func NextSteps(holds []Hold) string {
 	var steps []string
 	for _, h := range holds {

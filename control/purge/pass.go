@@ -15,14 +15,15 @@ import (
 type pass struct {
 	*Config
 	progress func(step string, bytesLeft uint64)
-	firsts   map[replication.StreamID]replication.EntryID // the store has no entries below these
+	firsts   map[replication.StreamID]replication.EntryID // for each key, an id below which the store has no entries
 	holds    []Hold
 }
 
 const (
 	// patience is how long an obstacle has to last before it is a Hold. Most end by themselves in a moment.
 	patience = 10 * time.Second
-	// indexPatience is for indexes that report no failure. Their builders may be busy with other streams.
+	// indexPatience is how long a purge waits for indexes that make no progress but report no failure. Their builders
+	// may be busy with other streams.
 	indexPatience = 5 * time.Minute
 )
 

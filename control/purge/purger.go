@@ -40,7 +40,7 @@ type Store interface {
 // Purger runs the purges of one node, one at a time. Any goroutine may call it.
 type Purger struct {
 	cfg     Config
-	process uint64        // tells this Purger from those of the node's other starts
+	process uint64        // a random number that distinguishes this run of the node from earlier ones
 	wake    chan struct{} // capacity 1: a purge is wanted
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -53,11 +53,11 @@ type Purger struct {
 // Status is what a node's Purger is doing. Nodes exchange it as JSON.
 type Status struct {
 	Step      string // "" between two purges
-	BytesLeft uint64 // of that step; 0 if it has no measure
+	BytesLeft uint64 // bytes left in the step; 0 if unknown
 	Holds     []Hold // of the last purge that has ended
 }
 
-// Start starts the Purger of a node. Close it before all that its Config names.
+// Start starts the Purger of a node. Close it before any of the components in its Config.
 func Start(cfg Config) *Purger {
 	ctx, stop := context.WithCancel(context.Background())
 	p := &Purger{cfg: cfg, process: cfg.Random() | 1, wake: make(chan struct{}, 1), stop: stop}
@@ -75,9 +75,9 @@ func (p *Purger) Close() {
 func (p *Purger) Register(mux *rpc.Mux) { mux.Handle(rpc.Purge, rpc.JSON(p.answer)) }
 
 const (
-	// triesPerInterval limits how often a purge that is held back is repeated.
+	// triesPerInterval limits how often a purge that ended with Holds is retried within one purge_interval.
 	triesPerInterval = 8
-	// maxSleep is how soon a schedule follows a jump of the clock.
+	// maxSleep limits each sleep, so that the schedule soon notices a jump of the clock.
 	maxSleep = time.Minute
 )
 
@@ -104,8 +104,8 @@ func (p *Purger) run(ctx context.Context) {
 	}
 }
 
-// untilDue returns the time to this node's next scheduled purge. Each node shortens the interval by another amount, up
-// to an eighth, so that the members of a stream seldom purge together.
+// untilDue returns the time to this node's next scheduled purge. Each node shortens the interval by a different
+// amount, up to an eighth, so that the members of a stream seldom purge together.
 func (p *Purger) untilDue(interval time.Duration) time.Duration {
 	for _, n := range p.cfg.Catalog.Snapshot().Purges() {
 		if n.Node.ID != p.cfg.Self {
@@ -156,17 +156,18 @@ func (p *Purger) noteProgress(step string, bytesLeft uint64) {
 // ticket names a pass of a node.
 type ticket struct{ Process, Pass uint64 }
 
-// request is that of rpc.Purge.
+// request is the request of rpc.Purge.
 type request struct {
-	// Await is the ticket of the last answer. One that this process has not issued, such as the zero ticket, asks for a
-	// new purge. So a node that restarts begins again. nil only asks for the Status.
+	// Await is the ticket from the previous answer. A ticket that this process did not issue, such as the zero ticket,
+	// asks for a new purge. A node that restarts therefore purges again. If Await is nil, the request only asks for
+	// the Status.
 	Await *ticket
 }
 
 type answer struct {
 	Status
 	Ticket ticket
-	Ended  bool // the ticket's pass, or a later one
+	Ended  bool // the ticket's pass, or a later one, has ended
 }
 
 func (p *Purger) answer(_ context.Context, req request) answer {

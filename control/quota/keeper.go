@@ -1,12 +1,14 @@
 // Package quota measures how many bytes the streams of each role store, and knows which roles have reached their
-// max_stored_bytes. It deletes nothing and refuses nothing: sessions ask it before an append, so renewals, trims and the
-// logs of consumers never meet it.
+// max_stored_bytes. It deletes nothing and refuses nothing: sessions ask it before an append, so the quota never
+// affects renewals, trims or the logs of consumers.
 //
 // Each node measures by itself, by asking the members of the streams (measure.go), and keeps the result in memory. So
-// the quota needs no writer of the catalog, and lags by the time between two measurements. Without a quota and without
-// a question from walle.roles or a scrape, nothing is measured.
+// the quota needs no writer of the catalog, and lags by the time between two measurements. Nothing is measured unless
+// a role has a quota, or walle.roles or a metrics scrape asks for sizes.
 //
 // Start at Keeper.BeforeAppend.
+//
+// To test it: go test ./pgfront ./server/sim
 package quota
 
 import (
@@ -27,9 +29,10 @@ import (
 // A measurement takes time in proportion to the number of streams, and so does the pause before the next one.
 const (
 	checkEvery = time.Second
-	// busyPerStream is for a role to whose streams this node's sessions append, and counts that role's streams.
+	// busyPerStream applies to a role whose streams get appends from this node's sessions. The pause between
+	// measurements is busyPerStream times the number of that role's streams.
 	busyPerStream = time.Millisecond
-	// idlePerStream is for the other roles, and counts the streams of all roles.
+	// idlePerStream applies to all other roles. The pause is idlePerStream times the number of all streams.
 	idlePerStream = 20 * time.Millisecond
 	// spreadPause is the pause between two calls of a measurement for StoredLately. It spreads the measurement over a
 	// quarter of its period. Without the pause, scrapes of all nodes with 10,000 streams would delay appends for
@@ -76,7 +79,7 @@ type Excess struct {
 	Indexes       int64 // as in Size
 }
 
-// excess compares with the quota as it is now, so a higher one applies at once.
+// excess compares a role's last measurement with its current quota, so a raised quota applies at once.
 func (k *Keeper) excess(r *rights.Role) (e Excess, reached bool) {
 	e = Excess{Role: r.Name, Limit: r.MaxStoredBytes()}
 	if e.Limit == rights.NoLimit {
@@ -103,7 +106,8 @@ func (k *Keeper) BeforeAppend(s *state.Snapshot, stream replication.StreamID) (e
 	return k.excess(r)
 }
 
-// WouldExceed reports whether so many more bytes would take the owner of a stream beyond its quota. It measures afresh.
+// WouldExceed reports whether adding bytes would take the owner of a stream over its quota. It takes a new
+// measurement.
 func (k *Keeper) WouldExceed(ctx context.Context, stream replication.StreamID, bytes int64) (e Excess, exceeds bool) {
 	s := k.Catalog.Snapshot()
 	d, _ := s.StreamByID(stream)
@@ -152,7 +156,8 @@ func (k *Keeper) Stored(ctx context.Context, roles []*rights.Role) map[rights.OI
 	})
 }
 
-// StoredLately is Stored for a caller that asks again and again, and so accepts older and slower measurements.
+// StoredLately is like Stored, but for a caller that asks repeatedly. It accepts older measurements, and spreads new
+// ones over a longer time.
 func (k *Keeper) StoredLately(ctx context.Context, roles []*rights.Role) map[rights.OID]Size {
 	return k.stored(ctx, roles, spreadPause, k.isOutdated)
 }
@@ -167,7 +172,8 @@ func (k *Keeper) isDue(s *state.Snapshot, role rights.OID) bool {
 	return (o.isOlder(s.Owned(role), busyPerStream) && o.appended.Swap(false)) || k.isOutdated(s, role)
 }
 
-// stored first measures the roles that are due, with a pause between two calls to a node.
+// stored measures the roles that are due, and returns the sizes of all given roles. It waits for pause between two
+// calls to a node.
 func (k *Keeper) stored(ctx context.Context, roles []*rights.Role, pause time.Duration,
 	due func(*state.Snapshot, rights.OID) bool) map[rights.OID]Size {
 	s := k.Catalog.Snapshot()

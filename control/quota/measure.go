@@ -33,7 +33,7 @@ func (k *Keeper) MeasureIndexes(sizer IndexSizer) { k.indexes.Store(&sizer) }
 type measurement struct {
 	began time.Time
 	Size
-	complete bool // otherwise some streams count as empty, because none of their members has answered
+	complete bool // false if some streams count as empty because none of their members answered
 }
 
 // measure adds up the size of one replica of each stream, as retention_bytes counts it. So neither a move nor the loss
@@ -69,7 +69,7 @@ func (k *Keeper) measure(ctx context.Context, s *state.Snapshot, roles []*rights
 	return all
 }
 
-// streamsPerCall is few enough for a busy node to measure within a call's timeout.
+// streamsPerCall is small enough that a busy node can measure that many streams within a call's timeout.
 const streamsPerCall = 256
 
 // askSizes asks all nodes at the same time, and returns the sizes of each stream's replicas on those that answer.
@@ -124,11 +124,12 @@ func (k *Keeper) askNode(ctx context.Context, s *state.Snapshot, n replication.N
 	return sizes, nil
 }
 
-// withIndexes returns what a replica counts for the quota. Its indexes count only up to the stream's own limit of size.
+// withIndexes returns the size of a replica for the quota. Its indexes count only as far as the total stays within the
+// stream's own size limit.
 //
-// That limit, retention_bytes or local_bytes, counts only entries, and nothing is trimmed until they exceed it. If
-// indexes could take a stream beyond it, a stream whose limit is within the quota could reach the quota first. It
-// would then neither grow nor be trimmed, for ever.
+// That limit, retention_bytes or local_bytes, counts only entries, and nothing is trimmed until the entries exceed it.
+// If indexes counted in full, a stream whose limit is within the quota could still reach the quota first. The stream
+// could then neither grow nor be trimmed.
 func withIndexes(d *state.Desc, entries, indexes int64) int64 {
 	total := entries + indexes
 	for _, limit := range []int64{d.Retention.Bytes, d.Local.Bytes} {

@@ -19,4 +19,6 @@
 // counts. A stream never resumes without a node that it waits for, unless an operator drops that node.
 //
 // docs/internals/catalog.md gives the reasons.
+//
+// To test it: go test ./control/recovery
 package recovery

@@ -12,10 +12,10 @@ import (
 	"github.com/walle-log/walle/engine"
 )
 
-// answer is that of the node at an address.
+// answer is the reply of the node at one address.
 type answer struct {
 	addr   string
-	number uint64 // of its cluster
+	number uint64 // the number that identifies the node's cluster
 	nodes  []state.Node
 	err    error
 }
@@ -42,7 +42,8 @@ func (cs *Clusters) askAll(ctx context.Context, addresses []string) []answer {
 // ErrNoAnswer means that no node of a cluster answers. errors.Is finds it.
 var ErrNoAnswer = errors.New("no node of the cluster answers")
 
-// choose returns the answer of a node of the cluster with a number; 0 is any but this cluster.
+// choose returns the first answer that comes from the cluster with the given number. Number 0 matches any cluster
+// except this one.
 func (cs *Clusters) choose(number uint64, answers []answer) (answer, error) {
 	var why []string
 	advice := ""

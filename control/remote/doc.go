@@ -12,4 +12,6 @@
 // Once a cluster has a number, an answer with another number does not count. So the name cannot come to mean a second
 // cluster that has taken over the addresses. The nodes of the last answer are saved on disk and asked too, so a cluster
 // is still found after all of its machines have been replaced.
+//
+// To test it: go test ./control/remote
 package remote

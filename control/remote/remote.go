@@ -64,7 +64,7 @@ func (cs *Clusters) Run(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
-	cs.mu.Lock() // an update that has not seen the end may still start a goroutine
+	cs.mu.Lock() // hold the mutex, or a concurrent update could start a goroutine after the stop
 	cs.stop()
 	cs.mu.Unlock()
 	cs.polling.Wait()
@@ -107,16 +107,16 @@ type cluster struct {
 	mu     sync.Mutex // guards what follows
 	desc   state.Cluster
 	status Status
-	via    string        // the address that has answered last; "" if the last question failed
-	asked  chan struct{} // closed when the next question has an outcome, or the goroutine ends
+	via    string        // the address that answered last; "" if the last poll failed
+	asked  chan struct{} // closed when the next poll finishes, or the goroutine ends
 }
 
 // Status is what this node knows of another cluster.
 type Status struct {
-	Number uint64       // of the cluster; 0 if no node has answered yet
-	Nodes  []state.Node // that serve clients, from the last answer; they stay when no node answers
-	Asked  time.Time    // of the last question; zero if there was none
-	Err    error        // why no node has answered it
+	Number uint64       // the cluster's number; 0 if no node has answered yet
+	Nodes  []state.Node // the nodes that serve clients, from the last answer; kept when no node answers
+	Asked  time.Time    // the time of the last poll; zero if there was none
+	Err    error        // why no node answered the last poll
 }
 
 const (
@@ -177,7 +177,8 @@ func (cs *Clusters) find(name string) *cluster {
 	return cs.known[name]
 }
 
-// change sets the cluster's new addresses and number. What was known of another cluster is forgotten.
+// change sets the cluster's new addresses and number. If the number has changed, change forgets the status of the
+// previous cluster.
 func (n *cluster) change(to state.Cluster) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -220,7 +221,7 @@ func (cs *Clusters) askCluster(ctx context.Context, n *cluster) error {
 	n.mu.Lock()
 	desc, via := n.desc, n.via
 	addresses := slices.Clone(desc.Addresses)
-	for _, node := range n.status.Nodes { // those of the statement may have been replaced
+	for _, node := range n.status.Nodes { // the nodes at the configured addresses may have been replaced
 		addresses = append(addresses, node.PeerAddr)
 	}
 	n.mu.Unlock()
@@ -243,13 +244,13 @@ func (cs *Clusters) askCluster(ctx context.Context, n *cluster) error {
 	if err == nil && desc.Number == 0 {
 		to := desc
 		to.Number = found.number
-		// If that fails, the next answer brings it.
+		// If the proposal fails, the next successful poll repeats it.
 		_, _ = cs.cfg.Catalog.Propose(ctx, "change", &state.ClusterChanged{Name: desc.Name, To: to, Found: true})
 	}
 	return err
 }
 
-// learn keeps the outcome of a question, unless the cluster has changed since.
+// learn stores the result of a poll, unless the cluster's addresses or number have changed since the poll began.
 func (n *cluster) learn(asked state.Cluster, found answer, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -276,9 +277,9 @@ func (cs *Clusters) Status(name string) Status {
 	return n.status
 }
 
-// Reach returns the status of a cluster once it has nodes for clients. If none is known, it asks
-// for them, and waits for the outcome. It also waits until this node has caught up: while the node was down,
-// the name may have been given to another cluster.
+// Reach returns the status of a cluster, with its nodes that serve clients. If no such node is known, Reach polls the
+// cluster and waits for the result. It also waits until this node's catalog has caught up, because the name may have
+// been given to another cluster while this node was down.
 func (cs *Clusters) Reach(ctx context.Context, name string) Status {
 	if !cs.awaitCaughtUp(ctx) {
 		return Status{Err: &engine.Error{Op: "ask", Kind: engine.KindNoQuorum, Detail: "This node has started, and is still reading the catalog."}}
@@ -311,8 +312,9 @@ func (cs *Clusters) NearestFirst(nodes []state.Node) []state.Node {
 	return nodes
 }
 
-// NodeFailed records that a node of a cluster has not served a client. Others are preferred until the next answer
-// lists it again. That node's cluster needs some seconds to notice that it hangs.
+// NodeFailed records that a node of another cluster has failed to serve a client. Other nodes are preferred until the
+// next poll lists that node again. This helps because the other cluster needs a few seconds to notice that its node
+// hangs.
 func (cs *Clusters) NodeFailed(name string, node state.Node) {
 	n := cs.find(name)
 	if n == nil {

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	clustersMax  = 100 // each node asks each cluster from time to time
+	clustersMax  = 100 // limited, because every node polls every cluster
 	addressesMax = 16
 	addressMax   = 255 // bytes
 )
@@ -59,7 +59,7 @@ func (cs *Clusters) NameSelf(ctx context.Context, name string) error {
 	return cs.cfg.Catalog.Statements.ChangeCluster(ctx, ch)
 }
 
-// Drop removes the name of a cluster. The sessions on it go on.
+// Drop removes the name of a cluster. Sessions that are already relayed to it continue.
 func (cs *Clusters) Drop(ctx context.Context, name string) error {
 	return cs.cfg.Catalog.Statements.ChangeCluster(ctx, &state.ClusterChanged{Name: name})
 }
@@ -68,7 +68,7 @@ func (cs *Clusters) set(ctx context.Context, name string, to state.Cluster, conn
 	if err := checkAddresses(to.Addresses); err != nil {
 		return err
 	}
-	// Before the question, which may take seconds.
+	// Check the name before asking the other cluster, which may take seconds.
 	s, err := cs.cfg.Catalog.Refresh(ctx)
 	if err != nil {
 		return err
@@ -109,7 +109,7 @@ func checkAddresses(addresses []string) error {
 	return nil
 }
 
-// isNoAddress reports whether c cannot be in the name or the number of a host.
+// isNoAddress reports whether c is invalid in a host name or an IP address.
 func isNoAddress(c rune) bool {
 	return c <= ' ' || c == 0x7f || strings.ContainsRune(`/\"'{}@`, c)
 }

@@ -12,10 +12,10 @@ import (
 
 // firstWithin returns the first entry that one of the limits of d keeps; 0 if it keeps all.
 //
-// As long as a stream uses the archive, a limit of bytes has one measure: the size in objects. An entry can take many
-// times as much on a disk. If the two measures were mixed, a few new entries could make the limit delete much of the
-// archived history. Entries that wait for their upload do not count yet. Once archiving is stopped, new ones count
-// with the size that their objects would have.
+// As long as a stream uses the archive, a size limit counts only the size of the archived objects. An entry can take
+// many times as much space on a disk. If the two measures were mixed, a few new entries could make the limit delete
+// much of the archived history. Entries that wait for their upload do not count yet. Once archiving is stopped, new
+// ones count with the size that their objects would have.
 func (t *Trimmer) firstWithin(ctx context.Context, d state.Desc, limit state.Retention, how precision) (replication.EntryID, error) {
 	switch {
 	case limit.Bytes > 0 && !d.Extent().Empty():
@@ -28,8 +28,8 @@ func (t *Trimmer) firstWithin(ctx context.Context, d state.Desc, limit state.Ret
 	})
 }
 
-// firstArchivedWithin returns the first archived entry that a limit of bytes keeps; 0 if it keeps all. Objects count
-// with their size in the store, and go as a whole, once the entries after them reach the limit.
+// firstArchivedWithin returns the first archived entry that a size limit keeps, or 0 if it keeps all. Objects count
+// with their size in the store. An object is trimmed as a whole, once the entries after it reach the limit.
 func (t *Trimmer) firstArchivedWithin(ctx context.Context, d state.Desc, bytes int64) (replication.EntryID, error) {
 	st, err := t.cfg.Archive.Stream(ctx, t.cfg.Catalog.Snapshot(), d)
 	if err != nil {
@@ -50,7 +50,7 @@ func (t *Trimmer) firstArchivedWithin(ctx context.Context, d state.Desc, bytes i
 		}
 	}
 	needless := countBeyond(m, bytes)
-	if needless < len(m) && m[needless].IsPage() { // the limit falls among its objects
+	if needless < len(m) && m[needless].IsPage() { // the limit falls among the objects of this page
 		if m, err = t.cfg.Archive.Manifest(ctx, st, m[needless].Span()); err != nil {
 			return 0, err
 		}
@@ -62,7 +62,7 @@ func (t *Trimmer) firstArchivedWithin(ctx context.Context, d state.Desc, bytes i
 	return m[needless-1].Last + 1, nil
 }
 
-// countBeyond counts the objects and pages at the beginning of m after which the stream still reaches a limit.
+// countBeyond counts the leading objects and pages of m that can be removed while the rest still takes at least bytes.
 func countBeyond(m object.Manifest, bytes int64) int {
 	return sort.Search(len(m), func(i int) bool { return m[i+1:].Bytes() < bytes })
 }

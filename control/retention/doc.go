@@ -10,8 +10,10 @@
 //	                  with hold still      and no recovery since     TRIM STREAM
 //	                  need (hold.go)
 //
-// A trim cannot be undone, so any doubt leaves the entries for the next pass. It can be repeated, so the members need
-// not agree on which of them trims. Usually the first connected member does.
+// A trim cannot be undone, so any doubt leaves the entries for the next pass. A trim can be repeated safely, so the
+// members need not agree on which of them trims. Usually the first connected member does.
 //
 // The system stream has no such options. Package catalog trims it, as far as the catalog is saved.
+//
+// To test it: go test ./control/retention
 package retention

@@ -14,8 +14,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A consumer with Hold keeps the entries that it has not acknowledged from being trimmed for their age. Its position is
-// read from a majority of its log. If that fails, nothing is trimmed for its age.
+// A consumer with Hold keeps its unacknowledged entries from being trimmed by age. Its position is read from a
+// majority of its log. If that read fails, the stream is not trimmed by age.
 
 // holders has the consumers of a stream that have Hold, by their StartIDs.
 type holders map[uint64]state.Desc
@@ -30,7 +30,7 @@ func holdersOf(s *state.Snapshot, stream replication.StreamID) holders {
 	return found
 }
 
-// among reports whether all of h are among others, and were not restarted since.
+// among reports whether every consumer in h is also in others, with no restart in between.
 func (h holders) among(others holders) bool {
 	for start := range h {
 		if _, ok := others[start]; !ok {
@@ -40,16 +40,17 @@ func (h holders) among(others holders) bool {
 	return true
 }
 
-// firstHeld returns the first entry of d that one of its holders needs, or the first of its group, but at most limit.
-// It returns 0 if that is the first entry kept, or with an error. A lost reader holds nothing: see
-// state.Snapshot.NextNeeded.
+// firstHeld returns the first entry of d that one of its holders needs, rounded down to the start of the entry's
+// group. The result is at most limit. It is 0 if nothing can be trimmed, or if there is an error. A lost reader holds
+// nothing: see state.Snapshot.NextNeeded.
 func (t *Trimmer) firstHeld(ctx context.Context, d state.Desc, h holders, limit replication.EntryID) (replication.EntryID, error) {
 	// Read the first entry before the positions. Otherwise a consumer could advance after its position was read, and
 	// another node could trim up to there. The consumer would then look lost, and hold nothing.
 	kept, _ := t.cfg.Engine.Known(d.ID)
 	needs, err := t.nextEntries(ctx, h, kept.First)
 	isTrimmed := func(id replication.EntryID) bool { return id < kept.First }
-	if err == nil && slices.ContainsFunc(needs, isTrimmed) { // a failed trim ends no hold
+	// Confirm the trim, because a failed trim must not end a hold.
+	if err == nil && slices.ContainsFunc(needs, isTrimmed) {
 		err = t.cfg.Engine.Ends.ConfirmTrim(ctx, engine.Target{Stream: d.ID, Config: d.Config}, kept.First)
 	}
 	if err != nil {
@@ -85,6 +86,7 @@ func (t *Trimmer) nextEntries(ctx context.Context, h holders, first replication.
 const (
 	// consumersAtOnce is how many consumers of a stream are asked at the same time.
 	consumersAtOnce = 16
-	// positionTimeout is how long the read of one position may stand still. A record can have megabytes.
+	// positionTimeout is how long the read of one position may make no progress. The read as a whole may take longer,
+	// since a record can have megabytes.
 	positionTimeout = 5 * time.Second
 )

@@ -19,7 +19,7 @@ import (
 // sync, and on a busy node each of them waits behind the appends.
 const trimsAtOnce = 128
 
-// checkEvery makes a member trim a stream in one of so many passes, even if another member seems to do so.
+// checkEvery makes each member trim a stream once in this many passes, even if another member seems to be trimming it.
 const checkEvery = 32
 
 // pass is a visit of all streams on this node that have a Retention.
@@ -54,7 +54,7 @@ func (t *Trimmer) pollPause() time.Duration {
 	return mean/2 + time.Duration(t.cfg.Random()%uint64(mean))
 }
 
-// diskLow reports whether the node will soon take no new entries.
+// diskLow reports whether the disk is so low on space that the node will soon refuse new entries.
 func (t *Trimmer) diskLow() bool {
 	space := t.cfg.Engine.Status.SpaceHere()
 	return space.Free < 2*space.Reserve
@@ -100,14 +100,15 @@ func (t *Trimmer) isFirstLive(d state.Desc) bool {
 	return !slices.ContainsFunc(members[:slices.Index(members, t.cfg.Self)], t.cfg.Alive)
 }
 
-// runRelief trims the streams of roles that approach their max_stored_bytes, as often as those on a low disk, until
-// ctx ends. A pass would not do: it spreads the streams of all roles over minutes.
+// runRelief trims the streams of roles that approach their max_stored_bytes, until ctx ends. It runs as often as
+// passes do on a low disk. Ordinary passes are too slow for this, because they spread the streams of all roles over
+// minutes.
 func (t *Trimmer) runRelief(ctx context.Context) {
 	var before map[rights.OID]quota.Excess
 	for took := time.Duration(0); ctx.Err() == nil; {
 		backoff.Sleep(ctx, max(t.cfg.Every/64, 10*took))
 		began, now := time.Now(), t.cfg.Quotas.HalfUsed()
-		urgent := maps.Clone(now) // a role that rests below its quota is left to the passes
+		urgent := maps.Clone(now) // a role whose size is unchanged and below its quota is left to the passes
 		maps.DeleteFunc(urgent, func(role rights.OID, e quota.Excess) bool { return e == before[role] && e.Stored < e.Limit })
 		t.relieve(ctx, urgent)
 		before, took = now, time.Since(began)

@@ -55,7 +55,8 @@ func (t *Trimmer) trimLimited(ctx context.Context) {
 		ids := t.cfg.Catalog.Limited.Take(ctx)
 		timetable.Run(ctx, len(ids), t.cfg.Every/16, trimsAtOnce, func(i int) {
 			if d, ok := t.cfg.Catalog.Snapshot().StreamByID(ids[i]); ok {
-				t.trimOrLog(ctx, d, exactly) // ALTER STREAM has told its client what is deleted now
+				// exactly, because ALTER STREAM has told its client which entries will be deleted.
+				t.trimOrLog(ctx, d, exactly)
 			}
 		})
 	}
@@ -65,13 +66,14 @@ func (t *Trimmer) trimLimited(ctx context.Context) {
 type precision int
 
 const (
-	withSlack precision = iota // it is left for a later pass
+	withSlack precision = iota // such a stream is left for a later pass
 	exactly
 )
 
 func (t *Trimmer) trimOrLog(ctx context.Context, d state.Desc, how precision) {
 	err := t.trimStream(ctx, d, how)
-	if err != nil && ctx.Err() == nil && engine.KindOf(err) != engine.KindTrimmed { // another member was faster
+	// KindTrimmed only means that another member was faster.
+	if err != nil && ctx.Err() == nil && engine.KindOf(err) != engine.KindTrimmed {
 		t.cfg.Logger.Info("old entries of a stream are not trimmed yet", "stream", d.Name, "reason", err)
 	}
 }
@@ -83,9 +85,11 @@ func (t *Trimmer) trimStream(ctx context.Context, d state.Desc, how precision) e
 	return errors.Join(bySize, t.trimBy(ctx, d, state.Retention{Age: d.Retention.Age}, how))
 }
 
-// trimBy trims a stream by one of the limits of d. A pass over all streams can take minutes, so d may be old. A trim
-// cannot be undone, so it checks the limits and the holders again after it has chosen the entries. It also checks that no
-// recovery has given their ids to other entries.
+// trimBy trims a stream by one of the limits of d.
+//
+// A pass over all streams can take minutes, so d may be outdated, and a trim cannot be undone. After it has chosen the
+// entries, trimBy therefore checks in a fresh catalog that the limits and the holders are unchanged, and that no
+// recovery has reassigned the entries' ids.
 func (t *Trimmer) trimBy(ctx context.Context, d state.Desc, limit state.Retention, how precision) error {
 	first, err := t.firstWithin(ctx, d, limit, how)
 	var asked holders

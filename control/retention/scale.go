@@ -11,12 +11,12 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// scale finds out how much the entries after a stream's archive would take in objects. It remembers how far it has come,
-// so each entry is compressed about once in the life of a process.
+// scale estimates how many bytes a stream's unarchived entries would take as objects in the archive. It remembers its
+// progress, so each entry is compressed about once in the life of a process.
 type scale struct {
 	engine  *engine.Engine
-	turn    chan struct{} // has an element while a stream is weighed, which bounds the memory
-	weights sync.Map      // of weightKey to weight
+	turn    chan struct{} // a semaphore: only one frame is compressed at a time, which bounds the memory
+	weights sync.Map      // maps a weightKey to a weight
 }
 
 type weightKey struct {
@@ -35,8 +35,8 @@ type weight struct {
 	bytes int64
 }
 
-// weigh returns the size of the unarchived entries of d. To save work, it returns 0 if the entries take at most
-// harmless bytes even on the disks, and it stops counting once it has reached enough bytes.
+// weigh returns the size that the unarchived entries of d would have as objects. To save work, it returns 0 if their
+// size on disk is at most harmless, and it stops counting once the size reaches enough.
 func (s *scale) weigh(ctx context.Context, d state.Desc, harmless, enough int64) (int64, error) {
 	known, _ := s.engine.Known(d.ID)
 	w := weight{last: d.Extent().Last.Position}
@@ -53,7 +53,7 @@ func (s *scale) weigh(ctx context.Context, d state.Desc, harmless, enough int64)
 			return 0, err
 		}
 		w = weight{last, w.bytes + size}
-		if last.ID < run.To { // otherwise the frame is not full, and will compress better
+		if last.ID < run.To { // do not remember the last frame, which is not full and will compress better later
 			s.weights.Store(weightKeyOf(d), w)
 		}
 	}

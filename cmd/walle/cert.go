@@ -181,7 +181,7 @@ var dnsName = regexp.MustCompile(`^(\*\.)?[A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9]
 
 func isHost(text string) bool { return net.ParseIP(text) != nil || dnsName.MatchString(text) }
 
-// roleMax is how many bytes a name has in PostgreSQL.
+// roleMax is the longest name that PostgreSQL allows, in bytes.
 const roleMax = 63
 
 func (c *certificates) makeUser(role string, now time.Time) error {
@@ -202,7 +202,7 @@ func (c *certificates) makeUser(role string, now time.Time) error {
 	return nil
 }
 
-// quoteParameter writes a value for a connection string, inside of double quotes of a shell.
+// quoteParameter quotes a value for a connection string that is itself inside a shell's double quotes.
 func quoteParameter(value string) string {
 	if !strings.ContainsAny(value, " '\"\\$`") {
 		return value
@@ -275,7 +275,7 @@ func (c *certificates) write(files ...certFile) error {
 	return nil
 }
 
-// replace writes a file as a whole: a node may read it at any time.
+// replace writes a file atomically, because a node may read it at any time.
 func replace(f certFile) error {
 	if err := os.MkdirAll(filepath.Dir(f.path), 0o755); err != nil {
 		return err

@@ -9,9 +9,9 @@ import (
 	"syscall"
 )
 
-// keepAccess gives temp, which is about to become the file at path, the owner and the group of the file that it
-// replaces, and lets the group read it if it could before. Otherwise a renewal by root would leave a key that the node
-// cannot read. For the same reason root gives a new file to the owner of the directory.
+// keepAccess sets the permissions of temp, which is about to replace the file at path. temp gets that file's owner and
+// group, and stays readable by the group if that file was. Otherwise a renewal by root would leave a key that the node
+// cannot read. For the same reason, a new file that root creates gets the directory's owner.
 func keepAccess(temp *os.File, path string, mode fs.FileMode) error {
 	model, err := os.Stat(path)
 	switch {
@@ -32,7 +32,8 @@ func keepAccess(temp *os.File, path string, mode fs.FileMode) error {
 	return temp.Chmod(mode)
 }
 
-// chownLike gives file the owner and group of model. A failure is ignored if they can read the file anyway.
+// chownLike gives file the owner and group of model. It ignores a failure if that owner and group can read the file
+// anyway.
 func chownLike(file *os.File, model fs.FileInfo, mode fs.FileMode) error {
 	info, err := file.Stat()
 	if err != nil {

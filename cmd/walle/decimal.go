@@ -19,7 +19,7 @@ func (d decimal) Set(text string) error {
 	return d.Value.Set(leadingZeros.ReplaceAllString(text, "$1$2"))
 }
 
-// readDecimal makes a decimal of each integer flag of a command and its subcommands.
+// readDecimal wraps each integer flag of a command and its subcommands in a decimal.
 func readDecimal(cmd *cobra.Command) {
 	wrap := func(f *pflag.Flag) {
 		if integerType.MatchString(f.Value.Type()) {

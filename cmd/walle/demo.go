@@ -31,7 +31,7 @@ data is kept, and the next run continues with it.`,
 				return err
 			}
 			d.Out = cmd.OutOrStdout()
-			if os.Getenv(variableOf("sql")) != "" { // as in the image
+			if os.Getenv(variableOf("sql")) != "" { // the container image sets this variable
 				fmt.Fprint(d.Out, demoInContainer+"\n")
 			}
 			if listen != "" {

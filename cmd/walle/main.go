@@ -1,4 +1,6 @@
 // Command walle runs a node of WALLE, or a whole cluster to try it out.
+//
+// To test it: go test ./cmd/walle
 package main
 
 import (
@@ -48,7 +50,8 @@ const (
 )
 
 func main() {
-	runners := []string{"lead", "work", lead.GuardName} // their command inherits the user's own mask
+	// These run a user's command, which must inherit the user's own umask.
+	runners := []string{"lead", "work", lead.GuardName}
 	if len(os.Args) < 2 || !slices.Contains(runners, os.Args[1]) {
 		syscall.Umask(0o027 | syscall.Umask(0o077)) // other users must not read entries, nor copies of their files
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/walle-log/walle/internal/quote"
 )
 
-// cannotConnectNow is the SQLSTATE of a node that reaches no majority.
+// cannotConnectNow is the SQLSTATE that a node returns when it cannot reach a majority.
 const cannotConnectNow = "57P03"
 
 // nodeOptions are the flags of walle node.
@@ -89,10 +89,10 @@ func quoted(name string) string { return pgx.Identifier{name}.Sanitize() }
 type nodeState struct {
 	Node  string   `json:"node"`
 	State string   `json:"state"`
-	Void  []string `json:"void_copies,omitempty"` // the names of their streams
+	Void  []string `json:"void_copies,omitempty"` // the names of the streams of which the node has void copies
 }
 
-// print prints the state, or a sentence about the node with this predicate.
+// print prints the state as JSON, or the sentence "node NAME predicate".
 func (s nodeState) print(cmd *cobra.Command, predicate string) error {
 	return output.New(cmd).Result(s, "node "+s.Node+" "+predicate)
 }
@@ -110,8 +110,8 @@ func (o *nodeOptions) change(cmd *cobra.Command, statement string, outcome nodeS
 // draining is the progress of a node that is drained.
 type draining struct {
 	state    string
-	replicas int    // that still have to leave the node
-	stuck    int    // those of the replicas for which no other node is available, or none has room
+	replicas int    // replicas that still have to leave the node
+	stuck    int    // replicas for which no other node is available or has room
 	noRoom   string // the detail of one replica that waits for free space
 	missing  uint64 // entries that are still to be copied
 }
@@ -121,14 +121,15 @@ const (
 	// stuckTimeout is how long the command waits while no other node can take the replicas. A node that has just
 	// joined takes them after a moment.
 	stuckTimeout = 5 * time.Second
-	// drainQuery makes the node ask each replica that has not moved yet, so it is not free.
+	// drainQuery is not cheap: the node has to ask each replica that has not moved yet.
 	drainQuery = `SELECT coalesce((SELECT state FROM walle.nodes WHERE name = $1), ''),
 		count(*), count(*) FILTER (WHERE members IS NULL), coalesce(sum(missing), 0)::bigint,
 		coalesce(max(detail) FILTER (WHERE detail LIKE '% of free space%'), '')
 		FROM walle.changes WHERE $1 = ANY (old_members)`
 )
 
-// tellDrained says what can be done with a drained node. Once it is stopped, DROP NODE cannot see its void copies.
+// tellDrained tells the user what to do next with a drained node. It lists the node's void copies now, because DROP
+// NODE cannot see them once the node is stopped.
 func tellDrained(cmd *cobra.Command, conn *pgx.Conn, node string) error {
 	const query = `SELECT array_agg(DISTINCT stream) FROM walle.replicas
 		WHERE node = $1 AND state = 'void' AND stream <> '(catalog)'`

@@ -59,7 +59,8 @@ func (n listedNode) Cells() []output.Cell {
 	}
 }
 
-// warnOfFewCopies names the streams that lack copies: the nodes that are left may all look well.
+// warnOfFewCopies warns of the streams that have too few replicas. The list of nodes may not show that, since all
+// remaining nodes may look healthy.
 func warnOfFewCopies(cmd *cobra.Command, conn *pgx.Conn) {
 	few, err := client.WithFewCopies(cmd.Context(), conn)
 	var names []string

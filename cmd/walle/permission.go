@@ -11,8 +11,8 @@ import (
 	"syscall"
 )
 
-// explainDenied adds the users to an error about a file that this process may not use. In a container, the process is
-// seldom the user who has made the mounted directory.
+// explainDenied adds the process's user and the file's owner to a permission error. In a container, the process seldom
+// runs as the user who created the mounted directory.
 func explainDenied(err error) error {
 	denied, ok := errors.AsType[*fs.PathError](err)
 	if !ok || !errors.Is(denied, syscall.EACCES) {

@@ -22,13 +22,13 @@ func knownCommand(root *cobra.Command, args []string) error {
 	return fmt.Errorf("unknown command %q for %q%s", args[0], root.CommandPath(), didYouMean("", alike(root, args[0])))
 }
 
-// blameCommand replaces an error about an unknown flag if the command is unknown too. cobra parses the flags first,
-// although they may be right for the command that was meant.
+// blameCommand replaces an error about an unknown flag with one about the command, if the command is unknown too.
+// cobra parses the flags first, although they may be right for the command that the user meant.
 func blameCommand(root *cobra.Command, args []string, err error) error {
 	if _, unknownFlag := errors.AsType[*pflag.NotExistError](err); !unknownFlag {
 		return err
 	}
-	group, rest, _ := root.Find(args) // it has just succeeded
+	group, rest, _ := root.Find(args) // cobra has just made the same call successfully
 	group.FParseErrWhitelist.UnknownFlags = true
 	takesArgument := group.ValidateArgs([]string{"name"}) == nil
 	if !group.HasSubCommands() || takesArgument || group.ParseFlags(rest) != nil {
@@ -43,8 +43,8 @@ func withSubcommands(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// noAddressArgument refuses the URL of a cluster where a file or a stream is expected. The command would use it as
-// a name, password and all. Arguments after -- are taken as they are.
+// noAddressArgument refuses the URL of a cluster where a file or a stream is expected. The command would otherwise use
+// the URL, including its password, as a name. Arguments after -- are taken as they are.
 func noAddressArgument(cmd *cobra.Command, args []string) error {
 	if dash := cmd.ArgsLenAtDash(); dash >= 0 {
 		args = args[:dash]

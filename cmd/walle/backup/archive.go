@@ -15,14 +15,14 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// inventory is a cluster's archive as a source: its streams, in the order of their ids. Unlike a backup it has no
-// history, only the newest record of each stream.
+// inventory is a cluster's archive as the source of a restore. It lists the archived streams in the order of their
+// ids. Unlike a backup it has no history, only the newest record of each stream.
 type inventory []*archived
 
 // archived is a stream in an archive.
 type archived struct {
 	archive.Holding
-	ahead   *ahead.Place // the store of Folder
+	ahead   *ahead.Place // prefetches from the store of Folder
 	objects object.Manifest
 	last    position // the last entry, which may be beyond that of the record
 }
@@ -39,7 +39,7 @@ func newArchived(h archive.Holding, store *ahead.Place) *archived {
 
 func (a *archived) lost() state.LostRanges { return a.Record.Stream.Abandoned }
 
-// holes lists the entries of a span that no object has, and that are not abandoned.
+// holes lists the entries of a span that are neither in an object nor abandoned.
 func (a *archived) holes(s object.Span) []object.Span { return archive.Holes(a.objects, s, a.lost()) }
 
 func endOf(n object.Name) position { return position{n.Last, n.Chain, n.Until} }
@@ -71,7 +71,7 @@ func (all inventory) where(keep func(*archived) bool) inventory {
 	return slices.DeleteFunc(slices.Clone(all), func(a *archived) bool { return !keep(a) })
 }
 
-// chosen returns the streams with some names or ids; all if wanted is nil.
+// chosen returns the streams whose names or ids are in wanted. It returns all streams if wanted is nil.
 func (all inventory) chosen(wanted []string) (inventory, error) {
 	for _, w := range wanted {
 		if !slices.ContainsFunc(all, func(a *archived) bool { return a.is(w) }) {
@@ -81,7 +81,8 @@ func (all inventory) chosen(wanted []string) (inventory, error) {
 	return all.where(func(a *archived) bool { return wanted == nil || slices.ContainsFunc(wanted, a.is) }), nil
 }
 
-// damage names the records that cannot be read. Any name may belong to one of those streams.
+// damage returns an error that lists the unreadable records. The names of those streams are unknown, so any name might
+// be one of theirs.
 func (all inventory) damage() (err error) {
 	for _, a := range all {
 		if a.Damage != nil {
@@ -91,7 +92,8 @@ func (all inventory) damage() (err error) {
 	return err
 }
 
-// find returns the stream that a value of --stream means. A name means a dropped stream only if no other can have it.
+// find returns the stream that a value of --stream refers to. A name refers to a dropped stream only if no other
+// stream can have that name.
 func (all inventory) find(wanted string) (*archived, error) {
 	found, err := all.chosen([]string{wanted})
 	if err != nil {
@@ -167,7 +169,7 @@ func (f *file) objectEntries(ctx context.Context) iter.Seq2[*replication.Entry, 
 	}
 }
 
-// before returns the entry before one that object n has.
+// before returns the position of entry id-1. Object n must contain entry id.
 func (a *archived) before(ctx context.Context, n object.Name, id replication.EntryID) (at position, err error) {
 	if id == n.First {
 		x, err := a.Folder.Index(ctx, n)

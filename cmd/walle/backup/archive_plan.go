@@ -47,8 +47,8 @@ func (all inventory) plan(ctx context.Context, s selection, warn func(string)) (
 	return p, ctx.Err()
 }
 
-// presentJobs plans to restore the streams that were not dropped. Two may have one name, if the nodes were lost just
-// after a drop or a rename. The one with the newer record keeps it.
+// presentJobs plans to restore the streams that were not dropped. Two streams may have the same name if the nodes were
+// lost just after a drop or a rename. The stream with the newer record then keeps the name.
 func (all inventory) presentJobs(ctx context.Context, s selection, warn func(string)) (jobs []*job) {
 	owners := make(map[string]*archived)
 	for _, a := range all {
@@ -135,7 +135,8 @@ func (a *archived) findEntries(ctx context.Context, j *job, s selection) (err er
 	return j.cut(ctx, s.until)
 }
 
-// checkVersions deals with trims among the job's entries: those that --from undoes, and any since the record.
+// checkVersions checks the job's entries for repeated versions, which a trim can make possible. It considers the trims
+// that --from undoes, and any trim since the record was written.
 func (a *archived) checkVersions(ctx context.Context, j *job, from replication.EntryID) error {
 	j.Trimmed = a.Record.First - 1
 	if j.Last.ID > a.Record.Last.ID {
@@ -150,7 +151,7 @@ func (a *archived) checkVersions(ctx context.Context, j *job, from replication.E
 	return j.trimRepeatedVersions(ctx)
 }
 
-// doubts says how the job may differ from what was asked for.
+// doubts describes how the restored stream may differ from what the user asked for.
 func (a *archived) doubts(j *job, until target) string {
 	var list []string
 	if text := datedAhead(time.Time{}, a.last, time.Now()); text != "" && !until.at.IsZero() {
@@ -161,12 +162,13 @@ func (a *archived) doubts(j *job, until target) string {
 			"If those were clones, it has their appends and trims")
 	}
 	ends := func(n object.Name) bool { return n.Last == a.Confirmed.Last.ID && n.Chain == a.Confirmed.Last.Chain }
-	if x := a.Confirmed; !x.Empty() && slices.ContainsFunc(a.objects, ends) { // otherwise the histories part before
+	// Otherwise the two histories diverge before that entry.
+	if x := a.Confirmed; !x.Empty() && slices.ContainsFunc(a.objects, ends) {
 		list = append(list, fmt.Sprintf("--from %d --until %d restores what was archived before", x.First, x.Last.ID))
 	}
 	if j.Last.ID > a.Record.Last.ID {
 		remedy := fmt.Sprintf("restore it apart, with --stream %s --until %d --as NAME", a.id(), a.Record.Last.ID)
-		if j.Base.ID >= a.Record.Last.ID { // it has no other entries
+		if j.Base.ID >= a.Record.Last.ID { // the job has no entries that the record covers
 			remedy = "do not use it"
 		}
 		list = append(list, fmt.Sprintf("its record is older than the entries after %d, and lacks any later change "+
@@ -186,7 +188,7 @@ func (a *archived) doubts(j *job, until target) string {
 	return strings.Join(list, "; ")
 }
 
-// withSalvage adds to the error about an object how to restore the other entries.
+// withSalvage adds advice to an error about a damaged object: how to restore the remaining entries.
 func withSalvage(err error) error {
 	damage, ok := errors.AsType[*archive.DamageError](err)
 	if !ok {

@@ -13,10 +13,10 @@ import (
 // timelineChoice picks the timelines of an archive that a command reads.
 type timelineChoice func(timeline.Tree) ([]timeline.ID, error)
 
-// everyEnd chooses all timelines with which the history may end.
+// everyEnd chooses every timeline that may be the last one of the history.
 func everyEnd(tree timeline.Tree) ([]timeline.ID, error) { return tree.Ends(0, 0), nil }
 
-// namedOrOnly chooses by the value of --timeline.
+// namedOrOnly chooses the timeline that --timeline names, or else the archive's only last timeline.
 func namedOrOnly(name string) timelineChoice {
 	return func(tree timeline.Tree) ([]timeline.ID, error) {
 		ends := tree.Ends(0, 0)
@@ -66,7 +66,7 @@ func openInventory(ctx context.Context, p place.Place, choose timelineChoice, wa
 	return all, nil
 }
 
-// warnOfLine says why a timeline may have more or less than the cluster had.
+// warnOfLine warns if a timeline may have more or fewer entries than the cluster had.
 func warnOfLine(ctx context.Context, root archive.Root, tree timeline.Tree, id timeline.ID, warn func(string)) error {
 	other, err := root.OtherLocation(ctx, tree, tree.Line(id))
 	if err != nil {

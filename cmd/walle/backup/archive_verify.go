@@ -16,7 +16,7 @@ const (
 		"A stream has none until its first upload, its restore or its move to this location is complete."
 )
 
-// verify implements source. It checks a dropped stream only on request: its objects are being deleted.
+// verify implements source. It checks a dropped stream only on request, because its objects are being deleted.
 func (all inventory) verify(ctx context.Context, streams []string, bar *terminal.Bar) (Verified, error) {
 	chosen, err := all.chosen(streams)
 	if err != nil {
@@ -76,7 +76,8 @@ func (a *archived) verify(ctx context.Context, v *verifier) error {
 	return nil
 }
 
-// stillNeeded leaves out the findings that a running cluster has made void meanwhile, by a trim or a drop.
+// stillNeeded filters out damage that no longer matters, because a running cluster has trimmed the entries or dropped
+// the stream meanwhile.
 func (a *archived) stillNeeded(ctx context.Context, found []Damage) []Damage {
 	if found == nil || a.Damage != nil {
 		return found

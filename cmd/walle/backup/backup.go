@@ -19,7 +19,11 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// run is one run of walle backup.
+// run is one run of walle backup. It reads the consumers' positions and the catalog, copies each stream's new entries
+// into files, and finally writes a record that describes the cluster.
+//
+// The record comes last, so an interrupted run leaves the previous backup intact, and the next run reuses the files
+// that were already written.
 type run struct {
 	place   place.Place
 	cluster *cluster
@@ -27,15 +31,15 @@ type run struct {
 	pace    pace
 	program string
 	prune   bool
-	keep    time.Duration // of the history, when pruning
+	keep    time.Duration // how much history a prune keeps
 
 	acceptRollback string // the time of a record that the cluster need not continue
-	directory      string // the place's path, for the cluster to record; may be ""
+	directory      string // the destination's path, which is reported to the cluster; may be ""
 
 	history *history
 	folders *folders
-	names   map[replication.StreamID]string   // of the streams, as last seen
-	bases   map[streamKey]replication.EntryID // the last trimmed entries, just before the catalog was read
+	names   map[replication.StreamID]string   // the streams' names, as last seen
+	bases   map[streamKey]replication.EntryID // each stream's last trimmed entry, just before the catalog was read
 	cutoff  cutoff
 	options clusterOptions
 	zip     *zstd.Encoder
@@ -51,10 +55,11 @@ type summary struct {
 	streams        int
 	entries        uint64
 	bytes          int64
-	records, files int // removed
+	records, files int // how many were removed
 }
 
-// backup adds a record to the place, and prunes if asked to. An error about single streams is a *streamsError.
+// backup adds a record to the destination, and prunes if asked to. If only some streams failed, the error is a
+// *streamsError.
 func (r *run) backup(ctx context.Context) (err error) {
 	if r.zip, err = newCompressor(); err != nil {
 		return err
@@ -98,14 +103,15 @@ func (r *run) pass(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	positions, err := r.cluster.progress(ctx) // before the record's time
+	positions, err := r.cluster.progress(ctx) // read the consumers' positions before taking the record's time
 	if err != nil {
 		return err
 	}
 	if err := r.cluster.addQueues(ctx, positions.consumers); err != nil {
 		return err
 	}
-	if err := r.survey(ctx, known); err != nil { // after the positions, so that the cutoff includes their results
+	// After reading the positions, so that the cutoff includes what the consumers have produced.
+	if err := r.survey(ctx, known); err != nil {
 		return err
 	}
 	dump, err := r.readCatalog(ctx)
@@ -138,7 +144,7 @@ func (r *run) pass(ctx context.Context) (err error) {
 	return r.commit(ctx, previous, now)
 }
 
-// clockSkew is by how much the clocks of two nodes are assumed to differ at most.
+// clockSkew is the largest assumed difference between the clocks of two nodes.
 const clockSkew = 10 * time.Minute
 
 // readCatalog returns the catalog as it is now, and notes the names of the streams.
@@ -154,8 +160,8 @@ func (r *run) readCatalog(ctx context.Context) (*state.Dump, error) {
 	return dump, nil
 }
 
-// copyStreams writes the new entries of all streams. They keep the names and options of list, whatever happens to
-// them meanwhile.
+// copyStreams writes the new entries of all streams. Each stream is recorded with the name and options that it has in
+// list, even if they change during the copy.
 func (r *run) copyStreams(ctx context.Context, list []state.StreamDump,
 	known map[streamKey]*stream) ([]stream, error) {
 	var streams []stream
@@ -196,7 +202,7 @@ func (r *run) copyStreams(ctx context.Context, list []state.StreamDump,
 	return streams, nil
 }
 
-// survey notes where the streams begin and end, and starts the bar with an estimate of the new entries.
+// survey notes where the streams begin and end, and starts the progress bar with an estimate of the new entries.
 func (r *run) survey(ctx context.Context, known map[streamKey]*stream) error {
 	rows, _ := r.cluster.Query(ctx, "SELECT stream_id, created_at, first_entry_id, tail_entry_id FROM walle.streams")
 	var s stream
@@ -205,7 +211,7 @@ func (r *run) survey(ctx context.Context, known map[streamKey]*stream) error {
 	r.bases = make(map[streamKey]replication.EntryID)
 	r.cutoff = cutoff{tails: make(map[streamKey]replication.EntryID)}
 	_, err := pgx.ForEachRow(rows, []any{&s.ID, &s.Created, &first, &tail}, func() error {
-		if first == nil || tail == nil { // it is not available
+		if first == nil || tail == nil { // the stream is not available
 			r.cutoff.tails[s.key()] = streamEnd
 			return nil
 		}
@@ -245,7 +251,7 @@ func (r *run) commit(ctx context.Context, previous, now *record) error {
 	if err != nil {
 		return err
 	}
-	if r.prune { // first, since it may remove the last record that needs a damaged file
+	if r.prune { // prune first, since that may remove the last record that needs a damaged file
 		err = r.pruneFor(ctx, now)
 	}
 	if r.failed == nil && r.unsound == nil {

@@ -15,8 +15,8 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 )
 
-// optionsName is a file with the clusterOptions of the newest run. In a record they would make earlier releases refuse
-// the backup.
+// optionsName is the file that holds the clusterOptions of the newest run. The options are not part of the record,
+// because earlier releases would then refuse the backup.
 const optionsName = "options"
 
 // clusterOptions has the options of ALTER CLUSTER that differ from their defaults. It leaves out those that name
@@ -65,7 +65,7 @@ func saveClusterOptions(ctx context.Context, p place.Place, now clusterOptions) 
 	return p.Put(ctx, optionsName, data)
 }
 
-// restoreClusterOptions sets the saved options for which the cluster has its default.
+// restoreClusterOptions sets each saved option that still has its default in the cluster.
 func (r *restore) restoreClusterOptions(ctx context.Context, saved clusterOptions) error {
 	if len(saved) == 0 {
 		return nil

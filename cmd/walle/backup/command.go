@@ -138,7 +138,8 @@ func (o *backupFlags) backup(cmd *cobra.Command, name, program string) error {
 	if err != nil {
 		return c.explain(err)
 	}
-	if o.prune && !hasKeep { // a scheduled job should not stop making backups over this
+	// Fail only after the backup, so that this mistake does not stop a scheduled job from making backups.
+	if o.prune && !hasKeep {
 		return errors.New("the backup is written, but nothing was pruned: --prune needs --keep, such as --keep 30d. " +
 			"--keep 0 removes all earlier backups, with the last copy of whatever was dropped or trimmed")
 	}
@@ -155,7 +156,7 @@ func (o *backupFlags) backup(cmd *cobra.Command, name, program string) error {
 
 func streamsAre(n int) string { return plural.Count(n, "stream is", "streams are") }
 
-// explain says what to do if the node of the session has gone.
+// explain adds advice to an error if the session's node has gone away.
 func (c *cluster) explain(err error) error {
 	err = client.Explain(err)
 	if c.IsClosed() {
@@ -165,7 +166,7 @@ func (c *cluster) explain(err error) error {
 	return err
 }
 
-// period is the value of --keep. It has no unit m: taking months for minutes would delete a history.
+// period is the value of --keep. It has no unit m, because reading months as minutes would delete the history.
 type period time.Duration
 
 var (
@@ -188,7 +189,7 @@ func (p *period) Set(text string) error {
 	if m == nil || periodUnits[m[2]] == 0 {
 		return errors.New("write a whole number and one of the units s, min, h, d and w, such as 30d")
 	}
-	n, _ := strconv.Atoi(m[1]) // it has digits only
+	n, _ := strconv.Atoi(m[1]) // cannot fail: m[1] is all digits
 	unit := periodUnits[m[2]]
 	*p = period(min(time.Duration(n), periodMax/unit) * unit)
 	return nil

@@ -162,7 +162,8 @@ func (o *restoreFlags) carryOut(ctx context.Context, p *plan, bar *terminal.Bar,
 	return r.printSummary(out, p)
 }
 
-// printSummary says so if the streams may end at different times, as after a run of an earlier release.
+// printSummary prints the result of a restore. It notes if the streams may end at different times, as in a backup by
+// an earlier release.
 func (r *restore) printSummary(out output.Printer, p *plan) error {
 	result := map[string]any{"restored": r.restored, "restored_before": r.there, "as_of": nil}
 	text := streamsAre(r.restored) + " restored"
@@ -212,7 +213,7 @@ func (o *restoreFlags) selection(hasFrom, hasUntil bool) (s selection, err error
 			return s, fmt.Errorf("--stream %q is given twice", name)
 		}
 	}
-	if hasUntil { // even if it is empty, as from a variable that is not set
+	if hasUntil { // parse even an empty value, which may come from an unset shell variable
 		s.until, err = parseTarget(o.until)
 	}
 	if s.until.entry != 0 && len(o.streams) != 1 {

@@ -14,22 +14,22 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// copier writes the entries of one stream that its folder lacks, and sets Term, Base and Last.
+// copier copies the entries of one stream that the stream's folder lacks. It sets the stream's Term, Base and Last.
 type copier struct {
 	stream
 	run    *run
 	folder *folder
-	local  bool               // evicted entries count as trimmed: see copyLocal
-	began  bool               // the cluster has told Base
-	rows   *rowcodec.Verifier // nil until then
-	states stateLog           // of the new entries
+	local  bool               // treat evicted entries as trimmed; see copyLocal
+	began  bool               // the cluster has reported the stream's Base
+	rows   *rowcodec.Verifier // nil until began is set
+	states stateLog           // the snapshots found in the new entries
 }
 
 const (
 	streamEnd = replication.EntryID(math.MaxInt64)
 	// copyAttempts limits how often a stream is read again because it changed under the reader.
 	copyAttempts = 10
-	// barEntries is after how many entries the bar moves.
+	// barEntries is the number of entries between two updates of the progress bar.
 	barEntries = 1024
 )
 
@@ -39,7 +39,7 @@ var (
 	errChanged = errors.New("its entries have changed while they were read, as in a recovery")
 )
 
-// copyAll follows the stream through renames, trims and recoveries.
+// copyAll copies the stream's missing entries. It retries if the stream is renamed, trimmed or recovered meanwhile.
 func (c *copier) copyAll(ctx context.Context) (err error) {
 	for range copyAttempts {
 		if _, exists := c.run.names[c.ID]; !exists {
@@ -55,7 +55,7 @@ func (c *copier) copyAll(ctx context.Context) (err error) {
 			return err
 		case errors.Is(err, errChanged), told != nil && told.ConstraintName == "first_entry_id": // trimmed
 		case errors.Is(err, errRenamed), hasCode(err, undefinedTable),
-			hasCode(err, insufficientPrivilege): // a DROP takes the rights with it
+			hasCode(err, insufficientPrivilege): // a dropped stream can also show as a missing privilege
 			if _, err := c.run.readCatalog(ctx); err != nil {
 				return err
 			}
@@ -74,7 +74,7 @@ func (c *copier) copyNew(ctx context.Context) (err error) {
 	return c.copyAcross(ctx, &c.Last, position{ID: streamEnd})
 }
 
-// copyLost writes again what earlier files have had, if these are gone or damaged.
+// copyLost copies again the entries whose files are missing or damaged.
 func (c *copier) copyLost(ctx context.Context) error {
 	for below := streamEnd; ; {
 		files, err := c.folder.cover(ctx, c.Base, c.Last)
@@ -103,8 +103,9 @@ func (c *copier) copyLost(ctx context.Context) error {
 	}
 }
 
-// resume returns the highest end of a file, at most limit, whose entry the cluster has too; zero if there is none. It
-// goes by the files and not by the previous record, so that a run which was killed is continued.
+// resume returns the position from which to continue copying: the highest end of a file, at most limit, that matches
+// the cluster's entry. It returns zero if there is none. resume looks at the files rather than the previous record, so
+// that it continues a run that was killed.
 func (c *copier) resume(ctx context.Context, limit replication.EntryID) (position, error) {
 	for _, f := range slices.Backward(c.folder.files) {
 		if f.last.ID > limit {
@@ -125,13 +126,15 @@ func (c *copier) resume(ctx context.Context, limit replication.EntryID) (positio
 	return position{}, nil
 }
 
-// confirm reports whether the stream has the entry at a position, and adds its time if that is known.
+// confirm reports whether the stream has the entry at a position. It also returns the position with the entry's time,
+// if that is known.
 func (c *copier) confirm(ctx context.Context, at position) (position, bool, error) {
 	if lost, abandoned := c.Abandoned.At(at.ID); abandoned {
 		ok, err := c.confirmLost(ctx, at, lost)
 		return at, ok, err
 	}
-	if c.Abandoned != nil { // in place of a trimmed entry the cluster reads the first, which may be abandoned
+	// if the entry is trimmed, the cluster reads the first kept entry instead, which may be abandoned.
+	if c.Abandoned != nil {
 		if _, err := c.peek(ctx, streamEnd); err != nil || at.ID <= c.Base.ID {
 			return at, false, err
 		}
@@ -156,7 +159,7 @@ func (c *copier) extract(from replication.EntryID, limit uint64) extract {
 	return extract{name: c.run.names[c.ID], from: from, limit: limit, local: c.local}
 }
 
-// begin takes the first row of an answer.
+// begin processes the first row of a result of walle.backup().
 func (c *copier) begin(b beginning) (err error) {
 	if b.stream != c.ID {
 		return errRenamed
@@ -171,7 +174,8 @@ func (c *copier) begin(b beginning) (err error) {
 	return checkRange(b.base.ID, b.term)
 }
 
-// checkRange refuses what no cluster would restore. Earlier releases let a role create such a stream.
+// checkRange rejects an entry id or a term that is too large for any cluster to restore. Earlier releases let a role
+// create such a stream.
 func checkRange(id replication.EntryID, term replication.Term) error {
 	if id > state.RestoreMax || term > state.RestoreMax {
 		return fmt.Errorf("entry %d or term %d is too great to be restored. Copy the entries to a new stream", id, term)
@@ -218,7 +222,8 @@ func (c *copier) copy(ctx context.Context, at *position, last replication.EntryI
 			if w, err = newEntriesWriter(c.run.zip, *at); err != nil {
 				return err
 			}
-			w.buf.Grow(previousSize + previousSize/16) // doubling would take four times the memory, and copy the file twice
+			// preallocate: growth by doubling would take four times the memory, and copy the file twice.
+			w.buf.Grow(previousSize + previousSize/16)
 		}
 		if err = c.add(ctx, w, e); err == nil && e.GroupEnd && w.size >= fileBytes {
 			err = flush()
@@ -268,8 +273,9 @@ func (c *copier) put(ctx context.Context, w *entriesWriter) error {
 	return nil
 }
 
-// keepTrimmed moves Base back over the entries that were trimmed since the run began, if earlier runs have saved them.
-// A restore to a time between the beginning of the run and that trim uses this record. previous may be nil.
+// keepTrimmed lowers Base to include the entries that were trimmed since this run began, if earlier runs have saved
+// them. A restore to a time between the start of the run and that trim uses this record, and needs those entries.
+// previous may be nil.
 func (c *copier) keepTrimmed(ctx context.Context, previous *stream) error {
 	id, known := c.run.bases[c.key()]
 	if !known || previous == nil || previous.Unread || max(id, previous.Base.ID) >= c.Base.ID {
@@ -292,8 +298,8 @@ func (c *copier) keepTrimmed(ctx context.Context, previous *stream) error {
 	return err
 }
 
-// markIncomplete decides what the record has of a stream that could not be read to its end: what this run has got
-// to if that can be restored, and otherwise what the previous record has, which may be nil.
+// markIncomplete fills in the record of a stream that could not be read to its end. It keeps what this run has copied,
+// if that can be restored. Otherwise it falls back on the previous record, which may be nil.
 func (c *copier) markIncomplete(ctx context.Context, previous *stream) {
 	c.Incomplete = true
 	hasPrevious := previous != nil && !previous.Unread

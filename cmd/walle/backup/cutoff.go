@@ -7,14 +7,15 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A cutoff is the moment at which a run ends every stream. It reads one after the other, so with all that it finds, a record
-// would have payments without their orders.
+// cutoff is the moment at which a run ends every stream. A run reads the streams one after another. If it took all
+// entries that it found, a record could contain payments without their orders.
 //
-// The time alone would not do. A writer's clock may be ahead, or may once have been, so an entry that was acknowledged
-// before the run can have a later date.
+// A time alone is not enough. A writer's clock may be ahead, or may have been ahead earlier, so an entry that was
+// acknowledged before the run can have a later timestamp.
 type cutoff struct {
-	began time.Time // of the record
-	// tails has the last entries just before began. It lacks new streams, and has streamEnd for those that did not answer.
+	began time.Time // the time of the record
+	// tails holds each stream's last entry just before began. It omits newer streams, and has streamEnd for streams
+	// that did not answer.
 	tails map[streamKey]replication.EntryID
 }
 
@@ -22,10 +23,11 @@ func (c cutoff) includes(key streamKey, e *replication.Entry) bool {
 	return e.ID <= c.tails[key] || e.AppendedAt <= c.began.UnixMicro()
 }
 
-// followTrim deals with a trim since the run began. previous may be nil.
+// followTrim handles a trim that happened after the run began. previous may be nil.
 //
-// If the backup lacks the trimmed entries, it cannot have the stream as of the cutoff. A writer may have trimmed them because
-// a later snapshot has replaced them, so the stream is then read to its end. A retention depends on no later entry.
+// If the backup lacks the trimmed entries, it cannot hold the stream as of the cutoff. A writer may have trimmed them
+// because a later snapshot replaced them, so followTrim then reads the stream to its end. That is unnecessary for a
+// stream with retention, since retention does not depend on later entries.
 func (c *copier) followTrim(ctx context.Context, previous *stream) error {
 	err := c.keepTrimmed(ctx, previous)
 	if err != nil || c.Base.ID <= c.run.bases[c.key()] || c.RetentionMS > 0 || c.RetentionBytes > 0 {

@@ -14,7 +14,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 )
 
-// checkDestination keeps a bucket without its s3:// from becoming a directory on this machine.
+// checkDestination rejects a bucket name that lacks s3://, which would otherwise become a local directory.
 func checkDestination(name, endpoint string) error {
 	if strings.Contains(name, "://") || (endpoint == "" && !strings.HasPrefix(strings.ToLower(name), "s3:")) {
 		return nil
@@ -27,8 +27,9 @@ func checkDestination(name, endpoint string) error {
 		"for the directory, %s without --endpoint", name, path)
 }
 
-// checkVolume keeps a run from beginning a new history where a volume is missing. Nothing on the disk shows that reliably,
-// so the cluster remembers its backups' directories. The result is the path to record, or "" if there is none.
+// checkVolume keeps a run from starting a new history in a directory whose volume is not mounted. Nothing on the disk
+// shows that reliably, so the cluster remembers the directories of its backups. checkVolume returns the path to
+// record, or "" if there is none.
 func checkVolume(ctx context.Context, c *cluster, name string, startAnew bool) (directory string, _ error) {
 	if strings.Contains(name, "://") {
 		return "", nil
@@ -37,7 +38,7 @@ func checkVolume(ctx context.Context, c *cluster, name string, startAnew bool) (
 	if err != nil {
 		return "", err
 	}
-	var known []string // nil until the cluster has Version14; a node that cannot have it lacks the column
+	var known []string // nil until the cluster has Version14; an older node lacks the column
 	if err := c.QueryRow(ctx, "SELECT directories FROM walle.last_backup").Scan(&known); err != nil && !hasCode(err, undefinedColumn) {
 		return "", err
 	}
@@ -51,7 +52,8 @@ func checkVolume(ctx context.Context, c *cluster, name string, startAnew bool) (
 		"To begin a new backup there, run the command once with --start-anew", shown(directory))
 }
 
-// mayHaveBackup is true for a directory that cannot be read, since opening it reports that.
+// mayHaveBackup reports whether a directory may contain a backup. It is also true for an unreadable directory, because
+// opening the directory later reports the error.
 func mayHaveBackup(directory string) bool {
 	return slices.ContainsFunc([]string{formatName, recordsPrefix}, func(name string) bool {
 		_, err := os.Stat(filepath.Join(directory, name))

@@ -1,6 +1,6 @@
-// Package backup is the commands walle backup, walle restore and walle verify --backup. They speak SQL with a running
-// cluster, like any client: walle.backup_catalog and walle.backup() return the catalog and the entries of a stream, and
-// COPY walle.restore_roles and COPY walle.restore take them back.
+// Package backup implements the commands walle backup, walle restore and walle verify --backup. They speak SQL with a
+// running cluster, like any client: walle.backup_catalog and walle.backup() return the catalog and the entries of a
+// stream, and COPY walle.restore_roles and COPY walle.restore take them back.
 //
 // A backup is a history. Each run adds a record of the cluster at that time, and the entries that are new:
 //
@@ -18,10 +18,12 @@
 // missing or cut off. docs/internals/backup-format.md has the details and the reasons.
 //
 // Start with record.go and folder.go. A run is backup.go, rollback.go, reread.go, cutoff.go, copy.go and counters.go;
-// its prune is expire.go, prune.go and shorten.go; a restore is plan.go and restore.go.
-// Whatever reads many files announces them to package ahead.
+// its prune is expire.go, prune.go and shorten.go; a restore is plan.go and restore.go. Code that reads many files
+// announces them to package ahead, which prefetches them.
 //
 // A cluster's archive is a second source for a restore (source.go): archive.go presents its objects as files, and
-// archive_plan.go makes the same jobs of them. tiers.go decides whether restored entries go to the new cluster's archive.
-// erase.go and package erase replace values on the way.
+// archive_plan.go plans the same restore jobs from them. tiers.go decides whether restored entries go to the new
+// cluster's archive. erase.go and package erase replace values on the way.
+//
+// To test it: go test ./cmd/walle/backup
 package backup

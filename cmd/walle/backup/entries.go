@@ -24,7 +24,8 @@ import (
 const (
 	entriesMagic = "WALLEBK1"
 	entrySize    = 29
-	// fileBytes is how many bytes of entries a file has at least, except for the last of a run or of an object.MaxPeriod.
+	// fileBytes is the minimum size of a file's entries. Only the last file of a run or of an object.MaxPeriod is
+	// smaller.
 	fileBytes = 64 << 20
 )
 
@@ -76,8 +77,8 @@ func (w *entriesWriter) finish() ([]byte, error) {
 	return w.buf.Bytes(), err
 }
 
-// entriesReader reads a file. It checks each entry against its checksum, and that it follows the one
-// before.
+// entriesReader reads a file of entries. It verifies each entry's checksum, and that the entry follows the previous
+// one.
 type entriesReader struct {
 	zip  *zstd.Decoder
 	last position
@@ -135,12 +136,12 @@ func (r *entriesReader) next() (*replication.Entry, error) {
 	return e, nil
 }
 
-// maxEntry is more than an entry can have.
+// maxEntry is larger than any valid entry.
 const maxEntry = 64 << 20
 
 func (r *entriesReader) close() { r.zip.Close() }
 
-// cut says that a file ends within an entry, unless err is more precise.
+// cut returns the error for a file that cannot be read to its end: it is either truncated or fails to decompress.
 func cut(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return errors.New("the file ends too early")

@@ -28,7 +28,7 @@ type erasure struct {
 	*erase.Eraser
 	erase.Result
 	besideOriginal bool // this is step 1
-	awaitsLimits   bool // the erased stream exists as step 1 has left it
+	awaitsLimits   bool // the erased copy exists as step 1 left it, without its retention
 }
 
 // planErasure reads all entries of a job, so that a wrong request fails before the cluster is changed.
@@ -76,8 +76,8 @@ func consumedColumns(list []consumer) map[int]string {
 	return names
 }
 
-// hideErrors removes the workers' errors of all entries, not only of the chosen ones: one RETRY gives the same text to a
-// whole batch, so any entry's error may quote an erased value.
+// hideErrors removes the workers' error texts from all entries, not only from the chosen ones. One RETRY gives the
+// same text to a whole batch, so any entry's error may quote an erased value.
 func hideErrors(list []consumer) error {
 	for i, o := range list {
 		if !o.hasQueue() {
@@ -157,8 +157,9 @@ func (r *restore) findErasureStep(ctx context.Context, j *job) error {
 	return nil
 }
 
-// awaitsLimits reports whether the job's stream has had no limits since it was restored. That tells the copy of step 1
-// from a stream that was restored without an original beside it: the limits of such a stream are set, or count as removed.
+// awaitsLimits reports whether the job's stream has had no retention limits since it was restored. This distinguishes
+// the copy of step 1 from a stream that was restored without an original beside it, whose limits are either set or
+// marked as removed.
 func (r *restore) awaitsLimits(ctx context.Context, j *job) (bool, error) {
 	dump, err := r.cluster.dump(ctx)
 	if err != nil {
@@ -169,8 +170,8 @@ func (r *restore) awaitsLimits(ctx context.Context, j *job) (bool, error) {
 	}), nil
 }
 
-// warnLostIndex says what goes with the original if it has abandoned entries. The index of the copy is built from its
-// entries, so only the index of the original can tell which keys the abandoned ones had.
+// warnLostIndex warns of what is lost when an original with abandoned entries is dropped. The copy's index is built
+// from its entries, so only the original's index knows the keys of the abandoned entries.
 func (r *restore) warnLostIndex(ctx context.Context, j *job, original string) error {
 	if _, keyed := j.Schema.KeyIndex(); !keyed {
 		return nil
@@ -194,7 +195,7 @@ func (r *restore) warnLostIndex(ctx context.Context, j *job, original string) er
 // awaitsSwap reports whether the job makes an erased copy whose original is still there.
 func (j *job) awaitsSwap() bool { return j.erasure != nil && j.erasure.besideOriginal }
 
-// justSwapped reports whether an earlier run has made the job's stream, and has left its retention to this one.
+// justSwapped reports whether an earlier run created the job's stream, and left it to this run to set the retention.
 func (j *job) justSwapped() bool { return j.erasure != nil && j.erasure.awaitsLimits }
 
 // restoredLast returns the position that the job's last entry has in the cluster.

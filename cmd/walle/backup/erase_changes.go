@@ -10,8 +10,9 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 )
 
-// checkUnchanged returns an error if replacing the original, which now has this name, would undo a change or an
-// acknowledgement that the backup lacks. With --until, the user has asked for that.
+// checkUnchanged returns an error if replacing the original stream, now called name, would undo a change or an
+// acknowledgement that the backup lacks. With --until there is no check, because the user has asked to go back in
+// time.
 func (r *restore) checkUnchanged(ctx context.Context, j *job, name string) error {
 	if r.cut {
 		return nil
@@ -36,15 +37,15 @@ func (r *restore) checkUnchanged(ctx context.Context, j *job, name string) error
 	return nil
 }
 
-// sameDefinition ignores the name, and what the cluster changes by itself.
+// sameDefinition compares two streams, ignoring their names and the fields that the cluster changes by itself.
 func sameDefinition(a, b state.StreamDump) bool {
 	a.Name, a.Archived, a.FormerColumns = b.Name, b.Archived, b.FormerColumns
 	a.CounterSure, a.CounterSpent = b.CounterSure, b.CounterSpent // only a record has these
 	return sameJSON(a, b)
 }
 
-// sameConsumer ignores what the stream's renaming changes, and the queue, in which deliveries time out. AckedAt shows
-// the jobs that workers have finished.
+// sameConsumer compares two consumers. It ignores the former names of the stream, which a rename changes, and the
+// queue, in which deliveries time out. AckedAt still shows whether workers have finished any jobs.
 func sameConsumer(a, b consumer) bool {
 	a.FormerNames, a.Queue = b.FormerNames, b.Queue
 	return sameJSON(a, b)

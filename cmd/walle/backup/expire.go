@@ -6,10 +6,12 @@ import (
 	"time"
 )
 
-// expired returns how many records are not needed to restore any time within r.keep before now. The last record before
-// that period is needed. The clocks of the node and of this machine must both agree that a record is old.
+// expired returns how many of the oldest records are not needed to restore any time within r.keep before now. The last
+// record before that period is still needed. A record counts as old only if the node's clock and this machine's clock
+// agree.
 //
-// A record that both clocks place in the future has a wrong date. It expires when a later one becomes the oldest needed.
+// A record that both clocks place in the future has a wrong date. It expires when a later record becomes the oldest
+// one needed.
 func (r *run) expired(now *record) int {
 	records := r.history.records
 	if r.keep == 0 {
@@ -22,7 +24,7 @@ func (r *run) expired(now *record) int {
 
 	n := 0
 	if len(records) > 1 && isAhead(0) && isOld(1) {
-		n = 1 // but if a history begins with several such records, it may be both clocks that are wrong
+		n = 1 // skip only one: if several records at the start are in the future, both clocks may be wrong instead
 	}
 	recent := -1 // the first record that may be within the period
 	for i := n; i < len(records); i++ {
@@ -31,7 +33,8 @@ func (r *run) expired(now *record) int {
 			if recent < 0 && (i == n || !isAhead(i)) {
 				recent = i
 			}
-		case records[i].began.Before(records[n].began) && isOld(n): // its clock was behind, and it stands for no other
+		// This record's clock was behind, so it cannot replace an earlier record.
+		case records[i].began.Before(records[n].began) && isOld(n):
 		case recent < 0:
 			n = i
 		default:

@@ -15,16 +15,16 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// file is a file of entries: what its name says, and what reading it has shown.
+// file describes a file of entries. The fields come from the file's name, and from reading the file.
 type file struct {
 	name         string
 	size         int64    // in bytes; 0 if it is not known
-	before, last position // the entry before its first one, and its last one
+	before, last position // the entry before the file's first entry, and the file's last entry
 	format1      bool
-	lost         bool     // it has no entries, because they are abandoned
+	lost         bool     // the file stands in for abandoned entries, and contains none
 	linked       bool     // before.Chain is known for certain
-	suspect      bool     // it does not have the size that its name says, and has not been read yet
-	damage       error    // what reading it has found
+	suspect      bool     // the file's size differs from the size in its name, and it has not been read yet
+	damage       error    // the damage found when the file was read
 	within       position // the last entry that was looked up in it
 	verified     bool     // a verify has read it
 
@@ -66,7 +66,7 @@ func parseFile(listed place.File) (streamKey, *file, bool) {
 	return streamKey{replication.StreamID(number(1, 10)), int64(number(2, 16))}, f, f.before.ID < f.last.ID
 }
 
-// stored returns what reading some files fetches from the place.
+// stored returns the names and sizes in the store that reading these files will fetch.
 func stored(files []*file) (list []place.File) {
 	for _, f := range files {
 		if o := f.object; o != nil {
@@ -78,8 +78,8 @@ func stored(files []*file) (list []place.File) {
 	return list
 }
 
-// entries reads the file, or its remainder if a prune has just replaced it. An error that is the file's fault is
-// errDamaged, and is kept in f.damage.
+// entries yields the entries of the file, or of its remainder if a prune has just replaced the file. If the file is
+// damaged, the error is errDamaged, and is also stored in f.damage.
 func (f *file) entries(ctx context.Context, p place.Place) iter.Seq2[*replication.Entry, error] {
 	if f.object != nil {
 		return f.objectEntries(ctx)
@@ -140,7 +140,7 @@ func (f *file) decode(data []byte, use func(*replication.Entry) bool) error {
 	}
 }
 
-// check reads the whole file. It returns no error for damage, which is in f.damage then.
+// check reads the whole file. It reports damage in f.damage, and not as an error.
 func (f *file) check(ctx context.Context, p place.Place) error {
 	for _, err := range f.entries(ctx, p) {
 		if err != nil && f.damage == nil {
@@ -150,7 +150,7 @@ func (f *file) check(ctx context.Context, p place.Place) error {
 	return nil
 }
 
-// intact reports whether nothing is known to be wrong with the file. It reads a suspect one.
+// intact reports whether the file has no known damage. If the file is suspect, intact reads it first.
 func (f *file) intact(ctx context.Context, p place.Place) (bool, error) {
 	if f.suspect && f.damage == nil {
 		if err := f.check(ctx, p); err != nil {
@@ -175,7 +175,7 @@ func (f *file) has(ctx context.Context, p place.Place, at position) (bool, error
 	return f.within.same(at), nil
 }
 
-// entry returns an entry without its data; nil if the file lacks it, or is damaged before it.
+// entry returns an entry without its data. It returns nil if the file lacks the entry, or is damaged before it.
 func (f *file) entry(ctx context.Context, p place.Place, id replication.EntryID) (*replication.Entry, error) {
 	for e, err := range f.entries(ctx, p) {
 		if err != nil && f.damage == nil {

@@ -14,14 +14,14 @@ import (
 
 const streamsPrefix = "streams/"
 
-// folders are the files of entries of a place, by stream.
+// folders holds the entry files of a backup, grouped by stream.
 type folders struct {
 	place place.Place
-	ahead *ahead.Place // what place reads from
+	ahead *ahead.Place // the prefetcher underneath place
 	byKey map[streamKey]*folder
 }
 
-// listFolders ignores names of other forms.
+// listFolders lists the entry files of a backup. It ignores files with other names.
 func listFolders(ctx context.Context, p place.Place) (*folders, error) {
 	listed, err := p.List(ctx, streamsPrefix)
 	source := &ahead.Place{Place: p}
@@ -41,13 +41,17 @@ func (all *folders) of(key streamKey) *folder {
 	return all.byKey[key]
 }
 
-// folder is the files of one stream. They may overlap, and after a recovery of the stream two of them may have
-// different entries under the same ids. The chain checksums tell which files belong together.
+// folder holds the entry files of one stream. The files may overlap. After a recovery of the stream, two files may
+// even have different entries under the same ids.
+//
+// The chain checksums tell which files belong together. For example, to restore up to entry 200, cover finds the file
+// that has entry 200 with the record's checksum, then the file that ends where that one begins, and so on. Records
+// therefore need no lists of files, and a prune or a repair can replace a file without changing them.
 type folder struct {
 	place place.Place
-	ahead *ahead.Place // what the files are read from, in the end; all folders of a source share it
-	// files are ordered by their last entries. Among equals the shortest is first, because it may be the repair of
-	// a damaged file, whose other entries the cluster had trimmed.
+	ahead *ahead.Place // the prefetcher underneath place; all folders of a source share it
+	// files are ordered by their last entries. Among files with the same last entry, the shortest comes first. It may
+	// be the repair of a damaged file whose other entries the cluster had already trimmed.
 	files []*file
 }
 
@@ -92,7 +96,7 @@ func (d *folder) from(id replication.EntryID) []*file {
 type missingError struct {
 	entry  replication.EntryID
 	chain  replication.Chain
-	damage error // of a file that should have it; nil if there is no such file
+	damage error // the damage of a file that should have the entry; nil if there is no such file
 }
 
 func (e *missingError) Error() string {
@@ -102,8 +106,8 @@ func (e *missingError) Error() string {
 	return fmt.Sprintf("the file with entry %d is missing", e.entry)
 }
 
-// cover returns the files that have the entries after base up to last, in their order. It reads files only where their
-// names leave a doubt. If files are lacking, it returns a *missingError for the highest entry that they have had.
+// cover returns, in order, the files that hold the entries after base up to last. It reads a file only if its name is
+// not conclusive. If entries are missing, cover returns a *missingError for the highest of them.
 func (d *folder) cover(ctx context.Context, base, last position) (list []*file, err error) {
 	for at := last; at.ID > base.ID; {
 		f, err := d.holding(ctx, at)
@@ -126,7 +130,7 @@ func (d *folder) cover(ctx context.Context, base, last position) (list []*file, 
 // holding returns a file that has the entry at p, and is not known to be damaged.
 func (d *folder) holding(ctx context.Context, p position) (*file, error) {
 	missing := &missingError{entry: p.ID, chain: p.Chain}
-	var standIn *file // counts only if no file has the entry itself
+	var standIn *file // a file for abandoned entries; used only if no file has the entry itself
 	for _, f := range d.from(p.ID) {
 		if f.before.ID >= p.ID {
 			continue
@@ -145,8 +149,8 @@ func (d *folder) holding(ctx context.Context, p position) (*file, error) {
 	return nil, missing
 }
 
-// link finds out f.before.Chain, or that f is damaged. Names of format 1 lack it. But that format did not go on after
-// a recovery, so its files follow each other by their ids.
+// link determines f.before.Chain, or finds that f is damaged. File names of format 1 lack that checksum. But a backup
+// of format 1 never continued after a recovery, so its files can be linked by their ids alone.
 func (d *folder) link(ctx context.Context, f *file) error {
 	if f.linked {
 		return nil
@@ -163,7 +167,7 @@ func (d *folder) link(ctx context.Context, f *file) error {
 	return f.check(ctx, d.place)
 }
 
-// continues reports whether the files lead from the entry at p to that at last.
+// continues reports whether the files form an unbroken chain from position p to position last.
 func (d *folder) continues(ctx context.Context, p, last position) (bool, error) {
 	if p.ID >= last.ID {
 		return p.same(last), nil
@@ -186,7 +190,8 @@ func (d *folder) continues(ctx context.Context, p, last position) (bool, error) 
 	return files[0].before.same(p), err
 }
 
-// find returns the position of an entry from which the files lead to last; zero if they do not.
+// find returns the position of entry id on the chain of files that ends at last. It returns zero if that chain is
+// broken.
 func (d *folder) find(ctx context.Context, id replication.EntryID, last position) (position, error) {
 	files, err := d.cover(ctx, position{ID: id - 1}, last)
 	if _, missing := errors.AsType[*missingError](err); missing {
@@ -207,8 +212,8 @@ func (d *folder) find(ctx context.Context, id replication.EntryID, last position
 	return positionOf(e), nil
 }
 
-// read calls use for the entries after base up to last. It has checked each of them, and that it follows the one
-// before. It passes over abandoned entries.
+// read calls use for each entry after base up to last. It first verifies each entry's checksum, and that the entry
+// follows the previous one. It skips abandoned entries.
 func (d *folder) read(ctx context.Context, base, last position, use func(*replication.Entry) error) error {
 	return d.readAcross(ctx, base, last, use, func(position) error { return nil })
 }
@@ -255,8 +260,8 @@ func (d *folder) readAcross(ctx context.Context, base, last position, use func(*
 	return nil
 }
 
-// cut returns the end of the last group that is within a target, of the entries after base up to last; base if there
-// is none. It bisects the files, since neither ids nor times decrease.
+// cut returns the end of the last complete group that the target includes, among the entries after base up to last. It
+// returns base if there is no such group. Ids and times never decrease, so cut can bisect the files.
 func (d *folder) cut(ctx context.Context, base, last position, until target) (position, error) {
 	if last.At != 0 && until.includes(last) {
 		return last, nil
@@ -279,7 +284,8 @@ func (d *folder) cut(ctx context.Context, base, last position, until target) (po
 				end = positionOf(e)
 			}
 		}
-		if last := files[middle].last; all && end.ID < last.ID && d.lostAfter(last) != nil { // its group ends in that range
+		// The file's last group ends in the abandoned range.
+		if last := files[middle].last; all && end.ID < last.ID && d.lostAfter(last) != nil {
 			end = d.lostAfter(last).last
 		}
 		if all {

@@ -8,8 +8,9 @@ import (
 	"github.com/walle-log/walle/archive/place"
 )
 
-// fuse is a place that gives up after some failures in a row. A file that cannot be read or written fails only its
-// stream. But if the store is down, each of thousands of streams would wait for its own retries.
+// fuse wraps a place, and fails every request after several failures in a row. A file that cannot be read or written
+// normally fails only its stream. But if the store is down, each of thousands of streams would otherwise wait for its
+// own retries.
 type fuse struct {
 	place.Place
 	failures int // in a row
@@ -36,7 +37,8 @@ func (f *fuse) try(operation func() error) error {
 	}
 	if f.err = operation(); f.err == nil || errors.Is(f.err, fs.ErrNotExist) {
 		f.failures = 0
-	} else if _, local := errors.AsType[*fs.PathError](f.err); !local { // a directory fails at once
+		// Errors of a local directory do not count, because they cause no waiting.
+	} else if _, local := errors.AsType[*fs.PathError](f.err); !local {
 		f.failures++
 	}
 	return f.err

@@ -12,18 +12,20 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 )
 
-// A recovered cluster adds to its backup without a token (rollback.go), so a timer's next prune would remove what may
-// be the only copy of the entries that the recovery has lost. And if the recovery was a rehearsal on a clone, that is
-// the backup of the original. So the first run that sees a recovery begins a grace period, in which --keep is at least
-// a week.
+// A recovered cluster may add to its backup without --accept-rollback (rollback.go). The next scheduled prune could
+// then remove the only copy of the entries that the recovery lost. If the recovery was a rehearsal on a clone, the
+// prune would even damage the backup of the original. So the first run that sees a recovery starts a grace period,
+// during which --keep is at least a week.
 //
-// It does not ask what was lost, because the records may show that only later. A stream that has no replica left stays
-// in them until the operator drops it, and a recovery during a run leaves a record with the entries that it has dropped.
+// The run does not check whether anything was lost, because the records may show a loss only later. A stream with no
+// replica left stays in the records until the operator drops it. And a recovery during a run leaves a record that
+// still has the entries which the recovery discarded.
 
 const (
 	graceName = "recovered"
 
-	// gracePeriod is long enough for the original of a clone, whose runs are refused, to report its backup as overdue.
+	// gracePeriod is long enough for the original cluster to report its backup as overdue, if a clone has taken over
+	// the backup and the original's runs are refused.
 	gracePeriod = 7 * 24 * time.Hour
 )
 
@@ -33,8 +35,9 @@ type grace struct {
 	Until time.Time
 }
 
-// applyGrace raises r.keep during a grace period. If this run begins or ends one, it returns the new state, which has to
-// be saved before the record: no later run would see the recovery again. A damaged file begins a new period.
+// applyGrace raises r.keep during a grace period. If this run starts or ends a period, applyGrace returns the new
+// state. The caller must save that state before the record, because no later run would see the recovery again. If the
+// file of the period is damaged, a new period starts.
 func (r *run) applyGrace(ctx context.Context, previous, now *record) (changed *grace, err error) {
 	if previous == nil {
 		return nil, nil
@@ -59,7 +62,7 @@ func (r *run) applyGrace(ctx context.Context, previous, now *record) (changed *g
 	return changed, nil
 }
 
-// readGrace returns the period that the place has, if any.
+// readGrace returns the grace period that is stored in the backup, if any.
 func readGrace(ctx context.Context, p place.Place) (g grace, _ error) {
 	data, err := p.Get(ctx, graceName)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -88,7 +91,8 @@ func (g *grace) save(ctx context.Context, p place.Place) error {
 
 // isRecoveredBetween reports whether now shows a recovery, of the catalog or of a stream, that previous does not.
 func isRecoveredBetween(previous, now *record) bool {
-	// A recovery of the catalog skips ids. So do many changes, but those leave the streams without a new point.
+	// A recovery of the catalog skips many ids. A large number of ordinary changes also advances the ids, but gives
+	// the streams no new recovery point.
 	skipped := now.Settled > previous.Settled+state.RecoveryGap/2
 	saved := previous.byKey()
 	for _, s := range now.Streams {

@@ -29,12 +29,12 @@ const (
 type history struct {
 	place   *ahead.Place
 	records []recordName // the oldest first
-	format1 *record      // that of backup.json, if the backup has format 1; its number is 0
+	format1 *record      // the record in backup.json, if the backup has format 1; its number is 0
 	marked  bool         // backup.json has the present format
 }
 
-// recordName identifies a record. The number orders the records, since a clock can go back. Two runs at the same time
-// choose the same number, but do not overwrite each other.
+// recordName identifies a record. Records are ordered by number, since a clock can go back. Two concurrent runs choose
+// the same number, but their times differ, so they do not overwrite each other.
 type recordName struct {
 	number int
 	began  time.Time
@@ -47,7 +47,7 @@ func (n recordName) String() string {
 
 func (n recordName) compare(o recordName) int { return strings.Compare(n.String(), o.String()) }
 
-// listRecords ignores names of other forms.
+// listRecords lists the records of a backup. It ignores files with other names.
 func listRecords(ctx context.Context, p place.Place) (names []recordName, err error) {
 	files, err := p.List(ctx, recordsPrefix)
 	for _, f := range files {
@@ -66,7 +66,8 @@ func listRecords(ctx context.Context, p place.Place) (names []recordName, err er
 // openHistory lists the records of a place. There may be none.
 func openHistory(ctx context.Context, p place.Place) (*history, error) {
 	h := &history{place: &ahead.Place{Place: p}}
-	// backup.json is read first: a run copies the record of format 1 before it replaces that file.
+	// Read backup.json before listing the records, because a concurrent run copies the record of format 1 before it
+	// replaces that file.
 	data, err := p.Get(ctx, formatName)
 	if err == nil {
 		h.format1, err = unseal(formatName, data)
@@ -96,8 +97,8 @@ func (h *history) insert(n recordName) {
 	}
 }
 
-// at returns the index of the record that began closest before t, or at t; -1 if there is none. It looks at all of
-// them, so that one from a clock that was far behind does not hide those before it.
+// at returns the index of the latest record that began at or before t, or -1 if there is none. It examines all
+// records, so that one from a clock that was far behind does not hide earlier records.
 func (h *history) at(t time.Time) int {
 	best := -1
 	for i, n := range h.records {
@@ -108,7 +109,7 @@ func (h *history) at(t time.Time) int {
 	return best
 }
 
-// expect fetches records ahead until done is called. They must be read in the order of names.
+// expect prefetches records until done is called. The caller must read them in the order of names.
 func (h *history) expect(names []recordName) (done func()) {
 	var files []place.File
 	for _, n := range names {
@@ -119,14 +120,14 @@ func (h *history) expect(names []recordName) (done func()) {
 	return h.place.Expect(files)
 }
 
-// expectBackward is expect for the record with an index, and then all earlier ones.
+// expectBackward is like expect, for the record at index from and then all earlier ones.
 func (h *history) expectBackward(from int) (done func()) {
 	names := slices.Clone(h.records[:from+1])
 	slices.Reverse(names)
 	return h.expect(names)
 }
 
-// backward yields the record with an index, and then all earlier ones. It passes over those that are damaged.
+// backward yields the record at index from, and then all earlier ones. It skips damaged records.
 func (h *history) backward(ctx context.Context, from int) iter.Seq2[*record, error] {
 	return func(yield func(*record, error) bool) {
 		defer h.expectBackward(from)()
@@ -143,7 +144,7 @@ func (h *history) isFormat1(n recordName) bool {
 	return h.format1 != nil && n.compare(recordName{began: h.format1.Began}) == 0
 }
 
-// read returns the record with an index.
+// read returns the record at index i.
 func (h *history) read(ctx context.Context, i int) (*record, error) {
 	n := h.records[i]
 	if h.isFormat1(n) {
@@ -176,7 +177,8 @@ func (h *history) newest(ctx context.Context, warn func(string)) (*record, error
 	return nil, nil
 }
 
-// add writes a record. If the backup has format 1, it gets the present format first, so that older programs refuse it.
+// add writes a record. It first upgrades a backup of format 1 to the current format, so that older programs refuse the
+// backup.
 func (h *history) add(ctx context.Context, r *record) error {
 	if h.format1 != nil {
 		if err := h.write(ctx, recordName{began: h.format1.Began}, h.format1); err != nil {
@@ -211,9 +213,12 @@ func (h *history) write(ctx context.Context, n recordName, r *record) error {
 	return err
 }
 
-// checkAlone returns an error if another run has added a record since h was opened, or if the place does not list the
-// newest one. Locks of object stores are not reliable. But of two runs that overlap, each writes its record before it
-// looks for the other's, so at most one sees nothing. Only that one reports success, and prunes.
+// checkAlone returns an error if another run has added a record since h was opened, or if the store does not list the
+// newest record.
+//
+// This check replaces a lock, since locks in object stores are unreliable. Each run writes its record before it looks
+// for other records. So of two overlapping runs, at most one sees no other record, and only that run reports success
+// and prunes.
 func (h *history) checkAlone(ctx context.Context) error {
 	now, err := listRecords(ctx, h.place)
 	if err != nil {

@@ -11,9 +11,9 @@ import (
 	"github.com/walle-log/walle/pgfront/index"
 )
 
-// nameIndexes deals with the restored indexes that have got a number, because the original stream has their names. Once
-// an erased copy has replaced its original, they get their names back: an application's CREATE INDEX IF NOT EXISTS
-// would otherwise add another index after each erasure.
+// nameIndexes handles restored indexes whose names got a numeric suffix, because the original stream's indexes had
+// those names. Once an erased copy has replaced its original, the indexes get their names back. Otherwise an
+// application's CREATE INDEX IF NOT EXISTS would add another index after each erasure.
 func (r *restore) nameIndexes(ctx context.Context, j *job) error {
 	if len(j.Indexes) == 0 || (j.as == j.Name && j.erasure == nil) || j.awaitsSwap() {
 		return nil
@@ -46,7 +46,7 @@ func (r *restore) nameIndexes(ctx context.Context, j *job) error {
 	return nil
 }
 
-// originalOf returns the index of the backup that has become the one with a name and a definition.
+// originalOf returns the index in the backup that was restored under the given name and definition.
 func (j *job) originalOf(name, statement string) (state.Indexes, bool) {
 	if slices.ContainsFunc(j.Indexes, func(x state.Index) bool { return x.Name == name }) {
 		return nil, false
@@ -65,8 +65,8 @@ func (j *job) indexStatement(parts state.Indexes) string {
 	return index.Statement(state.Desc{Name: j.as, Schema: j.Schema}, parts...)
 }
 
-// renameIndex creates the index before it drops its twin, so that they share their files. It is the other way round
-// only if the stream has no room for both.
+// renameIndex creates the index under its original name before it drops the twin, so that the two share their files.
+// It drops the twin first only if the stream has no room for both.
 func (r *restore) renameIndex(ctx context.Context, j *job, twin string, parts state.Indexes) error {
 	create, drop := j.indexStatement(parts), "DROP INDEX IF EXISTS "+pgx.Identifier{"public", twin}.Sanitize()
 	order := []string{create, drop}

@@ -14,7 +14,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// list prints the records of a backup, and every stream that is in one of them, or those with some names.
+// list prints the records of a backup, and the streams that occur in any record. If names are given, it prints only
+// those streams.
 func (h *history) list(ctx context.Context, out output.Printer, names []string) error {
 	var backups []listedBackup
 	var lives []*life
@@ -61,7 +62,7 @@ type listedBackup struct {
 	Entries    uint64 `json:"entries"`
 	Roles      int    `json:"roles"`
 	Incomplete int    `json:"incomplete_streams"`
-	Damaged    bool   `json:"damaged"` // then the numbers are not known
+	Damaged    bool   `json:"damaged"` // if set, the other numbers are unknown
 }
 
 func listBackup(r *record) listedBackup {
@@ -99,9 +100,9 @@ func (b listedBackup) Cells() []output.Cell {
 	}
 }
 
-// life is a stream through all records.
+// life is the history of one stream across all records.
 type life struct {
-	last    stream // as the last record with it has it
+	last    stream // the stream in the last record that has it
 	record  int    // the index of that record
 	names   []string
 	entries []span
@@ -203,7 +204,7 @@ func (s plannedStream) Cells() []output.Cell {
 	return []output.Cell{output.Cyan.Cell(shown(s.Name)), {Text: fmt.Sprintf("%d", s.ID)}, {Text: entries}, note}
 }
 
-// ranges has the first and the last entry of spans that are not empty.
+// ranges holds the first and the last entry of each non-empty span.
 type ranges [][2]replication.EntryID
 
 func rangesOf(spans ...span) ranges {
@@ -224,7 +225,7 @@ func (list ranges) String() string {
 	return cmp.Or(strings.Join(parts, ", "), "none")
 }
 
-// shown quotes a name that has spaces or characters that a terminal must not get.
+// shown quotes a name if it contains spaces, or characters that are unsafe to print on a terminal.
 func shown(name string) string {
 	if quoted := strconv.Quote(name); quoted != `"`+name+`"` || strings.Contains(name, " ") {
 		return quoted

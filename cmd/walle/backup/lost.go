@@ -11,13 +11,13 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A backup keeps what it has saved of entries that the cluster abandons later. For the rest of such a range it gets a file
-// without entries, whose name links the chains on both sides like that of any other:
+// A backup keeps what it has saved of entries that the cluster abandons later. The rest of the range is represented by
+// a file without entries. Like any other file, its name has the chain checksums at both ends:
 //
 //	the cluster   1 … 100 | 101 … abandoned … 200 | 201 …
 //	the files     1 ……………………… 150 | 151-200.lost | 201 …
 //
-// If a stream is trimmed up to an abandoned entry, the cluster does not know the chain of its Base, and says 0.
+// If a stream is trimmed up to an abandoned entry, the cluster does not know the chain of its Base, and reports 0.
 
 const lostSuffix = ".lost"
 
@@ -30,7 +30,8 @@ func newLostFile(key streamKey, before, last position) *file {
 
 func (p position) lacksChain() bool { return p.ID > 0 && p.Chain == 0 }
 
-// copyAcross is copy for a stream that may have abandoned entries. The chain of last counts if it is one of them.
+// copyAcross is like copy, for a stream that may have abandoned entries. last.Chain is used only if last is itself an
+// abandoned entry.
 func (c *copier) copyAcross(ctx context.Context, at *position, last position) error {
 	if c.Abandoned != nil {
 		if _, err := c.peek(ctx, streamEnd); err != nil {
@@ -63,7 +64,8 @@ func (c *copier) copyAcross(ctx context.Context, at *position, last position) er
 	return c.copy(ctx, at, last.ID)
 }
 
-// endOfLost returns the end of a range, or last if the files go on from there. Its time is then that of what follows.
+// endOfLost returns the end of an abandoned range. If last lies inside the range, the files already cover what
+// follows. endOfLost then returns last, with the time of the following entry.
 func (c *copier) endOfLost(ctx context.Context, lost state.LostRange, last position) (position, error) {
 	if last.ID >= lost.Last {
 		return position{lost.Last, lost.Chain, lost.Until}, nil
@@ -85,8 +87,9 @@ func (c *copier) putLost(ctx context.Context, before, last position) error {
 	return nil
 }
 
-// confirmLost is confirm for a position in an abandoned range. The cluster can confirm only the entries at its ends. In
-// between, the files are believed unless a recovery may have replaced their entries.
+// confirmLost is like confirm, for a position in an abandoned range. The cluster can confirm only the entries at the
+// ends of the range. For the entries in between, the files are trusted unless a recovery may have replaced those
+// entries.
 func (c *copier) confirmLost(ctx context.Context, at position, lost state.LostRange) (bool, error) {
 	if _, err := c.peek(ctx, streamEnd); err != nil || at.ID == lost.Last {
 		return at.Chain == lost.Chain, err
@@ -151,7 +154,7 @@ func (r *restore) checkLost(ctx context.Context, j *job) error {
 	return err
 }
 
-// flagsAround returns the flags that restore the entries after base on either side of first..last.
+// flagsAround returns the flags that restore the entries after base except first..last, as advice to the user.
 func flagsAround(base, first, last replication.EntryID) string {
 	if first > base+1 {
 		return fmt.Sprintf("--until %d or --from %d", first-1, last+1)
@@ -159,7 +162,8 @@ func flagsAround(base, first, last replication.EntryID) string {
 	return fmt.Sprintf("--from %d", last+1)
 }
 
-// peekEnd is cluster.peek for the last entry of a job and the next one, in the stream that has its name.
+// peekEnd calls cluster.peek for the job's last entry and the one after it, in the cluster's stream that has the job's
+// name.
 func (r *restore) peekEnd(ctx context.Context, j *job) (beginning, []replication.Entry, error) {
 	b, entries, err := r.cluster.peek(ctx, extract{name: j.as, from: max(j.Last.ID, 1), limit: 2})
 	if !hasCode(err, dataCorrupted) {

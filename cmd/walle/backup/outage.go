@@ -5,10 +5,11 @@ import (
 	"fmt"
 )
 
-// copyLocal continues a stream's backup while its archive cannot be read, and reports whether it has. That is when new
-// entries need a backup most. It works if earlier runs have saved all entries that have left the nodes.
+// copyLocal continues a stream's backup while the stream's archive is unreadable, which is when new entries need a
+// backup most. It reports whether it succeeded. It can succeed only if earlier runs have saved all entries that were
+// evicted from the nodes.
 //
-// The cluster then pretends that the evicted entries are trimmed, and the backup's own files tell where the stream begins.
+// The cluster then treats the evicted entries as trimmed, and the backup's own files tell where the stream begins.
 func (c *copier) copyLocal(ctx context.Context, previous *stream) bool {
 	trimmed, known := c.run.bases[c.key()]
 	if !known || previous == nil || previous.Unread {

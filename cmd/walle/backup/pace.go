@@ -5,18 +5,18 @@ import (
 	"time"
 )
 
-// pace limits how many bytes of entries a run handles in a second, so that the disks and processors of
-// the nodes have time for others. The zero pace has no limit.
+// pace limits how many bytes of entries a run handles per second, so that the nodes' disks and processors have time
+// for other work. The zero value has no limit.
 type pace struct {
 	limit int64 // bytes a second
 	began time.Time
-	bytes int64 // since then
+	bytes int64 // bytes handled since began
 }
 
-// paceEvery is after how many bytes a run looks at the clock.
+// paceEvery is the number of bytes between two checks of the clock.
 const paceEvery = 256 << 10
 
-// wait is called with the size of each entry.
+// wait counts an entry of the given size, and sleeps if the run is ahead of its limit.
 func (p *pace) wait(ctx context.Context, size int) {
 	before := p.bytes / paceEvery
 	p.bytes += int64(size)

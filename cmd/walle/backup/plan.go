@@ -19,8 +19,9 @@ import (
 type selection struct {
 	streams []string // nil: all
 	as      string
-	from    replication.EntryID // the first entry of the one stream; 0 is the first that it had
-	until   target
+	// The first entry to restore, if a single stream is selected; 0 means the stream's first entry.
+	from  replication.EntryID
+	until target
 }
 
 // target is where a restored stream ends; zero is the end of the backup.
@@ -33,13 +34,13 @@ func (t target) includes(p position) bool {
 	return (t.entry == 0 || p.ID <= t.entry) && (t.at.IsZero() || p.At <= t.at.UnixMicro())
 }
 
-// plan is what a restore makes.
+// plan describes everything that a restore will create.
 type plan struct {
 	asOf   time.Time
-	nodes  []string // of the cluster that was backed up
+	nodes  []string // the nodes of the cluster that was backed up
 	jobs   []*job
 	rights *rights.Dump // nil if no roles are to be restored
-	later  *indexed     // the record after the target's time, or at it; nil without such a time
+	later  *indexed     // the first record at or after the target's time; nil if the target is not a time
 
 	options clusterOptions // nil with --stream
 
@@ -50,23 +51,24 @@ type plan struct {
 type job struct {
 	stream
 	as      string           // its name in the cluster
-	above   replication.Term // the greatest term that the backup knows of this stream, or under its name
+	above   replication.Term // the highest term in the backup for this stream, or for any stream with its name
 	folder  *folder
-	between bool   // its entries are still to be found, between two records
-	warning string // how it may differ from what was asked for
+	between bool   // the target lies between two records, and the job's entries are not determined yet
+	warning string // how the restored stream may differ from what the user asked for
 	err     error  // why it cannot be restored
 
-	needsConsent bool // it may have other entries than at the restored time, and --stream does not name it
+	needsConsent bool // the entries may differ from those at the target's time, and --stream does not name the stream
 
-	laterSchema *state.Schema // of a later record, which extends Schema; may be nil
-	orderly     position      // up to here no key repeats a version; zero if that is not known
-	recovered   bool          // a recovery between the two records may have dropped entries that it had at the time
+	laterSchema *state.Schema // the schema in a later record, which extends Schema; may be nil
+	orderly     position      // up to this entry no key repeats a version; zero if that is not known
+	// A recovery between the two records may have discarded entries that the stream had at the target's time.
+	recovered bool
 
 	leftOut       span // trimmed entries that --from could add
 	forOldEntries bool // see retention.go
 	expiry        expiry
 
-	states  stateLog // of the entries that were sent
+	states  stateLog // the snapshots found in the entries that were sent
 	erasure *erasure // nil without --erase
 }
 
@@ -80,7 +82,7 @@ type planner struct {
 	loaded map[int]*indexed // by their index in the history
 }
 
-// indexed is a record, and its byKey.
+// indexed is a record with its streams indexed by key.
 type indexed struct {
 	*record
 	streams map[streamKey]*stream
@@ -174,7 +176,8 @@ func (p *planner) newJob(s stream) *job {
 	return j
 }
 
-// choose returns the jobs for --stream. A name means the stream that had it at the time, or else the last one before.
+// choose returns the jobs for --stream. A name refers to the stream that had it at the target's time, or else to the
+// last stream that had it before.
 func (p *planner) choose(ctx context.Context, present []*job) (jobs []*job, err error) {
 	byName := make(map[string]*job, len(present))
 	for _, j := range present {
@@ -207,9 +210,9 @@ func (p *planner) choose(ctx context.Context, present []*job) (jobs []*job, err 
 	return jobs, nil
 }
 
-// warnOfNamesakes tells of each stream that had a name before the stream of that name's job was created. An application
-// may have created its table again after a DROP, and the user may mean the former one.
-// It deletes from jobs those that it warns of.
+// warnOfNamesakes warns if an earlier stream had the same name as a job's stream. An application may have created its
+// table again after a DROP, and the user may mean the earlier one. Each job that gets a warning is deleted from the
+// map jobs.
 func (p *planner) warnOfNamesakes(ctx context.Context, jobs map[string]*job) {
 	from := -1
 	for _, j := range jobs {
@@ -259,7 +262,7 @@ func (p *planner) search(ctx context.Context, name string, present []*job) (*job
 	return j, nil
 }
 
-// isDamagedAfter reports whether the record is damaged that follows the one of a time.
+// isDamagedAfter reports whether the record that follows the record at time began is damaged.
 func (p *planner) isDamagedAfter(ctx context.Context, began time.Time) bool {
 	next := p.history.at(began) + 1
 	if next == len(p.history.records) {
@@ -278,14 +281,14 @@ func (j *job) checkExisted(until target) error {
 	return nil
 }
 
-// lastSeen is a stream as the last record with it has it, and the time of that record.
+// lastSeen is a stream in the last record that has it, together with the time of that record.
 type lastSeen struct {
 	stream
 	began time.Time
 }
 
-// lastNamed returns the last stream with a name, as the last record has it; nil if there is none. It prefers those
-// that were created before the target.
+// lastNamed returns the last stream that had a name, in the state of its last record, or nil. It prefers streams that
+// were created before the target.
 func (p *planner) lastNamed(ctx context.Context, name string) (found *lastSeen, err error) {
 	newest := make(map[streamKey]lastSeen) // a stream may have been renamed before it was dropped
 	for r, err := range p.history.backward(ctx, len(p.history.records)-1) {
@@ -307,7 +310,7 @@ func (p *planner) lastNamed(ctx context.Context, name string) (found *lastSeen, 
 	return found, nil
 }
 
-// asOfEntry returns the job for --until with an entry, from the newest record that has that entry.
+// asOfEntry returns the job for an --until that names an entry. It uses the newest record that has that entry.
 func (p *planner) asOfEntry(ctx context.Context, j *job) (*job, error) {
 	entry, first, last := p.until.entry, streamEnd, replication.EntryID(0)
 	for r, err := range p.history.backward(ctx, len(p.history.records)-1) {
@@ -344,7 +347,7 @@ func groupWarning(first replication.EntryID) string {
 
 var errTrimmed = errors.New("the entries that it had then were trimmed before a backup had them")
 
-// cut lets the job end at a target.
+// cut moves the end of the job back to a target.
 func (j *job) cut(ctx context.Context, until target) error {
 	if j.Base.ID > 0 && !until.includes(j.Base) {
 		return errTrimmed
@@ -356,9 +359,9 @@ func (j *job) cut(ctx context.Context, until target) error {
 	return err
 }
 
-// findTerms sets job.above. Clients fence by a stream's name, and have seen the terms of every stream that has had it
-// since: one that was restored twice is far ahead of the clock. The name in the backup counts beside that of --as,
-// because the copy is usually renamed to it.
+// findTerms sets job.above. Clients fence by a stream's name, so they may have seen the terms of every stream that has
+// had that name. The clock gives no bound, because the terms of a stream that was restored twice are far ahead of it.
+// Both the name in the backup and the name of --as count, because the copy is usually renamed to the original name.
 func (p *planner) findTerms(ctx context.Context, all *plan) error {
 	byKey, byName := make(map[streamKey]replication.Term), make(map[string]replication.Term)
 	unseen := func(j *job) bool { _, seen := byKey[j.key()]; return !seen && j.err == nil }

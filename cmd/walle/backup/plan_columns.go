@@ -7,8 +7,8 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 )
 
-// columnsAt returns the columns that a stream had at t, which lies between two of its records. changes are those of
-// this stream's columns that the later record has. later must extend earlier.
+// columnsAt returns the columns that a stream had at time t, which lies between two of its records. changes lists the
+// changes to this stream's columns in the later record. later must extend earlier.
 func columnsAt(t time.Time, earlier, later *state.Schema, changes []state.NameChange) *state.Schema {
 	names := make([]string, len(later.Columns))
 	for i, c := range earlier.Columns {
@@ -17,7 +17,7 @@ func columnsAt(t time.Time, earlier, later *state.Schema, changes []state.NameCh
 	known := make(map[int]bool)
 	for _, c := range changes {
 		switch {
-		case c.Column > len(names): // a recovery of the catalog has lost it
+		case c.Column > len(names): // a recovery of the catalog has lost this column
 		case !c.At.After(t):
 			names[c.Column-1] = c.To
 		case !known[c.Column]:
@@ -76,8 +76,8 @@ func (j *job) formerColumns() []state.FormerColumn {
 	})
 }
 
-// restoredSchema returns the job's schema. Its checks are not known to hold for erased rows, nor for rows that were
-// trimmed before a check was added.
+// restoredSchema returns the schema to restore. It marks a check as not valid if rows were erased, or if the job
+// includes rows that were trimmed before the check was added.
 func (j *job) restoredSchema() *state.Schema {
 	schema := *j.Schema
 	schema.Checks = slices.Clone(schema.Checks)

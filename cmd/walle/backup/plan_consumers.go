@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// At a time T between two records, a consumer is no further back than the earlier record says, unless it was restarted
-// in between. The later record has only its last start, and the time since which it has had its name:
+// At a time T between two records, a consumer is at or beyond its position in the earlier record, unless it was
+// restarted in between. The later record has only its last start, and the time since which it has had its name:
 //
 //	its last start is        the consumer is restored
 //	in the earlier record    at its position there
@@ -18,8 +18,9 @@ import (
 //	by T                     under that name
 //	after T, or it is gone   unconfirmed, under its name in the earlier record, unless another one had that at T
 //
-// A name that a consumer got after T may have belonged to one that no record has. So it is restored too, without a
-// position. Its reader then has to wait for an operator, and cannot create it at another entry.
+// A name that a consumer got after T may have belonged at T to a consumer that no record has. So that name is restored
+// too, without a position. Its reader then has to wait for an operator, and cannot create the consumer at some other
+// entry.
 
 // consumersAt gives jobs the consumers of time t. later is the record after t, or the one that began at t.
 func consumersAt(t time.Time, jobs []*job, later *indexed) {
@@ -53,7 +54,8 @@ func consumersAt(t time.Time, jobs []*job, later *indexed) {
 	}
 }
 
-// doubtAfterRecovery makes all consumers unconfirmed if a stream may lack entries: these may be the results of any.
+// doubtAfterRecovery marks all consumers as unconfirmed if any stream may lack entries. The missing entries could be
+// the results of any consumer.
 func doubtAfterRecovery(jobs []*job) {
 	if !slices.ContainsFunc(jobs, func(j *job) bool { return j.recovered }) {
 		return
@@ -75,7 +77,7 @@ func (o consumer) at(t time.Time) consumer {
 	return o
 }
 
-// merged returns the consumers that a stream has in two records, with their last starts and names up to t.
+// merged combines a stream's consumers from two records. Each gets its last start and its last name up to time t.
 func merged(t time.Time, earlier, later []consumer) (list []consumer) {
 	unmatched := consumersByKey(later)
 	for _, o := range earlier {
@@ -105,8 +107,8 @@ func merged(t time.Time, earlier, later []consumer) (list []consumer) {
 	return list
 }
 
-// reserveNames sets the former names of the streams of consumers. These include a stream's name in the backup if it
-// gets another one, but no name that the plan gives to a stream.
+// reserveNames sets each consumer's list of its stream's former names. If the stream is restored under a new name, the
+// list includes its name in the backup. It never includes a name that the plan gives to a stream.
 func reserveNames(jobs []*job) {
 	planned := make(map[string]bool, len(jobs))
 	for _, j := range jobs {
@@ -119,7 +121,8 @@ func reserveNames(jobs []*job) {
 			names := append(slices.Clone(o.FormerNames), j.Name)
 			slices.Sort(names)
 			o.FormerNames = slices.DeleteFunc(slices.Compact(names), func(n string) bool { return planned[n] })
-			o.Unconfirmed = o.Unconfirmed || j.as != j.Name && planned[j.Name] // its reader may read the other stream
+			// The consumer's reader may read the other stream, which gets the old name.
+			o.Unconfirmed = o.Unconfirmed || j.as != j.Name && planned[j.Name]
 		}
 	}
 }

@@ -9,15 +9,15 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A record has a stream from its first entry at that time on. Earlier records have entries that were trimmed since, and
-// --from reaches back to them.
+// A record covers a stream from the entry that was its first at the time. Earlier records may have entries that were
+// trimmed since, and --from can reach back to those.
 
-// earliest returns the lowest position from which the files lead to the job's entries.
+// earliest returns the lowest position from which an unbroken chain of files leads to the job's entries.
 func (p *planner) earliest(ctx context.Context, j *job) (position, error) {
 	defer p.history.expect(p.history.records)()
 	for i := range p.history.records {
 		r, err := p.history.read(ctx, i)
-		if errors.Is(err, errDamaged) || errors.Is(err, fs.ErrNotExist) { // or pruned meanwhile
+		if errors.Is(err, errDamaged) || errors.Is(err, fs.ErrNotExist) { // damaged, or pruned meanwhile
 			continue
 		}
 		if err != nil {
@@ -37,7 +37,8 @@ func (p *planner) earliest(ctx context.Context, j *job) (position, error) {
 	return j.Base, nil
 }
 
-// begin lets the job of a --stream begin with entry from. If that is 0, it only finds how far back it could begin.
+// begin makes the job of a --stream start at entry from. If from is 0, begin only determines how far back the job
+// could start.
 func (p *planner) begin(ctx context.Context, j *job, from replication.EntryID) error {
 	base, err := p.earliest(ctx, j)
 	j.leftOut = span{base.ID, j.Base.ID}

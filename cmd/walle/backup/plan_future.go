@@ -10,11 +10,12 @@ import (
 	"github.com/walle-log/walle/engine/clock"
 )
 
-// After the clocks were ahead, a stream's entries keep that date until the true time has caught up. So does the catalog's
-// log, which dates the creation of streams. A restore to a time cannot tell which of those existed then.
+// If the clocks were once ahead, a stream's new entries keep that future timestamp until real time catches up. The
+// same holds for the catalog's log, which dates the creation of streams. A restore to a time cannot tell which of
+// these entries and streams existed at that time.
 
-// datedAhead returns a warning that follows a stream's name, if the stream had a date in the future when it was saved.
-// Otherwise it returns "". saved is that time or a later one.
+// datedAhead returns a warning if the stream had a timestamp in the future when it was saved, and "" otherwise. The
+// warning is meant to follow the stream's name. saved is the time of the save, or a later time.
 func datedAhead(created time.Time, last position, saved time.Time) string {
 	const cause = "because clocks were wrong. --until with a time leaves out"
 	switch at := time.UnixMicro(last.At); {
@@ -28,8 +29,9 @@ func datedAhead(created time.Time, last position, saved time.Time) string {
 	return ""
 }
 
-// refuseFutureDates gives an error to the streams that are dated ahead in the records that the plan has loaded, and adds
-// a job for those that have none. A record does not say when its run has ended, but that was before the next one began.
+// refuseFutureDates sets an error on the job of each stream that has future timestamps in the loaded records. It adds
+// a job if the stream has none. A record does not say when its run ended, so the start of the next run serves as a
+// bound.
 func (p *planner) refuseFutureDates(jobs []*job) []*job {
 	for _, i := range slices.Sorted(maps.Keys(p.loaded)) {
 		saved := time.Now()

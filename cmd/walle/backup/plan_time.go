@@ -81,7 +81,8 @@ func (p *planner) streamsAt(t time.Time, earlier, later *indexed) (jobs []*job) 
 	for _, c := range later.NameChanges {
 		name := names[changedKey(c)]
 		delete(names, changedKey(c))
-		if name != "" && !c.Created.After(t) { // another stream that has had the name must not take its place
+		// Add a failing job, so that another stream that once had the name is not restored in its place.
+		if name != "" && !c.Created.After(t) {
 			unseen := stream{StreamDump: state.StreamDump{Name: name, ID: c.ID, Created: c.Created}}
 			jobs = append(jobs, &job{stream: unseen, as: name, err: errors.New("it " + neverSaved)})
 		}
@@ -91,14 +92,15 @@ func (p *planner) streamsAt(t time.Time, earlier, later *indexed) (jobs []*job) 
 
 const neverSaved = "existed then, but was dropped before a backup had it"
 
-// warnOf says something about a stream, if it is to be restored.
+// warnOf prints a warning about a stream, if the stream is selected for the restore.
 func (p *planner) warnOf(name, text string) {
 	if p.streams == nil || slices.Contains(p.streams, name) {
 		p.warn(fmt.Sprintf("stream %q %s", name, text))
 	}
 }
 
-// namesAt returns the names at t of the streams that changes mention; "" for one that had been dropped.
+// namesAt returns the name at time t of each stream that changes mentions. The name is "" if the stream was dropped by
+// then.
 func namesAt(t time.Time, changes []state.NameChange) map[streamKey]string {
 	names := make(map[streamKey]string)
 	for _, c := range changes {
@@ -116,8 +118,8 @@ func namesAt(t time.Time, changes []state.NameChange) map[streamKey]string {
 
 func changedKey(c state.NameChange) streamKey { return streamKey{c.ID, c.Created.UnixMicro()} }
 
-// rightsFor returns the roles of the earlier record, and those of the later one that streams have got since. Either
-// may be nil.
+// rightsFor returns the roles of the earlier record, plus those roles of the later record that the jobs' owners and
+// grants refer to. Either record may be nil.
 func rightsFor(jobs []*job, earlier, later *rights.Dump) *rights.Dump {
 	if earlier == nil || later == nil {
 		return cmp.Or(earlier, later)
@@ -171,7 +173,7 @@ func (p *planner) findEntries(ctx context.Context, j *job) error {
 	return nil
 }
 
-// recoveryBetween returns the lowest point of the recoveries that after has, and before has not. Either may be nil.
+// recoveryBetween returns the lowest recovery point that after has and before lacks. Either may be nil.
 func recoveryBetween(before, after *stream) (point replication.EntryID, ok bool) {
 	known := len(cmp.Or(before, new(stream)).Recoveries)
 	if after == nil || len(after.Recoveries) <= known {
@@ -180,8 +182,8 @@ func recoveryBetween(before, after *stream) (point replication.EntryID, ok bool)
 	return slices.Min(after.Recoveries[known:]), true
 }
 
-// versions returns a stream as the records before and after the target's time have it; either may be nil. Records that
-// could not read it are passed over. complete means that a run has read all entries up to that time.
+// versions returns a stream's state in the records before and after the target's time. Either may be nil. It skips
+// records that could not read the stream. complete means that some run has read all entries up to that time.
 func (p *planner) versions(ctx context.Context, key streamKey) (before, after *stream, complete bool, err error) {
 	find := func(i int) (s *stream) {
 		if r, loadErr := p.load(ctx, i); loadErr != nil {
@@ -212,10 +214,11 @@ func (p *planner) versions(ctx context.Context, key streamKey) (before, after *s
 	return before, after, complete, err
 }
 
-// extend adds the entries up to a target that a later record has. If they do not continue the job's, because of a trim
-// or a recovery in between, the job gets the later entries only if the stream had some of them at that time.
+// extend adds a later record's entries to the job, up to a target. A trim or a recovery in between may have broken the
+// chain. In that case the job gets the later entries only if the stream had some of them at the target's time.
 func (j *job) extend(ctx context.Context, after *stream, until target) error {
-	// A run that did not read to the end does not say which entries the consumers had beyond it.
+	// If the earlier run did not read the stream to its end, it is unknown which entries the consumers saw beyond the
+	// job's last entry.
 	j.Consumers = capped(j.Consumers, j.Last.ID)
 	continues, err := j.folder.continues(ctx, j.Last, after.Last)
 	if err != nil {

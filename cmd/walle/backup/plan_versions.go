@@ -13,9 +13,12 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A key of a shared stream starts again at version 1 once all its entries are trimmed. A trim has no time, so a job may
-// have entries from both sides of it. But the new version 1 proves that the key's earlier entries were gone by then.
-// Each value of a further key counts as a version 1, unless that key is not valid, and may have duplicates.
+// A key of a shared stream starts again at version 1 once all its entries are trimmed. A trim has no timestamp, so a
+// job may include entries from both before and after it. But the new version 1 proves that the key's earlier entries
+// were gone by then.
+//
+// A further key is a unique key in addition to the stream's main key. Each of its values counts as a version 1, unless
+// the key is marked not valid and so may have duplicates.
 
 var errEnough = errors.New("the other entries are not needed")
 
@@ -49,7 +52,7 @@ func (j *job) trimRepeatedVersions(ctx context.Context) error {
 	return nil
 }
 
-// firstVersions returns the last entry with version 1 of each key that may have begun again.
+// firstVersions returns, for each key that may have started again, the last entry with version 1.
 func (j *job) firstVersions(ctx context.Context) (map[state.KeyValue]replication.EntryID, error) {
 	versionField, _ := j.Schema.VersionIndex()
 	from := j.Base

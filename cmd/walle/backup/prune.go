@@ -10,8 +10,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Pruning removes records, the oldest first, and then the files that no other record needs. So wherever it is killed,
-// all records that remain can be restored, and the next prune finishes the job.
+// Pruning removes records, the oldest first, and then the files that no other record needs. So if a prune is killed at
+// any point, all remaining records can be restored, and the next prune finishes the job.
 //
 // A run that begins meanwhile is safe without a lock. It reads a newer catalog and later trim points than the pruning
 // run, so it needs no entry that is removed. For a run that began earlier see history.checkAlone.
@@ -38,8 +38,9 @@ func (r *run) pruneFor(ctx context.Context, now *record) error {
 	return r.shortenFiles(ctx, needed)
 }
 
-// makeRoom prunes as if now had been written, for which the disk is too full. The last record stays until then, even
-// if it loses files: a place is never without one.
+// makeRoom prunes when the disk is too full to write the record now. It prunes as if that record had been written. The
+// last existing record stays until the new one is written, even if it loses files, so that a backup always has a
+// record.
 func (r *run) makeRoom(ctx context.Context, now *record) error {
 	all, expired := len(r.history.records), r.expired(now)
 	needed, err := r.needed(ctx, expired, all, now)
@@ -58,7 +59,7 @@ func (r *run) makeRoom(ctx context.Context, now *record) error {
 // span is the entries after base up to last.
 type span struct{ base, last replication.EntryID }
 
-// need is what the remaining records need of a stream.
+// need is the range of a stream's entries that the remaining records need.
 type need struct {
 	span
 	baseSoon replication.EntryID // what base will be once the records of another object.MaxPeriod have expired
@@ -72,8 +73,9 @@ func (n need) shortens(f *file) bool {
 	return !f.lost && f.before.ID < n.base && f.last.ID > max(n.base, n.baseSoon)
 }
 
-// needed returns the entries of each stream that must stay for now and for the records from first up to, but
-// excluding, end. Of the streams that still exist, all later entries stay too: another run may have written them.
+// needed returns, for each stream, the entries that must be kept for the record now and for the records at indexes
+// [first, end). For streams that still exist, all later entries are kept too, because another run may have written
+// them.
 func (r *run) needed(ctx context.Context, first, end int, now *record) (map[streamKey]need, error) {
 	oldest := now.Began
 	if first < end {
@@ -107,12 +109,12 @@ func (r *run) needed(ctx context.Context, first, end int, now *record) (map[stre
 	return needed, nil
 }
 
-// allFilesStay reports whether a prune can leave the files as they are, which it tells from two of the records that
-// needed would read. It expects trim points to rise, and dropped streams to stay away. A recovery breaks both rules, so
-// no file is removed on this evidence alone.
+// allFilesStay is a shortcut that reports whether a prune can leave all files alone. It reads only two of the records
+// that the method needed would read. It assumes that trim points only rise, and that dropped streams do not return. A
+// recovery breaks both assumptions, so this result is never used to remove a file.
 //
-// The files of a stream that is younger than the oldest record stay. If a killed run has left one that no record needs,
-// it goes no later than if that run had succeeded.
+// The files of a stream that is younger than the oldest record always stay. If a killed run has left a file that no
+// record needs, the file is removed no later than if that run had succeeded.
 func (r *run) allFilesStay(ctx context.Context, first, end int, now *record) (bool, error) {
 	if first == end {
 		return false, nil

@@ -16,7 +16,8 @@ import (
 // formatVersion is the format that this program writes. Format 1 had a single record, which each run replaced.
 const formatVersion = 2
 
-// record is the cluster as one run saw it. Its catalog is that of one moment. See state.Dump on adding a field.
+// record describes the cluster as one run saw it. Its catalog is a snapshot of a single moment. Read the comment of
+// state.Dump before you add a field.
 type record struct {
 	Program string // version of the program that wrote it
 	state.ClusterDump
@@ -26,17 +27,17 @@ type record struct {
 // stream is a stream in a record. The backup has its entries after Base, up to Last.
 type stream struct {
 	state.StreamDump
-	Term replication.Term // the greatest that a claim has had
+	Term replication.Term // the highest term of any claim
 	Base position         // the last entry that was trimmed
 	Last position
-	// Trimmed is the last entry that was trimmed while the run read a stream with versions or further keys, if that
-	// is after Base.
+	// Trimmed is the last entry that was trimmed while the run was reading the stream, if that entry is after Base. It
+	// is set only for streams with versions or further unique keys.
 	Trimmed replication.EntryID `json:",omitempty"`
 
 	Consumers  []consumer            `json:",omitempty"`
 	Recoveries []replication.EntryID `json:",omitempty"` // its recovery_points at the end of the run
 
-	Incomplete bool `json:",omitempty"` // the run could not read it to its end
+	Incomplete bool `json:",omitempty"` // the run could not read the stream to its end
 	Unread     bool `json:",omitempty"` // no run has read any of it, so Base and Last mean nothing
 	Dropped    bool `json:",omitempty"` // only in format 1: it was dropped before the run
 }
@@ -44,7 +45,7 @@ type stream struct {
 // position is an entry, and the checksum of everything up to it.
 type position struct {
 	ID    replication.EntryID
-	Chain replication.Chain `json:",string"` // other programs round numbers of this size
+	Chain replication.Chain `json:",string"` // a string, because other JSON parsers round numbers of this size
 	At    int64             // appended_at, in µs since 1970; 0 if it is not known
 }
 
@@ -52,7 +53,7 @@ func positionOf(e *replication.Entry) position { return position{e.ID, e.Chain, 
 
 func (p position) same(o position) bool { return p.ID == o.ID && p.Chain == o.Chain }
 
-// streamKey identifies a stream. The id alone does not: a cluster that was rolled back issues ids again.
+// streamKey identifies a stream. The id alone is not enough, because a cluster that was rolled back issues ids again.
 type streamKey struct {
 	id      replication.StreamID
 	created int64 // µs since 1970
@@ -78,7 +79,7 @@ func (r *record) byKey() map[streamKey]*stream {
 	return index
 }
 
-// sealed is a record as it is stored: a changed byte is noticed.
+// sealed is the stored form of a record, with a checksum that detects damage.
 type sealed struct {
 	Format   int
 	Checksum string          `json:",omitempty"` // xxhash64 of Backup
@@ -98,7 +99,8 @@ func seal(r *record) ([]byte, error) {
 	return json.Marshal(sealed{formatVersion, checksum(body), body})
 }
 
-// unseal reads the content of a file. It returns no record for one that has only the number of the format.
+// unseal verifies and parses the content of a file. It returns a nil record if the file contains only the format
+// number.
 func unseal(name string, data []byte) (*record, error) {
 	var s sealed
 	switch err := json.Unmarshal(data, &s); {

@@ -24,7 +24,8 @@ func (r *restore) nodesIn(ctx context.Context) (map[string]int, error) {
 	return nodes, err
 }
 
-// fit drops what the cluster cannot give a stream: a region without nodes, or more replicas than nodes.
+// fit removes the placement options that the cluster cannot satisfy: a region without nodes, or more replicas than
+// nodes.
 func (r *restore) fit(j *job, nodes map[string]int) {
 	for _, region := range j.Regions {
 		if nodes[region] == 0 {
@@ -44,7 +45,7 @@ func (r *restore) fit(j *job, nodes map[string]int) {
 	}
 }
 
-// nodesAmong counts the nodes in some regions; nil stands for all.
+// nodesAmong counts the nodes in the given regions, or in all regions if regions is nil.
 func nodesAmong(regions []string, nodes map[string]int) (count int) {
 	for region, n := range nodes {
 		if regions == nil || slices.Contains(regions, region) {
@@ -55,13 +56,13 @@ func nodesAmong(regions []string, nodes map[string]int) (count int) {
 }
 
 const (
-	awaitEvery   = 100 * time.Millisecond // the least time between two looks at the replicas
-	explainEvery = 2 * time.Second        // and at the nodes, if the wait is that long
+	awaitEvery   = 100 * time.Millisecond // the minimum time between two checks of the replicas
+	explainEvery = 2 * time.Second        // the time between two checks for nodes that are down
 )
 
-// awaitReplicas returns once all replicas of the streams have all entries, except for those on nodes that are down.
-// wanted has their names, and how many replicas each must have at least. If it has to wait, it shows the error about
-// the other streams, which may be nil, and names the nodes that are down.
+// awaitReplicas waits until all replicas of the wanted streams have all entries, except replicas on nodes that are
+// down. wanted maps each stream's name to its minimum number of replicas. If awaitReplicas has to wait, it names the
+// nodes that are down, and prints others, which is the error about the remaining streams or nil.
 func (r *restore) awaitReplicas(ctx context.Context, wanted map[string]int, others error) error {
 	r.bar.Clear()
 	bar := r.bar.Again()
@@ -73,7 +74,7 @@ func (r *restore) awaitReplicas(ctx context.Context, wanted map[string]int, othe
 		if err != nil {
 			return err
 		}
-		// A stream is not looked at again once it was complete: replicas lag whenever an application appends.
+		// Do not check a stream again once it was complete, because replicas lag whenever an application appends.
 		maps.DeleteFunc(wanted, func(name string, _ int) bool { _, waits := missing[name]; return !waits })
 		if len(wanted) == 0 {
 			return nil
@@ -90,18 +91,19 @@ func (r *restore) awaitReplicas(ctx context.Context, wanted map[string]int, othe
 		}
 		bar.Left(left, count(len(wanted), "stream")+" left to replicate")
 		select {
-		case <-time.After(max(awaitEvery, time.Since(began))): // the nodes spend half their time at most on answering
+		// So that the nodes spend at most half their time on these queries.
+		case <-time.After(max(awaitEvery, time.Since(began))):
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
 }
 
-// nameDownNodes returns the names of the active nodes that are down, and shows them unless they are those told before.
+// nameDownNodes returns the names of the active nodes that are down. It prints them too, unless they equal told.
 func (r *restore) nameDownNodes(ctx context.Context, bar *terminal.Bar, told string) (names string) {
 	err := r.cluster.QueryRow(ctx, `SELECT coalesce(string_agg(name, ', ' ORDER BY name), '') FROM walle.nodes
 		WHERE state = 'active' AND NOT alive`).Scan(&names)
-	if err != nil { // the next look at the replicas reports it
+	if err != nil { // the next check of the replicas reports the error
 		return told
 	}
 	if names != "" && names != told {
@@ -111,13 +113,13 @@ func (r *restore) nameDownNodes(ctx context.Context, bar *terminal.Bar, told str
 	return names
 }
 
-// unfinished returns the streams that lack replicas or entries, and how many entries.
+// unfinished returns the streams that lack replicas or entries, each with its number of missing entries.
 func (r *restore) unfinished(ctx context.Context, wanted map[string]int) (map[string]uint64, error) {
 	names, missing := slices.Collect(maps.Keys(wanted)), make(map[string]uint64)
 	var name string
 	var n uint64
 	for _, query := range []string{
-		// A stream that waits for another node, as when a member is drained, may do so for ever.
+		// Ignore a stream that waits for another node, as when a member is drained. It may wait forever.
 		`SELECT stream, 0 FROM walle.changes WHERE stream = ANY($1)
 			AND NOT (state = 'waiting' AND members IS NULL AND cardinality(old_members) > 1)`,
 		`SELECT stream, coalesce(missing + lag, 1) FROM walle.replicas WHERE stream = ANY($1)
@@ -129,7 +131,7 @@ func (r *restore) unfinished(ctx context.Context, wanted map[string]int) (map[st
 			return nil, err
 		}
 	}
-	// While a node was silent, the cluster may have taken back the change that was to copy a stream there.
+	// While a node was not answering, the cluster may have reverted the change that would copy a stream to it.
 	var few []string
 	rows, _ := r.cluster.Query(ctx, "SELECT name, replicas FROM walle.streams WHERE name = ANY($1)", names)
 	_, err := pgx.ForEachRow(rows, []any{&name, &n}, func() error {

@@ -12,17 +12,18 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// A new record needs old files, in which a bit may have flipped. So each file is read again once in a cycle, at a time
-// that follows from its name. That needs no state, and its cost does not depend on how often runs are made.
+// A new record depends on old files, in which a bit may have flipped. So each file is read again once per cycle, at a
+// time derived from a hash of its name. This needs no state, and its cost does not depend on how often backups run.
 //
 // A run reads the files that have become due since the last complete run. copyLost then treats a damaged file like a
-// missing one, and removeDamaged ends the repair.
+// missing one, and removeDamaged finishes the repair.
 
 const (
 	rereadCycle = 30 * day
-	// A run goes on with the next files until it has read rereadBytes, so every run checks all of a small backup.
+	// rereadBytes is the least that a run rereads, even if fewer files are due. So every run checks all of a small
+	// backup.
 	rereadBytes = 8 << 20
-	// requestBytes is what a smaller file counts for.
+	// requestBytes is the minimum size that a file counts as, to reflect the cost of a request.
 	requestBytes = 128 << 10
 )
 
@@ -43,7 +44,7 @@ func dueFiles(files []*file, since, now time.Time) []*file {
 	return files
 }
 
-// reread sets the damage of the files that are due. It returns an error if it cannot fetch one.
+// reread reads the files that are due, and records any damage in them. It returns an error if it cannot fetch a file.
 func (r *run) reread(ctx context.Context, previous, now time.Time) error {
 	var all []*file
 	for _, d := range r.folders.byKey {
@@ -69,8 +70,8 @@ func (r *run) reread(ctx context.Context, previous, now time.Time) error {
 	return nil
 }
 
-// removeDamaged removes the damaged files that others have replaced, since a restore would not know which to prefer.
-// It returns an error for the rest.
+// removeDamaged removes the damaged files that other files have replaced, since a restore would not know which to
+// prefer. It returns an error for damaged files without a replacement.
 func (r *run) removeDamaged(ctx context.Context) error {
 	var failed []error
 	for key, d := range r.folders.byKey {
@@ -92,7 +93,7 @@ func (r *run) removeDamaged(ctx context.Context) error {
 		"Put it back from a copy if you have one. %s", errors.Join(failed...), hintLost)
 }
 
-// isReplaced reports whether intact files have all entries of a damaged one that a record may need.
+// isReplaced reports whether intact files hold every entry of the damaged file f that a record may need.
 func (r *run) isReplaced(ctx context.Context, key streamKey, f *file) bool {
 	base := f.before.ID
 	if oldest, err := r.history.read(ctx, 0); err == nil {

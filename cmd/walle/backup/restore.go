@@ -18,26 +18,31 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// restore is one run of walle restore. Each of its steps is atomic, and is skipped if an earlier run has made it.
+// restore is one run of walle restore. It carries out a plan: first the roles and the cluster's options, and then for
+// each stream its entries, its consumers and its retention.
+//
+// Each step is atomic, and is skipped if an earlier run has completed it. So an interrupted restore needs no state of
+// its own, and the user simply runs the same command again.
 type restore struct {
 	cluster     *cluster
 	bar         *terminal.Bar
 	pace        pace
 	from, cut   bool // --from and --until were given
 	noRetention bool
-	noRoles     bool // nor owners and grants
+	noRoles     bool // restore no roles, owners or grants
 	withRoles   bool // --roles
 	whole       bool // --stream was not given
 	tiers       tiers
 
-	roles roles // once those of the backup are restored
+	roles roles // the cluster's roles, after those of the backup are restored
 
-	taken           map[string]streamKey // the streams that the cluster had without this run
-	restored, there int                  // streams that this run has made, and that it has found
-	withReferences  []string             // those that it has made, and whose checkpoints are elsewhere
+	taken map[string]streamKey // the streams that existed in the cluster before this run
+	// How many streams this run has created, and how many it found already restored.
+	restored, there int
+	withReferences  []string // the created streams that refer to checkpoints outside the backup
 }
 
-// run carries out a plan. An error about single streams is a *streamsError.
+// run carries out a plan. If only some streams failed, the error is a *streamsError.
 func (r *restore) run(ctx context.Context, p *plan) error {
 	if err := r.tiers.ask(ctx, r.cluster); err != nil {
 		return err
@@ -111,7 +116,7 @@ func (r *restore) restoreOrCompare(ctx context.Context, j *job, nodes map[string
 			return err
 		}
 		// The last statement of an interrupted run may have ended after this run began.
-		now, _ := r.takenNames(ctx) // without them, err stands
+		now, _ := r.takenNames(ctx) // if this fails, the earlier err is returned
 		if _, exists = now[j.as]; !exists {
 			return err
 		}
@@ -121,7 +126,7 @@ func (r *restore) restoreOrCompare(ctx context.Context, j *job, nodes map[string
 	return r.compare(ctx, j, r.taken[j.as])
 }
 
-// expectFiles fetches the files of some jobs ahead, from one stream into the next, until done is called.
+// expectFiles prefetches the files of the given jobs, across streams, until done is called.
 func expectFiles(ctx context.Context, jobs []*job) (done func()) {
 	if len(jobs) == 0 {
 		return func() {}
@@ -145,8 +150,8 @@ func (r *restore) takenNames(ctx context.Context) (map[string]streamKey, error) 
 	return taken, err
 }
 
-// compare returns an error unless the stream that has the job's name has the job's entries. One that an earlier run has
-// restored may have been appended to and trimmed since. It is recognized by its terms.
+// compare returns an error unless the existing stream with the job's name has the job's entries. A stream that an
+// earlier run restored may have been appended to and trimmed since. compare recognizes such a stream by its terms.
 func (r *restore) compare(ctx context.Context, j *job, existing streamKey) error {
 	b, entries, err := r.peekEnd(ctx, j)
 	if err != nil {
@@ -253,7 +258,8 @@ func (r *restore) sendStream(ctx context.Context, j *job) error {
 		return err
 	}
 	options = append(options, inherited...)
-	var rewound *state.Schema // nil unless it may be narrower than the columns with which the entries were written
+	// Set only if the restored columns may be narrower than those with which the entries were written.
+	var rewound *state.Schema
 	if j.laterSchema.IsRedefined() && !j.Schema.Equal(j.laterSchema) {
 		rewound = j.Schema
 	}
@@ -288,7 +294,7 @@ func (r *restore) sendStream(ctx context.Context, j *job) error {
 	})
 }
 
-// options returns those of COPY walle.restore.
+// options returns the options for COPY walle.restore.
 func (r *restore) options(j *job) ([]string, error) {
 	options := append([]string{"FORMAT binary", "stream " + literal(j.as)}, spell(j.request(), " ")...)
 	if j.Schema != nil {
@@ -308,7 +314,7 @@ func (r *restore) options(j *job) ([]string, error) {
 	return append(options, r.tiers.options(j)...), nil
 }
 
-// inheritance returns that option of COPY walle.restore, if the stream needs it.
+// inheritance returns the option inheritance of COPY walle.restore, if the stream needs it.
 func (r *restore) inheritance(ctx context.Context, j *job) ([]string, error) {
 	awaited, err := r.awaited(ctx, j)
 	inherited := state.Inheritance{FormerColumns: j.formerColumns(), Indexes: j.Indexes, Awaited: awaited,
@@ -339,7 +345,7 @@ func (r *restore) copyFrom(ctx context.Context, statement string, write func(*ro
 		ended <- err
 	}()
 	_, err := r.cluster.PgConn().CopyFrom(ctx, in, statement)
-	in.CloseWithError(errStopped) // if the cluster has refused the rest
+	in.CloseWithError(errStopped) // unblock the writer, in case the cluster has refused the remaining rows
 	if written := <-ended; written != nil && !errors.Is(written, errStopped) {
 		return written // the cluster's error is only a consequence
 	}

@@ -11,22 +11,25 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// The entries of a backup may have expired by the time of the restore, and a restore must not delete what it has brought
-// back. So a stream is made without its limits, which count as removed: CREATE OR ALTER does not set them either. The stream
-// gets them once its consumers with a hold exist, and only if they would delete no entry. The exception is the last step
-// of an erasure, where the stream takes the place of one that had those limits a moment ago.
+// The entries of a backup may have expired by the time of the restore, and a restore must not delete what it has just
+// brought back. So a stream is created without its retention limits. The limits are marked as removed, so that CREATE
+// OR ALTER does not set them either.
+//
+// The stream gets its limits back once its consumers with a hold exist, and only if the limits would delete no entry.
+// The exception is the last step of an erasure, where the stream replaces one that had the same limits a moment ago.
 
 // expiry counts the restored entries that the limits of their stream would delete.
 type expiry struct {
-	cutoff int64 // an entry before this AppendedAt is too old; 0 without that limit
+	cutoff int64 // entries appended before this time are too old; 0 if there is no age limit
 	held   replication.EntryID
 	waits  bool // an unconfirmed consumer holds all entries for now
 
 	old   int   // entries that are too old, and not held
-	bytes int64 // of all entries, before compression
+	bytes int64 // the size of all entries, before compression
 }
 
-// newExpiry counts on the holds of consumers only under the stream's own name: those of a copy are usually left out.
+// newExpiry returns an empty expiry for the job. It relies on the consumers' holds only if the stream is restored
+// under its own name, because a copy usually gets no consumers.
 func (j *job) newExpiry() expiry {
 	x := expiry{held: streamEnd}
 	if j.RetentionMS > 0 {
@@ -49,7 +52,7 @@ func (x *expiry) add(e *replication.Entry) {
 	}
 }
 
-// loss says what the limits of a restored stream delete; "" if nothing.
+// loss describes what the limits of a restored stream would delete. It returns "" if they would delete nothing.
 func (j *job) loss() string {
 	switch {
 	case j.expiry.old > 0:
@@ -70,8 +73,8 @@ func (j *job) lossTime() string {
 	return "within minutes"
 }
 
-// removedLimits returns the limits that count as removed when the stream is made. Those of an erased copy only wait for
-// the swap.
+// removedLimits returns the limits to mark as removed when the stream is created. The limits of an erased copy are not
+// marked, because they are only deferred until the copy replaces its original.
 func (r *restore) removedLimits(j *job) state.Retention {
 	if j.awaitsSwap() && !r.noRetention {
 		return j.RemovedRetention
@@ -80,14 +83,14 @@ func (r *restore) removedLimits(j *job) state.Retention {
 	return state.Retention{Age: cmp.Or(limits.Age, j.RemovedRetention.Age), Bytes: cmp.Or(limits.Bytes, j.RemovedRetention.Bytes)}
 }
 
-// mayBeRefused reports whether a node might refuse the limits if they were new: they cut the histories of keys, or
-// the entries may look like those of Replicate or walle postgres.
+// mayBeRefused reports whether a node might refuse the limits if they were set for the first time. A node may do so if
+// the limits cut the histories of keys, or if the entries look like those of Replicate or walle postgres.
 func (j *job) mayBeRefused() bool {
 	return (state.Desc{Schema: j.Schema, Options: j.Options()}).CutsHistories() || (j.Schema == nil && !j.Shared)
 }
 
-// retain gives a stream its limits. Only the run that has made the stream does so, or that ends its
-// erasure. Later it may have other entries, and an operator may have chosen to keep them.
+// retain sets the retention limits of a restored stream. It does so only in the run that created the stream, or that
+// completes its erasure. By a later run the stream may have other entries, which an operator may have chosen to keep.
 func (r *restore) retain(ctx context.Context, j *job, existed bool) (err error) {
 	limits := j.limits()
 	if limits == nil || r.noRetention {

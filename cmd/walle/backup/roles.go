@@ -29,7 +29,8 @@ func (c *cluster) roles(ctx context.Context) (roles, error) {
 	var oid uint32
 	rows, _ := c.Query(ctx, "SELECT oid, rolname, rolname = current_user, rolsuper FROM pg_roles")
 	_, err := pgx.ForEachRow(rows, []any{&oid, &name, &isSelf, &super}, func() error {
-		if rights.OID(oid) == rights.Bootstrap { // an unauthenticated client sees it under the name that it has given
+		// An unauthenticated client sees this role under whatever user name the client gave.
+		if rights.OID(oid) == rights.Bootstrap {
 			name = rights.BootstrapName
 		}
 		all.exist[name] = true
@@ -41,8 +42,8 @@ func (c *cluster) roles(ctx context.Context) (roles, error) {
 	return all, err
 }
 
-// check returns an error unless the session can give an object its owner and its grants. Like pg_restore, an owner may
-// repeat its own grants.
+// check returns an error unless the session can give an object its owner and its grants. As with pg_restore, an owner
+// may restore the grants that it made itself.
 func (all roles) check(access rights.AccessDump) error {
 	const without = "or leave out owners and grants with --no-roles"
 	actors, grantees := []string{access.Owner}, []string(nil)
@@ -87,10 +88,11 @@ func (r *restore) checkConsumerRoles(o consumer) error {
 	return nil
 }
 
-// restoreCluster restores the roles and the cluster's options, and sets r.roles. It comes before the streams, which get
-// their owners and grants together with their names.
+// restoreCluster restores the roles and the cluster's options, and sets r.roles. It runs before the streams are
+// restored, because a stream gets its owner and grants together with its name.
 //
-// A cluster that is in use gets neither by default: its operators may have dropped a role so that it cannot log in.
+// By default, a cluster that is already in use gets neither roles nor options. Its operators may have dropped a role
+// on purpose, so that the role cannot log in.
 func (r *restore) restoreCluster(ctx context.Context, p *plan) (err error) {
 	if r.roles, err = r.cluster.roles(ctx); err != nil {
 		return err
@@ -151,8 +153,8 @@ func (r *restore) sendRoles(ctx context.Context, saved *rights.Dump, onlyMissing
 		func(w *rowWriter) error { return w.single(dump) })
 }
 
-// warnOfMemberships names the memberships that the cluster has not restored. It grants none between two roles that
-// exist, since one may have been revoked on purpose.
+// warnOfMemberships lists the memberships that the cluster has not restored. The cluster restores no membership
+// between two existing roles, since it may have been revoked on purpose.
 func (r *restore) warnOfMemberships(ctx context.Context, saved *rights.Dump) error {
 	now, err := r.cluster.dump(ctx)
 	if err != nil || now.Rights == nil {

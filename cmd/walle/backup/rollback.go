@@ -10,13 +10,16 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A clone from an old disk snapshot has the identities of the original's nodes, and often its timer for backups. Its
-// record would become the newest one, and its prune would remove all that the original has written since the snapshot.
-// So before a run writes anything, it looks for a contradiction between the cluster and the previous record. The surest
-// is that it lacks the report of that run (report.go). The others name what is missing, and need no report.
+// A clone from an old disk snapshot has the identities of the original's nodes, and often also its backup schedule.
+// The clone's record would become the newest one, and its prune would remove everything that the original has written
+// since the snapshot.
 //
-// A recovery loses changes too, but an operator has then decided that this cluster is the one that goes on. Only its
-// prunes hold back: see grace.go.
+// So before a run writes anything, it looks for a contradiction between the cluster and the previous record. The
+// surest sign is that the cluster lacks the report of the previous run (report.go). The other checks need no report,
+// and name what is missing.
+//
+// A recovery loses changes too, but there an operator has decided that this cluster is the one to continue. Its runs
+// are allowed, and only its prunes are restricted: see grace.go.
 
 // checkContinues returns an error unless the cluster, whose catalog is dump, may add to a history that ends with previous.
 func (r *run) checkContinues(ctx context.Context, previous *record, dump *state.Dump) error {
@@ -32,7 +35,8 @@ func (r *run) checkContinues(ctx context.Context, previous *record, dump *state.
 	if err != nil {
 		return err
 	}
-	// The recoveries are read after the entries, so that they include any that has dropped one of those.
+	// Read the recoveries after the entries, so that they include any recovery that discarded one of the lacking
+	// entries.
 	if c.recoveries, err = r.cluster.recoveries(ctx); err != nil {
 		return err
 	}
@@ -61,14 +65,14 @@ func sameCluster(a, b []string) bool {
 // comparison compares a cluster with the previous record. Its methods describe a contradiction, or return "".
 type comparison struct {
 	previous *record
-	saved    map[streamKey]*stream // of previous
+	saved    map[streamKey]*stream // the streams of previous
 
 	dump       *state.Dump
-	bases      map[streamKey]replication.EntryID // as in run. It lacks the streams that are not available
+	bases      map[streamKey]replication.EntryID // as in run; omits the streams that are not available
 	recoveries recoveries
 }
 
-// lostStream looks for a saved stream that no longer has its name, although no DROP or RENAME has taken it.
+// lostStream looks for a saved stream that no longer has its name, although no DROP or RENAME explains that.
 func (c *comparison) lostStream() string {
 	isFormat1 := c.previous.Settled == 0 // the catalog did not remember changes of names then
 	if isFormat1 || !c.dump.HasNameChangesSince(c.previous.Began.Add(-clockSkew)) {
@@ -91,8 +95,8 @@ func (c *comparison) lostStream() string {
 	return ""
 }
 
-// lackingEntries lists the saved streams whose last entry is gone. It passes over those that cannot be read: the run
-// reports them later, and keeps what the previous record has of them.
+// lackingEntries lists the saved streams whose last saved entry the cluster lacks. It skips streams that cannot be
+// read: the run reports those later, and keeps their state from the previous record.
 func (c *comparison) lackingEntries(ctx context.Context, from *cluster) (lacking []*stream, _ error) {
 	for _, d := range c.dump.Streams {
 		saved := c.saved[keyOf(d)]
@@ -111,7 +115,7 @@ func (c *comparison) lackingEntries(ctx context.Context, from *cluster) (lacking
 	return lacking, nil
 }
 
-// lostEntry looks among those for one that was not recovered.
+// lostEntry looks for a stream in lacking whose missing entry no recovery explains.
 func (c *comparison) lostEntry(lacking []*stream) string {
 	for _, s := range lacking {
 		if !c.isRecovered(s) {
@@ -125,8 +129,8 @@ func (c *comparison) lostEntry(lacking []*stream) string {
 func contradicts(saved *stream, b beginning, entries []replication.Entry) bool {
 	switch {
 	case b.term.RecoveredSince(saved.Term):
-		// If the recovery came during the previous run, the record has both its point and
-		// the entries that it dropped, so isRecovered does not see it.
+		// If the recovery happened during the previous run, the record has both the recovery point and the discarded
+		// entries. isRecovered would then miss the recovery.
 		return false
 	case b.base.ID >= saved.Last.ID:
 		return b.base.ID == saved.Last.ID && !b.base.lacksChain() && !b.base.same(saved.Last)
@@ -134,8 +138,9 @@ func contradicts(saved *stream, b beginning, entries []replication.Entry) bool {
 	return len(entries) == 0 || !positionOf(&entries[0]).same(saved.Last)
 }
 
-// strayStream looks for a stream that the record would have, unless it was dropped or belongs to another history. A
-// recovery may find such a stream at any time.
+// strayStream looks for a stream that is old enough to be in the previous record, but is not. Such a stream was
+// dropped, or belongs to another history. Recovered streams are exempt, because a recovery may find a lost stream at
+// any time.
 func (c *comparison) strayStream() string {
 	for _, d := range c.dump.Streams {
 		_, available := c.bases[keyOf(d)]
@@ -147,7 +152,8 @@ func (c *comparison) strayStream() string {
 	return ""
 }
 
-// lostChanges notices the loss of any other changes, until the cluster has made as many of its own.
+// lostChanges detects that the catalog has lost any other changes. That works only until the cluster has made as many
+// new changes.
 func (c *comparison) lostChanges() string {
 	if c.dump.Settled < c.previous.Settled {
 		return "its catalog is older than the backup's"
@@ -160,13 +166,14 @@ func (c *comparison) isRecovered(saved *stream) bool {
 	return saved.lacksRecovery(c.recoveries[saved.ID])
 }
 
-// lacksRecovery reports whether a stream's later recovery points have one that its record does not know.
+// lacksRecovery reports whether points, the stream's current recovery points, include one that its record lacks.
 func (s *stream) lacksRecovery(points []replication.EntryID) bool {
 	return !slices.Equal(points, s.Recoveries[:min(len(points), len(s.Recoveries))])
 }
 
-// isCatalogRecovered reports the same of the whole cluster. That usually shows in the ids that it has skipped. If the
-// survivor had missed about as many, it still shows in a point that each stream gets.
+// isCatalogRecovered reports whether the whole cluster has had a recovery that the record does not know. The ids that
+// a recovery skips usually reveal it. If the survivor had missed about as many ids as were skipped, the new recovery
+// point of every stream still reveals it.
 func (c *comparison) isCatalogRecovered() (recovered bool) {
 	if c.dump.Settled > c.previous.Settled+state.RecoveryGap/2 {
 		return true

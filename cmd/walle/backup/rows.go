@@ -9,13 +9,13 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// rowWriter writes rows in COPY's binary format. Like a bufio.Writer, it returns its first error again and again.
+// rowWriter writes rows in COPY's binary format. Like a bufio.Writer, it keeps returning its first error.
 type rowWriter struct {
 	out *bufio.Writer
 	buf []byte
 }
 
-const null = 1<<32 - 1 // as the length of a field
+const null = 1<<32 - 1 // the field length that means NULL
 
 func newRowWriter(to io.Writer) *rowWriter {
 	w := &rowWriter{out: bufio.NewWriterSize(to, 64<<10)}

@@ -14,11 +14,12 @@ import (
 )
 
 // A trim may end inside a file whose other entries stay for years. Once no record needs the trimmed entries, a prune
-// replaces that file by its remainder. Records name no files, so none changes. A kill may leave both files, and the next
-// prune then writes the same remainder again.
+// replaces the file with its remainder: a new file with only the entries that are still needed. Records name no files,
+// so no record changes. If the prune is killed, both files may remain, and the next prune writes the same remainder
+// again.
 
-// shortenFiles replaces the files that begin with entries which no record needs. It spares those that will soon be
-// removed whole, or steady retention would have each prune copy a file of each stream.
+// shortenFiles replaces each file that begins with entries which no record needs. It skips files that will soon be
+// removed entirely. Otherwise, under steady retention, every prune would rewrite one file of every stream.
 func (r *run) shortenFiles(ctx context.Context, needed map[streamKey]need) (failed error) {
 	for key, keep := range needed {
 		for _, f := range r.folders.of(key).files {
@@ -81,7 +82,8 @@ func (f *file) remainder(ctx context.Context, p place.Place) (*file, error) {
 	return nil, cmp.Or(err, fs.ErrNotExist)
 }
 
-// entriesReaching is entries for a caller that needs all from first on. It fails if a remainder begins too late for that.
+// entriesReaching is like entries, for a caller that needs every entry from first on. It fails if the file was
+// replaced by a remainder that begins after first.
 func (f *file) entriesReaching(ctx context.Context, p place.Place, first replication.EntryID) iter.Seq2[*replication.Entry, error] {
 	return func(yield func(*replication.Entry, error) bool) {
 		next := max(first, f.before.ID+1)

@@ -9,10 +9,11 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// The log of a state machine, as the Go client's Replicate writes it, is of use only from its first entry or from a
-// snapshot on. Such a stream need not be declared, so it is recognized by its entries: see package statelog.
+// The Go client's Replicate writes the log of a state machine. Such a log is usable only from its first entry or from
+// a snapshot. Nothing declares that a stream is such a log, so the backup recognizes one by its entries: see package
+// statelog.
 const (
-	// The sizes of the fields of a mark.
+	// The sizes of the fields in a mark, which is an entry that ends a snapshot or refers to a checkpoint.
 	snapshotFieldBytes  = 72
 	referenceFieldBytes = 40 // at least
 
@@ -21,8 +22,9 @@ const (
 
 // stateLog is what consecutive entries of a stream tell about its snapshots.
 type stateLog struct {
-	foreign bool // Replicate has not written them
-	// The last entry that the newest snapshot contains, and the newest checkpoint; zero if there is none.
+	foreign bool // the entries were not written by Replicate
+	// snapshot is the last entry that the newest snapshot covers, and reference is the same for the newest checkpoint.
+	// Each is zero if there is none.
 	snapshot, reference replication.EntryID
 }
 
@@ -45,16 +47,18 @@ func (l *stateLog) add(e *replication.Entry) {
 	}
 }
 
-// isRecognized demands the end of a snapshot or a reference, since a few entries of any stream may look like commands.
+// isRecognized reports whether the stream is a state machine's log. It requires the end of a snapshot or a reference
+// to a checkpoint, since a few entries of any stream may look like commands.
 func (l stateLog) isRecognized() bool { return !l.foreign && max(l.snapshot, l.reference) > 0 }
 
-// covers reports whether an empty instance can do without the entries up to base.
+// covers reports whether a new instance of the state machine can start without the entries up to base.
 func (l stateLog) covers(base position) bool { return max(l.snapshot, l.reference) >= base.ID }
 
-// isElsewhere reports whether the stream's newest state is a reference.
+// isElsewhere reports whether the newest state is a checkpoint that is stored outside the stream.
 func (l stateLog) isElsewhere() bool { return !l.foreign && l.reference > l.snapshot }
 
-// referencesNote is one line for all streams, since a database may have thousands.
+// referencesNote returns the note about checkpoints that are not in the backup. It uses one line for all streams,
+// since a database may have thousands.
 func referencesNote(streams []string) string {
 	which := fmt.Sprintf("stream %q holds", streams[0])
 	if len(streams) > 1 {
@@ -82,8 +86,9 @@ func (j *job) lackOfSnapshot(ctx context.Context) string {
 	return text
 }
 
-// nextSnapshot continues l with the entries after the job's, up to the end of a snapshot; that is zero if there is none.
-// It passes over files that cannot be read, since the job does not need them.
+// nextSnapshot continues l with the entries after the job's last entry, until a snapshot is complete. end is the
+// position of that snapshot's end, or zero if there is none. Unreadable files are skipped, since the job does not need
+// them.
 func (j *job) nextSnapshot(ctx context.Context, l stateLog) (_ stateLog, end position) {
 	files := j.folder.from(j.Last.ID + 1)
 	defer j.folder.ahead.Expect(stored(files))()
@@ -101,8 +106,8 @@ func (j *job) nextSnapshot(ctx context.Context, l stateLog) (_ stateLog, end pos
 	return l, position{}
 }
 
-// checkSnapshot refuses a time at which a state machine has no snapshot. If the user has chosen the first entry too, or
-// has no other time to choose, it only warns.
+// checkSnapshot refuses an --until at which a state machine has no snapshot to start from. It only warns if the user
+// has also given --from, or has given no --until.
 func (r *restore) checkSnapshot(ctx context.Context, j *job) error {
 	lack := j.lackOfSnapshot(ctx)
 	if lack != "" && r.cut && !r.from {

@@ -12,8 +12,8 @@ import (
 	"github.com/walle-log/walle/cmd/walle/internal/terminal"
 )
 
-// source is what a place has to restore from: the history of a backup, or the inventory of an archive. Neither writes
-// to the place for any of these methods.
+// source is something to restore from: the history of a backup, or the inventory of an archive. None of its methods
+// writes anything.
 type source interface {
 	list(ctx context.Context, out output.Printer, streams []string) error
 	plan(ctx context.Context, s selection, warn func(string)) (*plan, error)

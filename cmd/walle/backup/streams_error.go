@@ -7,9 +7,9 @@ import (
 	"github.com/walle-log/walle/cmd/walle/internal/client"
 )
 
-// streamsError means that a command has done its work for all streams but some.
+// streamsError means that a command succeeded for some streams and failed for others.
 type streamsError struct {
-	what   string  // is followed by the number of streams
+	what   string  // the start of the message, which the number of streams follows
 	failed []error // one for each stream, with its name
 	advice string
 }

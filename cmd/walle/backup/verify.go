@@ -80,10 +80,11 @@ type verifier struct {
 	Verified
 }
 
-// checkStream reads each file of a stream once. That shows that their names are true, which is enough to check the records.
+// checkStream reads each file of a stream once, to verify that its content matches its name. The records can then be
+// checked against the names alone.
 //
-// A prune beside it looks like damage: it removes records, and then their files. So damage counts only if it is found
-// again, with the records and files that the place has afterwards.
+// A concurrent prune looks like damage, because it removes records and then their files. So damage counts only if it
+// is found again after the records and files have been listed anew.
 func (v *verifier) checkStream(ctx context.Context, records *recorded, s *versions, d *folder) error {
 	var suspected []Damage
 	for {
@@ -162,7 +163,7 @@ func (s *versions) checkRanges(ctx context.Context, d *folder) (found []Damage, 
 	if s.unread {
 		tell(0, 0, errUnread.Error(), "walle backup says why.")
 	}
-	var good savedRange // the last range that is whole: the next one usually adds a file to it
+	var good savedRange // the last intact range; the next range usually just adds a file to it
 	for _, r := range s.ranges {
 		base, last := r.base, r.last
 		whole, err := false, error(nil)

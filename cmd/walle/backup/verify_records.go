@@ -12,28 +12,29 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// recorded is what the records of a backup say that it can restore. It follows the runs and prunes beside a verify.
+// recorded is what the records of a backup promise to restore. It is updated if runs or prunes happen during a verify.
 type recorded struct {
 	history *history
-	newest  recordName // of the records that were read
+	newest  recordName // the newest record that was read
 	streams map[streamKey]*versions
 	order   []*versions
 	damage  []Damage // of the records themselves
 }
 
-// versions is a stream as the records have it, without repetitions.
+// versions lists the distinct states of one stream across all records.
 type versions struct {
 	key    streamKey
 	names  []string // the last one is the newest
 	ranges []savedRange
-	unread bool          // in the newest record
-	schema *state.Schema // of the last record with the stream. It reads the rows of all
+	unread bool // the newest record could not read the stream
+	// The schema in the stream's last record, which can also decode the rows of all earlier records.
+	schema *state.Schema
 }
 
 // savedRange is the Base and Last of a stream in some consecutive records.
 type savedRange struct {
 	base, last position
-	record     int // the number of the last of them
+	record     int // the number of the last of those records
 }
 
 // read adds the records of the history that it has not read yet.
@@ -62,7 +63,8 @@ func (all *recorded) read(ctx context.Context) error {
 	return nil
 }
 
-// skipPruned goes on after the record all.newest was not found. It returns that error unless a prune explains it.
+// skipPruned is called when the record all.newest was not found. It returns notFound unless a prune explains the
+// missing record.
 func (all *recorded) skipPruned(ctx context.Context, notFound error) error {
 	missing := all.newest
 	if err := all.refresh(ctx); err != nil {

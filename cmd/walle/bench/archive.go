@@ -64,7 +64,8 @@ const (
 	archiveTimeout = 10 * time.Minute
 )
 
-// archivePayloads draws on so many bytes that the archive's compression finds hardly any repetition among entries.
+// archivePayloads returns a generator with a pool of data so large that the archive's compression finds hardly any
+// repetition among entries.
 func archivePayloads(p params) *payloads {
 	data := newPayloads(p.size, 1)
 	data.chance = randomBytes(64 << 20)
@@ -81,7 +82,7 @@ func (a *archiveSite) dataOf(id int64) []byte {
 	return a.data.chance[id*(size+1)%(int64(len(a.data.chance))-size):][:size]
 }
 
-// entriesIn returns how many entries of grow make so many bytes.
+// entriesIn returns how many entries grow has to append to reach the given size.
 func (a *archiveSite) entriesIn(bytes int64) int64 { return max(1, bytes/max(1, int64(a.p.size.most))) }
 
 // limit sets the local_bytes of a stream.
@@ -130,7 +131,7 @@ func (a *archiveSite) check(ctx context.Context, conn *pgx.Conn, stream string, 
 	return err
 }
 
-// evict returns once a stream is in the archive and on no node.
+// evict waits until all entries of a stream are in the archive and on no node.
 func (a *archiveSite) evict(ctx context.Context, stream string) error {
 	if _, err := a.conn.Exec(ctx, "ALTER STREAM "+stream+" SET (local_retention = '1ms')"); err != nil {
 		return err
@@ -156,7 +157,7 @@ func (a *archiveSite) until(ctx context.Context, query string) error {
 	}
 }
 
-// history returns a stream of --volume, all of it archived or all of it local. Later loads get the same one.
+// history returns a stream of size --volume, either fully archived or fully local. Later loads reuse the same stream.
 func (a *archiveSite) history(ctx context.Context, archived bool) (stream string, err error) {
 	key := fmt.Sprint("history", archived, &a.p.volume, &a.p.size, a.p.text)
 	if stream, ok := a.filled[key]; ok {

@@ -27,7 +27,7 @@ type options struct {
 	cluster client.Flags
 	demo    bool
 	dir     string
-	program string   // of the demo's nodes; "" is this one
+	program string   // the program that the demo's nodes run; "" means this one
 	against []string // other programs, each with its own demo
 	turns   int
 	tls     bool

@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// link delays what passes between two nodes, in each direction by delay and up to jitter more. Bytes keep
-// their order, as in a connection between distant machines.
+// link simulates the distance between two nodes. It delays traffic in each direction by delay, plus a random time of
+// up to jitter. Bytes keep their order.
 type link struct{ delay, jitter time.Duration }
 
-// proxy passes the connections to one node on, over a link.
+// proxy forwards connections to one node over a link.
 type proxy struct {
 	link
 	to       string // address of the node
@@ -63,7 +63,7 @@ func (p *proxy) pass(from net.Conn) {
 	ways.Wait()
 }
 
-// keep notes connections for close; false if that has been called.
+// keep registers connections so that close will close them. It returns false if close has already been called.
 func (p *proxy) keep(conns ...net.Conn) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -86,7 +86,7 @@ func (p *proxy) drop(conns ...net.Conn) {
 	}
 }
 
-// piece is what was read at once, and when it arrives.
+// piece is the data of one read, and the time at which to deliver it.
 type piece struct {
 	data []byte
 	at   time.Time
@@ -98,7 +98,7 @@ const (
 	pieceBytes = 64 << 10
 )
 
-// carry copies what from sends to to, with the delay of the link.
+// carry copies data in one direction, with the delay of the link.
 func (p *proxy) carry(to, from net.Conn) {
 	pieces := make(chan piece, inTransit)
 	var writing sync.WaitGroup
@@ -106,7 +106,7 @@ func (p *proxy) carry(to, from net.Conn) {
 		for piece := range pieces {
 			time.Sleep(time.Until(piece.at))
 			if _, err := to.Write(piece.data); err != nil {
-				from.Close() // which ends the loop below; what it has read goes nowhere
+				from.Close() // this ends the read loop below; remaining pieces are discarded
 			}
 		}
 	})

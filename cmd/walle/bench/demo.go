@@ -24,7 +24,7 @@ type demo struct {
 	share int    // processors that each node uses; 0 is all
 	certs string // the directory of its certificates; "" without TLS
 	link  link
-	far   []*proxy // to each node, if the link has a delay
+	far   []*proxy // a proxy for each node, if the link has a delay
 
 	disk     int64 // bytes of each node's own file system; 0 if it has none
 	unmounts []func() error
@@ -79,7 +79,7 @@ func (d *demo) open(ctx context.Context) error {
 			}
 			d.far, addr = append(d.far, p), p.addr()
 		}
-		members = append(members, n.Name+"="+addr) // which the nodes tell each other
+		members = append(members, n.Name+"="+addr) // the nodes advertise these addresses to each other
 	}
 	for _, n := range d.Nodes {
 		n.Flags = []string{"--cluster", strings.Join(members, ","), "--log-level", "warn"}

@@ -20,8 +20,10 @@
 // without decoding them. The processor time that it still uses is measured, and reported
 // next to that of the nodes.
 //
-// In an open loop, latency is counted from the moment when the operation was due, not from
-// when it was sent: an operation that waits behind a slow one is slow, too. A closed loop
-// has no such moment. It sends less while the cluster is slow, and so measures those
-// periods less often. That is why there is the load open.
+// An open loop sends at a fixed rate, and a closed loop sends when an earlier operation has ended. In an open loop,
+// latency is counted from the moment when the operation was due, not from when it was sent: an operation that waits
+// behind a slow one is slow, too. A closed loop has no such moment. It sends less while the cluster is slow, and so
+// measures those periods less often. The load named open exists for this reason.
+//
+// To test it: go test ./cmd/walle/bench
 package bench

@@ -27,8 +27,8 @@ func newFrames(from io.Reader, now func() time.Duration) *frames {
 	return &frames{from: from, now: now, buf: make([]byte, 128<<10)}
 }
 
-// length returns the length of the first frame, with its head, or of the head alone if
-// that is not complete.
+// length returns the length of the next frame, including its header. If the header is incomplete, it returns the
+// header's length.
 func (f *frames) length() int {
 	if f.end-f.next < frameHead {
 		return frameHead

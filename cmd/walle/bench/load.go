@@ -9,10 +9,9 @@ import (
 
 // A load is a kind of work for a cluster.
 type load interface {
-	// prepare does the part that is not measured: it creates, claims and fills streams.
-	// The site closes the sessions that it opens. The returned work runs until its context
-	// ends or the recorder allows no further operations; then it waits for the operations
-	// in flight.
+	// prepare does the part that is not measured: it creates, claims and fills streams. The site closes the sessions
+	// that were opened through it. The returned work runs until its context ends or the recorder allows no further
+	// operations; then it waits for the operations in flight.
 	prepare(ctx context.Context, s *site, p params) (work, error)
 }
 

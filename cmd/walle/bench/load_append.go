@@ -47,7 +47,7 @@ func (a appends) prepare(ctx context.Context, s *site, p params) (work, error) {
 	return w.work, nil
 }
 
-// writer returns a pipe of INSERTs, each with so many rows.
+// writer returns a pipe of INSERTs with the given number of rows each.
 func (s *site) writer(ctx context.Context, conn *pgx.Conn, p params, rows int) (*pipe, error) {
 	stream, err := s.claimed(ctx, conn)
 	if err != nil {

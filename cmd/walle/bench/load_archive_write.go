@@ -71,7 +71,8 @@ func archiveCost(_ context.Context, a *archiveSite) (work, error) {
 	}, nil
 }
 
-// costOfAppends returns the nodes' microseconds for an append to a new stream, up to its eviction if it is archived.
+// costOfAppends returns the nodes' processor time per append to a new stream, in microseconds. For an archived stream,
+// the time includes the upload and the eviction.
 func (a *archiveSite) costOfAppends(ctx context.Context, archived bool, r *recorder) (float64, error) {
 	w, stream, err := a.newWriter(ctx)
 	if err != nil {
@@ -92,7 +93,8 @@ func (a *archiveSite) costOfAppends(ctx context.Context, archived bool, r *recor
 		}
 	}
 	terminate(w.conn)
-	if err := a.drop(ctx, a.conn, stream); err != nil { // both kinds pay for freeing their space
+	// Drop inside the measurement, so that both kinds of stream pay for freeing their space.
+	if err := a.drop(ctx, a.conn, stream); err != nil {
 		return 0, err
 	}
 	backoff.Sleep(ctx, time.Second)
@@ -117,7 +119,8 @@ func (a *archiveSite) newWriter(ctx context.Context) (w *pipe, stream string, er
 	return w, stream, err
 }
 
-// archiveReplace replaces a node before and after a stream gets --volume of archived entries. Its local part is the same.
+// archiveReplace measures how long it takes to replace a node, before and after a stream gets --volume of archived
+// entries. The local part of the stream is the same size both times.
 func archiveReplace(ctx context.Context, a *archiveSite) (work, error) {
 	stream, err := a.claimed(ctx, a.conn)
 	return func(ctx context.Context, r *recorder) error {

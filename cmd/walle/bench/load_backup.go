@@ -14,8 +14,8 @@ import (
 	"github.com/walle-log/walle/internal/writeback"
 )
 
-// backupCost compares appends beside a backup with appends beside a plain writer of as many bytes. So it leaves out
-// what any writer does to a disk that it shares with the nodes.
+// backupCost compares the latency of appends during a backup with their latency while a plain file is written at the
+// same rate. The comparison cancels out the effect that any writer has on a disk that it shares with the nodes.
 type backupCost struct{}
 
 // backupTurn is the default length of a turn. It is enough for a few files of a backup.
@@ -64,7 +64,7 @@ func (t *backupTurns) run(ctx context.Context, r *recorder) error {
 }
 
 type backupRound struct {
-	backup, plain float64 // the median of the appends beside each, in ms
+	backup, plain float64 // the median latency of appends during the backup and during the plain writes, in ms
 	byteRate      float64
 }
 
@@ -89,7 +89,7 @@ func (t *backupTurns) round(ctx context.Context, r *recorder) (round backupRound
 	return round, nil
 }
 
-// append measures so many appends while other runs, and counts them in r.
+// append measures the given number of appends while other runs, and counts them in r.
 func (t *backupTurns) append(ctx context.Context, r *recorder, appends int64, other work) (measured, error) {
 	own := newRecorder(appends)
 	for _, w := range t.writers {
@@ -105,7 +105,7 @@ func (t *backupTurns) append(ctx context.Context, r *recorder, appends int64, ot
 	return done, err
 }
 
-// writeSteadily writes so many bytes a second to a temporary file in dir, until ctx ends.
+// writeSteadily writes byteRate bytes per second to a temporary file in dir, until ctx ends.
 func writeSteadily(ctx context.Context, dir string, byteRate float64) error {
 	file, err := os.CreateTemp(dir, "plain")
 	if err != nil {

@@ -18,8 +18,8 @@ import (
 	"github.com/walle-log/walle/internal/launch"
 )
 
-// beside is the load open while another work runs, which other prepares. That work ends
-// with its context, and records only a note.
+// beside runs the load named open, together with background work that the function other prepares. The background work
+// ends with its context, and records only a note.
 type beside struct {
 	other func(ctx context.Context, s *site, p params) (work, error)
 }
@@ -95,8 +95,8 @@ func bytesBelow(dir string) (bytes int64) {
 	return bytes
 }
 
-// archiveBacklog has the nodes move a --backlog to an archive. That is a directory, since an object store on this machine
-// would take more of it than they do.
+// archiveBacklog makes the nodes move a --backlog to an archive. The archive is a directory, since an object store on
+// this machine would use more resources than the nodes do.
 func archiveBacklog(ctx context.Context, s *site, p params) (work, error) {
 	f, err := s.backlog(ctx, p, func() {})
 	if err != nil {
@@ -166,7 +166,7 @@ func queryNowAndThen(ctx context.Context, s *site, p params) (work, error) {
 	}, err
 }
 
-// away returns the node that is stopped or killed: no session uses it.
+// away returns the node to stop or kill, which no session uses.
 func (s *site) away() *launch.Node { return s.demo.Nodes[len(s.demo.Nodes)-1] }
 
 // stopNode stops a node, which then behaves as if its disk hung.

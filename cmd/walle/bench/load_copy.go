@@ -12,9 +12,8 @@ import (
 // copies is a load of COPYs of limited size, one after the other on one session.
 type copies struct{}
 
-// copyBytes is the size of one COPY. It is large enough that the cost of its end does not
-// matter, and small enough that the throughput, which is counted at the end of each, does
-// not jump.
+// copyBytes is the size of one COPY. It is large enough that the cost of ending a COPY does not matter. It is small
+// enough that the throughput, which is counted at the end of each COPY, stays smooth.
 const copyBytes = 8 << 20
 
 func (copies) prepare(ctx context.Context, s *site, p params) (work, error) {

@@ -195,7 +195,7 @@ func (tail) prepare(ctx context.Context, s *site, p params) (work, error) {
 		return nil, err
 	}
 	w.inFlight, w.pace.rate = p.inFlight, p.rate
-	w.strict = true // rows are matched with appends by order, so a failed append would break it
+	w.strict = true // rows are matched with appends by their order, which a failed append would break
 	if p.rate == 0 {
 		w.pace.rate = tailRate
 	}
@@ -280,7 +280,7 @@ func (f *following) complete() bool {
 func (f *following) arrived(at time.Duration, r *recorder) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if len(f.begun) > 0 { // otherwise another client has appended it
+	if len(f.begun) > 0 { // if no append is pending, another client has appended this row
 		r.record(at, f.begun[0])
 		f.begun = f.begun[1:]
 	}

@@ -17,13 +17,14 @@ import (
 	"github.com/walle-log/walle/internal/launch"
 )
 
-// The id of a scheduled job is its due time, in microseconds since 1970. It is negated in the jobs of --scheduled.
+// dueTime returns the due time of a scheduled job. The job's id is that time in microseconds since 1970, negated for
+// the jobs of --scheduled.
 func dueTime(id int64) time.Time { return time.UnixMicro(max(id, -id)) }
 
 const (
 	year    = 365 * 24 * time.Hour
-	dueRate = 200                    // of the load due, without --rate
-	notice  = 500 * time.Millisecond // between a measured job's append and its due time
+	dueRate = 200                    // jobs per second in the load named due, unless --rate is given
+	notice  = 500 * time.Millisecond // the time between a measured job's append and its due time
 )
 
 // newScheduledQueue returns a queue whose dispatcher has passed p.scheduled jobs, which are due at random times of a year.
@@ -58,7 +59,7 @@ func (q queue) schedule(ctx context.Context, at time.Time) (id int64, err error)
 	return id, err
 }
 
-// workUntil finishes jobs until it has had the one with an id.
+// workUntil receives and acknowledges jobs until it has received the job with the given id.
 func (q queue) workUntil(ctx context.Context, id int64) error {
 	for {
 		b, err := q.receive(ctx, q.conn, 100, time.Hour)
@@ -86,7 +87,7 @@ func (dueJobs) prepare(ctx context.Context, s *site, p params) (work, error) {
 		return nil, err
 	}
 	return func(ctx context.Context, r *recorder) error {
-		var missing atomic.Int64 // were scheduled, and have not come
+		var missing atomic.Int64 // jobs that were scheduled but have not arrived
 		working, stop := context.WithCancel(context.WithoutCancel(ctx))
 		g, working := errgroup.WithContext(working)
 		g.Go(func() error {
@@ -108,7 +109,8 @@ func (dueJobs) prepare(ctx context.Context, s *site, p params) (work, error) {
 	}, nil
 }
 
-// scheduleAtRate appends jobs with evenly spaced due times. A slow append makes the next one larger, so the rate stays.
+// scheduleAtRate appends jobs with evenly spaced due times. A slow append makes the next one larger, so the rate stays
+// constant.
 func (q queue) scheduleAtRate(ctx context.Context, p params, r *recorder, missing *atomic.Int64) error {
 	data, next := newPayloads(p.size, 1), time.Now().Add(notice)
 	step := max(time.Microsecond, time.Duration(float64(time.Second)/cmp.Or(p.rate, dueRate)))
@@ -165,7 +167,8 @@ func (l dueTakeOver) prepare(ctx context.Context, s *site, p params) (work, erro
 }
 
 func (dueTakeOver) round(ctx context.Context, s *site, q *queue, r *recorder) error {
-	// Once an immediate job is done, the dispatcher runs, and has passed the scheduled one. Its successor must find that.
+	// Once an immediate job is done, the dispatcher is running and its cursor has passed the scheduled job. The next
+	// dispatcher must then find the scheduled job again.
 	id, err := q.schedule(ctx, time.Now().Add(notice))
 	if err != nil {
 		return err

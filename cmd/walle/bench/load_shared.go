@@ -40,7 +40,8 @@ func (l sharedSessions) prepare(ctx context.Context, s *site, p params) (work, e
 	return together(writers), nil
 }
 
-// insertVersions is like insert for one row with a key and its expected version. It goes round n keys from first on.
+// insertVersions is like insert for one row with a key and its expected version. It cycles through n keys, starting at
+// first.
 func insertVersions(data *payloads, first, n int) encoder {
 	key, version, sent := make([]byte, 8), make([]byte, 8), 0
 	bind := &pgproto3.Bind{PreparedStatement: "append", ParameterFormatCodes: []int16{1},

@@ -19,7 +19,8 @@ const (
 	// sustainedTick is how often a session of an open loop sends what is due. A write for each append would take an
 	// eighth of a small machine. The wait counts as latency.
 	sustainedTick = time.Millisecond
-	// sustainedPeriod is how long the beginning and the end are whose rates are compared, unless the run is too short.
+	// sustainedPeriod is the length of the first and the last part of a run, whose rates are compared. A short run
+	// uses less.
 	sustainedPeriod = time.Minute
 )
 
@@ -77,7 +78,7 @@ func (s *site) partitionWriters(ctx context.Context, p params) ([]*pipe, error) 
 	return writers, nil
 }
 
-// partitionWriter returns a pipe that appends to so many new streams in turn.
+// partitionWriter creates the given number of streams, and returns a pipe that appends to them in turn.
 func (s *site) partitionWriter(ctx context.Context, p params, session, streams int) (*pipe, error) {
 	if !p.spread {
 		session = 0

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// jobs is a backlog, which workers on all nodes receive and acknowledge in batches.
+// jobs is a load in which workers on all nodes receive and acknowledge a backlog in batches.
 type jobs struct{ ordered bool }
 
 func (l jobs) newQueue(ctx context.Context, s *site, p params) (queue, error) {
@@ -131,7 +131,7 @@ func (pickup) prepare(ctx context.Context, s *site, p params) (work, error) {
 	}), nil
 }
 
-// waiting is workers on an empty stream. It notes what they cost.
+// waiting is a load of workers that wait on an empty stream. It notes what they cost.
 type waiting struct{}
 
 func (waiting) prepare(ctx context.Context, s *site, p params) (work, error) {
@@ -213,7 +213,8 @@ func (q queue) fill(ctx context.Context, p params) error {
 	return err
 }
 
-// each runs all workers, until one fails. The end of ctx interrupts their statements, which is no failure.
+// each runs all workers until one fails. The end of ctx interrupts their statements, and that does not count as a
+// failure.
 func (q queue) each(ctx context.Context, worker func(context.Context, *pgx.Conn) error) error {
 	g, running := errgroup.WithContext(ctx)
 	for _, conn := range q.workers {

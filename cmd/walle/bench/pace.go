@@ -7,20 +7,21 @@ import (
 
 // pace determines when operations begin.
 type pace struct {
-	rate  float64             // operations a second; 0 is a closed loop, in which they begin when there is room
-	rest  time.Duration       // before each operation of a closed loop
-	tick  time.Duration       // of an open loop: operations are sent together at its multiples; 0 sends each when it is due
+	rate float64       // operations a second; 0 is a closed loop, in which they begin when there is room
+	rest time.Duration // the pause before each operation of a closed loop
+	// In an open loop, operations are sent together at multiples of tick; 0 sends each when it is due.
+	tick  time.Duration
 	pause func(time.Duration) // sleeps
 
 	begun int64         // number of operations so far
-	from  time.Duration // when the first was due; in a closed loop, the last
+	from  time.Duration // when the first operation was due; in a closed loop, when the last one began
 }
 
 // pauseMost limits how long a pause delays the end of the load.
 const pauseMost = 100 * time.Millisecond
 
-// next waits until an operation is due. It returns the operation's number, and how many
-// are due by now, up to most; none if ctx ends first.
+// next waits until an operation is due. It returns that operation's number, and how many operations are due by now, up
+// to most. n is 0 if ctx ends first.
 func (p *pace) next(ctx context.Context, now func() time.Duration, most int) (first int64, n int) {
 	first = p.begun
 	if p.rate == 0 {
@@ -52,8 +53,8 @@ func (p *pace) next(ctx context.Context, now func() time.Duration, most int) (fi
 	return first, n
 }
 
-// start returns when the i-th operation after first was due. In an open loop that does not
-// depend on whether there was room for it: the wait for room is part of its latency.
+// start returns when operation first+i was due. In an open loop, that time does not depend on whether the pipe had
+// room for the operation, so the wait for room counts as latency.
 func (p *pace) start(first int64, i int) time.Duration {
 	if p.rate == 0 {
 		return p.from

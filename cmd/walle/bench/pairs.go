@@ -8,8 +8,8 @@ import (
 	"text/tabwriter"
 )
 
-// comparison has the turns of one load on two programs. A machine's speed drifts, so a turn is compared only with that
-// of the other program in the same round.
+// comparison holds the results of one load that ran on two programs in turns. A machine's speed drifts, so each turn
+// is compared only with the other program's turn in the same round.
 type comparison struct {
 	Load    string   `json:"load"`
 	Against string   `json:"against"`
@@ -81,8 +81,8 @@ func (r *report) compareAll(ctx context.Context, sites []*site, specs []spec, tu
 	return nil
 }
 
-// takeTurns returns the completed turns of each site. The order is reversed in every other round, since a turn may pay
-// for what the one before it has left to do.
+// takeTurns runs a load on all sites in turns, and returns the completed turns of each site. The order is reversed in
+// every other round, since a turn may be slowed by work that the previous turn left behind.
 func (r *report) takeTurns(ctx context.Context, sites []*site, sp spec, turns int) ([][]result, error) {
 	results := make([][]result, len(sites))
 	for round := range turns {

@@ -15,7 +15,7 @@ import (
 // params are the parameters of a load.
 type params struct {
 	warmUp   time.Duration
-	duration time.Duration // 0 leaves it to the load
+	duration time.Duration // 0 means the load's default
 	count    int64         // number of operations to measure; 0 measures for duration
 
 	size      sizes
@@ -28,7 +28,7 @@ type params struct {
 	batch     int
 	stuck     int
 	scheduled int
-	rate      float64 // 0 leaves it to the load
+	rate      float64 // 0 means the load's default
 	pause     time.Duration
 	entries   int
 	lease     time.Duration
@@ -140,7 +140,7 @@ func parseSpec(text string, p params) (spec, error) {
 // sizes is a range of entry sizes, evenly distributed. It is the value of a flag.
 type sizes struct{ least, most size.Bytes }
 
-// sizeMost is less than the limit of a group.
+// sizeMost is the largest entry size. It is below the size limit of a group.
 const sizeMost = 8 << 20
 
 func (s *sizes) Set(text string) error {
@@ -175,7 +175,7 @@ func (s *sizes) Type() string { return "sizes" }
 type payloads struct {
 	sizes  sizes
 	random *rand.Rand
-	chance []byte // the random bytes that data are slices of; they cannot be compressed
+	chance []byte // the pool of random, incompressible bytes from which payloads are sliced
 }
 
 func newPayloads(s sizes, seed uint64) *payloads {
@@ -186,7 +186,8 @@ func newPayloads(s sizes, seed uint64) *payloads {
 	return p
 }
 
-// noise is so large that even the compression of a backup finds hardly any repetition among entries.
+// noise is the default pool of random bytes. It is so large that even a backup's compression finds hardly any
+// repetition among entries.
 var noise = sync.OnceValue(func() []byte { return randomBytes(16 << 20) })
 
 func randomBytes(n int) []byte {
@@ -195,7 +196,7 @@ func randomBytes(n int) []byte {
 	return b
 }
 
-// fork returns a generator for another goroutine, with its own sequence. It needs no memory for the data.
+// fork returns a generator for another goroutine, with its own sequence. It shares the pool of data.
 func (p *payloads) fork(seed uint64) *payloads {
 	return &payloads{sizes: p.sizes, random: rand.New(rand.NewPCG(seed, 2)), chance: p.chance}
 }

@@ -52,7 +52,7 @@ const (
 	drainTime = 15 * time.Second
 )
 
-// batchOf returns how many operations of so many bytes go into one write.
+// batchOf returns how many operations of the given size go into one write.
 func batchOf(bytes int) int { return min(max(writeBytes/max(bytes, 1), 1), 256) }
 
 // run sends operations until ctx ends or the recorder allows no more, and then waits for
@@ -61,8 +61,8 @@ func (p *pipe) run(ctx context.Context) error {
 	p.rec.offer(p.pace.rate)
 	err := p.operate(ctx)
 	if ctx.Err() != nil {
-		// Operations that were due but had not begun at the end count with the time that
-		// they have waited. Without them, a cluster that hangs at the end would look fast.
+		// Record the operations that were due but had not begun at the end, with the time that they have waited.
+		// Without them, a cluster that hangs at the end would look fast.
 		end := p.rec.over()
 		for _, start := range p.pace.overdue(end) {
 			p.rec.late(end, op{start: start})
@@ -146,8 +146,8 @@ func (p *pipe) begin(ctx context.Context, out []byte, most int) ([]byte, error) 
 	return out, nil
 }
 
-// send sends operations while it may. It ends with an extra Sync, whose answer tells the
-// receiver that no more follow.
+// send sends operations until ctx ends or no more are allowed. It ends with an extra Sync, whose answer tells the
+// receiver that no more operations follow.
 func (p *pipe) send(ctx context.Context) error {
 	var out []byte
 	for ctx.Err() == nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// probed has the latency of the operations that every append needs, measured in the same
-// run. So the overhead of an append can be compared between machines.
+// probed holds the latencies of the operations that every append needs, measured in the same run. They make the
+// overhead of an append comparable between machines.
 type probed struct {
 	Fsync     float64 `json:"fsync_p50_ms"`      // fsync of a file that has grown by an entry
 	RoundTrip float64 `json:"round_trip_p50_ms"` // an entry over loopback, answered by one byte
@@ -24,12 +24,11 @@ func (p *probed) least() float64 { return p.Fsync + p.RoundTrip }
 
 const (
 	probeTime = 300 * time.Millisecond
-	// memoryFsync is less than an fsync takes on any disk, in ms.
+	// memoryFsync is a threshold in ms. An fsync that is faster cannot have reached a disk.
 	memoryFsync = 0.005
 )
 
-// probe measures fsync in dir and a round trip over loopback, with entries of so many
-// bytes.
+// probe measures fsync in dir and a round trip over loopback, with entries of the given size.
 func probe(ctx context.Context, dir string, size int) (*probed, error) {
 	fsync, err := probeFsync(ctx, dir, size)
 	if err != nil {
@@ -50,7 +49,7 @@ func median(ctx context.Context, act func() error) (float64, error) {
 		if err := act(); err != nil {
 			return 0, err
 		}
-		_ = h.RecordValue(int64(time.Since(t))) // it is in range
+		_ = h.RecordValue(int64(time.Since(t))) // cannot fail: the value is in range
 	}
 	return milliseconds(h.ValueAtQuantile(50)), nil
 }

@@ -12,7 +12,7 @@ import (
 
 // An op is an operation that has begun. Times are since the recorder was made.
 type op struct {
-	start   time.Duration // when it was due; unmeasured if its latency has no meaning
+	start   time.Duration // when the operation was due; the constant unmeasured if its latency has no meaning
 	entries int
 	bytes   int
 }
@@ -65,7 +65,7 @@ func (t *tally) add(o op) {
 
 func (t *tally) took(end time.Duration, o op) {
 	if o.start != unmeasured {
-		_ = t.latency.RecordValue(int64(min(max(end-o.start, 1), latencyMost))) // it is in range
+		_ = t.latency.RecordValue(int64(min(max(end-o.start, 1), latencyMost))) // cannot fail: the value is in range
 	}
 }
 
@@ -218,7 +218,8 @@ func (r *recorder) tick(now time.Duration, memory []int64) interval {
 	return i
 }
 
-// firstAndLast returns the rates of the first and the last seconds so far: those of a period, or a third of all.
+// firstAndLast returns the mean rates at the start and at the end of the run so far. Each mean covers period, or a
+// third of the run if that is shorter.
 func (r *recorder) firstAndLast(period time.Duration) (seconds int, first, last float64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

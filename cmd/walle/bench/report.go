@@ -23,7 +23,7 @@ type summary struct {
 	NodeProgram string `json:"node_program,omitempty"`
 	// NodeProcessors is how many processors each node of the demo uses; 0 is all.
 	NodeProcessors int `json:"node_processors,omitempty"`
-	// RoundTrip is the mean time of one between the nodes of the demo, in ms, if --delay makes it longer.
+	// RoundTrip is the mean round-trip time between the demo's nodes, in ms. It is set only with --delay.
 	RoundTrip   float64  `json:"round_trip_ms,omitempty"`
 	Nodes       []string `json:"nodes"`
 	Probe       *probed  `json:"probe"`

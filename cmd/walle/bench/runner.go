@@ -48,7 +48,7 @@ func (r *runner) run(ctx context.Context, sp spec) (result, error) {
 	case p.duration == 0:
 		p.duration = defaultDuration
 	}
-	if d := r.site.demo; d != nil { // the previous load may have ended while a node was starting
+	if d := r.site.demo; d != nil { // the previous load may have ended while a node was still starting
 		if err := d.awaitAll(ctx); err != nil {
 			return result{}, err
 		}
@@ -101,7 +101,7 @@ type measurement struct {
 func (m *measurement) run(ctx context.Context, w work, p params) error {
 	working, stop := context.WithCancel(ctx)
 	defer stop()
-	var warmUp, over <-chan time.Time // never
+	var warmUp, over <-chan time.Time // nil channels, which never fire
 	if p.count == 0 {
 		warmUp = time.After(p.warmUp)
 	}
@@ -162,9 +162,12 @@ func (m *measurement) tick(warmUp bool) {
 	m.progress(m.load, warmUp, m.rec.tick(m.ticked, memory))
 }
 
-// written returns the bytes that the busiest node wrote for each byte stored; 0 if that is not known. Another node may be
-// behind. There are two counts, and both can only be too high. That of a process has every changed folio in full, of
-// which the file system may write a single block. That of the disk includes other programs.
+// written returns how many bytes the busiest node wrote for each byte stored, or 0 if that is not known. It takes the
+// busiest node because the others may be behind.
+//
+// There are two measurements, and each can only be too high, so the lower one is used. A process's count includes
+// every dirtied folio in full, although the file system may write a single block of it. The disk's count includes
+// other programs.
 func (m *measurement) written(stored int64) float64 {
 	var most, all float64
 	for i, after := range m.after.dirtied {
@@ -177,7 +180,7 @@ func (m *measurement) written(stored int64) float64 {
 	return most / float64(max(stored, 1))
 }
 
-// processor returns nil if the processor time is not known, as when a node has died
+// processor returns the processor time per entry. It returns nil if that is not known, as when a node has died
 // meanwhile.
 func (m *measurement) processor() *processor {
 	entries := m.rec.entries()

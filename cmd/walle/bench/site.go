@@ -144,7 +144,7 @@ func terminate(conn net.Conn) {
 	_ = conn.Close()
 }
 
-// drop drops a stream of this run. A session that has not ended cleanly leaves a lease, which only FORCE waits for.
+// drop drops a stream of this run. It uses FORCE, because a session that did not end cleanly leaves a lease behind.
 func (s *site) drop(ctx context.Context, conn *pgx.Conn, name string) error {
 	_, err := conn.Exec(ctx, "DROP STREAM IF EXISTS "+name+" CASCADE FORCE")
 	return err

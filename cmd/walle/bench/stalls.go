@@ -11,8 +11,8 @@ import (
 // stallProbeEvery is the pause between two syncs of the probe.
 const stallProbeEvery = 10 * time.Millisecond
 
-// probeStalls syncs one page in dir again and again, outside of the nodes. An append that was slow while the probe
-// was not has waited inside a node. Otherwise the disk or the processors have stalled.
+// probeStalls repeatedly syncs one page in dir, outside the nodes. If an append was slow while the probe was fast, the
+// append waited inside a node. If both were slow, the disk or the processors stalled.
 func probeStalls(dir string) work {
 	return func(ctx context.Context, r *recorder) (err error) {
 		f, err := os.CreateTemp(dir, "fsync-")

@@ -34,7 +34,7 @@ func writtenToDisk(dir string) uint64 {
 	return sectors * sectorBytes
 }
 
-// mountDisk puts a file system of so many bytes of memory at dir. It needs root.
+// mountDisk mounts a tmpfs of the given size at dir. It needs root.
 func mountDisk(dir string, bytes int64) (unmount func() error, err error) {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return nil, err

@@ -2,6 +2,8 @@
 // reader that asked for one after the other would spend its time waiting for the store.
 //
 // The reader announces the files with Expect, and then reads them as from any place. A wrong announcement only costs time.
+//
+// To test it: go test ./cmd/walle/backup/ahead
 package ahead
 
 import (
@@ -25,8 +27,9 @@ const (
 type Place struct {
 	place.Place
 	expected []place.File // in the order in which they will be read
-	fetches  []*fetch     // of the first files in expected
-	window   int          // the limit of fetches. It doubles with each read, since a search may end after one file
+	fetches  []*fetch     // the fetches for the first files in expected
+	// The most concurrent fetches. It starts small and doubles with each read, since a search may end after one file.
+	window int
 }
 
 // fetch is a request for a file. Its goroutine owns data and err until it closes done.
@@ -40,7 +43,8 @@ type fetch struct {
 // Expect announces the files that will be read next. The caller must call done when it reads no more of them.
 //
 // Calls may be nested. A restore announces the files of all streams, and then those of each stream as it gets there.
-// That skips whatever a failed stream has left unread. Files that the outer call has not announced go first.
+// The inner call skips any files that a failed stream left unread. If the outer call did not announce the inner call's
+// files, those are fetched first.
 func (p *Place) Expect(files []place.File) (done func()) {
 	if len(files) == 0 {
 		return func() {}

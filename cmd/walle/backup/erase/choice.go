@@ -16,11 +16,11 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// choice is the entries that have one of some keys, and those in some spans.
+// choice selects the entries to erase: those with one of the keys, and those in one of the spans.
 type choice struct {
 	keyField int
-	keys     map[string]string // as the user gave them, by their stored form
-	spans    []span            // both ends ascend
+	keys     map[string]string // maps a key's stored form to the text that the user gave
+	spans    []span            // sorted, so that both first and last ascend
 }
 
 // span is the entries from first to last.
@@ -89,7 +89,7 @@ func parseSpan(text string, all span) (span, error) {
 	return s, nil
 }
 
-// includes reports whether an entry is chosen. If its key is, it adds that to found.
+// includes reports whether an entry is chosen. If it is chosen by its key, includes adds the key to found.
 func (c choice) includes(e *replication.Entry, found map[string]bool) (bool, error) {
 	if len(c.keys) > 0 {
 		key, err := row.Field(e.Data, c.keyField)

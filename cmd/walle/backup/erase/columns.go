@@ -19,7 +19,8 @@ type columns struct {
 	width  int            // how many columns are declared. With none, field 0 is the whole entry
 }
 
-// parseColumns adds all dropped columns to the named ones. No query shows their values, so nobody would think of them.
+// parseColumns parses the columns to erase, and adds all dropped columns. No query shows the values of dropped
+// columns, so users would forget them.
 func parseColumns(list []string, s Stream) (columns, error) {
 	all := columns{fields: make(map[int][]byte)}
 	if s.Schema == nil {
@@ -41,7 +42,7 @@ func parseColumns(list []string, s Stream) (columns, error) {
 	return all, nil
 }
 
-// splitAssignment reads NAME or NAME=VALUE. Both parts may contain "=", so the name is the longest that a column has.
+// splitAssignment reads NAME or NAME=VALUE. Both parts may contain "=", so the longest matching column name wins.
 func splitAssignment(text string, schema *state.Schema) (name string, value *string) {
 	name, _, _ = strings.Cut(text, "=")
 	for _, c := range schema.Columns {
@@ -78,7 +79,8 @@ func (all columns) add(s Stream, name string, text *string) error {
 	return err
 }
 
-// erasableColumn returns the index of a column. A name means a dropped column only if no other one has it.
+// erasableColumn returns the index of a column. A name refers to a dropped column only if no current column has that
+// name.
 func erasableColumn(s Stream, name string) (int, error) {
 	i := s.Schema.Index(name)
 	if i < 0 {
@@ -117,8 +119,8 @@ func parseValue(t datum.OID, typmod int32, text string) (v datum.Value, err erro
 	return v, err
 }
 
-// encodeField returns the field that INSERT would store. For null that is not always nil: in an added column, nil
-// stands for the default.
+// encodeField returns the field that INSERT would store for v. A null is not always stored as nil, because in an added
+// column nil means the default.
 func encodeField(c state.Column, v datum.Value) ([]byte, error) {
 	data, err := rowcodec.New("", &state.Schema{Columns: []state.Column{c}}).Encode([]datum.Value{v})
 	if err != nil {

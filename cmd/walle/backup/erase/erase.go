@@ -2,11 +2,13 @@
 //
 //	Request ──New──▶ Eraser ──Begin──▶ Pass: Rewrite, Rewrite, …, Finish
 //
-// Only the data of the chosen entries change. But a chain checksum covers all entries before it, so a Pass seals every
-// entry again. The same request always makes the same chain of the same entries. A restore that is run again
-// recognizes its stream by that, and tells it from one with other erasures.
+// Only the data of the chosen entries change. But a chain checksum covers all entries before it, so a Pass recomputes
+// the checksum of every entry. The same request on the same entries always gives the same chain. A repeated restore
+// uses this to recognize its stream, and to distinguish it from a stream with other erasures.
 //
 // columns.go decides what is replaced, and choice.go in which entries. docs/guide/erase.md has the whole procedure.
+//
+// To test it: go test ./cmd/walle/backup
 package erase
 
 import (
@@ -33,7 +35,8 @@ type Stream struct {
 	Schema *state.Schema
 	Base   replication.Position // the entry before its first
 	Last   replication.EntryID
-	// Consumed has a consumer's name for each column in a WHERE or a due, by the column's position from 1.
+	// Consumed lists the columns that a consumer's WHERE or due option uses. It maps each column's position, counted
+	// from 1, to the consumer's name.
 	Consumed map[int]string
 }
 
@@ -42,7 +45,7 @@ type Eraser struct {
 	base    replication.Position
 	columns columns
 	choice  choice
-	keys    []state.FurtherKey // those with a replaced column
+	keys    []state.FurtherKey // the further unique keys that include a replaced column
 }
 
 // New checks a request as far as that is possible without the entries.
@@ -75,8 +78,8 @@ type Pass struct {
 // Result describes the stream after a Pass.
 type Result struct {
 	Chain   replication.Chain // of the last entry
-	Chosen  int               // entries
-	Changed int               // those of them that had other values before
+	Chosen  int               // the number of chosen entries
+	Changed int               // the number of chosen entries whose data changed
 }
 
 // Begin starts a Pass.
@@ -112,12 +115,13 @@ func (p *Pass) erase(e *replication.Entry) ([]byte, error) {
 	return p.eraser.columns.replace(e.Data)
 }
 
-// Skip passes over abandoned entries, and returns a new chain for the last of them. With the original one, the later
-// chains would not show what was erased before the range.
+// Skip passes over a range of abandoned entries, and returns a new chain checksum for the last of them. If the
+// original checksum were kept, later checksums would not reflect erasures before the range.
 func (p *Pass) Skip(last replication.EntryID) replication.Chain {
 	p.result.Chain = p.result.Chain.Next(replication.Sum(last))
 	return p.result.Chain
 }
 
-// Finish fails if a key has had no entry. That key may be misspelled, and its owner's values would stay.
+// Finish returns the result. It fails if a requested key matched no entry, because the key may be misspelled, and the
+// values that were meant would then remain.
 func (p *Pass) Finish() (Result, error) { return p.result, p.eraser.choice.checkFound(p.foundKeys) }

@@ -9,7 +9,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// keysIn returns the further keys that have one of the columns.
+// keysIn returns the further keys (the unique keys besides the main key) that include a replaced column.
 func (all columns) keysIn(schema *state.Schema) []state.FurtherKey {
 	isReplaced := func(position int) bool {
 		_, ok := all.fields[position-1]
@@ -18,8 +18,9 @@ func (all columns) keysIn(schema *state.Schema) []state.FurtherKey {
 	return slices.DeleteFunc(schema.FurtherKeys(), func(k state.FurtherKey) bool { return !slices.ContainsFunc(k.Columns, isReplaced) })
 }
 
-// checkUnique fails if the erasure gives two entries the same further key. data is what is restored of an entry. Only
-// entries with the new values can collide, whether or not they were chosen, so no others are remembered.
+// checkUnique fails if the erasure gives two entries the same value of a further unique key. data is the entry's data
+// after the erasure. Only entries that have the replacement values can collide, whether or not they were chosen, so
+// only those are remembered.
 func (p *Pass) checkUnique(id replication.EntryID, data []byte) error {
 	for _, k := range p.eraser.keys {
 		erased, err := p.eraser.columns.replace(data)

@@ -67,7 +67,8 @@ type costCurve []costSample
 
 type costSample struct{ entries, seconds float64 }
 
-// byTenth returns the microseconds for an entry in each tenth of the entries; nil if there are too few samples.
+// byTenth returns the processor time per entry, in microseconds, for each tenth of the entries. It returns nil if
+// there are too few samples.
 func (c costCurve) byTenth() (costs []float64) {
 	const parts = 10
 	if len(c) <= parts || c[len(c)-1].entries == 0 || c[len(c)-1].seconds == 0 {
@@ -81,7 +82,7 @@ func (c costCurve) byTenth() (costs []float64) {
 	return costs
 }
 
-// at interpolates the processor time after so many entries. The first sample has no entries.
+// at interpolates the processor time after the given number of entries. The first sample has no entries.
 func (c costCurve) at(entries float64) float64 {
 	i := slices.IndexFunc(c, func(s costSample) bool { return s.entries >= entries })
 	if i == 0 {

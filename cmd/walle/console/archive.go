@@ -23,7 +23,8 @@ func (l archiveLocation) Condition() condition {
 	return condition{neutral, "Owner unknown"}
 }
 
-// findArchive returns nil if the node cannot tell. It needs the catalog's majority for that, unlike the rest of a summary.
+// findArchive returns the cluster's archive, or nil if the node cannot tell. Unlike the rest of a stream's summary,
+// this query needs a majority of the catalog.
 func findArchive(ctx context.Context, s *session) *archiveLocation {
 	found, err := selectAll[archiveLocation](ctx, s, "SELECT location, ownership FROM walle.archive WHERE state = 'current'")
 	if err != nil || len(found) == 0 {
@@ -34,7 +35,7 @@ func findArchive(ctx context.Context, s *session) *archiveLocation {
 
 func (s stream) UsesArchive() bool { return cmp.Or(s.LastArchived, s.LocalMS, s.LocalBytes) != nil }
 
-// Evicted counts the entries of which the archive has the only copy.
+// Evicted counts the entries that exist only in the archive.
 func (s stream) Evicted() int64 {
 	if s.FirstArchived == nil {
 		return 0

@@ -13,7 +13,7 @@ import (
 
 const maxDiskLines = 6
 
-// chart is what the script draws.
+// chart is the data from which the browser's script draws a chart.
 type chart struct {
 	Title   string  `json:"-"`
 	Unit    string  `json:"unit"` // "/s", "B/s", "ms", or "" for a count
@@ -28,7 +28,7 @@ type line struct {
 	Values []*float64 `json:"values"` // one for each time; nil is a gap
 }
 
-// JSON returns the chart for an attribute.
+// JSON encodes the chart for an HTML attribute.
 func (c chart) JSON() (string, error) {
 	text, err := json.Marshal(c)
 	return string(text), err
@@ -54,12 +54,12 @@ func (h *history) loadCharts(ctx context.Context, s *session, q params) (any, er
 	return some(chartsOf(samples, nodes), err)
 }
 
-// timeline is samples in the order of their time, at least one.
+// timeline holds at least one sample, in the order of time.
 type timeline struct {
 	samples []sample
 	times   []int64  // from the first sample to the last, without holes
 	partial []bool   // for each time, whether the sample of a node is missing
-	missing []string // these nodes
+	missing []string // the nodes that lack a sample
 }
 
 func timelineOf(samples []sample, nodes []string) timeline {
@@ -99,7 +99,8 @@ func (l timeline) worst(value func(sample) *float64) []*float64 {
 	return l.over(func(a, b float64) float64 { return max(a, b) }, value)
 }
 
-// sum has a gap instead of a zero where a sample is missing: that node may have done all the work.
+// sum adds up a value of all nodes, for each time. Where a node's sample is missing, a sum of zero becomes a gap,
+// because that node may have done all the work.
 func (l timeline) sum(value func(sample) *float64) []*float64 {
 	values := l.over(func(a, b float64) float64 { return a + b }, value)
 	for i, v := range values {
@@ -112,7 +113,8 @@ func (l timeline) sum(value func(sample) *float64) []*float64 {
 
 func positive(v *float64) bool { return v != nil && *v > 0 }
 
-// appendLines tells failures of the cluster from rejections. A conflict of versions is normal in an event store.
+// appendLines returns the lines of the chart of appends. It shows rejections apart from failures of the cluster,
+// because a version conflict is normal in an event store.
 func appendLines(l timeline) []line {
 	lines := []line{
 		{"entries", "--line-1", l.sum(func(s sample) *float64 { return s.Entries })},
@@ -134,7 +136,8 @@ func appendLines(l timeline) []line {
 	return lines
 }
 
-// chartsOf takes at least one sample, in the order of their time, and the names of the cluster's nodes.
+// chartsOf builds the charts of the overview. samples must be non-empty and ordered by time, and nodes lists the names
+// of the cluster's nodes.
 func chartsOf(samples []sample, nodes []string) chartsView {
 	l := timelineOf(samples, nodes)
 	var disks []line

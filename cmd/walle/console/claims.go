@@ -10,13 +10,13 @@ import (
 type claim struct {
 	Name, Role, Client, Node   string
 	FirstTerm, LastTerm, Moves int64
-	FirstEntry, LastEntry      int64 // 0 if it has none
+	FirstEntry, LastEntry      int64 // 0 if the claim appended no entries
 	Began                      time.Time
-	Ended                      *time.Time // nil while it leads, or if no member knows
+	Ended                      *time.Time // nil while the claim is held, or if no member knows its end
 	Cause, Detail              string
 	Now                        time.Time // by the cluster's clock
 
-	// These place its bar on the timeline, in per cent.
+	// Left and Width place the claim's bar on the timeline, in per cent.
 	Left, Width float64 `db:"-"`
 }
 
@@ -42,7 +42,7 @@ func (c claim) LastedMS() *int64 {
 	return new(c.end().Sub(c.Began).Milliseconds())
 }
 
-// end is where the bar ends. It is the beginning if nothing more is known.
+// end returns where the claim's bar ends. If the end of a finished claim is unknown, it returns the claim's beginning.
 func (c claim) end() time.Time {
 	switch {
 	case c.Ended != nil:
@@ -53,7 +53,8 @@ func (c claim) end() time.Time {
 	return c.Began
 }
 
-// loadClaims lists the leaders of a stream, the newest first, on a timeline from the oldest one's beginning until now.
+// loadClaims lists the leaders of a stream, newest first. It places them on a timeline that runs from the start of the
+// oldest claim until now.
 func loadClaims(ctx context.Context, s *session, q params) (any, error) {
 	claims, err := selectAll[claim](ctx, s, `SELECT writer, role, coalesce(client_addr, ''), node, first_term, last_term, moves,
        coalesce(first_entry_id, 0), coalesce(last_entry_id, 0),

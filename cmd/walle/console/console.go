@@ -1,16 +1,18 @@
 // Package console is the web console that walle console and walle demo serve on loopback.
 //
-// It is a client like any other: all that it shows comes from SQL, in sessions of the user's own role, so privileges
-// and the audit trail apply by themselves.
+// It is a client like any other: everything that it shows comes from SQL, in sessions of the user's own role, so
+// privileges and the audit trail apply automatically.
 //
 // A page (page.go) is only a frame, and needs no cluster. Its script fetches each panel (panel.go) as a piece of
 // HTML, again and again. A panel has its own session (pool.go) and its own timeout, so one that waits for a majority
 // holds up no other. All text and numbers are formatted here, by html/template: JavaScript would round 64-bit ids.
 //
-// No query may cost more with more streams or entries. Lists are paged by key, and a search stops after a while and
-// says how far it has come.
+// No query's cost may grow with the number of streams or entries. Lists are paged by key, and a search stops after a
+// while and says how far it has come.
 //
 // guard.go decides which requests are served, and readonly.go which SQL. visible.go escapes control characters.
+//
+// To test it: go test ./cmd/walle/console
 package console
 
 import (
@@ -79,7 +81,7 @@ func Start(ctx context.Context, cfg Config) (*Console, error) {
 		ReadHeaderTimeout: 10 * time.Second,
 		BaseContext:       func(net.Listener) context.Context { return ctx },
 	}
-	c.serving.Go(func() { _ = c.server.Serve(listener) }) // it retries all errors but that of Close
+	c.serving.Go(func() { _ = c.server.Serve(listener) }) // Serve retries after errors, and returns only after Close
 	return c, nil
 }
 

@@ -66,13 +66,13 @@ type deliveriesView struct {
 	Consumer     consumerDetails
 	Deliveries   []delivery
 	Next         string // the entry after which the next page begins; "" on the last page
-	ErrorsHidden bool   // from the session's role
+	ErrorsHidden bool   // the session's role may not see the errors
 }
 
-// loadDeliveries lists the entries that are with a worker, or wait for another attempt. It shares its page with
-// loadParked, so its position has another name.
+// loadDeliveries lists the entries that are with a worker, or wait for another attempt. It shares a page with
+// loadParked, so its paging parameter has a different name.
 func loadDeliveries(ctx context.Context, s *session, q params) (any, error) {
-	after, _ := strconv.ParseInt(q.Get("out_after"), 10, 64) // otherwise the first page
+	after, _ := strconv.ParseInt(q.Get("out_after"), 10, 64) // a missing or invalid value means the first page
 	return some(selectDeliveries(ctx, s, q.Get("consumer"), fmt.Sprint("state <> 'parked' AND entry_id > ", after)))
 }
 
@@ -85,7 +85,7 @@ type parkedView struct {
 
 // loadParked lists parked entries with their values. If only the values cannot be read, it returns the list and the error.
 func loadParked(ctx context.Context, s *session, q params) (any, error) {
-	after, _ := strconv.ParseInt(q.Get("after"), 10, 64) // otherwise the first page
+	after, _ := strconv.ParseInt(q.Get("after"), 10, 64) // a missing or invalid value means the first page
 	list, err := selectDeliveries(ctx, s, q.Get("consumer"), fmt.Sprint("state = 'parked' AND entry_id > ", after))
 	view := parkedView{deliveriesView: list}
 	if err != nil || len(list.Deliveries) == 0 || list.Consumer.Stream == "" {
@@ -141,8 +141,8 @@ FROM walle.deliveries WHERE consumer = %s AND %s ORDER BY entry_id LIMIT %d`, li
 	return view, err
 }
 
-// areErrorsHidden reports whether walle.deliveries shows the session null in place of a consumer's errors. Errors often quote
-// entries, so only a role that could be a worker sees them.
+// areErrorsHidden reports whether walle.deliveries hides a consumer's errors from this session, by showing null.
+// Errors often quote entries, so only a role that could be a worker sees them.
 func areErrorsHidden(ctx context.Context, s *session, c consumerDetails) (hidden bool, err error) {
 	if c.Stream == "" {
 		return true, nil

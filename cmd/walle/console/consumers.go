@@ -26,7 +26,8 @@ type consumer struct {
 
 func (c consumer) HasWorkers() bool { return c.Readers == "any" }
 
-// Overdue counts the entries that are due and not done. The lag of a queue also has finished and scheduled entries.
+// Overdue counts the entries that are due and not done. It differs from a queue's lag, which also includes finished
+// and scheduled entries.
 func (c consumer) Overdue() *int64 {
 	if c.Unfinished == nil {
 		return c.Lag
@@ -34,8 +35,9 @@ func (c consumer) Overdue() *int64 {
 	return new(max(0, *c.Unfinished-orZero(c.Scheduled)))
 }
 
-// NextDue returns nil if no entry is due within a century. Programs write "never" as a year that a time.Duration cannot
-// reach, or that has too many digits for the JSON form of a time.Time.
+// NextDue returns when the next scheduled entry is due, or nil if none is due within a century. Programs express
+// "never" as a distant year, which would overflow a time.Duration or have too many digits for the JSON form of a
+// time.Time.
 func (c consumer) NextDue() *time.Time {
 	due, err := time.Parse(time.RFC3339, c.NextDueAt)
 	if err != nil || due.After(time.Now().AddDate(100, 0, 0)) {
@@ -57,8 +59,8 @@ const byUrgency = `state IN ('lost', 'unavailable', 'unconfirmed') DESC,
   coalesce(parked, 0) > 0 DESC,
   coalesce(unfinished - scheduled, lag) DESC NULLS LAST, name`
 
-// BlockedIsExact reports whether Blocked is surely no estimate. The node samples a large backlog, and then always counts an
-// entry as waiting.
+// BlockedIsExact reports whether Blocked is certain to be exact. The node estimates a large backlog from a sample, and
+// such an estimate always counts at least one entry as waiting.
 func (c consumer) BlockedIsExact() bool { return orZero(c.Waiting) == 0 }
 
 // WorkersSilent reports whether entries are with workers that have not called since a restart or a failover.
@@ -95,7 +97,7 @@ type consumersView struct {
 	Next       string // the name after which the next page begins; "" on the last page
 }
 
-// loadConsumers lists those of one stream or of all, by name or with the most urgent first.
+// loadConsumers lists the consumers of one stream or of all streams, ordered by name or by urgency.
 func loadConsumers(ctx context.Context, s *session, q params) (any, error) {
 	where, limit := "name > "+literal(q.Get("after")), limitOf(q, consumersPerPage)
 	if name := q.Get("stream"); name != "" {
@@ -103,7 +105,8 @@ func loadConsumers(ctx context.Context, s *session, q params) (any, error) {
 	}
 	order := byUrgency
 	if q.Get("order") != "lag" {
-		// The names are in the catalog. The node then asks other nodes only about the consumers of this page.
+		// Select the page's names first, which needs only the catalog. The node then asks other nodes only about the
+		// consumers on this page.
 		names := fmt.Sprintf("SELECT name FROM walle.consumers WHERE %s ORDER BY name LIMIT %d", where, limit+1)
 		where, order = "name = ANY (ARRAY("+names+"))", "name"
 	}

@@ -16,7 +16,8 @@ import (
 	"github.com/walle-log/walle/internal/backoff"
 )
 
-// Demo is the nodes of walle demo, which the overview can stop and start. Its methods are safe for concurrent use.
+// Demo controls the nodes of walle demo, which the overview can stop and start. Its methods are safe for concurrent
+// use.
 type Demo interface {
 	Names() []string
 	Running(node string) bool
@@ -81,7 +82,8 @@ func (c *Console) actOnDemo(r *http.Request) error {
 	return nil
 }
 
-// saveSamples reads the samples that the nodes have taken since the charts were drawn, before one of them stops.
+// saveSamples is called before a node stops. It reads the samples that the nodes have taken since the charts were last
+// drawn, which would otherwise be lost.
 func (c *Console) saveSamples(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -139,7 +141,7 @@ func (w *sampleWriter) start(cluster *pgx.ConnConfig) {
 			claim, err := c.Campaign(ctx, sampleStream, client.Options{Name: "sample-shop", Lease: sampleLease})
 			if err == nil {
 				appendSamples(ctx, claim)
-				_ = claim.Resign(ctx) // or else its lease expires
+				_ = claim.Resign(ctx) // if this fails, the lease expires
 			}
 			backoff.Sleep(ctx, time.Second) // the demo may have no majority, or the stream was dropped
 		}

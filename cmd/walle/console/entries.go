@@ -13,7 +13,7 @@ import (
 
 const (
 	entriesPerPage  = 50
-	followedEntries = 300 // that the live tail keeps on the screen
+	followedEntries = 300 // how many entries the live tail keeps on the screen
 	// A list shows the beginning of each value, and less with many columns. An opened entry shows more.
 	previewBytes    = 512
 	previewRowBytes = 32 << 10
@@ -78,7 +78,7 @@ func (t *table) page(ctx context.Context, s search, view string, limit int) (ent
 	return entries, rest, nil
 }
 
-// window returns the first ids of a span, in the order of reading.
+// window returns the first size ids of a span, in the order of reading.
 func (s span) window(size int64, ascending bool) span {
 	size = min(size-1, s.To-s.From)
 	if ascending {
@@ -107,22 +107,24 @@ type entriesView struct {
 	Columns    []column // the declared ones
 	Entries    []entry
 	Kept       span
-	ByKey      string // the condition, if the user has given a key
+	ByKey      string // the generated condition, if the user has given a key
 	Until      string // the time at which the list starts, if it goes backwards from there
 	Next       int64  // the entry at which the next page starts; 0 if there is none
 	Unsearched int64  // entries that are left, if the search has stopped before the page was full
 	Cursor     string // the parameter "after" of the live tail's next poll
-	Joins      bool   // these are all entries since the parameter "after"
-	Passed     *span  // entries since the parameter "after" that are not shown, because of their number or a trim
+	// The page has all entries since the parameter "after", so they can be added to the rows on the screen.
+	Joins bool
+	// Entries since the parameter "after" that are not shown, because there are too many or they were trimmed.
+	Passed *span
 }
 
 // MaxRows is how many rows the live tail keeps.
 func (entriesView) MaxRows() int { return followedEntries }
 
-// cursor is how far the live tail has come.
+// cursor is the position of the live tail.
 type cursor struct {
-	stream  uint32 // its oid
-	columns uint32 // their checksum
+	stream  uint32 // the stream's oid
+	columns uint32 // a checksum of the stream's columns
 	last    int64  // the stream's last entry
 }
 
@@ -137,7 +139,8 @@ func (t *table) cursor() cursor {
 // followed is what the live tail has shown of a stream.
 type followed struct {
 	last int64 // the entries after this one are new
-	fits bool  // they can join the rows on the screen, which are of the same stream and have the same columns
+	// The new entries can be added to the rows on the screen, because the stream and its columns are unchanged.
+	fits bool
 }
 
 // maybeFollowed reads the cursor of the last poll, if there is one.
@@ -150,12 +153,12 @@ func (t *table) maybeFollowed(text string) (f followed, ok bool) {
 	if then.stream != now.stream {
 		return followed{last: t.kept.From - 1}, true
 	}
-	behind := now.last < then.last // this node knows fewer entries than that of the last poll
+	behind := now.last < then.last // this node knows fewer entries than the node of the last poll
 	return followed{last: then.last, fits: then.columns == now.columns && !behind}, true
 }
 
-// loadEntries shows a page of entries. "page" is the entry at which it begins. That is no part of the search, so an
-// export and a new search leave it out.
+// loadEntries shows a page of entries. The parameter "page" is the entry at which the page begins. It is not part of
+// the search, so an export and a new search leave it out.
 //
 // The live tail passes "after", the cursor of its last poll, and gets only newer entries. Polling costs a few cheap
 // queries a second. Unlike a TAIL, it survives the loss of its node without more code, and a busy stream cannot flood

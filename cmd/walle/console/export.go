@@ -52,7 +52,8 @@ func (d *download) flush() error {
 	return err
 }
 
-// serveExport sends all entries of a search, whole. It has no timeout: the user can cancel the download.
+// serveExport sends all entries of a search, without cutting any value. It has no timeout, since the user can cancel
+// the download.
 func (c *Console) serveExport(w http.ResponseWriter, r *http.Request) {
 	d := &download{w: w}
 	q, err := paramsOf(r)
@@ -62,7 +63,7 @@ func (c *Console) serveExport(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case err == nil:
 	case d.begun:
-		panic(http.ErrAbortHandler) // the browser must not take a part for the whole
+		panic(http.ErrAbortHandler) // abort, so that the browser does not mistake a partial file for a complete one
 	default:
 		c.render(w, http.StatusBadRequest, "export-failed", panelView{Problem: problemOf(err), Query: q})
 	}
@@ -99,7 +100,7 @@ func (c *Console) export(ctx context.Context, d *download, q params) error {
 		return s.explain(err, panelTimeout, q)
 	}
 	d.name = fileName(q.Get("stream"))
-	if t.local { // only its name can tell that the file may lack entries
+	if t.local { // the file may lack entries, and only its name can say so
 		d.name += ".partial-" + fileName(s.Node)
 	}
 	d.name += "." + q.Get("format")

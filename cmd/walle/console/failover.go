@@ -8,14 +8,15 @@ import (
 )
 
 const (
-	// moveTimeout limits the search for another node. Without a majority most of the others hang, and a panel still
-	// needs time to show what its node has.
+	// moveTimeout limits the search for another node. Without a majority, most other nodes hang, and a panel still
+	// needs time to show what its own node has.
 	moveTimeout = 1500 * time.Millisecond
-	maxRepeats  = 3 // after 40001
+	maxRepeats  = 3 // retries after SQLSTATE 40001
 )
 
-// read calls work, which only reads, with a session. It calls work again with a new session after 40001, and after 57P03
-// once on each other node. It returns the last session, which the caller releases, or nil if no node has answered.
+// read calls work with a session. work must only read. After SQLSTATE 40001, read calls work again with a new session.
+// After 57P03, it tries each other node once. It returns the last session, which the caller must release, or nil if no
+// node has answered.
 func (p *pool) read(ctx context.Context, work func(*session) error) (*session, error) {
 	s, err := p.open(ctx)
 	if err != nil {
@@ -42,8 +43,8 @@ func (p *pool) read(ctx context.Context, work func(*session) error) (*session, e
 	}
 }
 
-// show is read for a panel. If no node serves it, the panel gets the entries that the last one knows, and says so. A file
-// could not say that, so an export does not use show.
+// show is like read, for a panel. If no node can serve the read, the panel shows the entries that the last node knows,
+// with a warning. A file cannot carry such a warning, so an export does not use show.
 func (p *pool) show(ctx context.Context, work func(*session) error) (*session, error) {
 	s, err := p.read(ctx, work)
 	if s == nil || !isUnserved(err) || s.exec(ctx, "ROLLBACK") != nil {
@@ -51,7 +52,7 @@ func (p *pool) show(ctx context.Context, work func(*session) error) (*session, e
 	}
 	s.Lagging, s.Statements, s.Notices = true, nil, nil
 	err = work(s)
-	s.Lagging = !isUnserved(err) // otherwise it shows no entries at all
+	s.Lagging = !isUnserved(err) // if this read fails too, the panel shows no entries and needs no warning
 	return s, err
 }
 

@@ -14,7 +14,8 @@ import (
 // unknown stands for a null.
 const unknown = "–"
 
-// The functions take pointers too, because most columns of the system relations can be null.
+// templateFuncs returns the functions for templates. They also accept pointers, because most columns of the system
+// relations can be null.
 func templateFuncs() template.FuncMap {
 	return template.FuncMap{
 		"number": orUnknown(number),

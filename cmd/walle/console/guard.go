@@ -10,8 +10,8 @@ import (
 	"sync"
 )
 
-// contentPolicy lets a page use only the console's own files. Markup in an entry could run nothing and send nothing
-// away, even if it were not escaped.
+// contentPolicy lets a page use only the console's own files. Even if markup in an entry were not escaped, it could
+// neither run a script nor send data elsewhere.
 const contentPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
 
@@ -58,7 +58,7 @@ type guard struct {
 func newGuard(address net.Addr) *guard {
 	_, port, _ := net.SplitHostPort(address.String())
 	return &guard{address: address.String(), token: rand.Text(), cookie: http.Cookie{
-		Name:  "walle_console_" + port, // the ports of a host share their cookies
+		Name:  "walle_console_" + port, // cookies are shared by all ports of a host, so the name includes the port
 		Value: rand.Text(), Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode,
 	}}
 }

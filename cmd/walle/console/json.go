@@ -18,7 +18,7 @@ func (t token) opens() bool  { return t.Text == "{" || t.Text == "[" }
 func (t token) closes() bool { return t.Text == "}" || t.Text == "]" }
 func (t token) comma() bool  { return t.Text == ", " }
 
-// isDocument reports whether data is an object or an array in JSON, or the beginning of one if it was cut.
+// isDocument reports whether data is a JSON object or array. If cut is set, data only has to be the beginning of one.
 func isDocument(data []byte, cut bool) bool {
 	if data = bytes.TrimSpace(data); len(data) == 0 || data[0] != '{' && data[0] != '[' {
 		return false
@@ -29,7 +29,7 @@ func isDocument(data []byte, cut bool) bool {
 	return errors.Is(json.NewDecoder(bytes.NewReader(data)).Decode(new(json.RawMessage)), io.ErrUnexpectedEOF)
 }
 
-// jsonToken also matches a string without its end.
+// jsonToken matches one token of JSON. It also matches a string whose closing quote was cut off.
 var jsonToken = regexp.MustCompile(`"(?:[^"\\]|\\.?)*"?|[{}\[\],:]|[^\s{}\[\],:"]+`)
 
 // tokensOf splits a document, and drops its white space.
@@ -65,7 +65,7 @@ type member struct {
 // maxDepth limits the indentation. What is nested more deeply stays on one line.
 const maxDepth = 16
 
-// membersOf reads members up to the closing bracket of their parent, with which rest begins.
+// membersOf reads members up to the closing bracket of their parent. rest begins with that bracket.
 func membersOf(tokens []token, depth int) (members []member, rest []token) {
 	for len(tokens) > 0 && !tokens[0].closes() {
 		var m member

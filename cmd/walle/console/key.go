@@ -30,7 +30,8 @@ func keyColumn(ctx context.Context, s *session, stream string, columns []column)
 }
 
 var (
-	// A quote counts only at the beginning of a word: O'Neil is a key.
+	// signOfCondition matches text that looks like a condition. A quote counts only at the beginning of a word, so
+	// O'Neil is a key.
 	signOfCondition = regexp.MustCompile(`(?i)[=<>~?()]|(^|\s)['"]|::|&&|[@^]@|--|/\*|^(true|false)$|` +
 		`(^|\s)(and|or|not|is|isnull|notnull|like|ilike|similar|between|case)([\s'"]|$)`)
 	quoted = regexp.MustCompile(`^'([^']|'')*'$|^"([^"]|"")*"$`)
@@ -66,7 +67,7 @@ func (c column) equals(text string) string {
 	return identifier(c.Name) + " = " + literal(text)
 }
 
-// hintAtKey adds to the node's refusal of a condition how to search for the same text as a key.
+// hintAtKey adds a hint to the node's error about a condition: how to search for the same text as a key.
 func (t *table) hintAtKey(err error, text string) error {
 	refusal, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok || t.key == nil || pghost.NodeFailed(err) {

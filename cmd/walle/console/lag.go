@@ -11,8 +11,8 @@ import (
 // lagSeconds is how far the charts of a consumer reach back.
 const lagSeconds = 15 * 60
 
-// lagHistory keeps what the pages of consumers have shown, since the nodes keep no history by consumer. Any goroutine may
-// use it.
+// lagHistory keeps the samples that the consumers' pages have shown, since the nodes keep no history per consumer. Any
+// goroutine may use it.
 type lagHistory struct {
 	mu      sync.Mutex // guards samples
 	samples map[lagID]consumerDetails
@@ -20,7 +20,7 @@ type lagHistory struct {
 
 type lagID struct {
 	name    string
-	created int64 // tells a consumer from an earlier one of its name
+	created int64 // distinguishes a consumer from an earlier one with the same name
 	time    int64 // seconds since 1970, a multiple of sampleSeconds
 }
 

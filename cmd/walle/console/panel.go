@@ -17,7 +17,7 @@ import (
 // panelTimeout is long enough for the system relations to give up on a node that has just begun to hang.
 const panelTimeout = 6 * time.Second
 
-// loader gets the data of a panel. With an error, it returns nil or the part that it has.
+// loader loads the data of a panel. On an error, it returns nil or the part that it has loaded.
 type loader func(context.Context, *session, params) (any, error)
 
 // panels returns the panels that only read, by name. The template of each is "panel-" and its name.
@@ -38,7 +38,7 @@ type panelView struct {
 	Data    any
 	Problem *problem
 	Query   params
-	Session *session // released; nil if no node has answered
+	Session *session // already released; nil if no node has answered
 }
 
 func (c *Console) servePanel(name string, timeout time.Duration, load loader) http.HandlerFunc {
@@ -73,7 +73,7 @@ func (s *session) explain(err error, timeout time.Duration, q params) error {
 			Title:    fmt.Sprintf("No answer from node %s within %v", s.Node, timeout),
 			Hint:     "The query may be slow, or be waiting for a majority. The overview shows whether there is one.",
 			TimedOut: true,
-			Retry:    q.Get("where") == "", // a condition may be too slow every time
+			Retry:    q.Get("where") == "", // do not retry a condition, which may be too slow every time
 		}
 	case s.conn.IsClosed():
 		return &problem{Title: "The connection to node " + s.Node + " was lost", Detail: err.Error(), Retry: true}
@@ -81,7 +81,7 @@ func (s *session) explain(err error, timeout time.Duration, q params) error {
 	return err
 }
 
-// paramsOf returns the parameters of a request, unless SQL could not hold them.
+// paramsOf returns the parameters of a request. It fails if a value is not valid SQL text.
 func paramsOf(r *http.Request) (params, error) {
 	if err := r.ParseForm(); err != nil {
 		return params{}, err
@@ -99,7 +99,7 @@ type problem struct {
 	Title, Detail, Hint string
 	Code                string // SQLSTATE
 	Unreachable         bool   // no node has answered
-	Retry               bool   // the script loads the panel again, even if it does not refresh
+	Retry               bool   // the script reloads the panel, even a panel that does not normally refresh
 	TimedOut            bool
 }
 
@@ -128,10 +128,11 @@ func problemOf(err error) *problem {
 	return &problem{Title: err.Error()}
 }
 
-// some adapts the results of a function to those of a loader, so that a failed panel shows no empty table.
+// some adapts a function's results to those of a loader. On an error it returns nil data, so that a failed panel does
+// not show an empty table.
 func some[T any](data T, err error) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &data, nil // a pointer is true in a template, even to an empty list
+	return &data, nil // a template treats a pointer as true, even if it points to an empty list
 }

@@ -43,7 +43,8 @@ func parseScript(sql string) ([]pgfront.ScriptStatement, error) {
 
 func checkReadOnly(sql string) error {
 	if !slices.Contains([]string{"SELECT", "WITH", "VALUES", "TABLE", "TAIL", "SHOW", "EXPLAIN"}, commandOf(sql)) {
-		if _, err := parseScript(sql); err != nil { // the switch would not help
+		// Report a syntax error first, since allowing writes would not help.
+		if _, err := parseScript(sql); err != nil {
 			return err
 		}
 		return &problem{
@@ -55,7 +56,8 @@ func checkReadOnly(sql string) error {
 	return checkNoSignal(sql)
 }
 
-// signal also matches identifiers with Unicode escapes, which can spell any name.
+// signal matches the functions that send signals or reset statistics. It also matches identifiers with Unicode
+// escapes, which can spell any name.
 var signal = regexp.MustCompile(`(?i)pg_(cancel|terminate)_backend|pg_stat_(statements_)?reset|u&"`)
 
 func checkNoSignal(sql string) error {

@@ -8,7 +8,7 @@ type roleUsage struct {
 	Statements, MS, Appended, Read, Streams int64
 	Stored, MaxStored                       *int64
 	Full                                    bool
-	Total                                   int64 // of all rows, also those beyond the limit
+	Total                                   int64 // the number of all rows, including those beyond the limit
 }
 
 // loadRoles lists the roles that have reached their quota first, and then those with the most time.

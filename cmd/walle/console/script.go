@@ -13,29 +13,31 @@ import (
 	"github.com/walle-log/walle/pgfront"
 )
 
-// A statement gets its tag before it is committed, so a tag does not tell whether its change has stayed. The node's state
-// does. The console sends a script in parts, which it cuts only where a transaction or a savepoint may begin or end. So the
-// statements of one part share their fate, and the transactions are those that the script has as a single query.
+// A statement's command tag arrives before the commit, so the tag does not tell whether the change was kept. The
+// console has to ask the node. The console sends a script in parts, which it cuts only where a transaction or a
+// savepoint may begin or end. So the statements of one part are committed or rolled back together, and the
+// transactions are the same as if the script were sent as a single query.
 //
-// Directly before such a statement, the part sets partSetting to its number. A setting is rolled back with its transaction
-// or savepoint. So if the node shows a lower number afterwards, it has rolled back the parts above that number:
+// Just before a statement that controls a transaction, the part sets partSetting to the part's number. A setting is
+// rolled back with its transaction or savepoint. So if the node shows a lower number afterwards, it has rolled back
+// the parts above that number:
 //
 //	part                        1: BEGIN    2: INSERT; SAVEPOINT a    3: INSERT; ROLLBACK TO a    4: COMMIT
 //	the setting after the part  1           2                         2                           4
 const partSetting = "walle_console.part"
 
-// What has become of a statement that is not committed.
+// These texts describe the outcome of a statement that is not committed.
 const (
 	rolledBack        = "was rolled back"
 	perhapsRolledBack = "may have been rolled back"
 )
 
-// part is some statements of a script, which the console sends as one query.
+// part is a run of statements from a script, which the console sends as one query.
 type part struct {
 	number  int // from 1 on
 	text    string
 	effects []pgfront.Effect // of its statements
-	last    int              // the byte of text at which the last one begins
+	last    int              // the offset in text of the last statement
 }
 
 // splitScript ends a part after each statement that controls a transaction. A statement that cannot be rolled back is a part
@@ -103,7 +105,7 @@ func setPart(number int) string { return fmt.Sprintf("SET %s = %d; ", partSettin
 // send runs a part, and notes what that has committed or rolled back.
 func (run *scriptRun) send(ctx context.Context, p part) error {
 	conn, text := run.session.conn.PgConn(), p.text
-	if conn.TxStatus() == 'I' { // a rollback returns to this value, also if the script has had a RESET ALL
+	if conn.TxStatus() == 'I' { // a rollback returns the setting to this value, even after a RESET ALL in the script
 		if err := run.session.exec(ctx, setPart(p.number-1)); err != nil {
 			return err
 		}
@@ -116,7 +118,7 @@ func (run *scriptRun) send(ctx context.Context, p part) error {
 	answers := conn.Exec(ctx, text)
 	for i := 0; answers.NextResult(); i++ { // answers.Close returns any error again
 		if controls && i == last {
-			_, _ = answers.ResultReader().Close() // of setPart
+			_, _ = answers.ResultReader().Close() // the result of setPart
 			continue
 		}
 		err := run.results.add(answers.ResultReader(), func() {})
@@ -161,8 +163,8 @@ func (run *scriptRun) rollBack(ctx context.Context, undone string) {
 	}
 }
 
-// fail returns the problem for an error that ends the run. pool.read does not repeat that kind of error: earlier statements
-// may have taken effect.
+// fail returns the problem for an error that ends the run. pool.read does not retry after a problem, which is right
+// here because earlier statements may have taken effect.
 func (run *scriptRun) fail(ctx context.Context, err error) error {
 	refusal, answered := errors.AsType[*pgconn.PgError](err)
 	if !answered {
@@ -180,7 +182,7 @@ func (run *scriptRun) fail(ctx context.Context, err error) error {
 	return problemOf(err)
 }
 
-// undoAbove marks the open changes of the parts above a number.
+// undoAbove marks as undone the open changes of all parts whose number is above part.
 func (run *scriptRun) undoAbove(part int, undone string) {
 	for n := len(run.open); n > 0 && run.open[n-1].part > part; n-- {
 		run.results.List[run.open[n-1].result].Undone = undone

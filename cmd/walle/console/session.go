@@ -16,23 +16,23 @@ type session struct {
 	Node, Role string
 	Statements []string
 	Notices    []string
-	Lagging    bool // no node reaches a majority, so it reads the entries that its own knows
+	Lagging    bool // no node reaches a majority, so the session reads only what its own node knows
 
 	pool    *pool
 	address string
 	conn    *pgx.Conn
-	spoiled bool // the user's SQL may have changed its settings, so no other request may get it
+	spoiled bool // the user's SQL may have changed the session's settings, so the connection must not be reused
 }
 
 const (
 	sessionKey    = "session" // in the connection's CustomData
-	maxStatements = 6         // that a panel shows
+	maxStatements = 6         // the most statements that a panel shows
 	maxNotices    = 10
 	closeTimeout  = time.Second
 )
 
-// begin starts a session on a connection, or closes it. The session reads locally: the system relations then use the
-// node's own catalog, and do not wait for a majority first.
+// begin starts a session on a connection, and closes the connection if that fails. The session reads locally, so the
+// system relations use the node's own catalog and do not wait for a majority.
 func (p *pool) begin(ctx context.Context, address string, conn *pgx.Conn) (*session, error) {
 	s := &session{pool: p, address: address, conn: conn}
 	conn.PgConn().CustomData()[sessionKey] = s
@@ -44,7 +44,7 @@ func (p *pool) begin(ctx context.Context, address string, conn *pgx.Conn) (*sess
 	return s, nil
 }
 
-// setConsistency returns the statement after which the transaction reads streams.
+// setConsistency returns the statement that sets the consistency for a transaction's reads of streams.
 func (s *session) setConsistency() string {
 	if s.Lagging {
 		return "SET LOCAL read_consistency = 'recent'"
@@ -106,7 +106,7 @@ func (s *session) eachRow(ctx context.Context, sql string, visit func([][]byte) 
 	for rows.NextRow() {
 		if err := visit(rows.Values()); err != nil {
 			s.spoiled = true
-			cancel() // or Close would read all other rows
+			cancel() // otherwise Close would read all remaining rows
 			_, _ = rows.Close()
 			return err
 		}
@@ -116,7 +116,8 @@ func (s *session) eachRow(ctx context.Context, sql string, visit func([][]byte) 
 }
 
 // literal quotes a text for SQL. Statements have literals instead of parameters, so that users can copy and run them.
-// A node cannot turn standard_conforming_strings off, and servePanel refuses NUL.
+// Doubling the quotes is enough, because a node cannot turn standard_conforming_strings off, and servePanel refuses
+// NUL.
 func literal(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
 func literals(texts []string) string {

@@ -13,8 +13,8 @@ import (
 const (
 	statementTimeout = 30 * time.Second
 	maxResultRows    = 1000    // of all statements together
-	maxResultBytes   = 4 << 20 // the same
-	// JSON in colours is many times larger, so the rows after this many bytes are plain text.
+	maxResultBytes   = 4 << 20 // also of all statements together
+	// Coloured JSON is many times larger as HTML, so the rows after this many bytes are shown as plain text.
 	maxColouredBytes = 256 << 10
 	// A row can be opened if one of its values is larger than this, or has several lines.
 	plainBytes = 80
@@ -26,10 +26,11 @@ type result struct {
 	Rows    []resultRow
 	Tag     string
 	Cut     bool   // it has more rows
-	Undone  string // says what has become of its change, unless that is committed: see script.go
+	Undone  string // the outcome of the statement's change, unless it is committed; see script.go
 }
 
-// resultRow is a row on one line, and its whole values unless that line shows them.
+// resultRow is a row of a result. Line shows it on one line. Whole has the full values, and is set only if Line may
+// cut them.
 type resultRow struct{ Line, Whole []field }
 
 // results is the answers to the statements of the SQL page.
@@ -40,7 +41,8 @@ type results struct {
 	rows, bytes int
 }
 
-// runStatement runs the text of the SQL page, in a session that ends with it. So a claim does not outlast the request.
+// runStatement runs the text of the SQL page in a session that is closed afterwards, so that a claim does not outlast
+// the request.
 func runStatement(ctx context.Context, s *session, q params) (any, error) {
 	s.spoiled = true
 	run := (*results).query
@@ -66,13 +68,13 @@ func (r *results) query(ctx context.Context, s *session, sql string) error {
 	defer stop()
 	err := r.add(s.conn.PgConn().ExecParams(ctx, sql, nil, nil, nil, nil), stop)
 	if len(r.List) > 0 && r.List[0].Cut {
-		r.List[0].Tag = "" // it has one only if the query has ended before the cancellation
+		r.List[0].Tag = "" // the query has a tag only if it ended before the cancellation, so never show it
 		return nil
 	}
 	return err
 }
 
-// add reads the answer to a statement. It calls full for each row that it has no room for.
+// add reads the answer to a statement. It calls full for each row that exceeds the page's limits.
 func (r *results) add(rows *pgconn.ResultReader, full func()) error {
 	var answer result
 	for _, f := range rows.FieldDescriptions() {

@@ -61,12 +61,12 @@ func (s span) empty() bool { return s.From > s.To }
 type table struct {
 	session  *session
 	relation string // quoted
-	oid      uint32 // tells the stream from an earlier one of the same name
+	oid      uint32 // distinguishes the stream from an earlier one with the same name
 	columns  []column
 	key      *column // nil if there is none, or the page has no search
 	kept     span
-	local    bool // it reads the node's own copy
-	decodes  bool // it is a service's stream of bytes, whose entries may be those of the Go client's Replicate
+	local    bool // the session reads the node's own copy
+	decodes  bool // the stream holds a service's bytes, which may be entries of the Go client's Replicate
 }
 
 // openTable prepares a session to read the stream of a page. The transaction cannot write, and its end undoes whatever
@@ -99,8 +99,8 @@ func openTable(ctx context.Context, s *session, q params) (*table, error) {
 	return t, s.conn.QueryRow(ctx, sql).Scan(&t.kept.From, &t.kept.To, &t.oid)
 }
 
-// locateEmpty gives the span of a stream without entries its place: behind those that were trimmed. Otherwise the live tail
-// could not tell which entries it has missed. Only a majority can confirm that place.
+// locateEmpty positions the span of an empty stream just after its trimmed entries. Otherwise the live tail could not
+// tell which entries it has missed. Only a majority can confirm that position.
 func (t *table) locateEmpty(ctx context.Context, stream string) error {
 	if !t.kept.empty() || t.local || t.session.Lagging {
 		return nil
@@ -115,7 +115,7 @@ func (t *table) locateEmpty(ctx context.Context, stream string) error {
 type search struct {
 	within      span
 	where       string // a condition
-	byKey       bool   // the user has given a key, not the condition
+	byKey       bool   // where was generated from a key that the user gave
 	oldestFirst bool
 	until       string // the time at which a search backwards starts, if the user has given one
 }
@@ -154,8 +154,9 @@ func (t *table) searchOf(ctx context.Context, q params) (search, error) {
 	return s, err
 }
 
-// checkCondition refuses a text that is not one harmless condition. The node parses it here without the parentheses
-// that a search puts around it, so it cannot close them, and change the rest of that query.
+// checkCondition refuses a text unless it is a single harmless condition. The node parses the text here without the
+// parentheses that a search puts around it. A text that passes therefore cannot close those parentheses and change the
+// rest of the search's query.
 func (t *table) checkCondition(ctx context.Context, text string) error {
 	if err := checkNoSignal(text); err != nil || text == "" {
 		return err
@@ -164,8 +165,8 @@ func (t *table) checkCondition(ctx context.Context, text string) error {
 	return err
 }
 
-// entryAt returns the first entry since a time, or else the last one until it. The time is in SQL. If there is no such
-// entry, the id is beyond the stream's.
+// entryAt returns the first entry at or after a time if since is set, and otherwise the last entry at or before it. at
+// is an SQL expression. If there is no such entry, the id lies outside the stream.
 func (t *table) entryAt(ctx context.Context, at string, since bool) (id int64, err error) {
 	format, none := "appended_at <= %s ORDER BY entry_id DESC", int64(0)
 	if since {
@@ -182,7 +183,7 @@ func (t *table) query(targets string, s search) string {
 		sql += fmt.Sprintf(" AND entry_id >= %d", s.within.From)
 	}
 	if s.where != "" {
-		sql += " AND (\n  " + s.where + "\n)" // it may end in a comment
+		sql += " AND (\n  " + s.where + "\n)" // on its own line, because the condition may end in a comment
 	}
 	if s.oldestFirst {
 		return sql + " ORDER BY entry_id"

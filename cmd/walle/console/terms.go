@@ -13,7 +13,7 @@ const (
 	termProbes = 16 // entries that one step of the search reads
 )
 
-// term is the entries that were appended in one term.
+// term describes the entries that were appended in one term.
 type term struct {
 	Term    int64
 	Entries span
@@ -48,7 +48,7 @@ func loadTerms(ctx context.Context, s *session, q params) (any, error) {
 	return &terms, nil
 }
 
-// startOfLastTerm returns the first entry of a span that has the term of its last one.
+// startOfLastTerm returns the first entry in a span that has the same term as the span's last entry.
 func (t *table) startOfLastTerm(ctx context.Context, within span) (probe, error) {
 	for {
 		var ids []string

@@ -14,7 +14,7 @@ import (
 
 // value is one column of a row, as a page shows it. It has one of Text, Tokens and Members.
 type value struct {
-	Label              string // what an entry of a service is; the rest then shows its command
+	Label              string // the kind of a service's entry; the other fields then show its command
 	Text               string
 	Tokens             []token  // JSON on one line
 	Members            []member // JSON that can be folded
@@ -33,7 +33,7 @@ type display struct {
 	decodes  bool // the values are entries of a service
 }
 
-// neededBytes is how much of a value tells what to show, and whether that is cut.
+// neededBytes returns how many bytes of a value to fetch: enough to show the value, and to tell whether it is cut.
 func (d display) neededBytes() int {
 	if d.decodes {
 		return statelog.MaxHeaderBytes + d.maxBytes + 1

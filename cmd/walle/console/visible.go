@@ -8,9 +8,9 @@ import (
 	"unicode/utf8"
 )
 
-// html/template keeps users' text from becoming markup. This file keeps it from hiding characters, or reordering the
-// text around it. Names come by many routes, also within the node's messages, so that is the default for every string
-// that a template prints. The functions "lines" and "exact" are the exceptions.
+// html/template keeps users' text from becoming markup. This file keeps such text from hiding characters or reordering
+// the text around it. Names reach a page by many routes, including the node's messages, so every string that a
+// template prints is escaped by default. The template functions "lines" and "exact" are the exceptions.
 
 // verbatim is a text that a template prints without escaping its control characters.
 type verbatim string

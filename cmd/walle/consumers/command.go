@@ -1,4 +1,6 @@
 // Package consumers is the command walle consumer, which manages consumers and their unfinished entries.
+//
+// To test it: go test ./cmd/walle
 package consumers
 
 import (

@@ -12,7 +12,7 @@ import (
 	"github.com/walle-log/walle/internal/quote"
 )
 
-// creation is the command line of walle consumer create, besides the flags of options.
+// creation holds the command line of walle consumer create, except for the flags that set options.
 type creation struct {
 	stream, where        string
 	from                 start

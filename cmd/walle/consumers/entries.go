@@ -16,7 +16,7 @@ import (
 // selection is a statement, and the entries that a command line names for it.
 type selection struct {
 	verb, clause string
-	state        string // of the entries that the statement changes
+	state        string // the state of the entries that the statement changes
 	participle   string
 
 	all, running bool
@@ -113,8 +113,8 @@ func (s *selection) giveUp(cmd *cobra.Command, conn *pgx.Conn, name string) erro
 	return s.change(cmd, conn, name)
 }
 
-// change runs the statement, which changes only entries in s.state. Like rm, it fails at the end if it was given other
-// entries.
+// change runs the statement, which changes only entries in s.state. Like rm, it processes what it can, and fails at
+// the end if any given entry was in another state.
 func (s *selection) change(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 	which, args := "$1", []any{s.ids}
 	if s.all {

@@ -5,10 +5,12 @@
 //	the wrapper   holds the claim (command.go), decides when the command must end (supervise.go), and shares the
 //	              terminal with it (terminal.go)
 //	the guard     starts the command, and kills it if the wrapper dies or freezes (guard.go, guard_process.go)
-//	the command   with all that it starts, is the family (family.go)
+//	the command   is the user's program; with all that it starts, it is the family (family.go)
 //
 // The guard is the command's parent so that it can still find the whole family after the wrapper has been killed.
 // walle work uses the same guard, for many commands at once (crew.go, crew_process.go).
+//
+// To test it: go test ./cmd/walle/lead ./cmd/walle
 package lead
 
 import (
@@ -102,7 +104,7 @@ func (o *options) check() error {
 	return nil
 }
 
-// checkGrace refuses a grace period that would begin between two punctual renewals.
+// checkGrace refuses a grace period so long that it would begin even between two timely renewals.
 func (o *options) checkGrace(lease time.Duration) error {
 	if o.grace > lease/2 {
 		return fmt.Errorf("--grace %v is more than half of the lease, %v: use a longer --lease", o.grace, lease)
@@ -132,7 +134,7 @@ func (o *options) run(stream string, argv []string, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if _, err := exec.LookPath(argv[0]); err != nil { // now, and not when this machine has to take over
+	if _, err := exec.LookPath(argv[0]); err != nil { // fail now, and not when this machine has to take over
 		return CannotStart(err)
 	}
 	signals := catchForwarded()

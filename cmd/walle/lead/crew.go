@@ -10,13 +10,14 @@ import (
 	"github.com/walle-log/walle/cmd/walle/internal/exit"
 )
 
-// Crew runs the commands of walle work below one guard, whose side is in crew_process.go. If this process dies, the
-// guard kills them with all that they have started. If it freezes, the guard stops each one when its time is over.
+// Crew runs the commands of walle work as children of one guard process, whose code is in crew_process.go. If this
+// process dies, the guard kills the commands and everything that they have started. If this process freezes, the guard
+// stops each command when its time is over.
 //
-// A guard for each command would be simpler, but takes more memory and more time to start than most commands.
+// A guard for each command would be simpler, but a guard takes more memory and more time to start than most commands.
 type Crew struct {
 	guard *guard
-	gone  chan struct{} // closed when the guard has exited, and nothing is left of the commands that were running
+	gone  chan struct{} // closed when the guard has exited and all processes of the running commands are gone
 
 	sending sync.Mutex // guards guard.orders
 
@@ -29,13 +30,13 @@ type Crew struct {
 type Job struct {
 	Argv, Env []string
 	Input     []byte
-	Remaining func() time.Duration // how much longer it may run; Run keeps asking
+	Remaining func() time.Duration // how much longer the job may run; Run calls it repeatedly
 }
 
 // Outcome is how a Job has ended.
 type Outcome struct {
 	Status    syscall.WaitStatus
-	Stopped   bool   // by the guard
+	Stopped   bool   // the guard has stopped the job
 	LastWords []byte // the end of its standard error
 }
 

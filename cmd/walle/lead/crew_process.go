@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// guardCrew runs the jobs of a Crew until its orders end. If none is running then, it spares the daemons that finished
-// jobs have started, such as a sendmail that delivers in the background.
+// guardCrew runs the jobs of a Crew until the orders end. If no job is running at that time, it does not kill the
+// daemons that finished jobs have started, such as a sendmail that delivers in the background.
 func guardCrew(orders <-chan order, reports *gob.Encoder) {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // the reader of the standard error may go away
 	exits, finished := make(chan os.Signal, 1), make(chan report)
@@ -75,7 +75,7 @@ func destroyJobs(jobs map[int]*runningJob) {
 type runningJob struct {
 	cmd      *exec.Cmd
 	pid      int          // also its process group and its session
-	sessions map[int]bool // its own, and those that its descendants were seen in
+	sessions map[int]bool // the job's own session, and those in which its descendants were seen
 	expiry   *time.Timer
 	exited   chan syscall.WaitStatus
 	said     lastWords
@@ -98,7 +98,8 @@ func startJob(o order) (*runningJob, error) {
 	return j, nil
 }
 
-// await returns when the command has ended. What it leaves behind is killed, or it would overlap with the next job.
+// await waits for the command to end. It then kills any processes that the command left behind, which would otherwise
+// overlap with the next job.
 func (j *runningJob) await() (o Outcome) {
 	select {
 	case o.Status = <-j.exited:
@@ -120,8 +121,8 @@ func (j *runningJob) await() (o Outcome) {
 	return o
 }
 
-// signal also reaches processes that have left the command's group, as timeout(1) does. Once the guard has adopted
-// such a stray, only its session tells which job it belongs to.
+// signal sends a signal to the job's processes, including those that have left the command's process group, as
+// timeout(1) does. Once the guard has adopted such a process, only its session tells which job it belongs to.
 func (j *runningJob) signal(s syscall.Signal) {
 	for _, p := range descendants(j.pid, nil) {
 		if session, err := unix.Getsid(p.pid); err == nil {
@@ -139,7 +140,8 @@ func (j *runningJob) signal(s syscall.Signal) {
 // lastWords keeps the end of what is written to it.
 type lastWords []byte
 
-// lastWordsBytes leaves room for the exit code in the 1024 bytes that the cluster keeps of an error.
+// lastWordsBytes is how much of a job's standard error is kept. The cluster keeps 1024 bytes of an error, and the exit
+// code needs room too.
 const lastWordsBytes = 900
 
 func (w *lastWords) Write(p []byte) (int, error) {

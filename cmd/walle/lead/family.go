@@ -18,7 +18,7 @@ type family struct {
 
 	kill   func(pid int, s syscall.Signal) error
 	stderr io.Writer
-	warned bool // that a process cannot be signalled
+	warned bool // the warning that a process cannot be signalled has been printed
 }
 
 // process is a descendant.
@@ -50,7 +50,7 @@ func (f *family) signalStrays(s syscall.Signal) {
 	}
 }
 
-// send takes a process id or a negated group id.
+// send sends a signal to target, which is a process id or a negated group id.
 func (f *family) send(target int, s syscall.Signal) {
 	if f.kill(target, s) != syscall.EPERM || f.warned { // any other error means that the target is gone
 		return
@@ -66,8 +66,8 @@ func (f *family) send(target int, s syscall.Signal) {
 
 func (f *family) groupIsEmpty() bool { return f.kill(-f.group, 0) == syscall.ESRCH }
 
-// destroy sends SIGKILL until the ancestor has no children. Once is not enough: a stray may fork and exit while the
-// processes are listed. It gives up on those that cannot be killed.
+// destroy sends SIGKILL repeatedly until the ancestor has no children. Once is not enough, because a stray may fork
+// and exit while the processes are being listed. destroy eventually gives up on processes that cannot be killed.
 func (f *family) destroy(childless <-chan struct{}) {
 	const rounds, pause = 100, 10 * time.Millisecond
 	f.signalGroup(syscall.SIGKILL)

@@ -16,7 +16,8 @@ func dieWithParent(attr *syscall.SysProcAttr) { attr.Pdeathsig = syscall.SIGKILL
 
 // adoptOrphans makes this process, instead of init, the parent of each descendant whose own parent exits.
 func adoptOrphans() {
-	_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) // an emulator may lack it; the process group remains
+	// An emulator may lack this call; the process group can still be signalled.
+	_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
 }
 
 // descendants lists the processes below an ancestor, without the spared ones and those below them.

@@ -23,7 +23,8 @@ type guard struct {
 	childless <-chan struct{}         // closed when the wrapper has no children left
 }
 
-// order tells the guard to kill the family unless another order arrives in time. The first one starts the command.
+// order is a message to the guard. It tells the guard to kill the family unless another order arrives within After.
+// The first order also starts the command.
 type order struct {
 	After      time.Duration
 	Argv, Env  []string
@@ -36,7 +37,7 @@ type order struct {
 // report is a message from the guard. The first one says that it is ready, and the second answers the first order.
 type report struct {
 	Group   int    // the command has started, with this process id
-	Failure string // or it has not, and Code is the exit code for that
+	Failure string // why the command could not be started; Code is then the exit code
 	Code    int
 
 	Status    syscall.WaitStatus // the command has ended, stopped or continued
@@ -71,7 +72,7 @@ func startGuard(forCrew bool) (*guard, error) {
 		if hasEnded(status) {
 			g.ended <- status
 		} else if stopSignal(status) != 0 {
-			_ = syscall.Kill(pid, syscall.SIGCONT) // a stopped guard guards nothing
+			_ = syscall.Kill(pid, syscall.SIGCONT) // a stopped guard could not kill the command in time
 		}
 	})
 	go receive(socket, g.reports)
@@ -81,7 +82,8 @@ func startGuard(forCrew bool) (*guard, error) {
 	return g, nil
 }
 
-// spawnGuard passes the socket under the number that it has. ExtraFiles would replace the user's file 3.
+// spawnGuard starts the guard process. The guard inherits the socket under its existing descriptor number, because
+// ExtraFiles would replace the user's descriptor 3.
 func spawnGuard(program string, forCrew bool) (pid int, socket *os.File, err error) {
 	ends, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
 	if err != nil {
@@ -102,14 +104,15 @@ func spawnGuard(program string, forCrew bool) (pid int, socket *os.File, err err
 	return cmd.Process.Pid, socket, nil
 }
 
-// openSocket returns a file that has deadlines, and that no child inherits.
+// openSocket wraps a descriptor in a file that supports deadlines, and that no child inherits.
 func openSocket(fd int) *os.File {
 	syscall.CloseOnExec(fd)
 	_ = syscall.SetNonblock(fd, true) // a bad descriptor also fails the first read
 	return os.NewFile(uintptr(fd), GuardName)
 }
 
-// receive closes the channel when the other process has closed the socket.
+// receive decodes messages from the socket into a channel, and closes the channel when the other process closes the
+// socket.
 func receive[T any](socket *os.File, messages chan<- T) {
 	defer close(messages)
 	for decoder := gob.NewDecoder(socket); ; {
@@ -123,7 +126,7 @@ func receive[T any](socket *os.File, messages chan<- T) {
 
 // start has the guard start the command.
 func (g *guard) start(o order) error {
-	_ = g.orders.Encode(o) // the reports tell of a guard that has died
+	_ = g.orders.Encode(o) // if the guard has died, g.reports is closed
 	switch r, ok := <-g.reports; {
 	case !ok:
 		return &exit.Error{Code: exitLost, Err: ErrNoGuard}
@@ -141,7 +144,7 @@ func (g *guard) arm(after time.Duration) {
 	_ = g.orders.Encode(order{After: after})
 }
 
-// dismiss returns when the guard and the family are gone.
+// dismiss tells the guard to exit, and waits until the guard and the family are gone.
 func (g *guard) dismiss() {
 	g.endOrders()
 	for range g.reports {
@@ -153,8 +156,8 @@ func (g *guard) dismiss() {
 // endOrders makes the guard kill the family, and exit.
 func (g *guard) endOrders() { _ = syscall.Shutdown(int(g.socket.Fd()), syscall.SHUT_WR) }
 
-// awaitExit waits for the guard. If the guard has failed or was killed, the wrapper has adopted the family, and kills
-// it.
+// awaitExit waits for the guard to exit. If the guard failed or was killed, the wrapper has adopted the family, so
+// awaitExit kills the family.
 func (g *guard) awaitExit() {
 	if status := <-g.ended; status != 0 {
 		g.family.ancestor = os.Getpid()

@@ -29,9 +29,10 @@ func GuardCommand() *cobra.Command {
 	return cmd
 }
 
-// runGuard ignores errors in sending reports: if the wrapper is gone, its orders end.
+// runGuard is the main function of the guard. It ignores errors in sending reports, because the orders end anyway if
+// the wrapper is gone.
 func runGuard(socket *os.File, forCrew bool) {
-	catchForwarded() // the guard must survive them, because a service manager may send them to all processes
+	catchForwarded() // the guard must survive these signals, which a service manager may send to all processes
 	adoptOrphans()
 	orders, reports := make(chan order), gob.NewEncoder(socket)
 	go receive(socket, orders)
@@ -54,7 +55,8 @@ func guardFamily(orders <-chan order, reports *gob.Encoder) {
 		_ = reports.Encode(notStarted(first, err))
 		return
 	}
-	signal.Ignore(syscall.SIGTTOU) // for warnings; only now, so that the command does not inherit it
+	// So that the guard can print warnings; set only now, so that the command does not inherit it.
+	signal.Ignore(syscall.SIGTTOU)
 	_ = reports.Encode(report{Group: pid})
 	childless := reap(pid, func(status syscall.WaitStatus) { _ = reports.Encode(report{Status: status}) })
 	go func() {

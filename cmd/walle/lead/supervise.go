@@ -28,7 +28,7 @@ type supervisor struct {
 	family   *family
 	terminal *terminal
 	grace    time.Duration
-	margin   time.Duration // for the KILL to take effect
+	margin   time.Duration // the time that SIGKILL needs to take effect
 
 	killAt      time.Time
 	terminated  error     // why the family got SIGTERM, if it has
@@ -37,7 +37,7 @@ type supervisor struct {
 
 	ended     bool
 	code      int       // the command's exit code, once it has ended
-	leaveBy   time.Time // for the processes that outlive the command, such as those of a shell script
+	leaveBy   time.Time // the deadline for processes that outlive the command, such as those of a shell script
 	childless bool      // the guard has no children left
 }
 
@@ -126,7 +126,8 @@ func (s *supervisor) commandEnded(status syscall.WaitStatus) {
 }
 
 func (s *supervisor) enforceLease() {
-	// A claim that was taken by force is gone, but its successor waits for the rest of the lease.
+	// If the claim was taken by force, keep the old killAt. The claim is gone, but its successor waits for the rest of
+	// the lease.
 	if left := s.claim.Remaining(); s.terminated == nil && s.claim.Context().Err() == nil {
 		s.killAt = time.Now().Add(left - s.margin)
 	}

@@ -25,10 +25,10 @@ type terminal struct {
 	fd      int // of the controlling terminal; -1 if there is none
 	own     int // the wrapper's process group
 	family  *family
-	signals chan os.Signal // for handle
+	signals chan os.Signal // signals that are passed to handle
 
 	lent       bool        // the command belongs in the foreground whenever the job is there
-	modes      *term.State // from before the command, if it has started in the foreground
+	modes      *term.State // the terminal's modes before the command started, if it started in the foreground
 	suspending bool        // the command was told to stop, and has not been continued
 	polled     time.Time
 
@@ -66,7 +66,7 @@ func (t *terminal) attach(f *family) (foreground bool) {
 	signal.Notify(t.signals, syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU, syscall.SIGCONT, syscall.SIGWINCH)
 	t.lent = foregroundOf(syscall.Stdin) == t.own && !isPipe(os.Stdout) && !isPipe(os.Stderr)
 	if t.lent {
-		t.modes, _ = term.GetState(t.fd) // without them, nothing is restored
+		t.modes, _ = term.GetState(t.fd) // if this fails, the modes are not restored
 	}
 	return t.lent
 }
@@ -117,8 +117,8 @@ func (t *terminal) commandStopped(s syscall.Signal, left time.Duration) {
 	}
 }
 
-// poll finds a process that waits for the terminal although the command has not stopped, as below timeout(1), which
-// ignores SIGTTIN.
+// poll looks for a process that is waiting for the terminal although the command itself has not stopped. This happens
+// under timeout(1), which ignores SIGTTIN.
 func (t *terminal) poll() {
 	if t.suspending || time.Since(t.polled) < time.Second || t.foreground() != t.own {
 		return
@@ -180,7 +180,7 @@ func (t *terminal) reclaim() {
 	if t.family == nil {
 		return
 	}
-	// A command that could not be started has taken the terminal too, under an id that is not known.
+	// A command that failed to start has also taken the terminal, under a group id that is not known.
 	if t.foreground() == t.family.group || t.lent && t.family.group == 0 {
 		t.setForeground(t.own)
 	}
@@ -190,8 +190,9 @@ func (t *terminal) reclaim() {
 	signal.Ignore(syscall.SIGTTOU)
 }
 
-// close does not return after Ctrl-C. A shell ends its script only if it has received SIGINT itself and its child has
-// died of it; any exit code means that the child has dealt with the signal.
+// close closes the terminal. After Ctrl-C it does not return, but kills the process with SIGINT. A shell aborts its
+// script only if it has received SIGINT itself and its child has died of that signal. To the shell, any exit code
+// means that the child has handled the signal.
 func (t *terminal) close() {
 	if t.interrupted && t.foreground() == t.own && os.Getpid() != 1 { // process 1 cannot die of its own signal
 		target := os.Getpid()

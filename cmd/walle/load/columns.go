@@ -72,7 +72,7 @@ func readColumns(ctx context.Context, conn *pgx.Conn, stream string) ([]table.Co
 	return columns, nil
 }
 
-// newNumber returns the attnum that the declared column with an index gets in a new stream.
+// newNumber returns the attnum that a new stream gives to the declared column at index.
 func newNumber(index int, versioned bool) int16 {
 	if versioned {
 		index++

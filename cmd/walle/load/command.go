@@ -170,7 +170,8 @@ func (o *options) run(cmd *cobra.Command, stream string, names []string) error {
 	}
 	err = s.end(l.mark)
 	_, printErr := fmt.Fprintln(cmd.OutOrStdout(), l.mark.summary())
-	return errors.Join(err, printErr, p.advanceCounter(cmd.Context(), columns, r.tally.Counter)) // a pipe was not checked first
+	// The counter is advanced again here, because rows from a pipe were not checked first.
+	return errors.Join(err, printErr, p.advanceCounter(cmd.Context(), columns, r.tally.Counter))
 }
 
 // descriptor matches the names that a shell gives to its pipes, as for <(…). No file can be created beside them.
@@ -181,7 +182,7 @@ func (o *options) start(ctx context.Context, names []string) (s start, err error
 		return s, errors.New("the files hold the progress of a load, not its input")
 	}
 	s = start{file: markFile(o.resume), named: o.resume != "", fromLine: max(o.fromLine, o.fromRow)}
-	s.columns = o.fromRow > 0 // until the stream tells
+	s.columns = o.fromRow > 0 // a guess, until the stream's definition is known
 	if !s.named && !descriptor.MatchString(names[0]) {
 		s.file = markFile(names[0] + markSuffix)
 	}
@@ -192,8 +193,8 @@ func (o *options) start(ctx context.Context, names []string) (s start, err error
 	return s, err
 }
 
-// showProgress starts the bar for one pass over the inputs, and returns the function that updates it. A log gets no
-// progress: a load from a pipe may run for ever.
+// showProgress starts the bar for one pass over the inputs, and returns the function that updates it. If the output is
+// not a terminal, no progress is shown, because a load from a pipe may run for ever.
 func showProgress(cmd *cobra.Command, bar *terminal.Bar, r *reader, inputs []input) func(what string) {
 	if !terminal.Is(cmd.ErrOrStderr()) {
 		return func(string) {}
@@ -224,7 +225,7 @@ func (m *mark) noteOfRepeat() string {
 		"appended nothing. --restart appends all of this input", m.unit(), m.Skipped+1)
 }
 
-// beginning continues a summary if the first lines are left out.
+// beginning returns the end of a summary that says where the load began, if the first lines were skipped.
 func (m *mark) beginning() string {
 	if m.Skipped == 0 {
 		return ""
@@ -232,7 +233,8 @@ func (m *mark) beginning() string {
 	return fmt.Sprintf(", from %s %d of the input on", m.unit(), m.Skipped+1)
 }
 
-// hintSkipExisting warns a load that has passed over some rows, because --skip-existing looks at all of them.
+// hintSkipExisting returns the hint to use --skip-existing. If this load skipped its first rows, the hint warns that
+// --skip-existing reads all rows.
 func (m *mark) hintSkipExisting() string {
 	if m.Skipped == 0 {
 		return hintSkipExisting
@@ -241,7 +243,7 @@ func (m *mark) hintSkipExisting() string {
 		hintSkipExisting, m.Skipped)
 }
 
-// errUnbegun explains the error of a run that was told where to begin, and has stored no progress of its own.
+// errUnbegun explains the error of a run that was told where to begin, and that has not saved any progress.
 func errUnbegun(err error, cmd *cobra.Command) error {
 	if cmd.Context().Err() != nil {
 		err = interrupt.Err

@@ -28,7 +28,7 @@ func decompressorOf(head []byte) decompressor {
 }
 
 func openZstd(from *bufio.Reader) (io.ReadCloser, error) {
-	decoder, err := zstd.NewReader(from, zstd.WithDecoderMaxWindow(2<<30)) // that of zstd --long=31
+	decoder, err := zstd.NewReader(from, zstd.WithDecoderMaxWindow(2<<30)) // the window of zstd --long=31
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +43,7 @@ func openGzip(from *bufio.Reader) (io.ReadCloser, error) {
 	return explained{decoder}, nil
 }
 
-// explained says what the errors of a decompressor mean.
+// explained wraps a decompressor, and rewrites its errors in plain words.
 type explained struct{ io.ReadCloser }
 
 func (e explained) Read(p []byte) (int, error) {

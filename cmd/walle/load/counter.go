@@ -13,8 +13,9 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// advanceCounter makes sure that the table's counter never draws a number up to greatest, which a row gives itself. It
-// looks at the counter by drawing a number, which needs only the right INSERT. Moving it needs the table's owner.
+// advanceCounter makes sure that the table's counter generates only numbers above greatest, the highest number that an
+// input row supplies. It checks the counter by drawing a number, which needs only the privilege INSERT. Moving the
+// counter needs the table's owner.
 func (p *preparation) advanceCounter(ctx context.Context, columns []table.Column, greatest int64) error {
 	if greatest <= p.counted || p.dryRun {
 		return nil

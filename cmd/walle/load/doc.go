@@ -15,12 +15,14 @@
 // The mark stays when the load has ended, so that the same command appends no line twice. start.go decides whether a
 // run continues an earlier load.
 //
-// Start with loader.run. reconcile.go has the reasoning of a new session. A feed reads ahead of the loader, through
-// input.go (files and compression), pipe.go and lines.go.
+// Start with loader.run. reconcile.go has the reasoning of a new session. The type feed reads ahead of the loader,
+// through input.go (files and compression), pipe.go and lines.go.
 //
 // A shared stream has no claim, and its terms prove nothing: shared.go says what takes their place. fill.go is the
 // simpler load that skips existing keys.
 //
 // For a stream with columns, package table turns the files into rows, which then take the place of lines. prepare.go
 // finds or creates the columns, and form.go has the statements for both kinds of stream.
+//
+// To test it: go test ./cmd/walle/load/...
 package load

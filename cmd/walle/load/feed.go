@@ -16,7 +16,8 @@ const (
 	batchBytes = 4 << 20
 )
 
-// batchSize returns how many rows a batch may have. The defaults that they get count towards its limit, too.
+// batchSize returns how many rows a batch may have. The rows' default values also count towards the batch's size
+// limit.
 func batchSize(columns []table.Column) int {
 	added := 1
 	for _, c := range columns {
@@ -25,23 +26,23 @@ func batchSize(columns []table.Column) int {
 	return min(max(2*batchBytes/added, 1), batchLines)
 }
 
-// feed reads one batch ahead of the appends. Its consumer gets all lines that are there, so that slow input is not
-// held back until a batch is full.
+// feed reads one batch ahead of the appends. Its consumer gets all lines that are available, so that slow input does
+// not wait for a full batch.
 type feed struct {
-	maxLines int      // of a batch
-	taken    [][]byte // not yet discarded; the consumer owns them
+	maxLines int      // the most lines in a batch
+	taken    [][]byte // lines that peek has taken and that are not yet discarded; the consumer owns them
 
 	mu      sync.Mutex // guards what follows
 	changed *sync.Cond
 	next    [][]byte
-	text    []byte // the memory of next, for many lines at a time
+	text    []byte // backing memory for next, allocated for many lines at a time
 	bytes   int    // of next
 	err     error  // io.EOF if there are no more lines
 	stopped bool   // the consumer needs no more lines
 }
 
-// startFeed runs read in the background, until it ends or stop is called. Nothing waits for it: a read from a
-// terminal or an empty pipe cannot be interrupted, and ends with the process.
+// startFeed runs read in the background, until it ends or stop is called. Nothing waits for that goroutine, because a
+// read from a terminal or an empty pipe cannot be interrupted, and ends with the process.
 func startFeed(maxLines int, read func(yield func(line []byte) bool) error) *feed {
 	f := &feed{maxLines: maxLines}
 	f.changed = sync.NewCond(&f.mu)
@@ -79,8 +80,8 @@ func (f *feed) add(line []byte) bool {
 	return !f.stopped
 }
 
-// peek waits for at least n lines, and returns them without removing them. For n = 1 they fit into one batch. If
-// there are fewer it returns io.EOF, or the error that has ended the input.
+// peek waits for at least n lines, and returns them without removing them. For n = 1 it returns as many lines as fit
+// into one batch. If the input ends with fewer than n lines, peek returns io.EOF or the error that ended the input.
 func (f *feed) peek(ctx context.Context, n int) ([][]byte, error) {
 	defer context.AfterFunc(ctx, func() { f.update(func() {}) })()
 	f.mu.Lock()

@@ -25,18 +25,19 @@ const hintSkipExisting = "To leave out the rows whose keys exist, whatever their
 // fillRows is the most rows in one INSERT of a filler.
 const fillRows = 2000
 
-// filler takes the place of the loader for --skip-existing: it appends the rows whose unique keys the stream lacks. A
-// row that is sent twice is skipped too. So it needs no mark, and simply sends a batch again if it gets no answer.
+// filler replaces the loader for --skip-existing. It appends only the rows whose unique keys the stream lacks. A row
+// that is sent twice is skipped too. So the filler needs no mark file, and simply sends a batch again if it gets no
+// answer.
 type filler struct {
 	appender *appender.Appender
 	connect  func(context.Context) (session, claim, error)
 	feed     *feed
-	streamID int64 // for which the input was checked
+	streamID int64 // the stream for which the input was checked
 	keys     []uniqueKey
 	progress func(what string)
 
 	claim          claim // of the first session
-	recoveries     int   // of the stream, at that time
+	recoveries     int   // the stream's number of recoveries in the first session
 	rows, appended int64
 }
 
@@ -74,7 +75,8 @@ func (f *filler) useSession(ctx context.Context, s *sharedSession) error {
 		rows = rows[:min(len(rows), size)]
 		appended, err := insertMissing(ctx, s, target, rows)
 		if key, ok := violatedKey(err, f.keys); ok && key.target(columns) != "" {
-			// A row has another of the given keys. Skip by that key from now on, and narrow down which row it is.
+			// A row conflicts on a different one of the input's keys. Skip by that key from now on, and halve the
+			// batch to find the row.
 			target, size, appended = key.target(columns), len(rows)/2, 0
 			if _, err = s.Conn.Exec(ctx, "ROLLBACK"); err == nil && size > 0 {
 				continue
@@ -95,8 +97,9 @@ func (f *filler) useSession(ctx context.Context, s *sharedSession) error {
 	return err
 }
 
-// firstTarget returns the target of ON CONFLICT to begin with. Without a target, an INSERT skips for any key. That is
-// wrong if the node generates one: a counter that is behind would make new rows look like repeats.
+// firstTarget returns the initial conflict target for ON CONFLICT. Without a target, an INSERT skips a row that
+// conflicts on any key. That is wrong if the node generates one of the keys, because a counter that is behind would
+// make new rows look like duplicates.
 func (f *filler) firstTarget(given []table.Column) (target string) {
 	generated := false
 	for _, k := range f.keys {
@@ -108,7 +111,7 @@ func (f *filler) firstTarget(given []table.Column) (target string) {
 	return target
 }
 
-// insertMissing returns how many of rows it has appended.
+// insertMissing appends the rows whose keys the stream lacks, and returns how many it appended.
 func insertMissing(ctx context.Context, s *sharedSession, target string, rows [][]byte) (int64, error) {
 	columns := s.form.(rowForm).columns
 	var values [][]byte
@@ -148,7 +151,7 @@ func (f *filler) explain(err error, cmd *cobra.Command) error {
 func (f *filler) finish(out io.Writer, s start) error {
 	_, err := fmt.Fprintf(out, "%s appended to stream %s, and %s\n", plural.Count(f.appended, "row was", "rows were"),
 		f.claim.Name, plural.Count(f.rows-f.appended, "key was there already", "keys were there already"))
-	m, _ := s.file.read() // a file that is no mark stays
+	m, _ := s.file.read() // a file that is not a mark is left alone
 	isOwn := m != nil && !m.Ended && (m.belongsTo(f.claim) || m.unbegun())
 	switch {
 	case err != nil || !isOwn || !slices.Equal(m.Inputs, s.names()):

@@ -25,11 +25,11 @@ type form interface {
 	confirm(ctx context.Context, conn *pgx.Conn) error
 	// appendRow appends a line as a row of COPY's binary format.
 	appendRow(buf, line []byte) []byte
-	// repeat sends lines as an exact retry of the entries from first on.
+	// repeat sends lines as an exact retry of the entries that begin at id first.
 	repeat(ctx context.Context, conn *pgx.Conn, first int64, lines [][]byte) error
 	// columnList names the columns that a line fills.
 	columnList() string
-	// stored passes the values that a query would return for each line, in binary format. It appends nothing.
+	// stored calls use with the values that a query would return for each line, in binary format. It appends nothing.
 	stored(ctx context.Context, conn *pgx.Conn, lines [][]byte, use func(values [][]byte)) error
 }
 
@@ -70,15 +70,16 @@ func (byteForm) stored(_ context.Context, _ *pgx.Conn, lines [][]byte, use func(
 	return nil
 }
 
-// rowForm appends values by their position. By name, they would change places if two columns swapped their names
-// during the load.
+// rowForm is the form for a stream with columns. It sends values by position rather than by name, so that values still
+// reach the right columns if two columns swap their names during the load.
 type rowForm struct {
 	stream    string
 	columns   []table.Column // as the session has found them
-	generates bool           // the stream has generated columns, so the statements have to name theirs
+	generates bool           // the stream has generated columns, so the statements must list their columns
 }
 
-// newRowForm returns an error unless the stream still begins with the columns for which the rows are made.
+// newRowForm returns the form for a stream. It fails unless the stream's columns still begin with made, the columns
+// for which the rows were converted.
 func newRowForm(ctx context.Context, conn *pgx.Conn, stream string, made []table.Column) (rowForm, error) {
 	columns, err := readColumns(ctx, conn, stream)
 	if err != nil {
@@ -90,7 +91,7 @@ func newRowForm(ctx context.Context, conn *pgx.Conn, stream string, made []table
 	if len(columns) < len(made) || !slices.EqualFunc(columns[:len(made)], made, same) {
 		return rowForm{}, fmt.Errorf("stream %s has other columns than when the command began", stream)
 	}
-	for i := range made { // the rows leave out values that equal these, whatever the defaults are by now
+	for i := range made { // keep the old defaults: the rows omit values that equal them, whatever the defaults are now
 		columns[i].Default = made[i].Default
 	}
 	return rowForm{pgx.Identifier{stream}.Sanitize(), columns, generates}, nil
@@ -104,7 +105,7 @@ func (f rowForm) insert() string {
 	return "INSERT INTO " + f.stream
 }
 
-// digest stands for all that decides how a line is stored.
+// digest returns a hash of everything that determines how a line is stored.
 func (f rowForm) digest() uint64 {
 	var columns [][]byte
 	for _, c := range f.columns {
@@ -125,7 +126,8 @@ func (f rowForm) copyStatement() string {
 	return "COPY " + f.stream + " FROM STDIN (FORMAT binary)"
 }
 
-// confirm looks for dropped columns. If as many were added, the node has found nothing wrong with the rows.
+// confirm checks that no column was dropped. If as many columns were added as dropped, the node would have accepted
+// the rows without an error.
 func (f rowForm) confirm(ctx context.Context, conn *pgx.Conn) error {
 	rows, _ := conn.Query(ctx, "SELECT attnum FROM pg_attribute WHERE attrelid = to_regclass($1) AND attisdropped", "public."+f.stream)
 	dropped, err := pgx.CollectRows(rows, pgx.RowTo[int16])
@@ -147,7 +149,7 @@ func (f rowForm) columnList() string {
 	return strings.Join(names, ", ")
 }
 
-// stored asks the node, which rounds numbers and rewrites jsonb.
+// stored asks the node how it would store the rows, since the node rounds numbers and rewrites jsonb.
 func (f rowForm) stored(ctx context.Context, conn *pgx.Conn, rows [][]byte, use func([][]byte)) error {
 	insert, err := conn.PgConn().Prepare(ctx, "stored", fmt.Sprintf("%s VALUES (%s) RETURNING %s",
 		f.insert(), parameters(len(f.columns)), f.columnList()), nil)
@@ -196,7 +198,8 @@ func parameters(n int) string {
 	return strings.Join(list, ", ")
 }
 
-// copyInput is lines as the input of COPY … (FORMAT binary). pgx's CopyFrom would need the right SELECT.
+// copyInput presents lines as the input of COPY … (FORMAT binary). pgx's CopyFrom is not used, because it needs the
+// privilege SELECT.
 type copyInput struct {
 	form   form
 	lines  [][]byte

@@ -20,7 +20,7 @@ const readSize = 256 << 10
 
 // decoding says how an input becomes text.
 type decoding struct {
-	checked bool // the input was read to its end before. Otherwise compressed data are checked first
+	checked bool // the input has already been read to its end; if not, compressed data is checked first
 	columns bool // the text is for a stream with columns
 	say     func(string)
 }
@@ -58,20 +58,23 @@ func (d decoding) open(raw *bufio.Reader) (table.Source, error) {
 	}
 	saved := string(head[:min(len(head), 3)])
 	text := raw
-	if len(saved) == 3 || !strings.HasSuffix(saved, "\n") { // the reader would wait for more of a pipe's shorter first line
+	// Skip usertext if the first line is shorter than a byte order mark, since it would wait for more input from a
+	// pipe.
+	if len(saved) == 3 || !strings.HasSuffix(saved, "\n") {
 		text = bufio.NewReader(usertext.NewReader(raw))
 	}
 	head, err = firstBytes(text)
 	marked := !strings.HasPrefix(string(head), saved) // the reader has removed a byte order mark
-	if d.columns {                                    // the error about a zero byte in a later line names its column
+	// Check only the first line; the error for a zero byte in a later line names its column.
+	if d.columns {
 		head, _, _ = bytes.Cut(head, []byte("\n"))
 	}
 	source := table.Source{Text: text, Unicode: marked, UTF16: marked && !utf8.ValidString(saved), Say: d.say}
 	return source, cmp.Or(err, checkText(head))
 }
 
-// firstBytes returns what has arrived of an input: a pipe may have no more for a long time. It waits for enough to
-// recognize a format, or for a whole line.
+// firstBytes returns the bytes of an input that have arrived so far, since a pipe may deliver no more for a long time.
+// It waits until there are enough to recognize a format, or a whole line.
 func firstBytes(r *bufio.Reader) ([]byte, error) {
 	const enough = 16
 	for {
@@ -87,7 +90,8 @@ func firstBytes(r *bufio.Reader) ([]byte, error) {
 	}
 }
 
-// formats lists file formats without lines. The patterns are matched against the first bytes in hexadecimal.
+// formats lists binary file formats that have no lines. The patterns are matched against the first bytes in
+// hexadecimal.
 var formats = []struct {
 	pattern *regexp.Regexp
 	name    string

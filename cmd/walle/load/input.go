@@ -20,9 +20,10 @@ const stdin = "-"
 
 // input is one argument of the command.
 type input struct {
-	ctx  context.Context // of the command: after an interrupt, the end of a pipe is an error
+	ctx  context.Context // the command's context; after an interrupt, the end of a pipe is an error
 	name string
-	info fs.FileInfo      // when the command began; nil for what can be read only once, such as a pipe
+	// The file's state when the command began; nil for input that can be read only once, such as a pipe.
+	info fs.FileInfo
 	kept *os.File         // a copy of a pipe, or of its beginning; or nil
 	rest *pipe            // what follows kept; nil if the pipe has ended
 	rows *table.Converter // nil for a stream of bytes
@@ -49,7 +50,7 @@ func findInputs(ctx context.Context, names []string) (inputs []input, err error)
 	return inputs, nil
 }
 
-// A parser calls yield with each line or row of a text. It returns errStopped if that returns false.
+// A parser calls yield with each line or row of a text. It returns errStopped if yield returns false.
 type parser func(text table.Source, yield func([]byte) bool) error
 
 // repeatable reports whether the input, or its beginning, can be read more than once.
@@ -73,10 +74,10 @@ func (in input) parser() parser {
 // reader reads the lines of inputs, or their rows for a stream with columns.
 type reader struct {
 	say     func(text string)
-	columns bool          // the stream has some
+	columns bool          // the stream has columns
 	bytes   atomic.Uint64 // read from the inputs, before decompression
-	partial bool          // it stops where the copy of a pipe ends
-	tally   table.Tally   // of the lines of tables. Only the goroutine that reads may use it, until it has finished
+	partial bool          // stop where the copy of a pipe ends
+	tally   table.Tally   // counts the lines of tables; only the reading goroutine may use it until that has finished
 }
 
 // check reads the files among the inputs to their end, so that a bad one is refused before anything is appended. An
@@ -114,7 +115,7 @@ func (r *reader) scan(ctx context.Context, in input, progress func(), parse pars
 		}
 		return true
 	})
-	if errors.Is(err, errUnfinished) { // the lines before that one can be appended
+	if errors.Is(err, errUnfinished) { // the lines before the unfinished one can be appended
 		err = nil
 	}
 	return cmp.Or(ctx.Err(), err)
@@ -172,7 +173,7 @@ func (r *reader) readOne(in input, parse parser, yield func(line []byte) bool) e
 	return nil
 }
 
-// account says what was skipped, joined or left out. The inputs must have been read.
+// account tells the user which lines were skipped, joined or left out. The inputs must have been read.
 func (r *reader) account() {
 	for _, text := range r.tally.Summary() {
 		r.say(text)

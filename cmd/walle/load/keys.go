@@ -61,8 +61,9 @@ func hasUniqueKey(columns []table.Column) bool {
 	return slices.ContainsFunc(columns, func(c table.Column) bool { return c.Unique })
 }
 
-// markUnique sets Unique for each key of a table that can recognize any row which is sent twice, so not for one with
-// nulls. A load sends all columns but the generated ones, so such a column stands for its key.
+// markUnique sets Unique on one column of each key that would catch any row that is sent twice. A key with a nullable
+// column cannot do that. A load sends all columns except perhaps the generated ones, so if a key has a generated
+// column, that column represents the key.
 func markUnique(keys []uniqueKey, columns []table.Column) {
 	for _, key := range keys {
 		var generated, others []*table.Column

@@ -9,11 +9,17 @@ import (
 	"github.com/walle-log/walle/cmd/walle/internal/appender"
 )
 
-// graceTime is how long a batch may still take after an interrupt, so that its outcome is known, and the session lives
-// to release the claim.
+// graceTime is how long a batch may continue after an interrupt. The outcome of the batch is then known, and the
+// session survives to release the claim.
 const graceTime = 5 * time.Second
 
-// loader appends lines to a stream. Only one goroutine may use it.
+// loader appends lines to a stream, each exactly once. For each batch it stages the lines, records the batch as
+// pending in the mark, and commits.
+//
+// If the answer to a commit is lost, the loader cannot simply send the batch again, since that could append it twice.
+// So each new session first reconciles the mark with the stream (reconcile.go).
+//
+// Only one goroutine may use a loader.
 type loader struct {
 	appender *appender.Appender
 	connect  func(context.Context) (session, claim, error)
@@ -25,12 +31,12 @@ type loader struct {
 	resume   string // the command line that continues from the stored mark; empty if there is no file for that
 
 	session session // nil if there is none
-	claim   claim   // of session
+	claim   claim   // the claim of session
 	mark    *mark
-	passed  digest // of the lines that have left the feed
-	last    []byte // the last of those
-	// reconciled is set once this run has found the lines of the mark in the stream. Until then it writes no mark,
-	// and does not report their number.
+	passed  digest // the digest of the lines that have left the feed
+	last    []byte // the last line that has left the feed
+	// reconciled is set once this run has found the lines of the mark in the stream. Until then the run writes no
+	// mark, and does not report how many lines are loaded.
 	reconciled bool
 	saved      bool // a mark of this load has been stored
 	sent       bool // this run has tried to append lines
@@ -46,7 +52,8 @@ func (l *loader) run(ctx context.Context) error {
 		before := l.passed.lines
 		err = l.useSession(ctx)
 		if l.reconciled && err != nil && l.saved {
-			_ = l.save() // the stored mark is right, too; it only leaves more to find out
+			// If this fails, the stored mark is still correct, and only leaves more for the next run to check.
+			_ = l.save()
 		}
 		return l.passed.lines > before, err
 	})
@@ -75,8 +82,9 @@ func (l *loader) useSession(ctx context.Context) (err error) {
 			return err
 		}
 		l.progress(l.mark.appended())
-		// A slow pipe may keep the load waiting for hours. If it is killed then, its entries may be trimmed by the
-		// next run, which could not tell whether the pending batch had arrived.
+		// Save the mark before waiting, because a slow pipe may keep the load waiting for hours. If the load were
+		// killed then, its entries might be trimmed before the next run, which could not tell whether the pending
+		// batch had arrived.
 		if l.feed.idle() {
 			if err := l.save(); err != nil {
 				return err
@@ -109,7 +117,8 @@ func (l *loader) append(ctx context.Context, lines [][]byte) error {
 	}
 	switch err = l.session.commit(late); {
 	case err == nil:
-		if s, shared := l.session.(*sharedSession); shared { // only the last run is needed
+		// A shared stream's mark needs only the last run of entries.
+		if s, shared := l.session.(*sharedSession); shared {
 			m.Runs, m.Pending.Entry = nil, s.last-m.Pending.Lines+1
 		}
 		m.confirm()

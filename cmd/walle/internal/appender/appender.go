@@ -4,10 +4,13 @@
 //	   ▲                                                   │ no answer
 //	   └───────────────────── Retry ◄──────────────────────┘
 //
-// A batch of rows is one transaction, and COMMIT is sent only when the node has all of them. In between, a command can
-// record the batch in a file or in PostgreSQL, which a Claim of package client would not allow. If COMMIT gets no
-// answer, the next session finds out what became of the batch: by its term (commit.go), or in a shared stream by its
-// values (search.go). A batch may be sent again only if it is not in the stream, and never will be.
+// A batch of rows is one transaction, and COMMIT is sent only when the node has all of them. Before the COMMIT, a
+// command can record the batch in a file or in PostgreSQL. A Claim of package client has no such step, which is why
+// this package exists. If COMMIT gets no answer, the next session finds out what became of the batch: by its term
+// (commit.go), or in a shared stream by its values (search.go). A batch may be sent again only if it is not in the
+// stream, and never will be.
+//
+// To test it: go test ./cmd/walle/internal/appender ./cmd/walle/load
 package appender
 
 import (
@@ -37,11 +40,11 @@ func (e LostError) Error() string { return string(e) }
 type Appender struct {
 	Config    *pgx.ConnConfig // the next session tries its first host first
 	Transient []string        // SQLSTATEs after which Retry continues, besides those of a failed node
-	Warn      func(error)     // gets the first failure since the last progress
+	Warn      func(error)     // called with the first failure since the last progress
 
 	Stream Stream    // the caller sets the name, and each session fills in the rest
 	Conn   *pgx.Conn // nil before the first session
-	Writer Writer    // of the session, in a shared stream
+	Writer Writer    // the session's writer name, in a shared stream
 }
 
 // Quoted returns the stream's name for a statement.
@@ -56,8 +59,9 @@ func (a *Appender) Connect(ctx context.Context) error {
 	return err
 }
 
-// Retry calls try until it succeeds, or fails as it would in any session. In between, Retry closes the session, so try
-// has to connect again. The claim is not released, and its lease keeps other writers away meanwhile.
+// Retry calls try until it succeeds, or fails with an error that another session would get too. Between calls, Retry
+// closes the session, so try has to connect again. The claim is not released, and its lease keeps other writers away
+// meanwhile.
 func (a *Appender) Retry(ctx context.Context, try func() (progressed bool, err error)) error {
 	delay := backoff.Delay{Min: 20 * time.Millisecond, Max: time.Second}
 	var firstFailure time.Time
@@ -82,7 +86,8 @@ func (a *Appender) Retry(ctx context.Context, try func() (progressed bool, err e
 			return interrupt.Err
 		}
 		if nodeFailed {
-			a.Config = client.Rotate(a.Config) // a node that is cut off from its peers still accepts connections
+			// Try another host first, because a node that is cut off from its peers still accepts connections.
+			a.Config = client.Rotate(a.Config)
 		}
 		a.disconnect()
 	}

@@ -15,14 +15,14 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// closeTimeout leaves a node the time to say that it has no majority.
+// closeTimeout is long enough for a node to report that it has no majority.
 const closeTimeout = 3 * time.Second
 
-// Stream is what a session has learned about the stream that has a name.
+// Stream is what a session has learned about the stream with a given name.
 type Stream struct {
 	Name    string
 	ID      int64
-	Created time.Time // tells the stream from those of other clusters, which have the same ids
+	Created time.Time // distinguishes the stream from those of other clusters, which may have the same id
 
 	Term  replication.Term // 0 without a claim
 	Tail  int64            // at the time of the claim
@@ -31,13 +31,14 @@ type Stream struct {
 	CanRead bool // the role has the privilege SELECT
 	Shared  bool
 	Key     string // the column of a shared stream's key, or ""
-	Unique  bool   // a value of that key has one entry at most
+	Unique  bool   // each value of that key has at most one entry
 }
 
-// Claimant is a process that claims. All its claims have one token, so none waits for the lease of an earlier one.
+// Claimant is a process that claims a stream. All its claims use the same token, so a new claim does not wait for the
+// lease of an earlier one.
 type Claimant struct {
 	Name   string
-	Lease  time.Duration // 0 is the stream's
+	Lease  time.Duration // 0 means the stream's default
 	Renews bool          // the process renews the lease, instead of the node
 
 	token   string
@@ -68,13 +69,13 @@ func (a *Appender) Claim(ctx context.Context, c *Claimant, wait bool) error {
 	return err
 }
 
-// foreignError refuses a claim because the stream belongs to a service. Retry gives up at once, although an append that
-// fails with the same SQLSTATE may succeed in another session.
+// foreignError is the refusal of a claim on a stream that belongs to a service. It makes Retry give up at once. The
+// SQLSTATE alone cannot do that, since an append that fails with the same SQLSTATE may succeed in another session.
 type foreignError struct{ error }
 
 func (e foreignError) Unwrap() error { return e.error }
 
-// Identify finds out which stream has the name.
+// Identify looks up the id and the creation time of the stream with the given name.
 func (a *Appender) Identify(ctx context.Context) error {
 	s := &a.Stream
 	err := a.Conn.QueryRow(ctx, "SELECT stream_id, created_at FROM walle.streams WHERE name = $1", s.Name).Scan(&s.ID, &s.Created)
@@ -89,7 +90,8 @@ func (a *Appender) Enter(ctx context.Context, c *Claimant, wait bool) error {
 	s := &a.Stream
 	err := a.Claim(ctx, c, wait)
 	if wait && client.Code(err) == "55P03" {
-		err = a.Claim(ctx, c, false) // its error names the writer, or the lack of a majority
+		// Retry without waiting, for an error that names the writer or the lack of a majority.
+		err = a.Claim(ctx, c, false)
 	}
 	if client.Code(err) == "42809" {
 		err = a.enterShared(ctx)
@@ -106,7 +108,8 @@ func (a *Appender) Enter(ctx context.Context, c *Claimant, wait bool) error {
 	return a.Conn.QueryRow(ctx, "SELECT has_table_privilege($1::text, 'SELECT')", a.Quoted()).Scan(&s.CanRead)
 }
 
-// release ends the claim, which the end of a session does not do for a claim with a token. If it fails, the lease expires.
+// release ends the claim explicitly, because a claim with a token outlives its session. If the release fails, the
+// lease expires.
 func (a *Appender) release() {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()

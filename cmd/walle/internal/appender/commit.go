@@ -21,7 +21,7 @@ func (a *Appender) Begin() *pgconn.Batch {
 	add("BEGIN ISOLATION LEVEL READ COMMITTED")
 	if a.Stream.Shared {
 		add("SET CONSTRAINTS ALL DEFERRED") // COMMIT follows at once, so the sequencer need not get the rows twice
-		// Without a claim, nothing else keeps the rows from the next stream of the name.
+		// There is no claim, so only this setting keeps the rows out of a new stream with the same name.
 		add(fmt.Sprintf("SET LOCAL shared_stream_id = '%d'", a.Stream.ID))
 	}
 	if a.Writer != "" {
@@ -48,7 +48,7 @@ func (a *Appender) CommitShared(ctx context.Context) (last int64, err error) {
 		return 0, err
 	case results[0].CommandTag.String() != "COMMIT":
 		return 0, pgx.ErrTxCommitRollback
-	case err != nil: // its SQLSTATE must not be taken for a refusal
+	case err != nil: // the batch is committed, so this SQLSTATE must not be mistaken for a refusal
 		return 0, LostError(fmt.Sprint("find the ids of the entries: ", err))
 	}
 	return strconv.ParseInt(string(results[1].Rows[0][0]), 10, 64)
@@ -67,17 +67,18 @@ var (
 	ErrTrimmed    = errors.New("the entries are trimmed")
 )
 
-// Span is consecutive entries of one term.
+// Span is a range of consecutive entries of one term.
 type Span struct {
 	First, Last int64
 	Term        replication.Term
 }
 
-// A Counter returns how many entries of a span have its term, and how many are trimmed.
+// A Counter returns how many entries in a span have the span's term, and how many are trimmed.
 type Counter func(context.Context, Span) (found, trimmed int64, err error)
 
-// Has reports whether a claimed stream has the batch that an earlier session has tried to commit. The claim has fenced
-// that session, and a term has only one writer, so the term tells the batch from any other entries with its ids.
+// Has reports whether a claimed stream contains the batch that an earlier session tried to commit. The new claim has
+// fenced that session. A term has only one writer, so the term distinguishes the batch from any other entries with the
+// same ids.
 func (s Stream) Has(ctx context.Context, batch Span, count Counter) (bool, error) {
 	switch {
 	case s.Tail < batch.Last:

@@ -3,7 +3,7 @@ package appender
 // matcher finds a sequence in a stream of values, by the algorithm of Knuth, Morris and Pratt.
 type matcher[T comparable] struct {
 	wanted  []T
-	border  []int // for each prefix of wanted, the length of its longest proper suffix that is a prefix too
+	border  []int // for each prefix of wanted, the length of its longest proper suffix that is also a prefix
 	matched int
 }
 

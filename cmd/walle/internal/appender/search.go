@@ -10,9 +10,10 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// In a shared stream, each session appends under a random name. After a COMMIT without an answer, the next session
-// settles that name, so that the rows cannot arrive any more, and then searches the newer entries for their values. Rows
-// that are found may be another program's, unless the stream allows their values only once.
+// In a shared stream, each session appends under a random writer name. After a COMMIT without an answer, the next
+// session runs SETTLE STREAM for that name, so that the rows can no longer arrive. It then searches the newer entries
+// for the rows' values. Matching entries may come from another program, unless the stream allows those values only
+// once.
 
 // Writer is the name under which a session appends. It is empty unless the stream is shared.
 type Writer string
@@ -35,9 +36,9 @@ func (a *Appender) enterShared(ctx context.Context) error {
 // Group is the rows of one transaction, which become consecutive entries.
 type Group struct {
 	Writer  Writer
-	Columns string // those that are compared, as a list in SQL
-	After   int64  // an entry that was there before the group
-	Through int64  // the last entry that it may have; 0 if that is not known
+	Columns string // the columns to compare, as an SQL list
+	After   int64  // an entry that existed before the group was sent
+	Through int64  // the last entry that can belong to the group; 0 if that is not known
 
 	rows []digest
 }
@@ -45,8 +46,9 @@ type Group struct {
 // Add adds a row: its Columns as a query returns them, in binary format.
 func (g *Group) Add(values [][]byte) { g.rows = append(g.rows, digestOf(values)) }
 
-// Find returns the last of the first consecutive entries that have the group's values, or 0. If the group has a Writer,
-// 0 means that it will never be in the stream. The session has to read linearizably.
+// Find searches for the first run of consecutive entries that have the group's values, and returns the run's last
+// entry, or 0. If the group has a Writer, 0 means that the group will never be in the stream. The session must read
+// linearizably.
 func (a *Appender) Find(ctx context.Context, g Group) (last int64, err error) {
 	if g.Writer != "" {
 		settle := a.Conn.PgConn().ExecParams(ctx, "SETTLE STREAM "+a.Quoted()+" WRITER $1", [][]byte{[]byte(g.Writer)}, nil, nil, nil)
@@ -70,7 +72,7 @@ func (a *Appender) Find(ctx context.Context, g Group) (last int64, err error) {
 	return last, nil
 }
 
-// Ambiguity says why the entries that Find has found prove nothing, in a stream that allows their values twice.
+// Ambiguity explains why a match by Find proves nothing in a stream that allows duplicate values.
 func Ambiguity(first, last int64) string {
 	return fmt.Sprintf("entries %d to %d have the same values, but another program may have appended them "+
 		"(a PRIMARY KEY or versions would tell)", first, last)

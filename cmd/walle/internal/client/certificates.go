@@ -12,8 +12,8 @@ import (
 	"github.com/walle-log/walle/certs"
 )
 
-// certificates returns the parameters that a directory of walle cert adds to the given ones. The node's certificate
-// is always verified. The role presents its own certificate if the directory has one, and otherwise needs a password.
+// certificates returns the connection parameters to add for a directory of walle cert. The node's certificate is
+// always verified. The role presents its own certificate if the directory has one, and otherwise needs a password.
 func certificates(dir string, given parameters) (parameters, error) {
 	if mode := given["sslmode"]; mode == "disable" || mode == "allow" || mode == "prefer" {
 		return nil, fmt.Errorf("sslmode=%s in --dsn permits a connection without TLS; leave it out", mode)

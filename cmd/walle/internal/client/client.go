@@ -2,6 +2,8 @@
 //
 // Every client command registers Flags, turns them into a configuration, and passes that to Connect. No error of this
 // package contains a password, and no host can make a command wait for ever.
+//
+// To test it: go test ./cmd/walle/internal/client
 package client
 
 import (
@@ -27,8 +29,11 @@ const (
 	superuser = "walle"
 )
 
-// Connect connects to the first host of cfg that answers and is not cut off, or else to one that is. cfg is from
-// Flags.Config, which gives each host its own timeout: one deadline for all would be used up by the first host that hangs.
+// Connect connects to the first host of cfg that answers and is not cut off from its cluster. If there is none, it
+// accepts a host that is cut off.
+//
+// cfg should come from Flags.Config, which gives each host its own timeout. A single deadline would be used up by the
+// first host that hangs.
 func Connect(ctx context.Context, cfg *pgx.ConnConfig) (*pgx.Conn, error) {
 	conn, err := connectToBest(ctx, cfg)
 	if err != nil {
@@ -73,8 +78,9 @@ func ForWriter(cfg *pgx.ConnConfig) *pgx.ConnConfig {
 	return cfg
 }
 
-// ConnectTo connects to the node at addr, with the other settings of cfg. The address is from walle.nodes: the
-// database of cfg may be the name that another cluster gives to this one, which the node does not know.
+// ConnectTo connects to the node at addr, an address from walle.nodes, with the other settings of cfg. It ignores the
+// database of cfg. That may be the name under which another cluster relays to this one, and the node would not know
+// it.
 func ConnectTo(ctx context.Context, cfg *pgx.ConnConfig, addr string) (*pgx.Conn, error) {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {

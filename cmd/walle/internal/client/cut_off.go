@@ -8,9 +8,10 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// A node that is cut off serves no stream, and its system relations show the past. But the last survivor of a cluster is
-// where operators inspect and recover it. So the commands take such a node only if no other host suits. They then do so
-// even with target_session_attrs=read-write, which skips it: operators copy the address from their applications.
+// A node that is cut off from its cluster serves no stream, and its system relations are outdated. But operators
+// inspect and recover a cluster on its last survivor. So the commands use such a node, but only if no other host is
+// suitable. They do so even with target_session_attrs=read-write, which would skip the node, because operators copy
+// the address from their applications.
 
 // isCutOff reports whether the node was cut off when a session began. Only such a node omits in_hot_standby.
 func isCutOff(conn *pgconn.PgConn) bool { return conn.ParameterStatus("in_hot_standby") == "" }
@@ -45,8 +46,8 @@ func refusingCutOff(cfg *pgx.ConnConfig) *pgx.ConnConfig {
 	return choosy
 }
 
-// findsOnlyCutOff reports whether target_session_attrs leaves no host but one that is cut off. It connects only if that
-// parameter is set.
+// findsOnlyCutOff reports whether the only usable host is one that is cut off, which target_session_attrs would skip.
+// It connects only if that parameter is set.
 func (f Flags) findsOnlyCutOff(ctx context.Context) bool {
 	ignore := func(string) {}
 	cfg, err := f.PsqlConfig(ignore, ignore)

@@ -40,7 +40,8 @@ var (
 // parseDSN parses a URL or keyword=value pairs as libpq does, or a URL without its scheme, such as host:port.
 func parseDSN(dsn string) (parameters, error) {
 	p, err := parseAnyForm(dsn)
-	if p["hostaddr"] != "" && p.get("host")+p.get("service") == "" { // no default may stand in for the hosts' names
+	// Use the addresses as names, so that no default host replaces them.
+	if p["hostaddr"] != "" && p.get("host")+p.get("service") == "" {
 		p["host"] = p["hostaddr"]
 	}
 	return p, err
@@ -77,7 +78,7 @@ func parseURL(text, port string) (parameters, error) {
 	parts := urlParts.FindStringSubmatch(text)
 	user, password, addresses, database, query := parts[1], parts[2], parts[3], parts[4], parts[5]
 	hosts, ports, ok := splitAddresses(addresses, port)
-	if !ok || strings.Contains(database, "@") { // a password with a slash ends there
+	if !ok || strings.Contains(database, "@") { // a password with a slash would end up in the database part
 		return nil, errURL
 	}
 	pairs := [][]string{{"user", user}, {"password", password}, {"host", hosts}, {"port", ports}, {"dbname", database}}

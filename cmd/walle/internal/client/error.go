@@ -10,8 +10,9 @@ import (
 
 // After these SQLSTATEs a statement has had no effect, and another attempt may succeed.
 const (
-	CannotConnectNow     = "57P03" // this node cannot serve it, usually for lack of a majority
-	SerializationFailure = "40001" // it has met a change of a stream, or found no snapshot of several
+	CannotConnectNow = "57P03" // this node cannot serve it, usually for lack of a majority
+	// The statement ran into a change of a stream, or found no common snapshot of several streams.
+	SerializationFailure = "40001"
 )
 
 // Explain adds the DETAIL and HINT of an error from the cluster to its message.

@@ -6,7 +6,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// FewCopies is a stream that has lost copies, and has not got them back yet.
+// FewCopies is a stream that has lost replicas and has not regained them yet.
 type FewCopies struct {
 	Stream         string
 	Copies, Factor int

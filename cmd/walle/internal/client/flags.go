@@ -35,8 +35,8 @@ func (f *Flags) Register(set *pflag.FlagSet) {
 		"`directory` with ca.crt and the certificate of the role, as written by walle cert")
 }
 
-// Config returns the configuration of a session. What the flags leave open comes from libpq's environment variables;
-// without an address in either, it is that of walle demo. notice, unless nil, receives the session's notices.
+// Config returns the configuration of a session. Settings that the flags omit come from libpq's environment variables.
+// If neither gives an address, Config uses that of walle demo. notice, unless nil, receives the session's notices.
 func (f Flags) Config(notice func(string)) (*pgx.ConnConfig, error) {
 	return f.config(parameters{"dbname": database}, notice)
 }
@@ -51,7 +51,7 @@ func (f Flags) config(defaults parameters, notice func(string)) (*pgx.ConnConfig
 		return nil, err
 	}
 	maps.Copy(p, secure)
-	for keyword, value := range defaults { // before pgx looks the password up in ~/.pgpass
+	for keyword, value := range defaults { // set the defaults before pgx looks the password up in ~/.pgpass
 		if p.get(keyword)+p.get("service") == "" {
 			p[keyword] = value
 		}
@@ -124,7 +124,8 @@ func setDefaults(cfg *pgx.ConnConfig) {
 	if cfg.ConnectTimeout == 0 {
 		cfg.ConnectTimeout = Timeout
 	}
-	if cfg.RuntimeParams["client_encoding"] == "" { // the role may have another, but the commands' texts are UTF-8
+	// The role may have another default, but the commands' texts are UTF-8.
+	if cfg.RuntimeParams["client_encoding"] == "" {
 		cfg.RuntimeParams["client_encoding"] = "UTF8"
 	}
 	timeout, lookup, dial := cfg.ConnectTimeout, cfg.LookupFunc, cfg.DialFunc

@@ -29,9 +29,9 @@ func (m *Mover) End(ctx context.Context) { _ = m.Close(context.WithoutCancel(ctx
 // maxRepeats limits how often Do calls work again after 40001.
 const maxRepeats = 3
 
-// Do calls work, and calls it again after the two errors which say that a statement has had no effect: after 40001 in the
-// same session, and after 57P03 once on each other node. So work must not rely on the state of its session, and whatever it
-// does before its last statement must be safe to repeat.
+// Do calls work, and retries after the two errors which guarantee that a statement had no effect. After 40001 it
+// retries in the same session, and after 57P03 once on each other node. So work must not rely on the state of its
+// session, and everything before its last statement must be safe to repeat.
 func (m *Mover) Do(ctx context.Context, work func() error) error {
 	others := m.cfg
 	for repeats := 0; ; {
@@ -56,8 +56,8 @@ func (m *Mover) Do(ctx context.Context, work func() error) error {
 	}
 }
 
-// skipping returns a copy of cfg that does not log in at an address. It goes by where a connection has arrived, because
-// one name may stand for several nodes, and several names for one.
+// skipping returns a copy of cfg that does not log in at the address skipped. It compares the connection's remote
+// address rather than the host name, because one name may stand for several nodes, and several names for one node.
 func skipping(cfg *pgx.ConnConfig, skipped net.Addr) *pgx.ConnConfig {
 	dial := cfg.DialFunc
 	cfg = cfg.Copy()

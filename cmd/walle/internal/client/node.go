@@ -19,10 +19,11 @@ type Node struct{ Name, ID, Addr string }
 // Route opens a session at one address.
 type Route func(context.Context) (*pgx.Conn, error)
 
-// Reach opens a session on the node, and on no other. It also returns the route that has led there.
+// Reach opens a session on exactly this node. It also returns the route that worked.
 //
-// The address that the node announces may be known only inside its container, be that of a load balancer, or have
-// passed to another node. So the hosts of cfg are tried after it. The error is that of the announced address.
+// It first tries the address that the node announces. That address may be valid only inside a container, may belong to
+// a load balancer, or may have passed to another node. So Reach then tries the hosts of cfg. If all fail, it returns
+// the error of the announced address.
 func (n Node) Reach(ctx context.Context, cfg *pgx.ConnConfig) (*pgx.Conn, Route, error) {
 	routes := []Route{func(ctx context.Context) (*pgx.Conn, error) { return ConnectTo(ctx, cfg, n.Addr) }}
 	for i, host := range pghost.List(&cfg.Config) {

@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// psqlDefaults are the values of psql's environment variables that are not set.
+// psqlDefaults are the default values for psql's environment variables.
 var psqlDefaults = map[string]string{
 	"PGHOST": "127.0.0.1", "PGPORT": defaultPort, "PGUSER": superuser, "PGDATABASE": database,
 	"PGCONNECT_TIMEOUT": strconv.Itoa(int(Timeout.Seconds())), // libpq would wait for a frozen host for ever
@@ -55,7 +55,8 @@ func (f Flags) Psql(ctx context.Context) (args []string, env map[string]string, 
 			env[name] = value
 		}
 	}
-	for keyword, value := range secure { // as variables they also apply if an option of psql names the database
+	// Passed as variables, so that they also apply if an option of psql names the database.
+	for keyword, value := range secure {
 		env[variableOf(keyword)] = value
 	}
 	if given["password"] != "" {
@@ -79,8 +80,8 @@ func (f Flags) Psql(ctx context.Context) (args []string, env map[string]string, 
 	return args, env, nil
 }
 
-// passphraseService returns the path of a service file with the passphrase of the client's key, for which libpq has
-// no variable. The file has no name: psql inherits its descriptor.
+// passphraseService returns the path of a service file that holds the passphrase of the client's key, because libpq
+// has no environment variable for it. The file is unlinked, and psql inherits its descriptor.
 func passphraseService(given parameters) (path string, err error) {
 	if given.get("service") != "" || strings.Contains(given["sslpassword"], "\n") {
 		return "", errors.New("--dsn: put sslpassword into the service file")

@@ -17,7 +17,7 @@ var passwords = []*regexp.Regexp{
 	regexp.MustCompile(`(?si)(?:^|[^?&\w])\w*(password\s*=\s*)('(?:\\.|[^'\\])*'?|(?:\\.|\S)+)()`),
 }
 
-// Redact masks in a message the passwords that occur in the arguments of the command line.
+// Redact masks any password from the command-line arguments that occurs in a message.
 func Redact(message string, args []string) string {
 	for _, arg := range args {
 		for _, pattern := range passwords {

@@ -16,7 +16,7 @@ import (
 	"github.com/walle-log/walle/internal/pghost"
 )
 
-// Session calls work with a new session, and again as Mover.Do does. The error has its DETAIL and HINT.
+// Session calls work with a new session, and retries as Mover.Do does. The error includes its DETAIL and HINT.
 func (f Flags) Session(ctx context.Context, notice func(string), work func(*pgx.Conn) error) error {
 	cfg, err := f.Config(once(notice))
 	if err != nil {
@@ -30,7 +30,8 @@ func (f Flags) Session(ctx context.Context, notice func(string), work func(*pgx.
 	return Explain(m.Do(ctx, func() error { return work(m.Conn) }))
 }
 
-// once drops a notice that repeats the previous one: each system relation in a query gives the same warning.
+// once wraps notice so that it drops a repeat of the previous notice. Each system relation in a query gives the same
+// warning.
 func once(notice func(string)) func(string) {
 	var previous string
 	return func(text string) {
@@ -41,12 +42,12 @@ func once(notice func(string)) func(string) {
 	}
 }
 
-// How a session has ended.
+// ending says how a session has ended.
 type ending int
 
 const (
 	finished    ending = iota // with a result, or an error that any node would give
-	unreachable               // it has not begun
+	unreachable               // the session could not be opened
 	lost                      // its node has failed, or a change of the stream has interrupted a read
 )
 
@@ -68,7 +69,7 @@ func session(ctx context.Context, cfg *pgx.ConnConfig, work func(*pgx.Conn) erro
 
 // Resumption is work that only reads, and continues on another node if its own fails.
 type Resumption struct {
-	Endless bool // it waits for the cluster for any time, and ends without an error when ctx does
+	Endless bool // wait for the cluster without a limit, and end without an error when ctx ends
 	Warn    func(string)
 	Work    func(*pgx.Conn) error // is called again after each failure
 }
@@ -97,7 +98,8 @@ func (f Flags) Resume(ctx context.Context, r Resumption) error {
 			warned = time.Now()
 			delay.Reset()
 		}
-		cfg = Rotate(cfg) // a node that is cut off from its peers still accepts connections
+		// Try another host first, because a node that is cut off from its peers still accepts connections.
+		cfg = Rotate(cfg)
 		delay.Wait(ctx)
 	}
 }

@@ -14,8 +14,8 @@ import (
 
 // watchedConn is a connection that fails when its node freezes.
 //
-// A deadline does not fit, because CLAIM and other statements may wait for any time. So when the client has been
-// waiting for a while, a second connection probes whether the node still answers at all.
+// A deadline would not work, because CLAIM and other statements may legitimately wait for any length of time. Instead,
+// once the client has been waiting for a while, a second connection probes whether the node still answers.
 type watchedConn struct {
 	net.Conn
 	stop     context.CancelFunc // ends watch

@@ -1,4 +1,6 @@
 // Package exit lets a command choose the program's exit code.
+//
+// To test it: go test ./cmd/walle
 package exit
 
 import "fmt"

@@ -1,4 +1,5 @@
-// Package interrupt turns SIGINT and SIGTERM into the end of a context, and tells the end of an input from an interrupt.
+// Package interrupt turns SIGINT and SIGTERM into the end of a context, and distinguishes the real end of an input
+// from an interrupt.
 //
 // Ctrl-C reaches every program of a pipeline. So in "producer | walle append log":
 //
@@ -9,6 +10,8 @@
 // A service manager signals one process after the other, so the signal may even be sent after the end of the input.
 //
 // The command would store the cut-off line. So a command that stores its input reads it through Reader.
+//
+// To test it: go test ./cmd/walle/internal/interrupt
 package interrupt
 
 import (
@@ -41,7 +44,8 @@ func Context() (ctx context.Context, stop func()) {
 	return ctx, stop
 }
 
-// signalLag is how long after the death of a pipe's writer this process may get the same signal.
+// signalLag is the longest expected delay between the death of a pipe's writer and the same signal reaching this
+// process.
 const signalLag = 100 * time.Millisecond
 
 // Reader returns a reader that ends with Err instead of io.EOF if ctx has ended, or if a signal that ends ctx was sent
@@ -98,7 +102,8 @@ const marker = syscall.SIGCHLD
 func awaitDelivery() {
 	markers := make(chan os.Signal, 1)
 	signal.Notify(markers, marker)
-	defer signal.Stop(markers) // it waits until package signal has passed on all that the handlers have given to it
+	// Stop waits until package signal has delivered all signals that its handlers have received.
+	defer signal.Stop(markers)
 	await := func(sendErr error) {
 		if sendErr == nil {
 			select {
@@ -109,6 +114,7 @@ func awaitDelivery() {
 	}
 	// Once this marker arrives, some thread has taken each earlier signal from the kernel.
 	await(syscall.Kill(os.Getpid(), marker))
-	// That thread may still be in its handler. It handles a marker of its own only after that.
+	// That thread may still be in its signal handler. Send each thread its own marker, which it handles only after the
+	// earlier signal.
 	markThreads(await)
 }

@@ -16,8 +16,8 @@ type layout interface {
 	row(cells []Cell, first bool) string
 }
 
-// layout chooses how to show columns whose values have these widths: side by side if they fit, or if it is enough to
-// wrap the last one, and otherwise as records.
+// layout chooses how to show columns whose values have these widths. It uses a grid if the columns fit, or if wrapping
+// the last column makes them fit. Otherwise it uses records.
 func (p Printer) layout(columns []Column, widths []int) layout {
 	g := grid{p, columns, slices.Clone(widths)}
 	if p.Width == 0 || len(columns) == 0 {
@@ -34,7 +34,7 @@ func (p Printer) layout(columns []Column, widths []int) layout {
 	return g
 }
 
-// grid has a column for each value.
+// grid is the layout with one column for each value.
 type grid struct {
 	printer Printer
 	columns []Column
@@ -89,7 +89,7 @@ func (g grid) line(cells []Cell) string {
 	return strings.TrimRight(strings.Join(parts, gutter), " ") + "\n"
 }
 
-// records has a line for each value, after the title of its column.
+// records is the layout with one line for each value, after the title of its column.
 type records struct {
 	titles []Cell
 	pairs  grid // of a title and a value

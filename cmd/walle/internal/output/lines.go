@@ -5,11 +5,11 @@ import (
 	"io"
 )
 
-// pipeAtom is the most bytes that a pipe on Linux takes as a whole, or not at all.
+// pipeAtom is the largest write that is atomic on a Linux pipe (PIPE_BUF).
 const pipeAtom = 4096
 
-// LineBuffer joins lines into fewer writes. It never splits a line, so a command that is killed leaves no half of one
-// that a write of its own would have delivered whole.
+// LineBuffer joins lines into fewer writes, and never splits a line between two writes. So buffering cannot make a
+// killed command leave half a line.
 type LineBuffer struct{ *bufio.Writer }
 
 // NewLineBuffer returns a buffer, which the caller has to flush before it waits for more lines.

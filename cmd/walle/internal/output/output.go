@@ -1,5 +1,7 @@
 // Package output prints the results of commands: as tables for people, in colour on a terminal, or as JSON Lines for
 // scripts. Whatever it prints is free of control characters, so entries and names cannot send commands to a terminal.
+//
+// To test it: go test ./cmd/walle/internal/output
 package output
 
 import (
@@ -20,7 +22,7 @@ type Printer struct {
 	JSON     bool // the command has --json
 	Terminal bool
 	Color    bool
-	Width    int  // that tables must fit; 0 is no limit
+	Width    int  // the width that tables must fit; 0 means no limit
 	Cut      bool // tables show only the beginning of a huge value
 }
 

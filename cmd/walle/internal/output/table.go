@@ -22,7 +22,8 @@ func Left(title string) Column { return Column{Title: title} }
 func Right(title string) Column { return Column{Title: title, Right: true} }
 
 const (
-	maxPadding = 60 // unless the table has to fit, a longer value moves the rest of its own row
+	// A longer value does not widen its column, but shifts the rest of its own row; unused if the table has to fit.
+	maxPadding = 60
 
 	// A live table holds rows back to find the widths of its columns, but only within these limits.
 	liveDelay = 100 * time.Millisecond
@@ -52,8 +53,8 @@ func (p Printer) Table(columns ...Column) *Table {
 	return t
 }
 
-// LiveTable returns a table for rows that may never end. It prints them as they come, and widens columns if necessary.
-// Call Flush before you print anything else.
+// LiveTable returns a table for a sequence of rows that may never end. It prints them as they come, and widens columns
+// if necessary. Call Flush before you print anything else.
 func (p Printer) LiveTable(columns ...Column) *Table {
 	t := p.Table(columns...)
 	t.live = true

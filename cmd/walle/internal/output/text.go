@@ -14,7 +14,7 @@ import (
 	"github.com/walle-log/walle/internal/size"
 )
 
-// Escape replaces control characters and bytes that are not UTF-8, such as \x9B, which some terminals obey too.
+// Escape escapes control characters and invalid UTF-8. Some terminals obey invalid bytes such as \x9B too.
 func Escape(text string) string {
 	if utf8.ValidString(text) {
 		return quote.Line(text)
@@ -53,7 +53,7 @@ func runeWidth(r rune) int {
 	return 1
 }
 
-// splitAt splits escaped text after as many characters as fit a number of columns, but after at least one.
+// splitAt splits escaped text after as many characters as fit into columns. The head has at least one character.
 func splitAt(text string, columns int) (head, rest string) {
 	for i, r := range text {
 		columns -= runeWidth(r)

@@ -11,7 +11,8 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// freeTexts are the types in which a writer can put a formula. Of other types, a leading minus is part of the value.
+// freeTexts are the types whose values could be a spreadsheet formula. In other types, a leading minus is part of the
+// value.
 var freeTexts = []uint32{pgtype.TextOID, pgtype.VarcharOID, pgtype.BPCharOID, pgtype.NameOID, pgtype.XMLOID}
 
 // AppendCSVHeader appends a line with the names of the columns.
@@ -26,7 +27,7 @@ func (r Row) AppendCSVHeader(to []byte) []byte {
 func (r Row) AppendCSV(to []byte) []byte {
 	for i, f := range r.Fields {
 		switch text := r.Values[i]; {
-		case text == nil, IsNumber(f.DataTypeOID) && json.Valid(text): // NaN is not
+		case text == nil, IsNumber(f.DataTypeOID) && json.Valid(text): // NaN is not valid JSON, so it is quoted
 			to = append(to, text...)
 		case f.DataTypeOID == pgtype.ByteaOID:
 			to = appendCSVText(to, readableBytea(text))
@@ -40,7 +41,8 @@ func (r Row) AppendCSV(to []byte) []byte {
 	return append(to[:len(to)-1], "\r\n"...)
 }
 
-// readableBytea returns the bytes themselves if they are a text that the type reads as the same bytes.
+// readableBytea returns the raw bytes of a bytea if they are plain text that bytea's input would read back unchanged.
+// Otherwise it returns the hexadecimal form.
 func readableBytea(hex []byte) []byte {
 	data := bytesOf(pgtype.ByteaOID, hex)
 	special := func(r rune) bool { return r == '\\' || unicode.IsControl(r) && !strings.ContainsRune("\t\r\n", r) }
@@ -58,15 +60,15 @@ func appendCSVText(to, text []byte) []byte {
 	return appendQuoted(to, "", text)
 }
 
-// appendQuoted quotes every text, unlike encoding/csv, which tells an empty one from null.
+// appendQuoted always quotes the text, so that an empty text differs from null. encoding/csv cannot do that.
 func appendQuoted(to []byte, prefix string, text []byte) []byte {
 	to = append(append(to, '"'), prefix...)
 	to = append(to, bytes.ReplaceAll(text, []byte(`"`), []byte(`""`))...)
 	return append(to, '"')
 }
 
-// NeedsApostrophe reports whether a spreadsheet would run a text. A formula that has apostrophes already gets one more,
-// so that a reader can always remove the first.
+// NeedsApostrophe reports whether a spreadsheet would evaluate a text as a formula. It is also true for a formula that
+// already begins with apostrophes, so that a reader can always remove the first one.
 func NeedsApostrophe(text string) bool {
 	visible := strings.TrimLeftFunc(strings.TrimLeft(text, "'"), func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsGraphic(r) })
 	first, _ := utf8.DecodeRuneInString(visible)

@@ -12,7 +12,7 @@ import (
 
 const decodedKey = "walle.decoded"
 
-// decoded is the member of an entry that tells what the Go client's Replicate means by it.
+// decoded is the member of an entry's JSON that explains an entry written by the Go client's Replicate.
 type decoded struct {
 	Kind          string   `json:"kind"`
 	Name          string   `json:"name,omitempty"`

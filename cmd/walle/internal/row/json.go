@@ -16,7 +16,7 @@ import (
 type encoder struct {
 	types   *pgtype.Map
 	out     []byte
-	inexact bool // a reader would get another value
+	inexact bool // reading the JSON back would give a different value
 }
 
 func (e *encoder) value(oid uint32, text []byte) {
@@ -25,7 +25,7 @@ func (e *encoder) value(oid uint32, text []byte) {
 		e.out = append(e.out, "null"...)
 	case oid == pgtype.BoolOID:
 		e.out = fmt.Append(e.out, string(text) == "t")
-	case IsNumber(oid) && json.Valid(text): // NaN is not
+	case IsNumber(oid) && json.Valid(text): // NaN is not valid JSON
 		e.out = append(e.out, text...)
 	case isJSON(oid) && jsontext.Value(text).IsValid(lenient...):
 		e.document(oid, text)
@@ -36,7 +36,8 @@ func (e *encoder) value(oid uint32, text []byte) {
 	}
 }
 
-// document writes a json or a jsonb. Type json keeps its text, so its spaces stay if it is one line.
+// document writes a json or jsonb value. Type json preserves its text, so its spaces are kept if the text is a single
+// line.
 func (e *encoder) document(oid uint32, text []byte) {
 	written := bytes.TrimSpace(text)
 	if oid == pgtype.JSONBOID || bytes.ContainsAny(written, "\t\r\n") {
@@ -47,7 +48,8 @@ func (e *encoder) document(oid uint32, text []byte) {
 	e.inexact = e.inexact || string(written) == "null" || oid == pgtype.JSONOID && !bytes.Equal(written, text)
 }
 
-// moment returns a timestamptz as in RFC 3339, or unchanged if that has no form for it, as for infinity and 44 BC.
+// moment formats a timestamptz as in RFC 3339. It returns the text unchanged if RFC 3339 cannot express it, as for
+// infinity and 44 BC.
 func (e *encoder) moment(text []byte) string {
 	var t pgtype.Timestamptz
 	if t.Scan(string(text)) != nil || t.InfinityModifier != pgtype.Finite || t.Time.UTC().Year() < 1 {

@@ -24,12 +24,13 @@ type Object struct {
 	Members []Member // the others, in their order
 }
 
-// Member is a member of an object. Its value is parsed only for a column, so that a json keeps its text.
+// Member is a member of a JSON object. Its value is parsed only once the column's type is known, so that a json value
+// keeps its text.
 type Member struct {
 	Name  string
-	JSON  string // valid
+	JSON  string // the value, as valid JSON
 	exact string // the value as SQL writes it, or ""
-	bytea string // the same for the bytes of an entry
+	bytea string // the bytes of an entry as SQL writes them, or ""
 }
 
 // ErrNoObject means that a line is not valid JSON, or a value other than an object.
@@ -42,7 +43,8 @@ func IsEntry(line string) bool {
 	return strings.HasPrefix(line, `{"entry_id":`) && entryHead.MatchString(line)
 }
 
-// ParseObject reads an object or an entry. isBytea reports whether the reader has a column of that type by a name.
+// ParseObject reads an object or an entry. isBytea reports whether the destination's column with a given name is a
+// bytea.
 func ParseObject(line string, isBytea func(column string) bool) (o Object, err error) {
 	if !utf8.ValidString(line) {
 		return o, errors.New("the text is not UTF-8")
@@ -79,7 +81,7 @@ type textDecoder struct {
 	buffer bytes.Buffer
 	text   string
 
-	members int // of the last object, as a guess for the next
+	members int // the number of members in the last object, as a guess for the next
 }
 
 var textDecoders = sync.Pool{New: func() any { return new(textDecoder) }}
@@ -143,7 +145,7 @@ func unquote(quoted string) (string, error) {
 	return string(text), nil
 }
 
-// takeExact removes the member with the exact values, and gives them to the members that it names.
+// takeExact removes the member "walle.exact", and assigns its values to the members that it names.
 func takeExact(members []Member) ([]Member, error) {
 	last := len(members) - 1
 	if last < 0 || members[last].Name != exactKey || members[last].JSON[0] != '{' {
@@ -162,7 +164,7 @@ func takeExact(members []Member) ([]Member, error) {
 	return members[:last], err
 }
 
-// takeBytes reads the only member of an entry as bytes, if it is meant for a bytea.
+// takeBytes decodes the only member of an entry as bytes, if its column is a bytea.
 func (m *Member) takeBytes(isBytea func(column string) bool) error {
 	name, encoded := m.Name, false
 	if !isBytea(name) {
@@ -209,7 +211,8 @@ func (m Member) Text(t datum.OID) (text string, null bool, err error) {
 	return text, null, err
 }
 
-// agreesWithExact is false if a filter such as jq has changed the value, and left the exact one as it was.
+// agreesWithExact reports whether the member's JSON still matches its exact value. A filter such as jq may have
+// changed the JSON and left the exact value as it was.
 func (m Member) agreesWithExact(oid uint32) bool {
 	e := encoder{types: pgtype.NewMap()}
 	e.value(oid, []byte(m.exact))

@@ -83,7 +83,8 @@ func (r Row) MarshalJSON() ([]byte, error) {
 	return append(object, '}'), nil
 }
 
-// appendMembers also returns, as columns of type text, the values that their JSON does not determine.
+// appendMembers appends the columns as JSON members. It also returns, as columns of type text, the values that JSON
+// cannot represent exactly.
 func (r Row) appendMembers(to []byte) (_ []byte, inexact Row) {
 	inexact.Types = r.Types
 	for i, f := range r.Fields {

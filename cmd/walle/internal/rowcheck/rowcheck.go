@@ -1,5 +1,7 @@
 // Package rowcheck tests rows against the CHECK constraints of a stream, without appending them. A node evaluates the
 // conditions in a query, so the test needs no claim and no privilege, and draws no number from a counter.
+//
+// To test it: go test ./cmd/walle
 package rowcheck
 
 import (
@@ -15,7 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// One query tests at most so many rows, and ends with the row that reaches so many bytes.
+// One query tests at most batchRows rows. It ends early with the row at which their size reaches batchBytes.
 const (
 	batchRows  = 500
 	batchBytes = 1 << 20
@@ -30,10 +32,10 @@ type Checker struct {
 	names      []string // of the checks
 	conditions []string
 	read       []column // the given columns that the checks read
-	defaults   []string // the other columns that they read, as items of a select list
+	defaults   []string // the other columns that the checks read, as items of a select list
 
 	labels []string // of the rows that are yet to be tested
-	values [][]byte // of those rows, one for each of read
+	values [][]byte // the values of those rows, one for each column in read
 	size   int      // of values, in bytes
 }
 
@@ -54,7 +56,8 @@ type Violation struct {
 func (v *Violation) Error() string { return v.Row + ": " + v.Reason }
 
 // New returns a Checker for rows that have values for the given columns, in one of pgx's formats. It returns nil if
-// there is nothing to test. A check that reads a number of the counter is left to the append.
+// there is nothing to test. A check that depends on a number from the table's counter is not tested here, only by the
+// append itself.
 func New(ctx context.Context, conn *pgx.Conn, stream string, given []string, format int16) (*Checker, error) {
 	relation := pgx.Identifier{"public", stream}.Sanitize()
 	columns, err := readColumns(ctx, conn, relation, given)
@@ -101,7 +104,7 @@ func readColumns(ctx context.Context, conn *pgx.Conn, relation string, given []s
 	})
 }
 
-// Add copies a row, in which nil is null. It may return a *Violation, also for an earlier row.
+// Add adds a copy of a row, in which nil means null. It may return a *Violation, possibly for an earlier row.
 func (c *Checker) Add(ctx context.Context, label string, row [][]byte) error {
 	c.labels = append(c.labels, label)
 	for _, column := range c.read {
@@ -130,7 +133,7 @@ func (c *Checker) test(ctx context.Context, labels []string, values [][]byte) er
 	switch aboutValues := ok && strings.HasPrefix(refusal.Code, "22"); {
 	case aboutValues && len(labels) == 1:
 		return &Violation{labels[0], "a check constraint cannot be evaluated: " + refusal.Message}
-	case aboutValues: // such as a division by zero. The error does not tell in which row
+	case aboutValues: // an error such as a division by zero does not name its row, so bisect
 		half := len(labels) / 2
 		if err := c.test(ctx, labels[:half], values[:half*len(c.read)]); err != nil {
 			return err
@@ -146,7 +149,8 @@ func (c *Checker) test(ctx context.Context, labels []string, values [][]byte) er
 	return &Violation{labels[row], fmt.Sprintf("the row violates check constraint %q", c.names[check])}
 }
 
-// run prepares the query of a full batch only once, since a node takes much longer to plan it than to run it.
+// run tests a batch of rows. It prepares the query for a full batch only once, since a node takes much longer to plan
+// that query than to run it.
 func (c *Checker) run(ctx context.Context, rows int, values [][]byte) *pgconn.Result {
 	formats := []int16{c.format}
 	if rows < batchRows {
@@ -163,8 +167,8 @@ func (c *Checker) run(ctx context.Context, rows int, values [][]byte) *pgconn.Re
 	return c.conn.PgConn().ExecPrepared(ctx, c.full.Name, values, formats, nil).Read()
 }
 
-// query returns a query for the indexes of the first row that fails, and of its first check that is false. The two are
-// called entry_id and term, since no declared column can have these names.
+// query returns SQL that finds the index of the first failing row, and the index of its first false check. The two
+// results are named entry_id and term, since no declared column can have these names.
 func (c *Checker) query(rows int) string {
 	var b strings.Builder
 	b.WriteString("SELECT * FROM (SELECT entry_id, CASE")

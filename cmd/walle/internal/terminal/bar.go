@@ -43,7 +43,7 @@ func NewByteBar(out io.Writer) *Bar { return &Bar{out: out, terminal: Is(out), b
 // Again returns a bar for the next part of the run.
 func (b *Bar) Again() *Bar { return &Bar{out: b.out, terminal: b.terminal, bytes: b.bytes} }
 
-// Start starts the measurement. Earlier runs have done a part of the total.
+// Start starts the measurement. done is the part of the total that earlier runs have completed.
 func (b *Bar) Start(done, total uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -64,8 +64,8 @@ func (b *Bar) Add(n uint64, what string) {
 	b.drawLocked(what)
 }
 
-// Left is for a run that only knows how much is left; the first call starts the measurement. The number may rise
-// again when entries are appended meanwhile.
+// Left sets the remaining amount, for a run that knows only how much is left. The first call starts the measurement.
+// The amount may rise again when entries are appended meanwhile.
 func (b *Bar) Left(left uint64, what string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -1,4 +1,6 @@
 // Package terminal shows the progress of a command, on a terminal or in a log.
+//
+// To test it: go test ./cmd/walle/internal/terminal
 package terminal
 
 import (
@@ -30,7 +32,7 @@ func Width(w io.Writer) int {
 	return 0
 }
 
-// fit cuts text so that it does not wrap on the terminal w: a carriage return could not take it back.
+// fit cuts text so that it does not wrap on the terminal w, because a carriage return cannot overwrite a wrapped line.
 func fit(w io.Writer, text []rune) []rune {
 	if columns := Width(w); columns > 0 {
 		return text[:min(len(text), columns-1)]

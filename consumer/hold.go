@@ -20,7 +20,7 @@ type Hold struct {
 	Consumer state.Desc
 	From     replication.EntryID // the first entry that the consumer needs
 	Lost     bool                // the consumer is lost, and cannot acknowledge until a person has accepted the gap
-	Unknown  bool                // its position could not be read, so it may need all entries
+	Unknown  bool                // the consumer's position could not be read, so it may need all entries
 }
 
 // Holders returns the consumers of a stream that have the option hold.
@@ -32,8 +32,8 @@ func (s Service) Holders(stream replication.StreamID) []state.Desc {
 // HoldsBelow returns the holds that need an entry below end, the earliest first. A lost reader holds nothing: see
 // state.Snapshot.NextNeeded.
 //
-// first is the first entry that the stream keeps. The caller has read it before the positions are read. Otherwise a
-// consumer could advance, another node could trim up to there, and the consumer would look lost.
+// first is the first entry that the stream keeps. The caller must read it before this call reads the positions.
+// Otherwise a consumer could advance, another node could trim up to there, and the consumer would look lost.
 func (s Service) HoldsBelow(ctx context.Context, stream replication.StreamID, first, end replication.EntryID) []Hold {
 	holders := s.Holders(stream)
 	holds := make([]Hold, len(holders))

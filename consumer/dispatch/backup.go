@@ -24,12 +24,12 @@ const (
 // Saved is a queue from a backup.
 type Saved struct {
 	Snapshot []byte
-	Tail     replication.EntryID // the last entry that the restored stream has in common with the saved one
+	Tail     replication.EntryID // the last entry that the restored stream has in common with the saved stream
 }
 
 // Save returns the text of a queue that Inspect has returned.
 func Save(q *queue.Queue) string {
-	var text strings.Builder // its writes do not fail
+	var text strings.Builder // writes to a strings.Builder never fail
 	encoder := base64.NewEncoder(base64.StdEncoding, &text)
 	compressor, _ := gzip.NewWriterLevel(encoder, gzip.BestSpeed)
 	_, _ = compressor.Write(q.Record(true))

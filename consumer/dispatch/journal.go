@@ -40,7 +40,8 @@ func newJournal(seat sequencer.Seat, p state.Progress, q *queue.Queue, snapshotA
 // Without this limit, each append to the stream would cause an append to the consumer's log.
 const totalsInterval = 250 * time.Millisecond
 
-// clockInterval is how often the clock is recorded while entries are delayed. The next dispatcher goes on from there.
+// clockInterval is how often the clock is recorded while entries are delayed. The next dispatcher resumes the delays
+// from that clock.
 const clockInterval = time.Minute
 
 // record returns the next entry of the log, or nil if none is needed. called says whether the round has calls.

@@ -12,7 +12,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// ErrTrimmedUnfinished means that a queue still needs the keys or errors of trimmed entries, for example of parked ones.
+// ErrTrimmedUnfinished means that a queue still needs the keys or errors of trimmed entries, for example because they
+// are parked.
 var ErrTrimmedUnfinished = errors.New("trimmed entries are unfinished")
 
 // Purge trims a consumer's log, so that no record contains the key or the error of a stream entry below first. If

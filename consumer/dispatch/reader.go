@@ -12,8 +12,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Read is Receive for the one reader of a consumer. It returns the entries after the position, so a reader whose work has
-// failed cannot pass over them. It calls renew while it waits, and before it returns.
+// Read is Receive for the one reader of a consumer. It always returns the entries directly after the position, so a
+// reader whose work has failed cannot skip them. It calls renew while it waits, and before it returns.
 func (s *Service) Read(ctx context.Context, r *consumer.Reader, want Demand, renew func() error) (*Batch, error) {
 	for t := (Target{Log: r.Log()}); ; {
 		over := !time.Now().Before(want.Until)

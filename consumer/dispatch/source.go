@@ -38,7 +38,7 @@ type source struct {
 	// The highest first entry reported in this round; it may come from a trim that failed.
 	heard    replication.EntryID
 	trims    trimCheck
-	failed   *failure // of the last read; nil if that has succeeded
+	failed   *failure // the failure of the last read; nil if it succeeded
 	failedAt time.Time
 	surveyor surveyor
 

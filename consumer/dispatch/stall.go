@@ -19,7 +19,7 @@ import (
 
 const (
 	lookEvery = 15 * time.Second
-	// askingPause is the longest pause between two calls of Receive in which workers still count as waiting.
+	// askingPause is the longest gap between two calls of Receive during which workers still count as waiting.
 	askingPause = 30 * time.Second
 )
 

@@ -10,7 +10,7 @@ import (
 )
 
 // surveyor reads one queue.Survey at a time on a goroutine of its own. Scheduled entries may be months old and in the
-// archive, and neither receipts nor other entries should wait for them.
+// archive, and reading them should not delay receipts or other entries.
 type surveyor struct {
 	survey *queue.Survey // nil if none is under way
 	stop   context.CancelFunc
@@ -18,7 +18,7 @@ type surveyor struct {
 	err    error
 
 	optional bool  // the running or failed survey serves only to advance the position; no release needs it
-	failure  error // of the last survey that has ended, unless that was optional
+	failure  error // the error of the last finished survey, unless that survey was optional
 	failedAt time.Time
 }
 

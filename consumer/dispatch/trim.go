@@ -9,7 +9,7 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// trimPatience is how long rounds wait for the confirmation of one trim, all its attempts together.
+// trimPatience is the total time that rounds wait for the confirmation of one trim, over all attempts.
 const trimPatience = 500 * time.Millisecond
 
 // trimCheck confirms trims in the background, one at a time, so that receipts need no majority of the stream. Hearing of

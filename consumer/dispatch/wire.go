@@ -11,13 +11,13 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Verb is what a call asks for. Nodes exchange the numbers.
+// Verb is what a call asks for. The numbers are part of the wire format.
 type Verb uint8
 
 const (
 	receive  Verb = iota + 1
 	repeat        // a receive whose outcome was unknown
-	giveBack      // the part of a batch that no client has seen
+	giveBack      // returns the part of a batch that no client has seen
 	Ack
 	Retry
 	Renew
@@ -32,7 +32,7 @@ const (
 	Cancel
 	SkipTrimmed
 	countWorkers
-	load // the state from a backup
+	load // loads the state from a backup
 	// CancelRunning is Cancel, also for entries in flight.
 	CancelRunning
 	// writeSnapshot makes the round's record a snapshot.
@@ -133,7 +133,7 @@ func (c *call) decode(b []byte) error {
 	return d.Finish()
 }
 
-// outlook tells a worker's node what another receive would get. Nodes exchange the numbers.
+// outlook tells a worker's node what its next receive would get. The numbers are part of the wire format.
 type outlook uint8
 
 const (
@@ -154,7 +154,7 @@ const (
 //
 //	| outlook | history | recovered | kind | entry | first | deliveries | (entry | attempt) … | verdicts … | entries … |
 //
-// It ends with | alone | workers |. An entry that is alone is the only one of its batch.
+// It ends with | alone | workers |. If alone is set, the batch has exactly one entry (see queue.Delivery).
 type reply struct {
 	outlook    outlook
 	history    history

@@ -225,7 +225,7 @@ func (q *Queue) Release(n int) (released int) {
 		if len(s.soon) == 0 {
 			break
 		}
-		if a.isSurveyed(s) { // the Survey would find this entry, which would then be released again (W7)
+		if a.isSurveyed(s) { // the Survey would find this entry and release it again (W7), so discard it
 			a.survey = nil
 		}
 		next := s.soon[0]

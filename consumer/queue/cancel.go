@@ -47,7 +47,7 @@ func (c *cancellations) removeUpTo(last replication.EntryID) {
 // Cancelled reports whether an entry is cancelled, and its turn has not come.
 func (q *Queue) Cancelled(id replication.EntryID) bool { return q.cancelled.ids.Contains(id) }
 
-// Awaits reports whether an entry has yet to become an Item (W1).
+// Awaits reports whether an entry is unfinished and has not become an Item yet (W1).
 func (q *Queue) Awaits(e Entry) bool {
 	if e.Excluded || q.Cancelled(e.ID) {
 		return false

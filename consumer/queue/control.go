@@ -10,7 +10,7 @@ import (
 // IDs lists the entries that are in a phase.
 func (q *Queue) IDs(p Phase) []replication.EntryID { return q.byPhase[p].Keys() }
 
-// among returns those of ids that are in a phase, in order.
+// among returns the sorted subset of ids whose Items are in phase p.
 func (q *Queue) among(p Phase, ids []replication.EntryID) []replication.EntryID {
 	return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(ids))), func(id replication.EntryID) bool {
 		return q.items[id] == nil || q.items[id].Phase != p
@@ -109,7 +109,7 @@ func (q *Queue) keepsParkedBelow(first replication.EntryID) (found bool) {
 	return found
 }
 
-// SkipTrimmed gives up all trimmed entries that are not InFlight, and no others. It returns those that were Items.
+// SkipTrimmed gives up all trimmed entries that are not InFlight. It returns the ids of those that were Items.
 func (q *Queue) SkipTrimmed() (ids []replication.EntryID) {
 	if q.Position()+1 >= q.kept {
 		return nil

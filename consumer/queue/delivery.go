@@ -14,7 +14,7 @@ import (
 // Delivery is an entry that a worker gets.
 type Delivery struct {
 	ID      replication.EntryID
-	Attempt int  // from 1 on
+	Attempt int  // counted from 1
 	Alone   bool // the entry may be crashing its workers, so it should share no process with other entries
 }
 
@@ -26,7 +26,7 @@ const (
 	nameMax    = 63
 )
 
-// Room returns how many more entries the Flow allows to be in flight.
+// Room returns how many more entries may be in flight, given the consumer's pause and max_in_flight.
 func (q *Queue) Room() int {
 	if q.Flow.Paused == state.On {
 		return 0
@@ -57,7 +57,7 @@ func (q *Queue) Receive(w Worker, limit int) (batch []Delivery) {
 		q.ranAlone = false
 		it.Worker, it.alone, it.timedOut = w, alone, false
 		q.move(it, InFlight, q.Retries.Timeout)
-		it.Attempts++ // after the move, for Queue.readyAgain
+		it.Attempts++ // increment after the move, so that Queue.readyAgain stays correct
 		batch = append(batch, it.delivery())
 	}
 	slices.SortFunc(batch, func(a, b Delivery) int { return cmp.Compare(a.ID, b.ID) })
@@ -97,7 +97,7 @@ func (q *Queue) batchOf(token uint64) (batch []*Item) {
 	return batch
 }
 
-// Verdict says whether a receipt counts. Nodes exchange the numbers.
+// Verdict says whether a receipt is still valid. The numbers are part of the wire format.
 type Verdict uint8
 
 const (
@@ -126,7 +126,8 @@ func (q *Queue) Find(id replication.EntryID, token uint64) (*Item, Verdict) {
 	}
 }
 
-// FindFinished is Find for an acknowledgement, which also counts after a timeout, until the next delivery (W5).
+// FindFinished is like Find, for an acknowledgement. An acknowledgement still counts after a timeout, until the
+// entry's next delivery (W5).
 func (q *Queue) FindFinished(id replication.EntryID, token uint64) (*Item, Verdict) {
 	if it := q.items[id]; it != nil && it.timedOut && it.Worker.Token == token {
 		return it, Counts
@@ -176,8 +177,9 @@ func (q *Queue) fail(it *Item, delay time.Duration, why string) {
 	}
 }
 
-// isExhausted reports whether an Item that has just failed gets no further attempt. Without Retries.For, MaxAttempts is
-// a strict limit on which programs rely, even if another entry may have killed the worker of the last attempt.
+// isExhausted reports whether an Item that has just failed gets no further attempt. Without Retries.For, MaxAttempts
+// is a strict limit that programs rely on. It then applies even if another entry may have killed the worker during the
+// last attempt.
 func (q *Queue) isExhausted(it *Item) bool {
 	bystander := it.timedOut && !it.alone
 	if (q.Retries.For > 0 && bystander) || q.isWithinRetryFor(it) {
@@ -238,7 +240,7 @@ func (q *Queue) Park(it *Item, why string) {
 	q.move(it, Parked, 0)
 }
 
-// StartTimeouts begins the timeouts of the deliveries in the last record, or in a fold (W4).
+// StartTimeouts starts the timeouts of the deliveries in the last record, or of all deliveries after a fold (W4).
 func (q *Queue) StartTimeouts() {
 	for _, it := range q.starting {
 		if it.Phase == InFlight {

@@ -60,7 +60,8 @@ func (q *Queue) Pass(e Entry) {
 		q.agenda.add(e.slot(), q.Now.Wall)
 	default:
 		q.cursor++
-		// A clock that was ahead has left the horizon in the future.
+		// The entry is at or below the horizon, so the agenda cannot hold it. If it is not due yet, a clock that was
+		// ahead has left the horizon in the future, and the entry is delayed instead.
 		if it := q.open(e.ID, lane{}); it != nil && e.Due > q.Now.Wall {
 			q.putOff(it, time.Duration(e.Due-q.Now.Wall)*time.Microsecond)
 		}
@@ -112,7 +113,7 @@ func (q *Queue) open(id replication.EntryID, l lane) *Item {
 	if q.cancelled.remove(id) {
 		l.givenUp = max(l.givenUp, id)
 	}
-	if q.items[id] != nil { // only if a restored state is that of another stream
+	if q.items[id] != nil { // possible only if a restored state came from another stream
 		return nil
 	}
 	it := &Item{ID: id, Phase: Ready, lane: l}

@@ -15,7 +15,7 @@ import (
 type Phase uint8
 
 const (
-	done     Phase = iota // it has left the queue
+	done     Phase = iota // the Item has left the queue
 	Ready                 // waits for a worker
 	InFlight              // waits for its acknowledgement
 	Delayed               // waits for the end of its delay
@@ -44,18 +44,18 @@ type Item struct {
 	Worker    Worker        // of the last attempt
 	Error     string        // of the last attempt that failed
 	Since     int64         // the wall clock in µs when the Phase began; only for display
-	Wait      time.Duration // its timeout or its delay
-	Cancelled bool          // it is InFlight, and will be done when that delivery ends
+	Wait      time.Duration // the length of the timeout or the delay
+	Cancelled bool          // the Item is InFlight, and will be done when that delivery ends
 
 	due      time.Duration // when Wait ends, by Time.Clock
-	recorded time.Duration // due as the log has it, before Resume has started the timeout again
+	recorded time.Duration // the value of due in the log, before Resume restarted the timeout
 	putOffTo int64         // when its last postponement ends or has ended, by Time.Wall; 0 if it has had none
 	failedAt time.Duration // when its first attempt failed, by Time.Clock
 	timeouts int           // the number of timeouts since a worker last reported a failure
-	timedOut bool          // the last delivery has ended with its timeout, so an acknowledgement still counts
+	timedOut bool          // the last delivery timed out, so its acknowledgement still counts
 	alone    bool          // the last Delivery was Alone
-	dirty    bool          // it is in Queue.dirty
-	released bool          // it is in Queue.released
+	dirty    bool          // the Item is in Queue.dirty
+	released bool          // the Item is in Queue.released
 	lane
 }
 
@@ -79,8 +79,9 @@ type Limits struct {
 	PerKey    int // how many entries one lane remembers
 	Cancelled int // how many cancelled entries may await their turn
 	Stretches int // how many stretches the agenda may have
-	Stretch   int // how many ids a stretch spans until it is merged
-	Soon      int // how many of its earliest entries each stretch may remember; Followers bounds any further ones
+	Stretch   int // how many ids a stretch may span, unless it results from a merge
+	// How many of its earliest entries each stretch may always remember; Followers bounds any further ones.
+	Soon int
 }
 
 // DefaultLimits returns limits with which a snapshot fits into one entry of 16 MiB.
@@ -134,7 +135,7 @@ type Queue struct {
 	dirty    []*Item // changed since the last record
 	decided  bool    // more than the cursor has changed since the last record
 	finished bool    // an entry was acknowledged or given up since the last record
-	starting []*Item // InFlight, and their timeouts have not begun
+	starting []*Item // InFlight Items whose timeouts have not started yet
 }
 
 // New returns a queue in which all entries up to position are done.
@@ -156,7 +157,8 @@ func New(options state.Workers, position replication.EntryID, limits Limits) *Qu
 // Count returns how many Items are in a phase.
 func (q *Queue) Count(p Phase) int { return q.byPhase[p].Len() }
 
-// Items yields the Items of some phases, those of each by id. The queue must not change meanwhile.
+// Items yields the Items in the given phases, one phase after the other, each in the order of ids. The queue must not
+// change meanwhile.
 func (q *Queue) Items(of ...Phase) iter.Seq[*Item] {
 	return func(yield func(*Item) bool) {
 		for i, more := 0, true; i < len(of) && more; i++ {

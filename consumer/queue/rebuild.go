@@ -60,7 +60,7 @@ func Restore(options state.Workers, snapshot []byte, limits Limits) (*Queue, err
 	return q, nil
 }
 
-// Recall ends all deliveries without using their attempts, in a queue whose workers are gone.
+// Recall ends all deliveries without counting their attempts. It is for a queue whose workers are gone.
 func (q *Queue) Recall() {
 	q.decided = true
 	for _, it := range slices.Collect(q.Items(InFlight)) {

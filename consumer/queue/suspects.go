@@ -10,7 +10,7 @@ import (
 //
 // If the queue cannot tell which entries share a process, it can only ask that each suspect runs alone. Two kills then
 // make a worker with 50 handlers run 50 entries one after another. So a worker may name its process. That process gets
-// suspects beside its other entries, and each further timeout puts them into smaller groups:
+// suspects beside its other entries, and each further timeout puts the suspects into smaller groups:
 //
 //	timeouts                   2     3     4     5
 //	suspects in one process    64    8     1     alone
@@ -25,8 +25,8 @@ const (
 // namedSession marks a Worker.Session that stands for a whole process. No session's pid has this bit.
 const namedSession = 1 << 31
 
-// SessionNamed returns the Worker.Session of all sessions that give their process this name. If two names collide,
-// their processes only get fewer suspects.
+// SessionNamed returns the Worker.Session of all sessions that give their process this name. If the hashes of two
+// names collide, the only effect is that their processes get fewer suspects.
 func SessionNamed(process string) uint32 { return crc32.ChecksumIEEE([]byte(process)) | namedSession }
 
 func (w Worker) isNamed() bool { return w.Session&namedSession != 0 }
@@ -34,7 +34,8 @@ func (w Worker) isNamed() bool { return w.Session&namedSession != 0 }
 // Timeouts returns how many deliveries have timed out since a worker last reported a failure.
 func (it *Item) Timeouts() int { return it.timeouts }
 
-// spareAttempts returns how many attempts an Item has after the one that is InFlight, or else after its next one.
+// spareAttempts returns how many attempts an Item has left after its current one if it is InFlight, or else after its
+// next one.
 func (it *Item) spareAttempts(maxAttempts int) int {
 	if it.Phase == InFlight {
 		return maxAttempts - it.Attempts

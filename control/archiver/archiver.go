@@ -182,17 +182,17 @@ type schedule struct {
 	scrub   time.Time
 	helping bool // the last visit found work
 
-	attempt   attempt       // the last upload
+	attempt   attempt       // the entries of the last upload
 	leftovers []object.Name // see leftovers.go
 	strays    strayCheck    // see strays.go
-	paged     uint64        // the stream's revision when its pages were last complete
+	paged     uint64        // the stream's revision when its manifest pages were last complete
 	recorded  time.Time     // when this node last wrote a record without a new object
 
 	seen    archivedState
 	changed time.Time // when seen last changed, or this node's last visit ended
 }
 
-// archivedState changes whenever a member has done something for a stream.
+// archivedState is the part of a stream's state that changes whenever a member does some archiving work.
 type archivedState struct {
 	archived *state.Archived
 	local    replication.EntryID
@@ -202,7 +202,7 @@ type archivedState struct {
 func (a *Archiver) visitStreams(ctx context.Context) {
 	var visits errgroup.Group
 	visits.SetLimit(visitsAtOnce)
-	defer func() { _ = visits.Wait() }() // they return no errors
+	defer func() { _ = visits.Wait() }() // visits return no errors
 	schedules := make(map[replication.StreamID]*schedule)
 	for backoff.Sleep(ctx, a.cfg.Tick) {
 		s := a.cfg.Catalog.Snapshot()

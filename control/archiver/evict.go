@@ -67,7 +67,7 @@ func (v *visit) alsoLocal() object.Span {
 	return v.firstRun(max(x.First, v.local.First), x.Last.ID)
 }
 
-// dueObjects returns the first objects of m whose entries should leave the members. Objects from before a recovery are
+// dueObjects returns the leading objects of m whose entries should be evicted. Objects from before a recovery are
 // always due, because the survivors may have gaps there that no replica can fill.
 func (v *visit) dueObjects(ctx context.Context, m object.Manifest, all bool) (due object.Manifest, err error) {
 	limit, now := v.stream.Local, v.cfg.Engine.Limits.ExpiryTime(ctx)
@@ -85,9 +85,9 @@ func (v *visit) dueObjects(ctx context.Context, m object.Manifest, all bool) (du
 	return due, err
 }
 
-// compareChain returns an error unless the last entry of an object has the same chain as that entry on the members.
-// The chain covers all earlier entries too. An upload makes the same check, but after a recovery the catalog may know
-// the object only from a record.
+// compareChain returns an error unless the last entry of an object has the same chain checksum as that entry on the
+// members. The chain covers all earlier entries too. An upload makes the same check, but after a recovery the catalog
+// may know the object only from a record.
 func (v *visit) compareChain(ctx context.Context, n object.Name) error {
 	st := v.stream
 	scan, err := v.cfg.Engine.Read(ctx, engine.ReadRequest{Stream: st.ID, Config: st.Config, From: n.Last, To: n.Last, NoData: true})

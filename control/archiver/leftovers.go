@@ -58,7 +58,7 @@ func (v *visit) removeUnlessForked(ctx context.Context, n object.Name) error {
 	return v.stream.Folder.Remove(ctx, n)
 }
 
-// isReplaced reports whether an object belongs to this history, but the stream does not use it. An object that ends
+// isReplaced reports whether an object belongs to this history, but is not used by the stream. An object that ends
 // with the same entry as one of the stream's objects does not count as replaced, because it can stand in for that
 // object.
 func (v *visit) isReplaced(ctx context.Context, n object.Name) (bool, error) {

@@ -10,9 +10,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A store charges for requests, and an upload takes about 15 of them, however few entries it has. With a tiny local limit,
-// any role that owns a stream could make the nodes upload without a pause. So small writes are paced: objects that are not
-// full, and records without a new object. Their entries just stay on the members a little longer.
+// A store charges for requests, and an upload takes about 15 of them, however few entries it has. With a tiny local
+// limit, any role that owns a stream could make the nodes upload without a pause. So small writes are paced. A small
+// write is an object that is not full, or a record without a new object. The entries just stay on the members a little
+// longer.
 
 const (
 	// paceTicks is the time between two small writes of a payer that has used up its burst.

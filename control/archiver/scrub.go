@@ -109,9 +109,9 @@ func (a *Archiver) recheck(ctx context.Context, id replication.StreamID, damaged
 	}
 }
 
-// repair writes damaged or missing objects again, from the members. The same entries usually give the same name, which
-// replaces a damaged object. If the name differs, readers use the new object once an operator has removed the damaged
-// one (object.Link).
+// repair rewrites damaged or missing objects from the members' entries. The same entries usually give the same name,
+// so the new object replaces a damaged one. If the name differs, readers use the new object once an operator has
+// removed the damaged one (object.Link).
 func (v *visit) repair(ctx context.Context, m object.Manifest, damage *archive.DamageError) error {
 	st := v.stream
 	if v.mayWrite(st) != nil {

@@ -14,7 +14,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// sweeper ends moves and deletes objects, on the first connected member of the catalog.
+// sweeper finishes moves of the archive, and deletes the objects of trims and drops. It works only on the first
+// connected member of the catalog.
 type sweeper struct {
 	*Archiver
 	pause time.Time // after a failure, no sweep runs before this time
@@ -75,7 +76,8 @@ func (w *sweeper) unregisterDropped(ctx context.Context, s *state.Snapshot, at s
 	return nil
 }
 
-// endMove removes the notes of moves once a location has all streams, and then retires the former locations.
+// endMove finishes a move of the archive once the new location has all streams. It removes the notes about the move,
+// and then retires the former locations.
 func (w *sweeper) endMove(ctx context.Context, s *state.Snapshot, to state.Location) error {
 	a, ownership := s.Archive(), w.cfg.Archive.Ownership
 	from, line := a.Locations[0], ownership.Access(to).Line
@@ -174,7 +176,7 @@ func (w *sweeper) delete(ctx context.Context, at state.Location, f archive.Folde
 		}
 		delete(w.marked, f.Stream)
 	}
-	if err := f.Check(ctx); err != nil { // it may have been unmounted meanwhile
+	if err := f.Check(ctx); err != nil { // the archive may have been unmounted meanwhile
 		return err
 	}
 	_, err := w.cfg.Catalog.Propose(ctx, "archive", &state.GarbageDeleted{Stream: f.Stream, Cut: cut})

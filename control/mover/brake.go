@@ -65,8 +65,8 @@ func (b *brake) forPlan() func(*state.Desc, []replication.NodeID) bool {
 	}
 }
 
-// filter measures afresh, and removes the moves that have to wait from a plan. A measurement syncs the disks and may
-// have to wait for them, so filter measures nothing for a plan that only repairs.
+// filter takes new measurements, and removes from a plan the moves that have to wait. A measurement syncs the disks
+// and may have to wait for them, so filter measures nothing if the plan only has repairs.
 func (b *brake) filter(ctx context.Context, s *state.Snapshot, plan []state.Change) []state.Change {
 	streams := slices.DeleteFunc(streamsOf(s, plan), func(d state.Desc) bool { return !b.balancing[d.ID] })
 	if len(streams) == 0 {
@@ -102,7 +102,7 @@ func (b *brake) measure(ctx context.Context, nodes []replication.NodeID, streams
 			return nil
 		})
 	}
-	_ = asking.Wait() // it returns no errors
+	_ = asking.Wait() // no goroutine returns an error
 	for i, n := range nodes {
 		if steps[i] >= b.steps[n].value {
 			b.steps[n] = measurement{steps[i], time.Now()}

@@ -12,7 +12,7 @@ import (
 
 const (
 	// stallTimeout is how long the writer may wait for new members, and how often that is checked. It is not shorter,
-	// because a broken connection is back within that time, and a new member may have been copying for hours.
+	// because a broken connection is restored within that time, and a revert could waste hours of copying.
 	stallTimeout = 250 * time.Millisecond
 	// answerTimeout is how long the new members then have to answer.
 	answerTimeout = 500 * time.Millisecond

@@ -25,8 +25,8 @@ const (
 	perStream = 320 << 10
 	// perEntry is charged for each entry in addition to its data. It also bounds the size of the ledger.
 	perEntry = 1 << 10
-	// ownersPerNode is how many roles it takes to reach the node's limit. A single role must not be able to keep the
-	// other roles from freeing space.
+	// ownersPerNode is how many roles must reach their limits to exhaust the node's limit. A single role must not be
+	// able to keep the other roles from freeing space.
 	ownersPerNode = 4
 )
 

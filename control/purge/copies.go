@@ -108,7 +108,7 @@ func (p *pass) check(ctx context.Context, c *stored) (err error) {
 	switch {
 	case slices.Contains(s.RestoresOn(p.Self), id):
 		return nil
-	case !exists: // it was dropped, or a recovered catalog does not know it
+	case !exists: // the stream was dropped, or a recovered catalog does not know it
 		d, c.first = s.DescribeAny(id), allEntries
 	case c.first == 0:
 		if c.first, err = p.firstOf(ctx, s, d); err != nil {
@@ -140,8 +140,8 @@ func (p *pass) check(ctx context.Context, c *stored) (err error) {
 // allEntries stands in for the first entry of a stream that does not exist, so that all entries lie below it.
 const allEntries = ^replication.EntryID(0)
 
-// firstOf asks a majority where a stream begins (P3). If the stream is the log of a consumer with workers, firstOf
-// first has the dispatcher trim that log.
+// firstOf asks a majority where a stream begins (P3). For the log of a consumer with workers, it first has the
+// dispatcher trim that log.
 func (p *pass) firstOf(ctx context.Context, s *state.Snapshot, d state.Desc) (replication.EntryID, error) {
 	if d.IsRecovering() {
 		return 0, errors.New("it is being recovered")

@@ -20,7 +20,7 @@ type pass struct {
 }
 
 const (
-	// patience is how long an obstacle has to last before it is a Hold. Most end by themselves in a moment.
+	// patience is how long an obstacle must last before it becomes a Hold. Most obstacles disappear quickly.
 	patience = 10 * time.Second
 	// indexPatience is how long a purge waits for indexes that make no progress but report no failure. Their builders
 	// may be busy with other streams.

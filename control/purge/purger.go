@@ -54,7 +54,7 @@ type Purger struct {
 type Status struct {
 	Step      string // "" between two purges
 	BytesLeft uint64 // bytes left in the step; 0 if unknown
-	Holds     []Hold // of the last purge that has ended
+	Holds     []Hold // the Holds of the last finished purge
 }
 
 // Start starts the Purger of a node. Close it before any of the components in its Config.

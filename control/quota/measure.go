@@ -19,8 +19,8 @@ type Size struct {
 	Indexes int64 // all indexes
 }
 
-// IndexSize is what the indexes of one replica take, in bytes. Counted leaves out the exempt ones, and the part for
-// entries that are only in the archive.
+// IndexSize is the size of one replica's indexes, in bytes. Counted omits the indexes that are exempt from the quota,
+// and the part that covers entries which are only in the archive.
 type IndexSize struct{ All, Counted int64 }
 
 // IndexSizer asks a node for the IndexSize of each of some streams. They are zero if it does not answer.
@@ -36,9 +36,9 @@ type measurement struct {
 	complete bool // false if some streams count as empty because none of their members answered
 }
 
-// measure adds up the size of one replica of each stream, as retention_bytes counts it. So neither a move nor the loss
-// of a node changes the result. It takes the median replica, since any one replica may be behind with appends or with
-// trims.
+// measure adds up the size of one replica of each stream, as retention_bytes counts it. The result therefore does not
+// change with a move or the loss of a node. It takes the median replica, since any one replica may be behind with
+// appends or with trims.
 func (k *Keeper) measure(ctx context.Context, s *state.Snapshot, roles []*rights.Role, pause time.Duration) map[rights.OID]*measurement {
 	if len(roles) == 0 {
 		return nil

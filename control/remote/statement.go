@@ -87,7 +87,7 @@ func (cs *Clusters) set(ctx context.Context, name string, to state.Cluster, conn
 	}
 	err = cs.cfg.Catalog.Statements.ChangeCluster(ctx, &state.ClusterChanged{Name: name, To: to})
 	if err == nil && connect {
-		cs.Reach(ctx, to.Name) // its nodes have just answered
+		cs.Reach(ctx, to.Name) // returns quickly, since the cluster has just answered
 	}
 	return err
 }

@@ -48,7 +48,7 @@ func (t *Trimmer) runPasses(ctx context.Context) {
 	}
 }
 
-// pollPause returns how long to wait before the clock and the disk are checked again.
+// pollPause returns a random time to wait before the clock and the disk are checked again.
 func (t *Trimmer) pollPause() time.Duration {
 	mean := t.cfg.Every / 64
 	return mean/2 + time.Duration(t.cfg.Random()%uint64(mean))
@@ -60,8 +60,8 @@ func (t *Trimmer) diskLow() bool {
 	return space.Free < 2*space.Reserve
 }
 
-// nextPass makes the pass after last. It takes the streams in the order of their ids, so that the files that
-// neighbors share on a disk become free as a whole.
+// nextPass makes the pass after last. It takes the streams in the order of their ids, so that a file which
+// neighbouring streams share is freed all at once.
 //
 // Usually only the first live member trims a stream, because the others would repeat its work. But that member's
 // replica may be damaged, so the others also trim a stream whose first entry has not moved since their last pass. A

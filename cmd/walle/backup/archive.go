@@ -24,7 +24,7 @@ type archived struct {
 	archive.Holding
 	ahead   *ahead.Place // prefetches from the store of Folder
 	objects object.Manifest
-	last    position // the last entry, which may be beyond that of the record
+	last    position // the last entry, which may be beyond the record's last entry
 }
 
 func newArchived(h archive.Holding, store *ahead.Place) *archived {

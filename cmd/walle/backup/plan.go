@@ -50,7 +50,7 @@ type plan struct {
 // job is a stream to restore, with the entries after Base up to Last.
 type job struct {
 	stream
-	as      string           // its name in the cluster
+	as      string           // the stream's name in the cluster
 	above   replication.Term // the highest term in the backup for this stream, or for any stream with its name
 	folder  *folder
 	between bool   // the target lies between two records, and the job's entries are not determined yet

@@ -61,7 +61,7 @@ func columnChanges(changes []state.NameChange) map[streamKey][]state.NameChange 
 func (j *job) setColumns(t time.Time, later *stream, changes []state.NameChange) {
 	switch {
 	case j.Schema == nil:
-	case later == nil: // it was dropped: only its renames are known
+	case later == nil: // the stream was dropped, so only the renames of its columns are known
 		j.Schema, j.laterSchema = columnsAt(t, j.Schema, j.Schema, changes), j.Schema
 	case later.Schema.Extends(j.Schema):
 		j.Schema, j.laterSchema = columnsAt(t, j.Schema, later.Schema, changes), later.Schema

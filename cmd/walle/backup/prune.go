@@ -170,7 +170,7 @@ func (r *run) removeFiles(ctx context.Context, needed map[streamKey]need, now *r
 	for key, d := range r.folders.byKey {
 		keep, known := needed[key]
 		if !known && key.id > now.Settled {
-			continue // it may be a new stream, which another run has seen
+			continue // this may be a new stream that another run has seen
 		}
 		var kept []*file
 		for _, f := range d.files {

@@ -35,7 +35,7 @@ type stream struct {
 	Trimmed replication.EntryID `json:",omitempty"`
 
 	Consumers  []consumer            `json:",omitempty"`
-	Recoveries []replication.EntryID `json:",omitempty"` // its recovery_points at the end of the run
+	Recoveries []replication.EntryID `json:",omitempty"` // the stream's recovery_points at the end of the run
 
 	Incomplete bool `json:",omitempty"` // the run could not read the stream to its end
 	Unread     bool `json:",omitempty"` // no run has read any of it, so Base and Last mean nothing

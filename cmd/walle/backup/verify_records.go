@@ -125,7 +125,7 @@ func (s *versions) is(wanted string) bool {
 	return slices.Contains(s.names, wanted) || wanted == strconv.FormatUint(uint64(s.key.id), 10)
 }
 
-// unverified returns the files of the stream that are still to be read. It leaves out those of a run whose record is
+// unverified returns the files of the stream that are still to be read. It omits the files of a run whose record is
 // not known yet, because their rows may have later columns.
 func (s *versions) unverified(d *folder) []*file {
 	var last replication.EntryID

@@ -112,7 +112,7 @@ func (a *archiveSite) grow(ctx context.Context, stream string, last int64) (wait
 	}
 }
 
-// check reads the entries first..last, and compares them with those of grow.
+// check reads the entries first..last, and compares them with what grow appended.
 func (a *archiveSite) check(ctx context.Context, conn *pgx.Conn, stream string, first, last int64) error {
 	var id int64
 	var data []byte

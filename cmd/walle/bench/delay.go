@@ -40,7 +40,7 @@ func (p *proxy) accept() {
 	for {
 		from, err := p.listener.Accept()
 		if err != nil {
-			return // it was closed
+			return // the listener was closed
 		}
 		p.running.Go(func() { p.pass(from) })
 	}

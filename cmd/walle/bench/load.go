@@ -24,10 +24,11 @@ type kind struct {
 	unit        string // what the load counts
 	load        load
 	duration    time.Duration // default duration; 0 is defaultDuration
-	rounds      bool          // it runs for params.rounds rounds instead of a time
-	volume      bool          // it runs until it has appended params.volume, unless a duration or a count is given
-	onRequest   bool          // it runs only if it is named
-	needsDemo   bool          // it stops or kills nodes
+	rounds      bool          // the load runs for params.rounds rounds instead of a time
+	// The load runs until it has appended params.volume, unless a duration or a count is given.
+	volume    bool
+	onRequest bool // the load runs only if it is named
+	needsDemo bool // the load stops or kills nodes
 }
 
 const defaultDuration = 3 * time.Second

@@ -103,7 +103,7 @@ func (a *archiveSite) costOfAppends(ctx context.Context, archived bool, r *recor
 	return (usageOf(a.demo).nodes - before) * 1e6 / float64(done.Entries), nil
 }
 
-// newWriter returns a pipe like that of the load window, and its stream.
+// newWriter returns a pipe like the one of the load named window, and the pipe's stream.
 func (a *archiveSite) newWriter(ctx context.Context) (w *pipe, stream string, err error) {
 	conn, err := a.connect(ctx, 0)
 	if err != nil {

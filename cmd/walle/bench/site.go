@@ -58,7 +58,7 @@ func openSite(ctx context.Context, cluster client.Flags, stream string, d *demo)
 	return s, nil
 }
 
-// addresses returns those that the nodes announce for clients.
+// addresses returns the addresses that the nodes announce for clients.
 func (s *site) addresses() (list []string) {
 	for _, n := range s.nodes {
 		list = append(list, n.Addr)

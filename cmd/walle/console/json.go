@@ -57,7 +57,7 @@ func tokensOf(document []byte) (tokens []token) {
 
 // member is a member of an object or an element of an array. If it has members itself, it can be folded.
 type member struct {
-	Head    []token // its key, and its value or the opening bracket
+	Head    []token // the member's key, and its value or the opening bracket
 	Members []member
 	Tail    []token // the closing bracket, and a comma
 }

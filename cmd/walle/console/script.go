@@ -72,7 +72,7 @@ type scriptRun struct {
 // openChange is a statement that has succeeded, and is not known to be committed or rolled back.
 type openChange struct {
 	part   int
-	result int // its place in results.List
+	result int // the statement's index in results.List
 }
 
 // script runs any statements. It reads all their rows, because to stop early would cancel those that follow.

@@ -25,7 +25,7 @@ type result struct {
 	Columns []column
 	Rows    []resultRow
 	Tag     string
-	Cut     bool   // it has more rows
+	Cut     bool   // the result has more rows than are shown
 	Undone  string // the outcome of the statement's change, unless it is committed; see script.go
 }
 

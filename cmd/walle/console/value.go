@@ -80,7 +80,7 @@ func cutText(text []byte, size int) []byte {
 			return text[:end]
 		}
 	}
-	return text[:size] // it is not UTF-8
+	return text[:size] // the text is not UTF-8
 }
 
 // field is a value with its column, where a row is shown from top to bottom.

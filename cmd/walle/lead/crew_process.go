@@ -51,7 +51,7 @@ func guardCrew(orders <-chan order, reports *gob.Encoder) {
 func reapJobs(byPID map[int]*runningJob) {
 	for {
 		var status syscall.WaitStatus
-		pid, _ := syscall.Wait4(-1, &status, syscall.WNOHANG, nil) // it fails if there are no children
+		pid, _ := syscall.Wait4(-1, &status, syscall.WNOHANG, nil) // fails if there are no children
 		if pid <= 0 {
 			return
 		}
@@ -64,7 +64,7 @@ func reapJobs(byPID map[int]*runningJob) {
 
 func destroyJobs(jobs map[int]*runningJob) {
 	for _, j := range jobs {
-		_ = syscall.Kill(-j.pid, syscall.SIGKILL) // it may be gone
+		_ = syscall.Kill(-j.pid, syscall.SIGKILL) // the group may be gone
 	}
 	if len(jobs) > 0 {
 		newFamily(os.Getpid()).destroy(reap(0, nil))

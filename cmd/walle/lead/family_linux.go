@@ -23,7 +23,7 @@ func adoptOrphans() {
 // descendants lists the processes below an ancestor, without the spared ones and those below them.
 func descendants(ancestor int, spared []int) []process {
 	if self, _ := os.Readlink("/proc/self"); self != strconv.Itoa(os.Getpid()) {
-		return nil // the ids in /proc are those of another namespace
+		return nil // /proc belongs to another PID namespace
 	}
 	entries, _ := os.ReadDir("/proc")
 	children := map[int][]process{}
@@ -44,7 +44,7 @@ func descendants(ancestor int, spared []int) []process {
 
 // maybeReadProcess parses "PID (NAME) STATE PARENT GROUP …", where the name may contain any character.
 func maybeReadProcess(pid int) (p process, parent int, ok bool) {
-	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid)) // it may be gone
+	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid)) // the process may be gone
 	var state string
 	_, err := fmt.Sscan(string(stat[bytes.LastIndexByte(stat, ')')+1:]), &state, &parent, &p.group)
 	p.pid, p.stopped = pid, state == "T"

@@ -33,7 +33,7 @@ type terminal struct {
 	polled     time.Time
 
 	interrupted bool // SIGINT has ended the command, or the wait for the claim
-	typed       bool // that SIGINT came from the terminal, and has reached only the command's group
+	typed       bool // the SIGINT came from the terminal, and has reached only the command's group
 }
 
 func openTerminal() *terminal {
@@ -154,7 +154,7 @@ func (t *terminal) suspendJob(left time.Duration) {
 
 func (t *terminal) setForeground(group int) {
 	t.ignoring(syscall.SIGTTOU, func() {
-		_ = unix.IoctlSetPointerInt(t.fd, unix.TIOCSPGRP, group) // it may have been hung up
+		_ = unix.IoctlSetPointerInt(t.fd, unix.TIOCSPGRP, group) // the terminal may have been hung up
 	})
 }
 

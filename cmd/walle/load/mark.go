@@ -9,38 +9,44 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// mark is the progress of a load, as it is stored in a file.
+// mark is the progress of a load, as it is stored in a file next to the input. For example, a mark may say that lines
+// 1 to 5000 are entries 101 to 5100 of term 7, and that the next 2000 lines are pending.
+//
+// A count of lines alone would not be enough to resume. The digest detects that the input has changed, and the terms
+// detect that a recovery has dropped the entries. The pending batch lets the next run find out whether an unanswered
+// commit succeeded.
 type mark struct {
 	Inputs   []string  `json:"inputs"` // for messages; Digest identifies the input
 	Stream   string    `json:"stream"`
 	StreamID int64     `json:"stream_id"`
-	Created  time.Time `json:"created_at"`     // of the stream, since other clusters have the same ids
+	Created  time.Time `json:"created_at"`     // the stream's creation time, since other clusters have the same ids
 	Rows     bool      `json:"rows,omitempty"` // the stream has columns, and what the load counts as lines are rows
 
-	Lines   int64  `json:"lines"`             // the first lines of the input, which need not be appended any more
-	Skipped int64  `json:"skipped,omitempty"` // the first of those, which --from-line has left out
-	Digest  uint64 `json:"digest"`            // of Lines
+	Lines   int64  `json:"lines"`             // how many lines at the start of the input are done
+	Skipped int64  `json:"skipped,omitempty"` // how many of the first Lines were skipped by --from-line
+	Digest  uint64 `json:"digest"`            // the digest of the first Lines lines
 	Runs    []run  `json:"runs,omitempty"`    // where the lines are in the stream
-	Columns uint64 `json:"columns,omitempty"` // with which the last of them was sent: see claim
+	Columns uint64 `json:"columns,omitempty"` // the digest of the columns with which the last line was sent; see claim
 
 	// Entry is the last entry of the stream that the load knows: one of its lines, or another writer's.
 	Entry int64 `json:"entry_id"`
-	// Term is that of the last claim that found the lines in the stream.
+	// Term is the term of the last claim that found the lines in the stream.
 	Term    replication.Term `json:"term"`
 	Pending *pending         `json:"pending,omitempty"`
 
-	// Ended says that Lines were the whole input. The same name may then be given to another file: see isReplaced.
-	Ended bool   `json:"ended,omitempty"`
-	Head  uint64 `json:"head,omitempty"`  // the digest of the first headLines, or of all Lines if they are fewer
-	Stamp string `json:"stamp,omitempty"` // of the first file, when the load ended
-	// Others are loads of the file that have ended, each into another stream, the newest first.
+	// Ended says that Lines covered the whole input. Another file may later get the same name: see isReplaced.
+	Ended bool `json:"ended,omitempty"`
+	// The digest of the first headLines lines, or of all Lines if there are fewer.
+	Head  uint64 `json:"head,omitempty"`
+	Stamp string `json:"stamp,omitempty"` // the size and time of the first file when the load ended
+	// Others are completed loads of the same file into other streams, newest first.
 	Others []*mark `json:"others,omitempty"`
 }
 
 // run is a sequence of lines in consecutive entries of one term.
 type run struct {
-	Line  int64            `json:"line"`     // the first one, counted from 1
-	Entry int64            `json:"entry_id"` // of that line
+	Line  int64            `json:"line"`     // the first line, counted from 1
+	Entry int64            `json:"entry_id"` // the entry of the first line
 	Lines int64            `json:"lines"`
 	Term  replication.Term `json:"term"`
 }
@@ -51,7 +57,7 @@ func (r run) span() appender.Span {
 	return appender.Span{First: r.Entry, Last: r.lastEntry(), Term: r.Term}
 }
 
-// pending is the batch after Lines, if it may or may not be in the stream. Its entries would follow Entry.
+// pending is the batch after mark.Lines whose commit has an unknown outcome. Its entries would follow mark.Entry.
 type pending struct {
 	run
 	Digest  uint64          `json:"digest"`            // of the input up to the end of the batch
@@ -63,7 +69,7 @@ type pending struct {
 // pending batch: any number of the entries after Entry may be lines of the load.
 func (m *mark) legacy() bool { return m.Term == 0 }
 
-// unbegun reports whether the mark only says where a run was to begin. That run has not reached its stream.
+// unbegun reports whether the mark only records where a run was told to begin. That run never reached its stream.
 func (m *mark) unbegun() bool { return m.Created.IsZero() }
 
 // reach returns the last line that the load may have appended.
@@ -74,14 +80,15 @@ func (m *mark) reach() int64 {
 	return m.Lines
 }
 
-// headLines is how many lines tell one input from another: up to the first that was appended, since a line that is left
-// out may be a header. They have to fit into memory.
+// headLines returns how many lines distinguish one input from another. They reach up to the first appended line, since
+// a skipped line may be a header that all inputs share. The number is capped, because the lines have to fit into
+// memory.
 func (m *mark) headLines() int64 { return min(m.Skipped+1, 1000) }
 
 // maxOthers limits mark.Others, for a file that is loaded into a new stream again and again.
 const maxOthers = 100
 
-// ended returns the loads in a file of marks that have ended. m may be nil.
+// ended returns the completed loads in a mark file whose content is m. m may be nil.
 func (m *mark) ended() []*mark {
 	if m == nil {
 		return nil
@@ -95,7 +102,7 @@ func (m *mark) ended() []*mark {
 	return slices.Insert(others, 0, &own)
 }
 
-// find returns the load into the claimed stream from a file of marks, or nil. m may be nil.
+// find returns the load into the claimed stream from a mark file whose content is m, or nil. m may be nil.
 func (m *mark) find(c claim) *mark {
 	if m == nil || m.belongsTo(c) {
 		return m
@@ -106,7 +113,7 @@ func (m *mark) find(c claim) *mark {
 	return nil
 }
 
-// flagsToBegin returns the flags with which a run begins at a line, whatever this load has appended.
+// flagsToBegin returns the flags that make a run begin at the given line, whatever this load has appended.
 func (m *mark) flagsToBegin(line int64) string {
 	if line <= m.reach() {
 		return fmt.Sprintf("--restart --from-%s %d", m.unit(), line)

@@ -27,8 +27,8 @@ const (
 	markPrefix = `{"inputs":`
 )
 
-// lock keeps other runs from using the mark until unlock is called or the process ends. The claim is not enough: a
-// run is without one between two sessions.
+// lock keeps other runs from using the mark until unlock is called or the process ends. The claim is not enough,
+// because a run has no claim between two sessions.
 func (f markFile) lock() (unlock func(), err error) {
 	for f != "" {
 		file, err := os.OpenFile(string(f)+lockSuffix, os.O_RDWR|os.O_CREATE, 0o600)
@@ -115,8 +115,8 @@ func (f markFile) remove() error {
 	return nil
 }
 
-// withoutMarks returns the names that are not files of a mark, which a pattern such as DIR/* also matches. resume is
-// the value of --resume.
+// withoutMarks removes mark files from names, since a pattern such as DIR/* also matches those. resume is the value of
+// --resume.
 func withoutMarks(names []string, resume string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		base := strings.TrimSuffix(strings.TrimSuffix(name, lockSuffix), newSuffix)
@@ -134,7 +134,7 @@ func marksBeside(inputs []input) (files []markFile) {
 			continue
 		}
 		seen[dir] = true
-		entries, _ := os.ReadDir(dir) // a load does not need the right to list it
+		entries, _ := os.ReadDir(dir) // ignore errors: a load does not need the right to list the directory
 		for _, entry := range entries {
 			if strings.HasSuffix(entry.Name(), markSuffix) {
 				files = append(files, markFile(filepath.Join(dir, entry.Name())))

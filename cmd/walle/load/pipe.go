@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/cmd/walle/load/table"
 )
 
-// headStart is for how long a pipe is read before its rows decide which columns a load gives. A pipe that has ended by
-// then is treated like a file.
+// headStart is how long a pipe is read before its rows decide which columns the load supplies. A pipe that has ended
+// by then is treated like a file.
 const headStart = 2 * time.Second
 
 // pipe is an input that can be read only once. A goroutine reads it ahead, because a read cannot be interrupted. That
@@ -56,8 +56,8 @@ func (p *pipe) Read(to []byte) (int, error) {
 	return n, nil
 }
 
-// keep copies more of a pipe to a temporary file, which the caller must close. It stops at the pipe's end or, unless
-// patience is 0, so long after the next bytes have arrived.
+// keep copies more of a pipe to a temporary file, which the caller must close. It stops at the end of the pipe. Unless
+// patience is 0, it also stops once patience has passed since the first new bytes arrived.
 func (in *input) keep(ctx context.Context, patience time.Duration) (err error) {
 	if in.kept == nil {
 		if in.kept, err = os.CreateTemp("", "walle-load-"); err != nil {
@@ -94,8 +94,8 @@ func (in *input) keep(ctx context.Context, patience time.Duration) (err error) {
 	}
 }
 
-// keepBeginning keeps enough of a pipe to tell which columns it gives: a row at least, and whatever shows how its
-// numbers and dates are written. The pipe may never end, as that of tail -F.
+// keepBeginning copies enough of a pipe to tell which columns it supplies: at least one row, and enough to show how
+// its numbers and dates are written. It cannot wait for the end, since a pipe such as that of tail -F never ends.
 func (p *preparation) keepBeginning(ctx context.Context, in *input, columns []table.Column) error {
 	for patience := headStart; ; {
 		if err := in.keep(ctx, patience); err != nil || in.rest == nil {
@@ -109,7 +109,7 @@ func (p *preparation) keepBeginning(ctx context.Context, in *input, columns []ta
 				p.say(err.Error() + ". Meanwhile the load waits for a value that decides")
 			}
 			patience *= 2
-		case err != nil, r.tally.Rows > 0: // the real check reports the error, if it is one
+		case err != nil, r.tally.Rows > 0: // the full check will report the error, if it is real
 			return ctx.Err()
 		}
 	}

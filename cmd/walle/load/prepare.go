@@ -29,17 +29,17 @@ type preparation struct {
 	stream string
 	inputs []input
 
-	loaded int64 // the first rows of the input, which this run will not append
+	loaded int64 // how many of the input's first rows this run will not append
 
 	streamID int64 // of the stream for which the files were checked
 	keys     []uniqueKey
 
-	greatest int64 // of the numbers that the files give for the counter
+	greatest int64 // the highest number that the files supply for the counter's column
 	counted  int64 // the counter is known to have passed this number
 }
 
-// prepare checks the files against the stream, and creates that if the flags ask for it. It returns the columns, or nil
-// for a stream of bytes, and leaves each input ready to be read.
+// prepare checks the files against the stream, and creates the stream if the flags ask for that. It returns the
+// columns, or nil for a stream of bytes, and leaves each input ready to be read.
 func (p *preparation) prepare(ctx context.Context) ([]table.Column, error) {
 	columns, err := p.describe(ctx)
 	if err != nil {
@@ -151,8 +151,8 @@ func errNoStream(stream string) error {
 			". Or add --create, which gives it a column for each field of a CSV or JSON Lines file."})
 }
 
-// keepPipes copies the pipes among the inputs, so that they can be read before the load. Without whole, it may leave
-// the rest of the last one.
+// keepPipes copies the pipes among the inputs to temporary files, so that they can be read before the load. Unless
+// whole is set, it may copy only the beginning of the last pipe.
 func (p *preparation) keepPipes(ctx context.Context, columns []table.Column, whole bool) (err error) {
 	for i := 0; i < len(p.inputs) && err == nil; i++ {
 		switch in := &p.inputs[i]; {
@@ -166,8 +166,8 @@ func (p *preparation) keepPipes(ctx context.Context, columns []table.Column, who
 	return err
 }
 
-// quietPass returns a reader without notes, which come when the lines are appended, and a function that moves the
-// bar.
+// quietPass returns a reader that prints no notes, and a function that updates the progress bar. The notes are printed
+// later, when the lines are appended.
 func (p *preparation) quietPass(columns bool, what string) (*reader, func()) {
 	r := &reader{say: func(string) {}, columns: columns, partial: true}
 	show := showProgress(p.cmd, p.bar, r, p.inputs)
@@ -187,7 +187,8 @@ func (p *preparation) design(ctx context.Context) ([]table.Choice, error) {
 	return designer.Columns(p.table.key, p.table.shared && p.table.key != "")
 }
 
-// givenColumns leaves the generated columns that no file has to the node.
+// givenColumns returns the columns that the load supplies. It omits the generated columns that no file has, which the
+// node then fills in.
 func (p *preparation) givenColumns(ctx context.Context, columns []table.Column) ([]table.Column, error) {
 	if len(columns) == 1 {
 		return columns, nil

@@ -21,7 +21,8 @@ func conflict(format string, args ...any) error { return conflictError(fmt.Sprin
 
 // errUndecidable is the error about the lines from first to last, which may or may not be in the stream.
 func (l *loader) errUndecidable(first, last int64, reason string) error {
-	if last == l.mark.Lines { // the pending batch is in doubt too, and the run that leaves these lines out would not know
+	// Include the pending batch: it is in doubt too, and a run that skips these lines would not know about it.
+	if last == l.mark.Lines {
 		last = l.mark.reach()
 	}
 	return conflict("cannot tell whether %ss %d to %d of the input are in stream %s: %s.\n"+
@@ -31,7 +32,8 @@ func (l *loader) errUndecidable(first, last int64, reason string) error {
 
 const columnsChanged = "their append got no answer, and the stream's columns have changed since"
 
-// errChanged is the error for rows that are not those of the mark. Other columns make other rows of the same input.
+// errChanged returns the error for rows that differ from those in the mark. Either the input has changed or the
+// stream's columns have, since different columns turn the same input into different rows.
 func (l *loader) errChanged() error {
 	const either = "the input has changed, or only the stream's columns have. If it is the same input"
 	switch m, p := l.mark, l.mark.Pending; {
@@ -55,7 +57,7 @@ func (l *loader) reconcile(ctx context.Context) error {
 		return conflict("stream %s is not the one to which the load was appending: it was created again, restored, "+
 			"or is in another cluster.\n--restart appends all lines", l.claim.Name)
 	}
-	if m.legacy() && l.passed.lines > m.Lines { // the last session was lost among trimmed entries
+	if m.legacy() && l.passed.lines > m.Lines { // the previous session was lost while it was comparing trimmed entries
 		return errors.New("the session was lost while it compared the input with the stream")
 	}
 	if err := l.passOverMark(ctx); err != nil {
@@ -129,12 +131,12 @@ func (l *loader) checkAppended(ctx context.Context) error {
 		return l.checkSurvivors(ctx)
 	case c.Tail < m.Entry:
 		return undecidable(rolledBack)
-	case recovered: // at some time; the mark does not say whether it is older
+	case recovered: // a legacy mark does not say whether the recovery came before or after it
 		if result, err := l.session.compare(ctx, m.Entry, [][]byte{l.last}); err != nil || result == equal {
 			return err
 		}
 		return undecidable("the stream has been recovered, which may have dropped them")
-	case c.hasOtherColumns(m.Columns): // the last entry may have a former default
+	case c.hasOtherColumns(m.Columns): // the last entry may hold an earlier default, so it cannot be compared
 		return nil
 	case len(m.Runs) == 0: // a legacy mark does not say which entries are its own
 		return nil
@@ -146,8 +148,8 @@ func (l *loader) checkAppended(ctx context.Context) error {
 	return undecidable(rolledBack)
 }
 
-// checkEmptied refuses to continue a load that has ended, if all its entries are gone. The user may have emptied the
-// stream in order to load it again, or a retention has done its work.
+// checkEmptied refuses to continue a completed load if all its entries are gone. It cannot tell whether the user
+// emptied the stream in order to load it again, or retention trimmed the entries.
 func (l *loader) checkEmptied(ctx context.Context) error {
 	m := l.mark
 	if !m.Ended || len(m.Runs) == 0 {
@@ -172,7 +174,8 @@ func (l *loader) isTrimmed(ctx context.Context, entry int64) (trimmed bool, err 
 }
 
 // checkSurvivors is checkAppended after a recovery, which keeps a prefix of the stream. Other writers may have
-// appended and trimmed since. An entry that has its old term proves that all entries before it have survived.
+// appended and trimmed since. An entry that still has its original term proves that all entries before it have
+// survived.
 func (l *loader) checkSurvivors(ctx context.Context) error {
 	m := l.mark
 	if !l.claim.CanRead {
@@ -261,11 +264,11 @@ func (l *loader) findPending(ctx context.Context, lines [][]byte) (comparison, e
 	return different, err
 }
 
-// settleLegacy passes over the next lines as long as they equal the entries after a legacy mark. The first different
-// entry is another writer's. Trimmed entries are lines of the load only if an equal entry follows them.
+// settleLegacy skips the next lines as long as they equal the entries after a legacy mark. The first entry that
+// differs belongs to another writer. Trimmed entries count as lines of this load only if an equal entry follows them.
 func (l *loader) settleLegacy(ctx context.Context) error {
 	m := l.mark
-	entry := func() int64 { return m.Entry + 1 + l.passed.lines - m.Lines } // that of the next line
+	entry := func() int64 { return m.Entry + 1 + l.passed.lines - m.Lines } // the entry of the next line
 	for step := int64(batchLines); entry() <= l.claim.Tail && step > 0; {
 		lines, err := l.feed.peek(ctx, 1)
 		if errors.Is(err, io.EOF) {

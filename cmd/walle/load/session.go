@@ -24,7 +24,8 @@ type claim struct {
 	columns uint64 // a digest of the columns as the session fills them; 0 for a stream of bytes
 }
 
-// hasOtherColumns reports whether a line may become another row now than in an earlier session. Older marks have 0.
+// hasOtherColumns reports whether the columns have changed since an earlier session, so that the same line may now
+// become a different row. earlier is that session's digest, which is 0 in older marks.
 func (c claim) hasOtherColumns(earlier uint64) bool { return earlier != 0 && earlier != c.columns }
 
 // session is a connection that has claimed the stream.
@@ -37,7 +38,7 @@ type session interface {
 	Count(context.Context, appender.Span) (found, trimmed int64, err error)
 	// compare compares lines with the entries from first on, which must not go beyond the claim's tail.
 	compare(ctx context.Context, first int64, lines [][]byte) (comparison, error)
-	// wait returns when the work that stage has left no longer uses the connection.
+	// wait waits until the background work that stage started no longer uses the connection.
 	wait()
 }
 
@@ -68,14 +69,15 @@ type sqlSession struct {
 	appender.Appender
 	claimant appender.Claimant
 	form     form
-	copying  *errgroup.Group // the rest of the staged batch. It has the connection until it ends
+	copying  *errgroup.Group // sends the rest of the staged batch, and owns the connection until it ends
 }
 
-// newSQLSession does not connect yet.
+// newSQLSession returns a session that is not connected yet.
 func newSQLSession(cfg *pgx.ConnConfig, stream string, say func(string)) *sqlSession {
 	s := &sqlSession{claimant: appender.Claimant{Name: "walle load"}}
 	s.Config, s.Stream.Name = cfg.Copy(), stream
-	s.Transient = []string{codeTermRisen, codeFieldCount, codeExtraValue, codeShortValue} // the last three: a column has changed
+	// The last three mean that a column has changed.
+	s.Transient = []string{codeTermRisen, codeFieldCount, codeExtraValue, codeShortValue}
 	s.Warn = func(err error) { say(fmt.Sprintf("%v. The load continues with another session", err)) }
 	s.Config.RuntimeParams["read_consistency"] = "linearizable"
 	return s
@@ -97,7 +99,8 @@ func (s *sqlSession) open(ctx context.Context, columns []table.Column) (session,
 			return nil, claim{}, err
 		}
 		s.form, c.columns = f, f.digest()
-		c.Unique = hasUniqueKey(columns) // of any number of columns, but not generated: that identifies no line
+		// The key may have several columns, but must not be generated, since a generated key identifies no line.
+		c.Unique = hasUniqueKey(columns)
 	}
 	if c.Shared {
 		return openShared(ctx, s, c)
@@ -107,8 +110,8 @@ func (s *sqlSession) open(ctx context.Context, columns []table.Column) (session,
 
 func (s *sqlSession) wait() { _ = s.copying.Wait() }
 
-// stage sends the first line by INSERT: within a transaction block, RETURNING fixes the term of all entries. COPY is
-// faster for the rest, and runs while the loader saves its mark.
+// stage sends the first line with INSERT … RETURNING, which within a transaction block fixes the term of all entries.
+// It sends the rest with COPY, which is faster, and runs while the loader saves its mark.
 func (s *sqlSession) stage(ctx context.Context, first int64, lines [][]byte) (replication.Term, error) {
 	start := s.Begin()
 	s.form.queueFirst(start, first, lines[0])
@@ -161,7 +164,7 @@ func (s *sqlSession) compare(ctx context.Context, first int64, lines [][]byte) (
 	}
 }
 
-// firstKept returns the stream's first entry if err says that a row cannot be compared with a trimmed one.
+// firstKept returns the stream's first entry if err says that a row cannot be compared because its entry is trimmed.
 func firstKept(err error) (entry int64, ok bool) {
 	told, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok || told.Code != codeNotCompared {

@@ -14,12 +14,12 @@ import (
 type start struct {
 	inputs   []input
 	file     markFile
-	named    bool  // the user has chosen file
+	named    bool  // the user has named the mark file with --resume
 	fromLine int64 // 0 continues an earlier run
-	restart  bool  // what earlier runs have appended does not count
-	columns  bool  // the stream has some
+	restart  bool  // ignore what earlier runs have appended
+	columns  bool  // the stream has columns
 	streamID int64 // of the stream for which the inputs were checked
-	feed     *feed // of the inputs, of which no line has been taken yet
+	feed     *feed // the feed of the inputs, from which no line has been taken yet
 }
 
 // loaded returns how many of the first lines this run is likely to pass over.
@@ -33,10 +33,10 @@ func (s start) loaded() int64 {
 	return 0
 }
 
-// declare comes before the check of the input, which may take long.
+// declare records in the mark where this run begins. It runs before the input is checked, which may take long.
 //
-// A user continues a load by leaving --from-line out. Without a mark, the next run would then append the lines that
-// this run was to pass over. So the mark says at once where this run begins.
+// A user continues an interrupted load by omitting --from-line. If there were no mark yet, that next run would append
+// the lines that this run was told to skip.
 func (s start) declare(stream string) error {
 	isOwn := func(m *mark) bool { return m.Stream == stream }
 	switch m, err := s.file.read(); {
@@ -84,7 +84,7 @@ func (s start) earlier(ctx context.Context, c claim, stored *mark) (*mark, error
 	case s.restart:
 		return nil, nil
 	case interrupted && m != stored && s.fromLine == 0 && stored.Stream == c.Name:
-		return stored, nil // reconcile says that the stream has been replaced
+		return stored, nil // reconcile will report that the stream has been replaced
 	case interrupted && m != stored && s.fromLine == 0:
 		return nil, conflict("%s belongs to another load that is not complete: of %q into stream %s.\n"+
 			"Finish that load, or name another file with --resume", s.file, stored.Inputs, stored.Stream)
@@ -104,14 +104,15 @@ func (s start) earlier(ctx context.Context, c claim, stored *mark) (*mark, error
 	return m, s.checkAddedFiles(c, m)
 }
 
-// checkAddedFiles returns an error if a run continues a load with more files, of which another load has appended one.
+// checkAddedFiles returns an error if this run continues a load with additional files, and another load has already
+// appended one of them.
 func (s start) checkAddedFiles(c claim, continued *mark) error {
 	added := slices.DeleteFunc(s.names(), func(name string) bool { return slices.Contains(continued.Inputs, name) })
 	if s.named || len(added) == 0 {
 		return nil
 	}
 	for _, file := range marksBeside(s.inputs) {
-		stored, _ := file.read() // it may be any file, or another user's
+		stored, _ := file.read() // ignore errors: this may be any file, or another user's
 		m := stored.find(c)
 		if m == nil || m.reach() == m.Skipped {
 			continue
@@ -124,9 +125,9 @@ func (s start) checkAddedFiles(c claim, continued *mark) error {
 	return nil
 }
 
-// isReplaced reports whether a load has ended and the input is another one now, as when an export is written to the
-// same file each day. A file that has not been touched is the same input, even if other flags or columns make other
-// rows of it.
+// isReplaced reports whether the mark's load is complete and the input is now a different one, as when an export is
+// written to the same file each day. An untouched file counts as the same input, even if other flags or columns turn
+// it into different rows.
 func (s start) isReplaced(ctx context.Context, m *mark) (bool, error) {
 	switch {
 	case !m.Ended, m.Lines > 0 && m.Stamp != "" && m.Stamp == s.inputs[0].stamp():
@@ -168,17 +169,19 @@ func (s start) newMark(c claim, skipped int64) *mark {
 	return m
 }
 
-// checkOtherMarks returns an error if a load with another first file may have appended some of the input
-// to the stream: a log was rotated, or a pattern matches one more file. A new load would append those lines again.
+// checkOtherMarks returns an error if a load with a different first file may have appended some of the input to the
+// stream. That happens if a log was rotated, or if a pattern matches one more file. A new load would append those
+// lines again.
 func (s start) checkOtherMarks(ctx context.Context, c claim) error {
 	if s.named || slices.ContainsFunc(s.inputs, func(in input) bool { return in.info == nil }) {
 		return nil
 	}
 	for _, file := range marksBeside(s.inputs) {
-		stored, _ := file.read() // it may be any file, or another user's
+		stored, _ := file.read() // ignore errors: this may be any file, or another user's
 		switch m := stored.find(c); {
 		case m == nil, m.Ended && m.appended() == 0:
-		case m.legacy() && m.Lines == 0, s.beginsLike(ctx, m): // the first says nothing about its lines
+		// A legacy mark without lines cannot be compared, so assume a match.
+		case m.legacy() && m.Lines == 0, s.beginsLike(ctx, m):
 			return conflict("an earlier load of %q may have appended the first lines of this input.\n"+
 				"--resume %s continues that load; --restart appends all lines", m.Inputs, quote.Word(string(file)))
 		case slices.ContainsFunc(s.names(), func(name string) bool { return slices.Contains(m.Inputs, name) }):
@@ -191,7 +194,7 @@ func (s start) checkOtherMarks(ctx context.Context, c claim) error {
 
 // beginsLike reports whether the input begins with the lines of a mark.
 func (s start) beginsLike(ctx context.Context, m *mark) bool {
-	if m.Ended { // a directory may have thousands of such marks
+	if m.Ended { // check the cheap digest first, since a directory may have thousands of such marks
 		if same, _ := s.hasHead(ctx, m); !same {
 			return false
 		}

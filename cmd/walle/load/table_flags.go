@@ -55,7 +55,7 @@ func (t *tableFlags) register(all *pflag.FlagSet) {
 	all.AddFlagSet(f)
 }
 
-// given returns one of the flags that the user has given and that need columns, or "".
+// given returns the name of a flag that the user has given and that needs a stream with columns, or "".
 func (t *tableFlags) given() (name string) {
 	t.set.VisitAll(func(f *pflag.Flag) {
 		if f.Changed && !(f.Name == "format" && t.Format == table.Lines) {

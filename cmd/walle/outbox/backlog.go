@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// A backlog tells the age of the oldest waiting row, although rows need not have a time. Ids grow, so a row is at least
-// as old as the first sighting of its own id or a higher one.
+// A backlog estimates the age of the oldest waiting row, although rows need not have a timestamp. Ids only grow, so a
+// row is at least as old as the first time that its id, or a higher one, was seen.
 type backlog struct {
 	mu        sync.Mutex
 	sightings []sighting // by id and by time

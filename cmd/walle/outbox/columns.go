@@ -33,7 +33,8 @@ var sharedKinds = []string{
 	"timestamp with time zone", "interval", "json", "jsonb", "jsonpath", "uuid",
 }
 
-// textualKinds also arrive unchanged in a column of their own type. But --create makes them text, on which readers rely.
+// textualKinds are types that also arrive unchanged in a stream column of the same type. --create still makes such
+// columns text, because readers rely on that.
 var textualKinds = []string{"inet", "cidr", "pg_lsn", "xid", "cid"}
 
 // noRowsOf is a query whose result describes a table or a stream.
@@ -75,7 +76,7 @@ func beginWith(ctx context.Context, conn *pgx.Conn, begin, relation string, colu
 
 func (c column) element() string { return strings.TrimSuffix(c.kind, "[]") }
 
-// isArray leaves out box[], whose elements are not separated by commas.
+// isArray reports whether the column is an array. It excludes box[], whose elements are not separated by commas.
 func (c column) isArray() bool { return c.element() != c.kind && c.element() != "box" }
 
 // streamType is the type that a column of the table gets in the stream.
@@ -132,7 +133,8 @@ func namesOf(columns []column) (names []string) {
 	return names
 }
 
-// typeHint says how a stream gets a column that c fits. Dropping the target would hide values that readers have yet to get.
+// typeHint tells the user how to give the stream a column that c fits. It does not suggest dropping the target, which
+// would hide values that readers have not read yet.
 func (c column) typeHint(stream string, target column) string {
 	if rowcodec.Widens(&state.Column{Type: target.DataTypeOID, Typmod: target.TypeModifier}, datum.OID(c.DataTypeOID), c.TypeModifier) {
 		return fmt.Sprintf("Change the table's type, or widen the stream's. In WALLE, run: ALTER STREAM %s ALTER COLUMN %s TYPE %s",

@@ -3,6 +3,8 @@
 // Start with package relay, which has the protocol. This package gives it a real table (table.go) and a real stream
 // (stream.go), checks that they fit (shape.go, order.go, match.go, pairing.go), and begins again after each failure
 // (runner.go) or change of the primary (primary.go). dry_run.go makes the same checks without a write.
+//
+// To test it: go test ./cmd/walle/outbox/...
 package outbox
 
 import (
@@ -41,10 +43,11 @@ type options struct {
 	accept    int64
 }
 
-// minTimeout leaves a node the time to say that it has no majority.
+// minTimeout is long enough for a node to report that it has no majority.
 const minTimeout = 3 * time.Second
 
-// gcPercent keeps a busy relay small. By default, its garbage would grow to the size of the program's heap floor.
+// gcPercent keeps the memory of a busy relay small. By default, its garbage would grow to the size of the program's
+// heap floor.
 const gcPercent = 20
 
 // Command returns the command walle outbox.

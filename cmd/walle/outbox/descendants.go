@@ -9,12 +9,13 @@ import (
 	"github.com/walle-log/walle/internal/quote"
 )
 
-// A DELETE on the outbox also deletes from its partitions and from the tables that inherit from it, at any depth. So each
-// of these has to be as fit as the outbox itself.
+// A DELETE on the outbox also deletes from its partitions and from the tables that inherit from it, at any depth. So
+// each of these descendants has to pass the same checks as the outbox itself.
 
 // withFamily begins a query about table $1 and its descendants. The fragments below are subqueries of such a query.
 //
-// The planner takes an array to be short. Without it, any table with many partitions would make each poll read all foreign keys.
+// The descendants pass through an array, because the planner assumes that an array is short. Without it, any table
+// with many partitions would make each poll read all foreign keys.
 const withFamily = `WITH RECURSIVE tree (node) AS (
 		SELECT to_regclass($1) UNION SELECT inhrelid::regclass FROM pg_inherits JOIN tree ON inhparent = node),
 	family (member) AS (SELECT unnest(ARRAY(TABLE tree))) `
@@ -43,7 +44,8 @@ const (
 	losesNothing = "NOT EXISTS (" + referrers + ") AND NOT EXISTS (" + extraColumns + ")"
 )
 
-// familyFlaws are the queries that must find nothing. Each returns a table and a second name, for the text and the hint.
+// familyFlaws are queries that must return no rows. Each returns a table and a second name, which are used in the text
+// and the hint.
 var familyFlaws = []struct{ query, text, hint string }{
 	{unloggedMembers, "%[1]s is not a logged table", "Make %[1]s an ordinary table, whose rows survive a crash."},
 	{referrers, "table %[2]s has a foreign key to table %[1]s, whose rows the relay would delete",

@@ -163,9 +163,9 @@ func (d dryRun) checkWriter() error {
 	return nil
 }
 
-// checkState looks for a conflict, by resuming with a table and a stream that discard all writes. Without a claim, the
-// comparison is valid only if the state is the same before and after the stream's tail was read. If the state has
-// changed, a relay is at work, and that one has made the comparison.
+// checkState looks for a conflict. It runs Resume on a table and a stream that discard all writes. Without a claim,
+// the comparison is valid only if the state is the same before and after the stream's tail is read. If the state has
+// changed, a relay is running, and that relay has already made the comparison.
 func (d dryRun) checkState() (err error) {
 	claim := relay.Claim{Name: d.stream}
 	if claim.Stream, err = d.s.identify(); err != nil {
@@ -214,7 +214,8 @@ const onDeleteQuery = withFamily + `SELECT DISTINCT format('Trigger %I', tgname)
 	WHERE tgrelid IN (TABLE family) AND tgtype & 8 <> 0 AND tgenabled IN ('O', 'A') AND NOT tgisinternal
 UNION ALL SELECT format('Rule %I', rulename) FROM pg_rewrite WHERE ev_class = to_regclass($1) AND ev_type = '4' AND ev_enabled IN ('O', 'A')`
 
-// checkDeletion can only name triggers and rules. Trying them could have effects that no rollback undoes.
+// checkDeletion lists the triggers and rules that a DELETE would fire. It does not try them, since they could have
+// effects that no rollback undoes.
 func (d dryRun) checkDeletion(ctx context.Context) error {
 	rows, _ := d.t.conn.Query(ctx, onDeleteQuery, d.t.name) // CollectRows returns the error
 	names, err := pgx.CollectRows(rows, pgx.RowTo[string])

@@ -26,7 +26,7 @@ const (
 	codeHeld        = "55P03"
 )
 
-// These errors only end a session.
+// These errors end only the current session, and the relay then starts a new one.
 var (
 	errStateChanged = errors.New("the state has changed: another relay has taken over, or commits are lost")
 	errAltered      = errors.New("the columns have changed")
@@ -45,7 +45,8 @@ func (p *problem) Error() string {
 // isPermanent reports whether another session would fail in the same way.
 func isPermanent(err error) bool {
 	return errors.As(err, new(*problem)) || errors.As(err, new(*relay.Conflict)) ||
-		isAboutValues(err) || hasClass(err, "0A", "28", "3D", "3F", "42", "P0") // statements, logins, privileges and triggers
+		// The classes of errors about statements, logins, privileges and triggers.
+		isAboutValues(err) || hasClass(err, "0A", "28", "3D", "3F", "42", "P0")
 }
 
 // isAboutValues reports whether a value is invalid, violates a constraint or exceeds a limit.
@@ -56,12 +57,12 @@ func hasClass(err error, classes ...string) bool {
 	return len(code) == 5 && slices.Contains(classes, code[:2])
 }
 
-// A sideError says which side it comes from.
+// A sideError is an error that names its source, PostgreSQL or WALLE.
 type sideError struct{ error }
 
 func (e sideError) Unwrap() error { return e.error }
 
-// at names the side in an error, unless a step on the other side has done so.
+// at adds the name of a side to an error, unless the error already names one.
 func at(side string, err error) error {
 	switch {
 	case err == nil || errors.As(err, new(*problem)) || errors.As(err, new(sideError)):

@@ -21,9 +21,11 @@ type mapping struct {
 	omitted []column // the table lacks these
 }
 
-// match chooses the columns of new batches. It inspects the table again, which may have changed while the relay stood by.
-// The table stays locked while the stream is described. Otherwise the relay could see a deployment's second step without
-// its first, and stop.
+// match chooses the columns of new batches. It inspects the table again, since the table may have changed while the
+// relay stood by.
+//
+// The table stays locked while the stream is described. A deployment changes the two sides one after the other, and
+// without the lock the relay could see the second change but not the first, and stop.
 func (t *table) match(s *stream) error {
 	return t.transact(func(ctx context.Context) (err error) {
 		if _, err := t.conn.Exec(ctx, t.lockSQL()); err != nil {
@@ -45,7 +47,8 @@ func (t *table) match(s *stream) error {
 	})
 }
 
-// matchID fails if the id has lost its column in the stream, and a spare one may be that column under another name.
+// matchID fails if the stream has lost its column for the table's id, and one of the stream's unused columns may be
+// that column under a new name.
 func (t *table) matchID(stream string) error {
 	id, _ := findColumn(t.columns, t.id)
 	sends := slices.Contains(t.sent, t.id)
@@ -87,8 +90,9 @@ func mapColumns(table shape, stream string, targets []column) (m mapping, err er
 	return m, nil
 }
 
-// errNoTarget advises a rename if the stream has a spare column that c fits. After a rename, adding c would get the
-// relay going too, but readers of the former name would silently get nulls.
+// errNoTarget returns the error for a table column that the stream lacks. It suggests a rename if the stream has an
+// unused column that c fits. If the table's column was renamed, adding c would also restart the relay, but readers of
+// the former name would silently get nulls.
 func (m mapping) errNoTarget(table, stream string, c column) *problem {
 	p := &problem{text: fmt.Sprintf("table %s has column %q, which stream %q lacks", table, c.Name, stream)}
 	add := fmt.Sprintf("ALTER STREAM %s ADD COLUMN %s %s", quote.Name(stream), quote.Name(c.Name), c.streamType())
@@ -128,8 +132,8 @@ UNION ALL SELECT attname::text, false, 'It is NOT NULL, and has no default.'
 // beginLocal lets the node answer from its own copy of the catalog, so that a batch needs only the stream's members.
 const beginLocal = "BEGIN; SET LOCAL read_consistency = 'local'"
 
-// checkOmitted fails if the stream cannot do without a column that the table lacks. With a default in its place, all
-// entries would have one key, or jobs would come early or not at all.
+// checkOmitted fails if the table lacks a column that the stream needs. If such a column got its default, all entries
+// would have the same key, or jobs would run early or not at all.
 func (t *table) checkOmitted(s *stream) error {
 	if len(t.omitted) == 0 {
 		return nil

@@ -19,7 +19,8 @@ import (
 	"github.com/walle-log/walle/internal/quote"
 )
 
-// metrics watch the table on a connection of their own, so they stay right while the relay stands by or is stuck.
+// metrics watches the table on a separate connection, so the metrics stay correct while the relay stands by or is
+// stuck.
 type metrics struct {
 	relaying atomic.Bool
 	watched  atomic.Pointer[source] // nil until the relay has found the table
@@ -64,8 +65,8 @@ func (m *metrics) serve(listener net.Listener, o *options) (stop func()) {
 	}
 }
 
-// watch returns after any failure, which the relay has too and reports. Rows that were waiting keep ageing meanwhile.
-// It also returns when the relay has connected again, perhaps to another server.
+// watch polls the table for waiting rows. It returns after any failure, which the relay also gets and reports. Waiting
+// rows keep ageing meanwhile. watch also returns when the relay has reconnected, perhaps to another server.
 func (m *metrics) watch(ctx context.Context, timeout time.Duration) {
 	watched := m.watched.Load()
 	if watched == nil {

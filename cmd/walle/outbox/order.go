@@ -20,7 +20,7 @@ import (
 //  3. Nobody has set the sequence back, or forced an id with COPY or OVERRIDING SYSTEM VALUE. The catalog does not show
 //     these, so the relay looks for their traces: a stray id, which the sequence has not issued, or a repeated one.
 
-// identityFrom finds the columns of table $1 that keep rule 1, with their sequences.
+// identityFrom finds the columns of table $1 that satisfy rule 1, with their sequences.
 const identityFrom = `
 FROM (SELECT * FROM pg_attribute WHERE attrelid = to_regclass($1) AND (attidentity <> '' OR atthasdef) AND attnotnull
 	AND atttypid = ANY ('{int2,int4,int8}'::regtype[]) AND NOT attisdropped OFFSET 0) AS a
@@ -28,7 +28,7 @@ JOIN pg_sequence ON seqrelid = pg_get_serial_sequence($1, attname)::regclass JOI
 WHERE (attidentity = 'a' OR seqincrement = 1 AND (attidentity = 'd' OR format('nextval(%L::regclass)', seqrelid::regclass) =
 	(SELECT pg_get_expr(adbin, 0) FROM pg_attrdef WHERE adrelid = attrelid AND adnum = attnum AND attgenerated = '')))`
 
-// idQuery does not need a unique index, which a partitioned table rarely allows.
+// idQuery finds the id column. It does not require a unique index, which a partitioned table rarely allows.
 const idQuery = `
 SELECT attname, attidentity = 'a' AS always, seqrelid, pg_get_serial_sequence($1, attname), seqmin, has_sequence_privilege(seqrelid, 'SELECT'),
 	seqcache > 1, seqincrement < 0, seqcycle OR relpersistence <> 'p',
@@ -77,8 +77,8 @@ func (s *shape) findID(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-// strayQuery returns the lowest stray id that waits. A sequence ignores snapshots, so it is never behind a visible row
-// that it has numbered.
+// strayQuery returns the lowest stray id among the waiting rows. A sequence ignores snapshots, so it is never behind a
+// visible row that it has numbered.
 const strayQuery = `SELECT least(
 	(SELECT min(t.%[1]s) FROM %[2]s t WHERE t.%[1]s > (SELECT last_value - (NOT is_called)::int FROM %[3]s)),
 	(SELECT min(t.%[1]s) FROM %[2]s t WHERE t.%[1]s < (SELECT $1::bigint)),
@@ -126,15 +126,17 @@ func (s shape) errRepeated(id string) error {
 	return &problem{text: fmt.Sprintf("table %s has id %s twice", s.name, id), detail: aboutWrongID, hint: s.hint(s.renumber(byTransaction(s.id)))}
 }
 
-// byTransaction is the best order that is left when the ids have none. The places of rows are worse: VACUUM frees earlier
-// ones, and a dump or a subscription then copies the rows in that order, with one statement.
+// byTransaction returns the best available order when the ids are unreliable: the order of the rows' transactions. The
+// rows' physical positions would be worse. VACUUM frees earlier positions for reuse, and a dump or a subscription then
+// copies the rows in that order, in a single statement.
 func byTransaction(id string) string { return "age(xmin) DESC, cmin::text::bigint, " + quote.Name(id) }
 
 const aboutTransactions = "The hint numbers the waiting rows by the first writes of their transactions, " +
 	"which can misplace those of overlapping transactions and of savepoints. If you know the exact order, change its ORDER BY."
 
-// errNoIdentity asks for a new column, so clients that write the present id keep working. Before release 17, PostgreSQL
-// cannot add an identity column to a partitioned table in one step.
+// errNoIdentity returns the error for a table without a usable id. Its hint adds a new column, so that clients which
+// write the present id keep working. The hint takes several steps, because before release 17 PostgreSQL cannot add an
+// identity column to a partitioned table in one.
 func (s shape) errNoIdentity() error {
 	s.id = "outbox_id"
 	for _, taken := findColumn(s.columns, s.id); taken; _, taken = findColumn(s.columns, s.id) {
@@ -159,7 +161,7 @@ func (s shape) renumber(order string) string {
 		literal(s.name), literal(s.id), quote.Name(s.id), s.name, order)
 }
 
-// hint asks to run statements atomically, while no client uses the table.
+// hint returns a hint that runs statements atomically, with the table locked against clients.
 func (s shape) hint(statements string) string {
 	body := fmt.Sprintf("#variable_conflict use_column DECLARE seq text; top bigint; r record; BEGIN LOCK %s; %sEND", s.name, statements)
 	tag := "$$"

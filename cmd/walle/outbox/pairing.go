@@ -8,8 +8,8 @@ import (
 
 // The first start pairs a table with a stream, and so does --accept. These checks come before either side is changed.
 
-// admit refuses a first start that may be a mistake. Nothing tells an outbox with waiting rows from a business table,
-// or from an outbox whose rows another program has sent and marked.
+// admit refuses a first start on a non-empty table, which may be a mistake. Nothing distinguishes an outbox with
+// waiting rows from a business table, or from an outbox whose rows another program has already sent and marked.
 func (o *options) admit(t *table) error {
 	if !t.hasUnpairedRows || o.moveExisting {
 		return nil
@@ -23,8 +23,8 @@ func (o *options) admit(t *table) error {
 
 func (o *options) isPairing(t *table) bool { return t.found.state.Stream == "" || o.accepting }
 
-// findStream reports whether the stream has to be created. It refuses that if the table has had a stream: an empty one
-// would only be in the way of a restore.
+// findStream reports whether the stream has to be created. It refuses to create one if the table was already paired
+// with a stream, because an empty stream would only get in the way of a restore.
 func (o *options) findStream(t *table, s *stream) (missing bool, err error) {
 	switch err := s.describe(); {
 	case client.Code(err) != codeNoRelation:

@@ -13,20 +13,21 @@ import (
 	"github.com/walle-log/walle/internal/pghost"
 )
 
-// An idle relay writes nothing, so no error tells it that the application has moved to another server. Each poll checks
-// that its session can still write. But an open session does not notice ALTER DATABASE … SET, nor that a host name or a
-// proxy now leads elsewhere. So the relay also keeps asking where new sessions arrive.
+// An idle relay writes nothing, so no error tells it that the application has moved to another server. Each poll
+// checks that its session can still write. But an open session does not notice ALTER DATABASE … SET, nor that a host
+// name or a proxy now leads elsewhere. So the relay also keeps checking which server new sessions reach.
 
 const (
-	// serverID tells the servers of a database apart. Their addresses would not do that behind a proxy.
+	// serverID is SQL that identifies a server. Addresses would not do that behind a proxy.
 	serverID   = "extract(epoch FROM pg_postmaster_start_time())::text"
 	isWritable = "current_setting('transaction_read_only') = 'off'"
 )
 
 var errFormerPrimary = errors.New("the server is no longer the primary")
 
-// watchPrimary returns errFormerPrimary when new sessions no longer write to a server, or nil when ctx ends. A server
-// that merely refuses connections, because it has too many, still counts as the primary.
+// watchPrimary returns errFormerPrimary once new sessions no longer find the given server to be the primary. It
+// returns nil when ctx ends. A server that merely refuses connections, because it has too many, still counts as the
+// primary.
 func watchPrimary(ctx context.Context, database *pgx.ConnConfig, server string, every time.Duration, log *slog.Logger) error {
 	for backoff.Sleep(ctx, every) {
 		servers := survey(ctx, database)
@@ -58,6 +59,6 @@ func survey(ctx context.Context, database *pgx.ConnConfig) map[string]bool {
 		}
 		return errors.New("go on with the next host")
 	}
-	_, _ = pgconn.ConnectConfig(ctx, cfg) // it always fails
+	_, _ = pgconn.ConnectConfig(ctx, cfg) // always fails, because ValidateConnect rejects every host
 	return servers
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// rowRules are what a stream demands of a row. A relay leaves them to the stream, but that takes a claim, so a dry run
-// applies them itself.
+// rowRules are the stream's requirements for a row. A relay lets the stream check them. That needs a claim, so a dry
+// run checks them itself.
 type rowRules struct {
 	targets []column // the stream's columns that get values
 	notNull []string

@@ -8,8 +8,8 @@ import (
 // The rows of a batch are lines in the text format of COPY, each with the row's id before its columns. Text lets an enum
 // or any other type that a stream lacks arrive as it is written.
 
-// The limits of a batch, unless it is one row. A value may be six times as large in an entry as in its text, which still
-// fits into a group.
+// These are the limits of a batch, unless it is a single row. A value may be six times as large in an entry as in its
+// text, and a batch of that size still fits into a group.
 const (
 	maxBatchBytes = 1 << 20
 	maxBatchRows  = 8192
@@ -66,7 +66,8 @@ func repeatedID(rows []byte) string {
 	return ""
 }
 
-// numbered replaces the ids of the rows with the entry ids that follow an entry, and also returns the last of those.
+// numbered replaces the rows' ids with consecutive entry ids, starting at after+1. It also returns the last of those
+// ids.
 func numbered(rows []byte, after int64) (input []byte, last int64) {
 	input, last = make([]byte, 0, len(rows)+len(rows)/8), after
 	for row := range bytes.Lines(rows) {

@@ -18,7 +18,7 @@ import (
 	"github.com/walle-log/walle/internal/backoff"
 )
 
-// A runner is the process: it connects, claims and relays, and does all of that again after any failure.
+// A runner is the main loop of the command. It connects, claims and relays, and starts again after any failure.
 type runner struct {
 	*options
 	database, nodes *pgx.ConnConfig
@@ -34,8 +34,8 @@ const (
 	maxFailures = 5 // in a row, after which --drain, --accept and --dry-run give up
 	warnEvery   = 10 * time.Second
 
-	// Beside an old snapshot, a poll of an empty table reads all its dead rows. So the pause grows with the time that
-	// a poll takes.
+	// While an old snapshot is open, a poll of an empty table reads all its dead rows. So the pause between polls is
+	// pausePerPoll times the duration of a poll.
 	pausePerPoll = 4
 	maxPause     = 5 * time.Second
 )
@@ -46,7 +46,8 @@ func (r *runner) run(ctx context.Context) error {
 	for {
 		err := r.session(ctx)
 		r.metrics.relaying.Store(false)
-		yielded := client.Code(err) == codeHeld // to a transaction in PostgreSQL, whose end even --drain awaits
+		// The relay gave way to a transaction in PostgreSQL; even --drain waits for that to end.
+		yielded := client.Code(err) == codeHeld
 		if !yielded {
 			r.failures++
 		}
@@ -104,7 +105,7 @@ func (r *runner) session(ctx context.Context) error {
 	return err
 }
 
-// prepare gives an admitted table its state.
+// prepare checks that the table may be relayed, and creates its state table.
 func (r *runner) prepare(t *table) error {
 	if err := r.admit(t); err != nil {
 		return err
@@ -113,7 +114,7 @@ func (r *runner) prepare(t *table) error {
 	if err := t.ensureState(); err != nil {
 		return err
 	}
-	if roles, err := t.shareState(); err != nil { // no reason to stop the events
+	if roles, err := t.shareState(); err != nil { // this failure is no reason to stop relaying
 		r.log.Warn("could not grant SELECT on the state table, which pg_dump needs", "table", t.state, "error", err)
 	} else if roles != "" {
 		r.log.Info("granted SELECT on the state table, for pg_dump", "table", t.state, "roles", roles)
@@ -134,7 +135,7 @@ func (r *runner) diagnose(ctx context.Context, denial error) error {
 	return denial
 }
 
-// claimAndRelay lasts for one claim.
+// claimAndRelay claims the stream, and relays rows for as long as the claim lasts.
 func (r *runner) claimAndRelay(ctx context.Context, t *table, s *stream) error {
 	if err := r.ensureStream(t, s); err != nil {
 		return err
@@ -195,7 +196,8 @@ func (r *runner) moveRows(ctx context.Context, rel relay.Relay, t *table, s *str
 	return errors.Join(ctx.Err(), err)
 }
 
-// writerLabel matches the name under which a relay claims. It has the table, and the id of that table's state.
+// writerLabel matches the name under which a relay claims. The name contains the table, and the id of that table's
+// state.
 var writerLabel = regexp.MustCompile(`(?s) \(outbox (.*) ([0-9a-f]{8})\)$`)
 
 // awaitClaim stands by until the stream is free.
@@ -203,7 +205,7 @@ func (r *runner) awaitClaim(ctx context.Context, t *table, s *stream) (relay.Cla
 	r.claimant.Name = fmt.Sprintf("%s (outbox %s %s)", r.name, t.name, t.stateID)
 	r.claimant.Lease, r.claimant.Renews = r.lease, true
 	for round := 0; ; round++ {
-		// Only NOWAIT tells that the node has no majority, so it takes turns with WAIT.
+		// Alternate between NOWAIT and WAIT, because only NOWAIT reports that the node has no majority.
 		claim, err := s.claim(ctx, &r.claimant, round%2 == 1)
 		if client.Code(err) != codeHeld {
 			return claim, err
@@ -220,7 +222,7 @@ func (r *runner) awaitClaim(ctx context.Context, t *table, s *stream) (relay.Cla
 		case round == 0:
 			r.log.Info("standing by", "stream", r.stream, "writer", writer)
 		}
-		if err := t.ping(); err != nil { // a standby without PostgreSQL leaves the line
+		if err := t.ping(); err != nil { // a standby that has lost PostgreSQL must stop waiting for the claim
 			return relay.Claim{}, err
 		}
 		r.failures = 0

@@ -13,10 +13,10 @@ import (
 // A shape is what PostgreSQL's catalog says about the outbox table.
 type shape struct {
 	schema, name, state string   // the table's schema, the table and its state table, all quoted for SQL
-	role                string   // the session's, quoted too
+	role                string   // the session's role, also quoted
 	id                  string   // the column that orders the rows
-	always              bool     // that column is GENERATED ALWAYS
-	sequence            sequence // of that column
+	always              bool     // the id column is GENERATED ALWAYS
+	sequence            sequence // the sequence of the id column
 	columns             []column
 }
 
@@ -30,7 +30,7 @@ SELECT nspname, relname, current_user,
 	has_table_privilege(c.oid, 'SELECT') AND has_table_privilege(c.oid, 'DELETE'), row_security_active(c.oid)
 FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = to_regclass($1)`
 
-// inspect returns the shape of a table, unless that cannot be an outbox.
+// inspect returns the shape of a table. It fails if the table cannot be an outbox.
 func inspect(ctx context.Context, conn *pgx.Conn, given string) (s shape, err error) {
 	var schema, name, role string
 	var allowed, filtered bool

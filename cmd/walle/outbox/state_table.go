@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/cmd/walle/outbox/relay"
 )
 
-// The state table has one row. A missing table and an empty one, which a dump of the schema leaves, both mean that the
-// outbox has no record of a stream. The relay then begins only with an empty stream, so a lost state is still noticed.
+// The state table has one row. It may be missing, or empty as after a dump of only the schema. Both mean that the
+// outbox has no record of a stream. The relay then starts only with an empty stream, so a lost state is still noticed.
 
 // createState makes the state table. A batch lives too briefly to be worth compressing.
 const createState = `CREATE TABLE %[1]s (
@@ -45,14 +45,15 @@ const forgetID = "SET state = state - 'sends_id'"
 
 // A record is the row of the state table. It is zero if there is none.
 type record struct {
-	id    string // tells this outbox from one of the same name in another database
+	id    string // distinguishes this outbox from one with the same name in another database
 	text  string // the state as JSON
 	state storedState
 	batch relay.Batch
 	stray *int64 // see checkIDs
 }
 
-// inspectState returns the record, unless the role could not create or use the state table. It writes nothing.
+// inspectState returns the state table's row. It fails if the role could not create or use the state table. It writes
+// nothing.
 func (s shape) inspectState(ctx context.Context, conn *pgx.Conn) (_ record, exists bool, err error) {
 	var mayCreate, mayUse, mayInsert, filtered bool
 	err = conn.QueryRow(ctx, stateQuery, s.state, s.schema).Scan(&exists, &mayCreate, &mayUse, &mayInsert, &filtered)
@@ -131,9 +132,9 @@ WHERE o.oid = to_regclass($1) AND s.oid = to_regclass($2) AND pg_get_userbyid(s.
 // shareState lets the roles that can dump the outbox dump the state table too, and returns them. They learn nothing
 // new, since a batch has only rows of the outbox.
 //
-// It also gives up REFERENCES, which the relay never needs. pg_dump omits an owner's privileges unless they differ from
-// the default, so the relay would otherwise have none after pg_restore --no-owner. The missing privilege also records
-// that the table was shared, so an operator's later REVOKE lasts.
+// It also gives up REFERENCES, which the relay never needs. pg_dump omits an owner's privileges unless they differ
+// from the default, so the relay would otherwise have none after pg_restore --no-owner. The missing privilege also
+// records that the table was shared, so the relay does not undo an operator's later REVOKE.
 func (t *table) shareState() (roles string, err error) {
 	err = t.transact(func(ctx context.Context) error {
 		if err := t.conn.QueryRow(ctx, dumpersQuery, t.name, t.state).Scan(&roles); err != nil || roles == "" {

@@ -106,7 +106,8 @@ func (s *stream) create(table shape, key string) error {
 // literal quotes a string for WALLE, in which a backslash is never special.
 func literal(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
-// claim claims the stream, and keeps renewing the lease. The node does not do that, so a frozen relay is replaced.
+// claim claims the stream, and keeps renewing the lease. The relay renews the lease itself, rather than the node, so
+// that a frozen relay is replaced.
 func (s *stream) claim(ctx context.Context, c *appender.Claimant, wait bool) (relay.Claim, error) {
 	err := s.do(ctx, func(ctx context.Context) error { return s.appender.Claim(ctx, c, wait) })
 	claim := relay.Claim{Name: s.name, Term: int64(s.appender.Stream.Term)}
@@ -146,14 +147,15 @@ func (s *stream) keepRenewing(lease time.Duration) {
 	}
 }
 
-// failure returns the error of a renewal, of which an idle relay would not hear otherwise.
+// failure returns the error of a failed renewal, which an idle relay would not otherwise notice.
 func (s *stream) failure() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.lost
 }
 
-// identify includes the time of creation, because other clusters have the same ids.
+// identify returns a string that identifies the stream. It includes the creation time, because other clusters have the
+// same ids.
 func (s *stream) identify() (string, error) {
 	err := s.do(context.Background(), s.appender.Identify)
 	return fmt.Sprintf("%d-%x", s.appender.Stream.ID, s.appender.Stream.Created.UnixMicro()), err
@@ -169,8 +171,9 @@ func (s *stream) writer() (name string, err error) {
 func (s *stream) Renew() error  { return s.exec(context.Background(), "RENEW STREAM "+s.quoted) }
 func (s *stream) Commit() error { return s.do(context.Background(), s.appender.Commit) }
 
-// markQuery also finds the last trimmed entry, so the tail has a mark when retention has emptied the stream. That entry is
-// the first row of walle.backup, which alone has a stream_id, and whose term is not its own.
+// markQuery finds the relay.Mark of an entry. It also finds the last trimmed entry, so that the tail has a mark even
+// when retention has emptied the stream. walle.backup returns that entry as its first row. Only that row has a
+// stream_id, and its term is not the entry's own.
 const markQuery = `SELECT CASE WHEN stream_id IS NULL THEN term ELSE 0 END, appended_at
 FROM (SELECT entry_id, term, appended_at, stream_id FROM walle.backup(%s, %d, 2, %d) LIMIT 2) AS found WHERE entry_id = %[2]d`
 
@@ -178,7 +181,8 @@ func (s *stream) Mark(entry int64) (mark relay.Mark, err error) {
 	if entry == 0 {
 		return relay.Mark{}, nil
 	}
-	local := map[bool]int{true: 1}[entry == s.appender.Stream.Tail] // a takeover does not depend on the archive
+	// Read the tail locally, so that a takeover does not depend on the archive.
+	local := map[bool]int{true: 1}[entry == s.appender.Stream.Tail]
 	err = s.do(context.Background(), func(ctx context.Context) error {
 		mark, err = scanMark(entry, s.conn.QueryRow(ctx, fmt.Sprintf(markQuery, literal(s.quoted), entry, local)))
 		return err
@@ -196,7 +200,8 @@ func scanMark(entry int64, row pgx.Row) (relay.Mark, error) {
 	return relay.Mark{Entry: entry, Term: term, Time: appended.UnixMicro()}, err
 }
 
-// Stage reads the mark from the transaction's own last row. The node then commits with that term and time, or not at all.
+// Stage implements relay.Stream. It reads the mark from the transaction's own last row. The node then commits with
+// that term and time, or not at all.
 func (s *stream) Stage(after int64, batch relay.Batch) (mark relay.Mark, err error) {
 	input, last := numbered(batch.Rows, after)
 	err = s.do(context.Background(), func(ctx context.Context) error {

@@ -26,7 +26,7 @@ type table struct {
 	warning string // the last one from the server
 
 	// What inspect has found.
-	server          string // its serverID
+	server          string // the result of serverID
 	hasState        bool   // the state table exists
 	found           record
 	hasUnpairedRows bool // the table has rows, and no record of a stream
@@ -38,9 +38,9 @@ type table struct {
 
 	limit    int           // of rows, for the next Peek
 	peeked   int           // rows of the last Peek
-	checked  string        // the oid[] of the tables that it has found fit
-	hasMore  bool          // it may have left rows behind
-	peekTime time.Duration // how long it has searched for them
+	checked  string        // the oid[] of the tables that the last Peek has checked
+	hasMore  bool          // the last Peek may have left rows behind
+	peekTime time.Duration // how long the last Peek took to search for rows
 }
 
 // beginFormat begins every transaction, and overrides the defaults of the role and the database.
@@ -57,7 +57,8 @@ SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off; SET LOCAL jit
 
 func beginSQL(timeout time.Duration) string { return fmt.Sprintf(beginFormat, timeout.Milliseconds()) }
 
-// yieldLocks makes the relay give way long before PostgreSQL would look for a deadlock, and perhaps end a migration:
+// yieldLocks makes the relay stop waiting for a lock long before PostgreSQL would detect this deadlock, and perhaps
+// abort the migration:
 //
 //  1. The migration updates the waiting rows, or locks a partition or the state table.
 //  2. The relay locks the outbox, and waits for the migration.
@@ -205,7 +206,8 @@ func (t *table) beginUnchanged(ctx context.Context) (stray *int64, err error) {
 	return stray, nil
 }
 
-// blameRow names the row that PostgreSQL has failed to send after some others, such as one that is not valid UTF-8.
+// blameRow names the row that PostgreSQL failed to send, such as one that is not valid UTF-8. others is the number of
+// rows that were sent before it.
 func (t *table) blameRow(ctx context.Context, others int, cause error) error {
 	results, err := t.conn.PgConn().Exec(ctx,
 		fmt.Sprintf("ROLLBACK; SELECT %s FROM %s ORDER BY 1 OFFSET %d LIMIT 1", quote.Delimited(t.id), t.name, others)).ReadAll()
@@ -236,7 +238,8 @@ func (t *table) Take(state relay.State, batch relay.Batch) error {
 			return err
 		}
 		first, last := idOf(batch.Rows, 1), idOf(batch.Rows, t.peeked)
-		// The locks let a table join the outbox after the check, with its rows. Statements reach it despite their snapshot.
+		// The locks do not prevent a table with rows from being attached to the outbox after the check. Statements see
+		// such a table despite their snapshot, so delete only from the tables that were checked.
 		deleted, err := t.conn.Exec(ctx, "DELETE FROM "+t.name+" WHERE "+quote.Delimited(t.id)+
 			" BETWEEN $1 AND $2 AND tableoid = ANY ($3::oid[])", first, last, t.checked)
 		if err != nil {
@@ -249,7 +252,7 @@ func (t *table) Take(state relay.State, batch relay.Batch) error {
 	})
 }
 
-// explainMiscount undoes a DELETE that has found other rows than Peek.
+// explainMiscount rolls back a DELETE that has found different rows than Peek, and returns the reason as an error.
 func (t *table) explainMiscount(ctx context.Context, first, last string, deleted int64) error {
 	if _, err := t.conn.Exec(ctx, "ROLLBACK"); err != nil {
 		return err
@@ -265,7 +268,7 @@ func (t *table) explainMiscount(ctx context.Context, first, last string, deleted
 	}
 }
 
-// write replaces the state that this session has seen. The batch is sent in binary, which halves it.
+// write replaces the state that this session has seen. The batch is sent in binary, which halves its size.
 func (t *table) write(ctx context.Context, state relay.State, batch relay.Batch) error {
 	next, _ := json.Marshal(storedState{state, t.sendsID}) // numbers and strings never fail
 	columns, _ := json.Marshal(batch.Columns)

@@ -35,7 +35,7 @@ func backupsCommand() *cobra.Command {
 		Use:   "backups [flags] STREAM",
 		Short: "List the base backups, and the times that each restores",
 	}, func(ctx context.Context, d database) error {
-		if _, err := d.state(ctx); err != nil { // the rest may take long, if it reads the archive
+		if _, err := d.state(ctx); err != nil { // fail early, since the rest may take long if it reads the archive
 			return err
 		}
 		backups, err := d.ledger.AllBackups(ctx)

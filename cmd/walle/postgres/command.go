@@ -1,5 +1,7 @@
 // Package postgres is the command walle postgres, which runs PostgreSQL with its WAL in a stream. This package has the
 // flags and the output. Start reading at package supervisor, and at docs/internals/postgres.md.
+//
+// To test it: go test ./cmd/walle/postgres
 package postgres
 
 import (

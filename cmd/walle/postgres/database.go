@@ -18,12 +18,12 @@ import (
 	"github.com/walle-log/walle/failover/roster"
 )
 
-// answerWithin limits a command's wait for the cluster, as opposed to that for a server.
+// answerWithin limits how long a command waits for the cluster. It does not limit the wait for a PostgreSQL server.
 const answerWithin = 10 * time.Second
 
 var errNoPrimary = errors.New("there is no primary: see walle postgres list")
 
-// database has what the subcommands need that run on any machine, without a data directory.
+// database holds what the subcommands need that can run on any machine, without a data directory.
 type database struct {
 	roster roster.Roster
 	ledger *ledger.Ledger
@@ -72,7 +72,7 @@ func (d database) servers(ctx context.Context) ([]roster.Server, error) {
 	return servers, nil
 }
 
-// server returns the server with a name, or with "" the primary.
+// server returns the server with a name, or the primary if name is "".
 func (d database) server(ctx context.Context, name string) (roster.Server, error) {
 	servers, err := d.servers(ctx)
 	for _, s := range servers {

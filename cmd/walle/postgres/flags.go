@@ -70,7 +70,7 @@ func (f *instanceFlags) readCredentials() error {
 		if info, err := os.Stat(f.passwordFile); err != nil || !info.Mode().IsRegular() {
 			return first // a pipe can be read only once
 		}
-		current, _ := readPassword(f.passwordFile) // it may be half written
+		current, _ := readPassword(f.passwordFile) // the file may be half written
 		return cmp.Or(current, first)
 	}
 	return err

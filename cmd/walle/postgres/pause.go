@@ -33,7 +33,8 @@ func pause(ctx context.Context, d database) error {
 	return d.out.Result(map[string]bool{"paused": true}, "Failovers are paused until walle postgres resume.")
 }
 
-// resume keeps trying, since the claim may belong to a server that has just died, or is not the primary yet.
+// resume ends a pause of failovers. It keeps trying, since the claim may belong to a server that has just died or is
+// not the primary yet.
 func resume(ctx context.Context, d database) error {
 	for began := time.Now(); ; {
 		state, err := d.state(ctx)

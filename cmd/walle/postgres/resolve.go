@@ -80,7 +80,8 @@ func useDirectory(cmd *cobra.Command, c *walle.Client, in *instance.Instance, cf
 	return err
 }
 
-// offerChoices adds to a conflict the two commands that end it, with those flags of the supervisor that they need.
+// offerChoices adds to a conflict's error the two commands that resolve it. They include the supervisor's flags that
+// they need.
 func offerChoices(cmd *cobra.Command, stream string, err error) error {
 	if _, ok := errors.AsType[supervisor.Conflict](err); !ok {
 		return err
@@ -88,7 +89,7 @@ func offerChoices(cmd *cobra.Command, stream string, err error) error {
 	var words []string
 	for _, name := range []string{"dsn", "certs", "data", "bin", "empty-unlogged"} {
 		if f := cmd.Flag(name); f.Changed {
-			value := f.Value.String() // quoting could hide a password from a later Redact
+			value := f.Value.String() // redact before quoting, since quoting could hide a password from a later Redact
 			words = append(words, "--"+name+"="+quote.Word(client.Redact(value, []string{value})))
 		}
 	}

@@ -49,7 +49,7 @@ func switchOver(ctx context.Context, d database, to string, emptyUnlogged bool) 
 	if err != nil || successor.Name == primary.Name {
 		return primary, err
 	}
-	// Its last report may be out of date, for better or worse.
+	// Ask the successor again, since its last report may be out of date in either direction.
 	if _, err := d.roster.Ask(ctx, successor, roster.Request{Action: roster.Check, EmptyUnlogged: emptyUnlogged}); err != nil {
 		return primary, fmt.Errorf("the standby could not take over: %w", err)
 	}
@@ -80,7 +80,8 @@ func isBetter(a, b roster.Server) bool {
 	return cmp.Or(cmp.Compare(a.Priority, b.Priority), cmp.Compare(b.Lag, a.Lag)) > 0
 }
 
-// chooseSuccessor returns the primary, and the server with a name. Without one, it takes the best standby.
+// chooseSuccessor returns the primary, and the server with the given name. If name is empty, it chooses the best
+// standby.
 func chooseSuccessor(servers []roster.Server, name string) (primary, successor roster.Server, err error) {
 	for _, s := range servers {
 		if s.Role == roster.Primary {

@@ -1,4 +1,6 @@
 // Package publish is the command walle append, which appends its arguments or the lines of its input to a stream.
+//
+// To test it: go test ./cmd/walle
 package publish
 
 import (
@@ -114,7 +116,8 @@ func (o options) run(cmd *cobra.Command, name string, entries []string) (receipt
 	return w.done, err
 }
 
-// receipt tells what was acknowledged. In a shared stream, entries of others may lie between the two ids.
+// receipt describes what was acknowledged. In a shared stream, other writers' entries may lie between the first and
+// the last id.
 type receipt struct {
 	Stream  string `json:"stream"`
 	Entries int64  `json:"entries"`

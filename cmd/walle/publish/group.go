@@ -20,11 +20,11 @@ type group struct {
 	size int64
 	last int64 // the id of its last entry; in a shared stream, COMMIT tells it
 
-	// With a claim, the term tells these entries from any others with their ids.
+	// With a claim, the term distinguishes these entries from any others with the same ids.
 	term replication.Term
 
-	// A shared stream has only the values, and only if the role may read it.
-	search     appender.Group // without its rows, whose digests are rarely needed
+	// In a shared stream, only the values identify the entries, and only if the role may read the stream.
+	search     appender.Group // the rows are added only when a search is needed, which is rare
 	rows       [][][]byte     // as the stream returns them, in binary format
 	identified bool           // the stream refuses a second entry with the values of a row
 
@@ -36,9 +36,9 @@ var inBinary = []int16{pgtype.BinaryFormatCode}
 
 func bigint(value []byte) int64 { return int64(binary.BigEndian.Uint64(value)) }
 
-// stage begins a transaction, and inserts rows. In a shared stream it also asks for the columns that the rows leave out,
-// because another program's entry may differ only in those. So it tries again if a column has been renamed,
-// or has changed its type between two INSERTs.
+// stage begins a transaction, and inserts rows. In a shared stream it also asks for the values of the columns that the
+// rows omit, because another program's entry may differ only in those. That can fail if a column was renamed, or
+// changed its type between two INSERTs, so stage then tries again.
 func (w *writer) stage(ctx context.Context, rows []row) (group, error) {
 	g, err := w.stageOnce(ctx, rows)
 	if code := client.Code(err); code != "42703" && code != "0A000" {
@@ -90,7 +90,7 @@ func (w *writer) stageOnce(ctx context.Context, rows []row) (group, error) {
 	return g, nil
 }
 
-// knownBeforeCommit returns those of the columns whose values a shared stream can return in a transaction block.
+// knownBeforeCommit filters columns down to those whose values a shared stream can return before the commit.
 func (w *writer) knownBeforeCommit(columns []string, rows []row) []string {
 	if w.Stream.Key == "" || w.target.unversioned || allGive(rows, "version") {
 		return columns

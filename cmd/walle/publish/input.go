@@ -25,7 +25,8 @@ var (
 	errCutOff   = errors.New("the input ends in the middle of a JSON value. To append that line anyway, add a line ending")
 )
 
-// interruptible returns the result of a read, unless ctx ends first. The read then stays until the program exits.
+// interruptible returns the result of a read, unless ctx ends first. In that case the read stays blocked until the
+// program exits.
 func interruptible[T any](ctx context.Context, read func() (T, error)) (T, error) {
 	var value, zero T
 	done := make(chan error, 1)
@@ -131,8 +132,8 @@ func (b *batcher) next(limit int) (lines [][]byte, err error) {
 	}
 }
 
-// withoutMark treats the first line as COPY … (FORMAT lines) does. usertext.NewReader would hold back a first line of one
-// character, perhaps for hours.
+// withoutMark removes a byte order mark from the first line, as COPY … (FORMAT lines) does. usertext.NewReader is not
+// used, because it would hold back a first line of one character, perhaps for hours.
 func withoutMark(line []byte, ended bool) ([]byte, error) {
 	line, ok := copyformat.TrimMark(line)
 	switch {

@@ -11,8 +11,8 @@ import (
 // pipeSize is the most that one read gets from a pipe.
 const pipeSize = 64 << 10
 
-// readAhead goes on reading an input while the command waits for a commit. Without it, a producer stalls at a full
-// pipe, and no batch is larger than that.
+// readAhead goes on reading an input while the command waits for a commit. Without it, a producer would stall at a
+// full pipe, and no batch could be larger than the pipe's buffer.
 type readAhead struct {
 	parts chan []byte // when it is full, the reading pauses
 	err   error       // what has ended the input; it is set before parts is closed

@@ -90,7 +90,7 @@ func (t *target) set(r row, column string, value []byte) error {
 	return nil
 }
 
-// parseEntry parses an argument or a line. The row keeps the text.
+// parseEntry parses an argument or a line. The row refers to text, and does not copy it.
 func (t *target) parseEntry(text []byte) (row, error) {
 	switch {
 	case t.inputFormat == formatLines && len(t.declared) > 1:
@@ -130,7 +130,7 @@ func (t *target) valueOf(m form.Member) ([]byte, error) {
 	return []byte(text), err
 }
 
-// checkValue looks at the value for a stream's only column, which may have been meant as a whole row.
+// checkValue checks the value for a stream's only column. It fails if the value looks like a whole row in JSON.
 func (t *target) checkValue(value []byte) error {
 	if t.inputFormat != "" || len(value) == 0 || value[0] != '{' {
 		return nil

@@ -19,15 +19,16 @@ import (
 type target struct {
 	name     string
 	declared []string          // the columns besides entry_id, term and appended_at, in their order
-	types    map[string]uint32 // of these
+	types    map[string]uint32 // the types of the declared columns
 	current  []string          // like declared, but read again after a column was renamed
 
 	inputFormat string // --format; "" if the columns decide
 
-	unversioned bool // it is a table in which a column version would be a declared one
+	unversioned bool // the stream is a table without versions, so a column named version is an ordinary one
 }
 
-// findTarget reads the catalog, and not the stream, because the role may lack SELECT.
+// findTarget looks up the stream's columns. It reads the catalog rather than the stream, because the role may lack
+// SELECT.
 func findTarget(ctx context.Context, conn *pgx.Conn, name string) (*target, error) {
 	t := &target{name: name, types: make(map[string]uint32)}
 	rows, _ := conn.Query(ctx, `SELECT attname::text, atttypid FROM pg_attribute
@@ -50,7 +51,7 @@ func findTarget(ctx context.Context, conn *pgx.Conn, name string) (*target, erro
 	return t, err
 }
 
-// findVersion adds the version of a table with the option key, which pg_attribute leaves out.
+// findVersion adds the column version for a table with the option key, because pg_attribute omits that column.
 func (t *target) findVersion(ctx context.Context, conn *pgx.Conn) error {
 	const query = "SELECT count(key) = count(key_constraint) FROM walle.streams WHERE name = $1"
 	if err := conn.QueryRow(ctx, query, t.name).Scan(&t.unversioned); err != nil || t.unversioned {
@@ -88,8 +89,9 @@ func (t *target) storedAsSent(rows []row) (values [][][]byte) {
 // insertValues is how many values one INSERT has, unless a single row has more.
 const insertValues = 200
 
-// queueInserts adds INSERTs for rows to a batch, and returns how many. Parsing and planning a value takes a node longer
-// than storing it, so the rows are split among short statements, of which most only repeat the previous one.
+// queueInserts adds INSERTs for rows to a batch, and returns how many it added. A node takes longer to parse and plan
+// a value than to store it. So the rows are split among short statements, and most of those reuse the previous
+// statement's plan.
 func (t *target) queueInserts(batch *pgconn.Batch, rows []row, returning string) (inserts int) {
 	columns := t.columnsOf(rows)
 	var previous string

@@ -17,10 +17,10 @@ import (
 type writer struct {
 	appender.Appender
 	claimant appender.Claimant
-	wait     time.Duration // for another writer to leave, in each session
+	wait     time.Duration // how long each session waits for another writer to leave
 	target   *target
 	streamID int64  // as the first session has found it
-	inDoubt  *group // its COMMIT has got no answer
+	inDoubt  *group // a group whose COMMIT got no answer
 	done     receipt
 }
 
@@ -30,7 +30,8 @@ func newWriter(ctx context.Context, cfg *pgx.ConnConfig, name string, wait time.
 	w.Config, w.Stream.Name = cfg.Copy(), name
 	w.Transient = []string{"40001", "55000"} // the term has risen, or the node has ended the claim. A fenced writer stops
 	w.Warn = func(err error) {
-		cause, _, _ := strings.Cut(client.Explain(err).Error(), "\n") // without a HINT to do what the writer does
+		// Drop the HINT, which would tell the user to do what the writer is already doing.
+		cause, _, _ := strings.Cut(client.Explain(err).Error(), "\n")
 		warn("connecting again: " + cause)
 	}
 	w.Config.OnNotice = func(conn *pgconn.PgConn, n *pgconn.Notice) {
@@ -80,8 +81,8 @@ func (w *writer) enter(ctx context.Context) error {
 	return nil
 }
 
-// insert appends rows atomically, and once. If ctx ends, it still waits for the answer to what it has sent. After an
-// error the rows are not in the stream, unless the error says that the outcome is unknown.
+// insert appends rows atomically and exactly once. If ctx ends, it still waits for the answer to what it has sent.
+// After an error the rows are not in the stream, unless the error says that the outcome is unknown.
 func (w *writer) insert(ctx context.Context, rows []row) error {
 	err := w.Retry(ctx, func() (bool, error) { return false, w.try(ctx, rows) })
 	if err != nil && w.inDoubt != nil {

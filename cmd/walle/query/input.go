@@ -11,7 +11,7 @@ import (
 // input is the standard input, which a COPY FROM STDIN reads to its end.
 type input struct {
 	reader io.Reader
-	typed  bool        // on a terminal, where it goes on after Ctrl-D
+	typed  bool        // the input is a terminal, which can be read again after Ctrl-D
 	used   atomic.Bool // a COPY has got data from it
 }
 

@@ -1,5 +1,7 @@
 // Package query runs the statements of walle sql -c and -f. It reads the protocol's messages itself, because a statement may
 // be of any kind: several in one string, a COPY in either direction, or a tail that never ends.
+//
+// To test it: go test ./cmd/walle/query
 package query
 
 import (
@@ -22,11 +24,11 @@ import (
 	"github.com/walle-log/walle/internal/plural"
 )
 
-// Run runs statements in turn until one fails. A COPY FROM STDIN reads in. When ctx ends, the running statement is
-// cancelled, and Run still waits for its outcome. begin is called before each statement.
+// Run runs statements in turn until one fails. A COPY FROM STDIN reads from the argument in. When ctx ends, the
+// running statement is cancelled, and Run still waits for its outcome. begin is called before each statement.
 //
-// Only the first statement is repeated, as client.Mover does, and only if it has failed from its start. A later one may
-// rely on the session's settings, claims or transaction.
+// Only the first statement is retried, as client.Mover does, and only if it failed before it had any effect or output.
+// A later statement may rely on the session's settings, claims or transaction.
 func Run(ctx context.Context, session *client.Mover, statements []Statement, in io.Reader, p output.Printer,
 	begin func(Statement)) error {
 	for _, statement := range statements {
@@ -62,7 +64,8 @@ func Run(ctx context.Context, session *client.Mover, statements []Statement, in 
 	return nil
 }
 
-// mayFollow matches every statement with a tail. Sent again, a tail would begin later, and skip the entries in between.
+// mayFollow matches every statement that may contain a tail. Such a statement is not retried, because the tail would
+// then begin later and skip the entries in between.
 var mayFollow = regexp.MustCompile(`(?i)\btail\b`)
 
 // exchange is one Query message and its answers.
@@ -70,13 +73,13 @@ type exchange struct {
 	conn    *pgconn.PgConn
 	in      *input
 	printer output.Printer
-	lines   output.LineBuffer // for the rows that are no table, while more of them have arrived
+	lines   output.LineBuffer // buffers rows that are not printed as a table, while more rows are arriving
 
-	refusal error // the node's
-	begun   bool  // a part has had an effect, or has produced output
+	refusal error // the error that the node returned
+	begun   bool  // part of the statement has had an effect, or has produced output
 	ready   bool  // the last answer has come
 
-	// Of the present result:
+	// The state of the current result:
 	record  output.Record
 	table   *output.Table // nil unless it has rows to print as a table
 	rows    int
@@ -86,7 +89,8 @@ type exchange struct {
 
 func (e *exchange) run(ctx context.Context, statement string) error {
 	interrupted, ctx := ctx, context.WithoutCancel(ctx)
-	defer context.AfterFunc(interrupted, func() { _ = e.conn.CancelRequest(ctx) })() // a second signal ends all
+	// A second signal kills the process.
+	defer context.AfterFunc(interrupted, func() { _ = e.conn.CancelRequest(ctx) })()
 	err := e.send(&pgproto3.Query{String: statement})
 	for err == nil && !e.ready {
 		// Watch for a closed pipe only while rows arrive, so that it cancels no statement that has nothing to print
@@ -167,7 +171,8 @@ func showsProgress(msg pgproto3.BackendMessage) bool {
 	case *pgproto3.DataRow, *pgproto3.CopyData, *pgproto3.CopyInResponse, *pgproto3.CommandComplete:
 		return true
 	case *pgproto3.ErrorResponse:
-		return msg.DataTypeName != "" // it has facts, such as that a part of a batch was appended
+		// The error has machine-readable facts, such as that part of a batch was appended.
+		return msg.DataTypeName != ""
 	}
 	return false
 }

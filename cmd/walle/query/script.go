@@ -30,7 +30,7 @@ func (s Statement) Place() string {
 	return fmt.Sprintf("%s:%d: ", s.File, s.Line)
 }
 
-// locate adds to an error the line to which it points, or else the statement's first line.
+// locate adds to an error the line that the error points to, or else the statement's first line.
 func (s Statement) locate(err error) error {
 	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && refused.Position > 0 {
 		characters := []rune(s.Text)

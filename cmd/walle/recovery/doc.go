@@ -40,4 +40,6 @@
 // run again with their data, --yes is given on one node only, and --keep names every other remaining node.
 //
 // Start at recovery.run in command.go. docs/concepts.md explains the terms.
+//
+// To test it: go test ./cmd/walle
 package recovery

@@ -2,6 +2,8 @@
 //
 // Cobra's own generator copies descriptions unescaped, so that their tables collapse into paragraphs. It also prints
 // the flags as one wide block, which cannot be read on a phone.
+//
+// To test it: go test ./cmd/walle/reference
 package reference
 
 import (

@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// addLastBackup leaves the report as it is after a failure, which must not change the verdict.
+// addLastBackup adds the time of the last backup. It ignores failures, which must not change the verdict.
 func (r *report) addLastBackup(ctx context.Context, conn *pgx.Conn) {
 	_ = conn.QueryRow(ctx, "SELECT as_of FROM walle.last_backup", pgx.QueryExecModeExec).Scan(&r.LastBackup)
 }

@@ -1,5 +1,7 @@
 // Package status is walle status, which says whether a cluster is well. It shows walle.health of whichever node
 // answers.
+//
+// To test it: go test ./cmd/walle/status ./cmd/walle
 package status
 
 import (
@@ -18,7 +20,8 @@ import (
 	"github.com/walle-log/walle/internal/backoff"
 )
 
-// The exit codes of the verdicts other than well. Go's runtime exits with 2, and any command with 1 after an error.
+// These are the exit codes of the verdicts other than well. They avoid 2, which Go's runtime uses, and 1, which any
+// command uses after an error.
 const (
 	ExitDegraded = 3
 	ExitDown     = 4

@@ -34,8 +34,8 @@ func inquire(ctx context.Context, cfg *pgx.ConnConfig) *inquiry {
 	return q
 }
 
-// verdict returns the first verdict other than down. A node that is cut off says down although the others work, so that
-// verdict counts only if no host has a better one.
+// verdict returns the first verdict other than down. A node that is cut off reports down even if the others work, so
+// down counts only if no host has a better verdict.
 func (q *inquiry) verdict() (report, error) {
 	for len(q.got) < cap(q.answers) {
 		a := <-q.answers
@@ -50,8 +50,8 @@ func (q *inquiry) verdict() (report, error) {
 	return unanswered(q.got)
 }
 
-// complete adds to a verdict what the cluster survives, and what the other hosts say. They get the time that the verdict
-// has left, and more if it came late, because they are likely to be as far away.
+// complete adds to a verdict which failures the cluster survives, and what the other hosts say. Those hosts get the
+// rest of askTimeout. If the verdict came late they get more, because they are likely to be just as far away.
 func (q *inquiry) complete(ctx context.Context, r *report) {
 	ctx, cancel := context.WithDeadline(ctx, q.began.Add(max(askTimeout, time.Since(q.began)*3/2)))
 	defer cancel()

@@ -28,13 +28,13 @@ const noAnswer health.Problem = "no_answer"
 // report is the output of the command. Scripts read its JSON, so a field keeps its name.
 type report struct {
 	Status   string    `json:"status"`
-	Host     string    `json:"host,omitempty"` // that has answered
+	Host     string    `json:"host,omitempty"` // the host that answered
 	Findings []finding `json:"findings"`
 
 	LastBackup *time.Time `json:"last_backup,omitempty"`
 
 	Survival     []survival.Summary `json:"survival,omitempty"`
-	survivalLate bool               // the host has not told that in time
+	survivalLate bool               // the host did not report Survival in time
 
 	source *pgx.ConnConfig // of Host
 }
@@ -49,11 +49,12 @@ type finding struct {
 	NextStep string         `json:"next_step,omitempty"`
 }
 
-// unsettled returns the first finding by which a copy is incomplete or a node cannot be counted on, or nil.
+// unsettled returns the first finding that shows an incomplete replica or an unreliable node, or nil.
 func (r report) unsettled() *finding {
 	absent := []health.Problem{health.NodeDown, health.NodeHung, health.NodeStarting, health.NodeStopping, health.LinkDown, health.DiskHung}
 	for _, f := range r.Findings {
-		late := f.Problem == health.NodeOverloaded && f.Status != well // its copies are not known
+		// The state of an overloaded node's replicas is not known.
+		late := f.Problem == health.NodeOverloaded && f.Status != well
 		if f.Status == down || f.Streams != nil || late || slices.Contains(absent, f.Problem) {
 			return &f
 		}
@@ -61,7 +62,8 @@ func (r report) unsettled() *finding {
 	return nil
 }
 
-// nodesWell reports whether all would be well but for problems of consumers, services, the archive, backups or purges.
+// nodesWell reports whether all findings are well, apart from problems of consumers, services, the archive, backups or
+// purges.
 func (r report) nodesWell() bool {
 	return !slices.ContainsFunc(r.Findings, func(f finding) bool {
 		return f.Status != well && !f.Problem.IsOfConsumers() && !f.Problem.IsOfArchive() &&

@@ -9,8 +9,8 @@ import (
 	"github.com/walle-log/walle/monitor/survival"
 )
 
-// addSurvival asks the host that has given the verdict what the cluster survives.
-// No failure changes the verdict: the host may need longer for a large cluster.
+// addSurvival asks the host that gave the verdict which failures the cluster survives. An error does not change the
+// verdict, since the host may just need longer for a large cluster.
 func (r *report) addSurvival(ctx context.Context) {
 	if r.Status == down {
 		return

@@ -72,8 +72,8 @@ func SetOrReset(set Options, reset []string) string {
 	return "RESET (" + strings.Join(names, ", ") + ")"
 }
 
-// confirmRetention asks before a limit is set. It asks for an empty stream too, so that a script which lacks --yes
-// fails in its first test.
+// confirmRetention asks for confirmation before a retention limit is set. It asks even for an empty stream, so that a
+// script which lacks --yes fails in its first test.
 func (a *alteration) confirmRetention(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 	var limits []string
 	for _, o := range a.set {

@@ -76,8 +76,8 @@ func (s archivedSummary) Cells() []output.Cell {
 	return slices.Insert(s.summary.Cells(), archiveColumnsAt, size, s.archiveLag())
 }
 
-// archiveLocation says where the archive is, and whether the cluster owns it. That is unknown while the catalog has no
-// majority, which must not hide the streams.
+// archiveLocation says where the archive is, and whether the cluster owns it. While the catalog has no majority, it
+// shows "unknown" instead of failing, so that the streams are still shown.
 func archiveLocation(cmd *cobra.Command, conn *pgx.Conn) output.Property {
 	const query = "SELECT coalesce(location || ', ', ''), ownership FROM walle.archive WHERE state = 'current'"
 	var location, ownership string

@@ -1,5 +1,7 @@
 // Package stream is the command walle stream, which lists, shows, creates, alters, trims and drops streams. It also
 // has what other commands need to take a stream's name or a time as an argument.
+//
+// To test it: go test ./cmd/walle
 package stream
 
 import (

@@ -10,7 +10,7 @@ import (
 	"github.com/walle-log/walle/internal/plural"
 )
 
-// extent is a stream that a command is about to delete entries from.
+// extent describes a stream from which a command is about to delete entries.
 type extent struct {
 	name        string
 	id          int64
@@ -28,7 +28,8 @@ func findExtent(cmd *cobra.Command, conn *pgx.Conn, name string) (extent, error)
 	return e, err
 }
 
-// archivedBelow returns the part of a question that names the archived entries below id, or "" if nothing is archived.
+// archivedBelow returns the part of a confirmation prompt that names the archived entries below id, or "" if nothing
+// is archived.
 func (e extent) archivedBelow(id int64) string {
 	if e.LastArchived == 0 {
 		return ""

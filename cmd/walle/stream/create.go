@@ -11,7 +11,7 @@ import (
 	"github.com/walle-log/walle/internal/quote"
 )
 
-// creation is the flags of walle stream create, besides those of options.
+// creation holds the flags of walle stream create, except those that set options.
 type creation struct {
 	columns     string
 	shared      bool
@@ -53,7 +53,8 @@ func (c *creation) run(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 	result := map[string]any{"stream": name, "created": err == nil}
 	switch {
 	case c.ifNotExists && client.Code(err) == "42P07":
-		compare := strings.Replace(statement, "CREATE STREAM", "CREATE STREAM IF NOT EXISTS", 1) // it warns of differences
+		// With IF NOT EXISTS, the node warns of differences.
+		compare := strings.Replace(statement, "CREATE STREAM", "CREATE STREAM IF NOT EXISTS", 1)
 		if err := conn.PgConn().ExecParams(cmd.Context(), compare, nil, nil, nil, nil).Read().Err; err != nil {
 			return err
 		}

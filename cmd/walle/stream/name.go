@@ -36,7 +36,7 @@ func Missing(ctx context.Context, conn *pgx.Conn, name string) error {
 	return fmt.Errorf("stream %q does not exist", name)
 }
 
-// completionTimeout keeps a shell from hanging with the cluster.
+// completionTimeout keeps shell completion from hanging when the cluster does.
 const completionTimeout = 2 * time.Second
 
 // Complete completes the first argument of a command with the names of streams, from the cluster that its flags name.

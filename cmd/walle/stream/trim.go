@@ -14,7 +14,7 @@ import (
 	"github.com/walle-log/walle/internal/units"
 )
 
-// trimming is the flags of walle stream trim, of whose bounds one is set.
+// trimming holds the flags of walle stream trim. One of the bounds is set.
 type trimming struct {
 	to, keep int64
 	before   Moment
@@ -95,7 +95,8 @@ func explainHeld(err error) error {
 	return err
 }
 
-// bound returns the first entry to keep. It is fixed before the question, so no more is deleted than the user has seen.
+// bound returns the first entry to keep. The bound is fixed before the confirmation prompt, so that no more is deleted
+// than the user has agreed to.
 func (t *trimming) bound(cmd *cobra.Command, conn *pgx.Conn, e extent) (to int64, err error) {
 	switch {
 	case t.to > *e.tail+1:

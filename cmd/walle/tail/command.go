@@ -1,4 +1,6 @@
 // Package tail is the command walle tail, which prints the last entries of a stream, and follows it.
+//
+// To test it: go test ./cmd/walle/tail ./cmd/walle
 package tail
 
 import (

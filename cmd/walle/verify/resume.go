@@ -35,8 +35,8 @@ type progress struct {
 // time.
 const saveEvery = 2 * time.Second
 
-// loadProgress returns the progress of an earlier run with the same arguments, with
-// resumed true, or that of a new run.
+// loadProgress returns the progress of an earlier run with the same arguments, and sets resumed. If there is none, it
+// returns the progress of a new run.
 func loadProgress(o options, s *store.Store) (st *progress, resumed bool, err error) {
 	fresh := &progress{Node: s.Identity().NodeID, Mark: s.FoundMark(), Asked: o.streams, Began: time.Now(), path: o.resume}
 	if o.restart {
@@ -54,7 +54,7 @@ func loadProgress(o options, s *store.Store) (st *progress, resumed bool, err er
 		return nil, false, fmt.Errorf("read the progress of an earlier run in %s: %w. --restart starts from the beginning", o.resume, err)
 	}
 	if old.Node != fresh.Node || old.Mark != fresh.Mark || !slices.Equal(old.Asked, o.streams) {
-		return fresh, false, nil // it belongs to a run with other arguments, or the node has written since
+		return fresh, false, nil // the file is from a run with other arguments, or the node has written since
 	}
 	return old, true, nil
 }

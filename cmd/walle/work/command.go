@@ -2,6 +2,8 @@
 //
 // Client.Work receives, renews and acknowledges. This package turns an entry into the program's input (input.go), and
 // the program's end into a result (program.go). The guard of walle lead runs the programs.
+//
+// To test it: go test ./cmd/walle
 package work
 
 import (
@@ -119,7 +121,7 @@ func (o *options) run(cmd *cobra.Command, args []string) error {
 	}
 	p := program{options: o, consumer: args[0], argv: args[1:], warn: output.Warner(cmd)}
 	p.input = &input{names: o.columns, whole: o.json, warn: p.warn}
-	// This also fails at a wrong address, where Work would wait for ever.
+	// This check also fails if the address is wrong, where Work would wait forever.
 	err = o.cluster.Session(cmd.Context(), nil, func(conn *pgx.Conn) error {
 		return p.input.describe(cmd.Context(), conn, p.consumer, o.work.CreateOn)
 	})

@@ -17,19 +17,20 @@ import (
 	"github.com/walle-log/walle/internal/quote"
 )
 
-// input makes the command's input: an entry as walle tail writes it into a pipe, except that a single value has no line
-// ending. The columns at the worker's start decide its form, so ALTER STREAM does not change that for a running command.
+// input builds the command's input. That is the entry as walle tail writes it into a pipe, except that a single value
+// has no line ending. The columns at the worker's start decide the format, so ALTER STREAM does not change it while
+// the worker runs.
 type input struct {
 	names []string // --columns
 	whole bool     // --json
 	warn  func(string)
 
 	mu      sync.Mutex                // guards what follows
-	columns []pgconn.FieldDescription // that the command expects; nil until they are known
+	columns []pgconn.FieldDescription // the columns that the command expects; nil until they are known
 	warned  bool
 
 	described []pgconn.FieldDescription // all declared columns at the start; nil after the first entry
-	ids       uint16                    // how many columns precede them
+	ids       uint16                    // how many system columns precede the declared ones
 }
 
 // describe asks the cluster for the stream's columns. A failed query is no error here: Work then reports the cause or
@@ -63,8 +64,8 @@ func (in *input) describe(ctx context.Context, conn *pgx.Conn, consumer, createO
 	return in.expect(declared)
 }
 
-// checkForm refuses to choose between a single value and JSON if ALTER STREAM has changed that choice. The command may
-// have been written for either.
+// checkForm fails if ALTER STREAM has changed whether the input would be a single value or JSON. The command may have
+// been written for either, so the user has to choose.
 func (in *input) checkForm(ctx context.Context, conn *pgx.Conn, name string, declared []pgconn.FieldDescription) error {
 	const query = `SELECT count(*) FILTER (WHERE atthasmissing), count(*) FILTER (WHERE attisdropped)
 		FROM pg_attribute WHERE attrelid = $1::text::regclass`
@@ -77,7 +78,7 @@ func (in *input) checkForm(ctx context.Context, conn *pgx.Conn, name string, dec
 		names = append(names, c.Name)
 	}
 	switch first := quote.Word(names[0]); {
-	case in.whole && declared[0].DataTypeOID != pgtype.ByteaOID: // it is JSON with any number of columns
+	case in.whole && declared[0].DataTypeOID != pgtype.ByteaOID: // the input is JSON with any number of columns
 	case len(names) > 1 && len(names)-added <= 1:
 		return fmt.Errorf("stream %s has gained columns, so the command may expect either one value or JSON. Add "+
 			"--columns %s for the value, or --columns %s", name, first, quote.Word(strings.Join(names, ",")))
@@ -135,7 +136,8 @@ func (in *input) of(e walle.Entry) ([]byte, error) {
 	}
 	r, named := systemColumnsOf(e, in.whole || len(in.names) == 0), len(in.names) > 0
 	single := len(r.Declared().Fields)+len(in.columns) == 1
-	// JSON can gain and lose members. But walle tail --json encodes a bytea differently if it is the only column.
+	// JSON can gain and lose members, so its columns need not be fixed. The exception is a bytea as the only column,
+	// which walle tail --json encodes differently.
 	fixed := named || single && (!in.whole || in.columns[0].DataTypeOID == pgtype.ByteaOID)
 	for _, c := range in.columns {
 		if i := indexOf(declared, c); i >= 0 {
@@ -165,7 +167,7 @@ func (in *input) encode(r row.Row, single bool) []byte {
 	case in.whole:
 		return r.AppendObject(nil)
 	case single:
-		value, _ := r.Declared().Line() // it need not fit a line
+		value, _ := r.Declared().Line() // the value may contain line breaks here
 		return value
 	}
 	return r.Declared().AppendObject(nil)

@@ -30,7 +30,8 @@ type program struct {
 func (p program) serve(ctx context.Context, c *walle.Client) error {
 	serving, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	// A job may have killed the guard, for lack of memory. So no result is reported, as if the worker itself had died.
+	// A job may have caused the guard to be killed for lack of memory. So report no result, as if the worker itself
+	// had died.
 	abandon := func() { stop(lead.ErrNoGuard); c.Close() }
 	go func() { <-p.crew.Gone(); abandon() }()
 	return c.Work(serving, p.consumer, p.work, func(ctx context.Context, e walle.Entry) error {
@@ -81,7 +82,7 @@ var errNotRenewed = errors.New("the entry's timeout was not renewed in time")
 func (p program) judge(e walle.Entry, o lead.Outcome, whyStopped error) (err error) {
 	code := o.Status.ExitStatus()
 	switch {
-	case o.Stopped: // even with exit code 0, which may only mean that it has obeyed SIGTERM
+	case o.Stopped: // a failure even with exit code 0, which may only mean that the command obeyed SIGTERM
 		err = fmt.Errorf("the command was stopped: %w", cmp.Or(whyStopped, errNotRenewed))
 	case o.Status.Signaled():
 		err = fmt.Errorf("signal: %v", o.Status.Signal())

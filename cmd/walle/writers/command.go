@@ -1,4 +1,6 @@
 // Package writers is the command walle leader, which shows the writers of streams.
+//
+// To test it: go test ./cmd/walle
 package writers
 
 import (
@@ -56,7 +58,8 @@ answer is a hint: only its claim tells a program that it leads.`,
 	return cmd
 }
 
-// find returns all rows of walle.writers, or the row of one stream. If that has no writer, it has only the name.
+// find returns all rows of walle.writers, or the row of one stream. If that stream has no writer, its row has only the
+// name.
 func find(ctx context.Context, conn *pgx.Conn, name []string) ([]json.RawMessage, error) {
 	if len(name) == 0 {
 		return client.Objects(ctx, conn, "SELECT * FROM walle.writers ORDER BY stream")

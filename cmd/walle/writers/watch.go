@@ -72,7 +72,8 @@ func watchOne(ctx context.Context, cmd *cobra.Command, cluster client.Flags, nam
 
 const pollEvery = time.Second
 
-// watchAll polls, because a session can listen to only so many streams, and not to those that are created later.
+// watchAll prints the changes of all streams' writers. It polls, because a session can listen to only a limited number
+// of streams, and not to streams that are created later.
 func watchAll(ctx context.Context, cmd *cobra.Command, cluster client.Flags) error {
 	j := newJournal(cmd)
 	var known map[string]holder

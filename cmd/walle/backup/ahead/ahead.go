@@ -97,7 +97,7 @@ func (p *Place) GetRange(ctx context.Context, name string, offset, length int64)
 	return data[:min(int64(len(data)), length)], err
 }
 
-// fill starts as many fetches as the limits allow, and always that of the next file.
+// fill starts as many fetches as the limits allow. It always starts the fetch of the next file.
 func (p *Place) fill(ctx context.Context) {
 	var held int64
 	for i, file := range p.expected[:min(p.window, len(p.expected))] {

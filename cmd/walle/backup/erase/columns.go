@@ -129,7 +129,8 @@ func encodeField(c state.Column, v datum.Value) ([]byte, error) {
 	return row.Field(data, 0)
 }
 
-// replace returns the new data of an entry. All other fields keep their bytes, also those of unknown columns.
+// replace returns the new data of an entry. All other fields keep their bytes, including the fields of unknown
+// columns.
 func (all columns) replace(data []byte) ([]byte, error) {
 	if all.width == 0 {
 		return all.fields[0], nil

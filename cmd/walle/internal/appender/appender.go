@@ -104,7 +104,7 @@ func (a *Appender) disconnect() {
 	if a.Conn != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 		defer cancel()
-		_ = a.Conn.Close(ctx) // it is closed in any case
+		_ = a.Conn.Close(ctx) // the connection is closed even after an error
 	}
 }
 

@@ -57,7 +57,7 @@ func connectToBest(ctx context.Context, cfg *pgx.ConnConfig) (*pgx.Conn, error) 
 	}
 	if err == nil && isCutOff(conn.PgConn()) && len(pghost.List(&cfg.Config)) > 1 {
 		if better, err := pgx.ConnectConfig(ctx, refusingCutOff(cfg)); err == nil {
-			_ = conn.Close(ctx) // it is closed in any case
+			_ = conn.Close(ctx) // the connection is closed even after an error
 			return better, nil
 		}
 	}

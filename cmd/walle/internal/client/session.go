@@ -48,7 +48,7 @@ type ending int
 const (
 	finished    ending = iota // with a result, or an error that any node would give
 	unreachable               // the session could not be opened
-	lost                      // its node has failed, or a change of the stream has interrupted a read
+	lost                      // the node has failed, or a change of the stream has interrupted a read
 )
 
 func session(ctx context.Context, cfg *pgx.ConnConfig, work func(*pgx.Conn) error) (ending, error) {

@@ -44,7 +44,7 @@ func (r Row) AppendDecodedEntry(to []byte) []byte {
 	case e.Kind.HasCommand():
 		d.CommandBase64 = e.Body
 	}
-	member, _ := json.Marshal(d) // it has only strings and numbers
+	member, _ := json.Marshal(d) // cannot fail: d has only strings and numbers
 	to = append(bytes.TrimSuffix(to, []byte("}\n")), `,"`+decodedKey+`":`...)
 	return append(append(to, member...), "}\n"...)
 }

@@ -133,7 +133,7 @@ func isPlain(text string) bool {
 // compact removes the spaces from valid JSON.
 func compact(text []byte) []byte {
 	value := jsontext.Value(bytes.Clone(text))
-	_ = value.Compact() // it is valid
+	_ = value.Compact() // cannot fail: the JSON is valid
 	return value
 }
 

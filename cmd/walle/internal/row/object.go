@@ -38,7 +38,7 @@ var ErrNoObject = errors.New("expected a JSON object")
 
 var entryHead = regexp.MustCompile(`^\{"entry_id":\d+,"term":\d+,"appended_at":"[-\d]+T[:.\d]+Z",`)
 
-// IsEntry reports whether a line begins like those of AppendEntry.
+// IsEntry reports whether a line begins like the output of AppendEntry.
 func IsEntry(line string) bool {
 	return strings.HasPrefix(line, `{"entry_id":`) && entryHead.MatchString(line)
 }
@@ -56,7 +56,7 @@ func ParseObject(line string, isBytea func(column string) bool) (o Object, err e
 		return o, err
 	}
 	o.System, o.Members = o.Members[:systemColumns], o.Members[systemColumns:]
-	if len(o.Members) == 2 && o.Members[1].Name == decodedKey { // it only repeats the bytes
+	if len(o.Members) == 2 && o.Members[1].Name == decodedKey { // drop that member, which only repeats the bytes
 		o.Members = o.Members[:1]
 	}
 	if len(o.Members) == 1 && o.Members[0].IsString() {

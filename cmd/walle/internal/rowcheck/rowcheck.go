@@ -42,14 +42,14 @@ type Checker struct {
 type column struct {
 	number     int16
 	name, typ  string
-	expression string // its default
+	expression string // the column's default
 	counter    bool
-	given      int // its index among the values of a row, or -1
+	given      int // the column's index among the values of a row, or -1
 }
 
 // A Violation is a row that the stream would refuse.
 type Violation struct {
-	Row    string // its label
+	Row    string // the row's label
 	Reason string
 }
 

@@ -14,7 +14,7 @@ import (
 type Bar struct {
 	out      io.Writer
 	terminal bool
-	bytes    bool // it counts bytes, not entries
+	bytes    bool // the bar counts bytes, not entries
 
 	mu     sync.Mutex // guards what follows, and out
 	total  uint64

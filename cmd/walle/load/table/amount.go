@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// amount is a number that a row of totals may add up. The file's notation need not be known yet, so it has a value
-// for a decimal point, and one for a decimal comma.
+// amount is a number that a row of totals may add up. The file's notation may not be known yet, so an amount has two
+// values: one read with a decimal point, and one with a decimal comma.
 type amount [2]float64
 
 func (a *amount) add(b amount) { a[0], a[1] = a[0]+b[0], a[1]+b[1] }
@@ -15,8 +15,9 @@ func (a *amount) add(b amount) { a[0], a[1] = a[0]+b[0], a[1]+b[1] }
 // affixMax limits the bytes of a sign and a currency or a unit, before or behind the digits.
 const affixMax = 6
 
-// readAmount reads texts such as 1,234.50, -$12, (3.50), 1.2E+3 and 20 EUR. unit is the value of the last digit. Every field
-// of a load passes through here, so unlike readNumber it makes one pass, and does not check the groups of thousands.
+// readAmount reads texts such as 1,234.50, -$12, (3.50), 1.2E+3 and 20 EUR. unit is the place value of the last digit.
+// Every field of a load passes through here, so unlike readNumber it makes one pass, and does not check the groups of
+// thousands.
 func readAmount(text string) (value, unit amount, ok bool) {
 	text = strings.TrimSpace(text)
 	begin, end := 0, len(text)

@@ -9,11 +9,11 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// PostgreSQL reads a year of two digits as one from 1970 to 2069. That is taken as meant up to yearsAhead after the
-// current year. A later one is as likely to be a year of birth, a century earlier.
+// yearsAhead limits two-digit years. PostgreSQL reads them as 1970 to 2069. That reading is accepted up to yearsAhead
+// years after the current year. A later year is just as likely to be a year of birth, a century earlier.
 const yearsAhead = 10
 
-// shortYear returns the year of a date whose text has only its last two digits.
+// shortYear returns the year of a date. ok is true only if the text gives the year with two digits.
 func shortYear(c *datum.Codec, text string) (year int, ok bool) {
 	if yearFirst(text) {
 		return 0, false
@@ -30,13 +30,13 @@ func shortYear(c *datum.Codec, text string) (year int, ok bool) {
 // yearSince returns the first year from first on that has the same last two digits as year.
 func yearSince(first, year int) int { return first + ((year-first)%100+100)%100 }
 
-// checkCentury refuses a short year that may not be the one in v, which is the text as type t.
+// checkCentury refuses a two-digit year whose century is in doubt. v is the text parsed as type t.
 func (p *pass) checkCentury(order int, t datum.OID, text string, v datum.Value) error {
 	days, first := v.Int(), p.options.YearsFrom
 	if t != datum.DateOID {
 		days /= datum.MicrosPerDay
 	}
-	if first == 0 && days < p.farDay { // spares nearly all values a second parse
+	if first == 0 && days < p.farDay { // a shortcut that saves nearly all values a second parse
 		return nil
 	}
 	switch year, short := shortYear(p.utc[order], text); {
@@ -52,7 +52,7 @@ func (p *pass) checkCentury(order int, t datum.OID, text string, v datum.Value) 
 
 var digitRun = regexp.MustCompile(`\d+`)
 
-// withCentury writes a short year in full, as one of the hundred years from first on.
+// withCentury expands a two-digit year to four digits, choosing among the hundred years that begin with first.
 func withCentury(c *datum.Codec, text string, first int) string {
 	year, short := shortYear(c, text)
 	if !short {

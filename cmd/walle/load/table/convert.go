@@ -16,12 +16,15 @@ import (
 // maxRow is the size of the largest entry. The stream needs fewer bytes for a row than COPY does.
 const maxRow = 16 << 20
 
-// Converter makes the rows of one file.
+// Converter converts one file into rows.
+//
+// A file can be read twice: first by Survey and then by Rows. A single pass would often have to fail. For example,
+// 01/02/2024 in line 2 is ambiguous until 13/02/2024 in a later line shows that the day comes first.
 type Converter struct {
 	columns   []Column
 	options   Options
 	notations []notation // by column, as Survey has found them
-	bareNulls bool       // likewise: see file
+	bareNulls bool       // also found by Survey; see file.bareNulls
 	surveyed  bool       // Survey has seen the whole file, and no doubt is left
 }
 
@@ -38,9 +41,9 @@ func NewLenientConverter(columns []Column, o Options) *Converter {
 	return NewConverter(columns, o)
 }
 
-// Survey is a first pass over the file, after which a late value can decide how an early one is read. It calls yield
-// like Rows, but the rows are not to be used. If undecided is true, it has passed over values with two meanings, and
-// only Rows can tell whether they are valid.
+// Survey is a first pass over the file, which lets a late value decide how an earlier one is read. It calls yield like
+// Rows, but those rows must not be used. If undecided is true, Survey has skipped ambiguous values, and only Rows can
+// tell whether they are valid.
 func (c *Converter) Survey(source Source, yield func([]byte) bool) (undecided bool, err error) {
 	p := c.newPass()
 	p.surveying = true
@@ -74,16 +77,17 @@ type pass struct {
 	bareNulls  bool
 	local, utc calendar
 	farYear    int   // the first year that is too far ahead for two digits
-	farDay     int64 // its first day
+	farDay     int64 // the first day of farYear
 	surveying  bool
 	surveyed   bool
 	undecided  bool // a survey has met a value that it could not read yet
 
-	file     *file
-	line     int      // of the current record
-	record   int      // its number. The header counts as one, and a line of JSON may have several
-	indexes  []int    // of the columns for its cells
-	values   [][]byte // of that record, by column
+	file *file
+	line int // of the current record
+	// The current record's number. The header counts as a record, and one line of JSON may hold several.
+	record   int
+	indexes  []int    // the column index of each cell of the current record
+	values   [][]byte // the values of the current record, by column
 	buf, row []byte
 }
 
@@ -95,8 +99,8 @@ type target struct {
 	notation notation
 
 	field         string // the name of its field in the last record that had one
-	seenIn        int    // the number of that record
-	exactIn       int    // of the last record with a field that has exactly its name
+	seenIn        int    // the number of the last record that had a field for this column
+	exactIn       int    // the number of the last record that had a field with exactly this column's name
 	toldNotation  bool
 	dayBeforeYear bool // see namedMonth
 }
@@ -230,9 +234,10 @@ func (p *pass) match(cells []cell) (err error) {
 	return err
 }
 
-// columnOf confirms the result of names.find for a field of the current record.
+// columnOf checks i, the result of names.find for a field of the current record, and returns the column to use.
 func (p *pass) columnOf(field string, i int) (int, error) {
-	displaced := i >= 0 && p.columns[i].exactIn == p.record && field != p.columns[i].Name // as "_id" is by "id"
+	// Another field has the column's exact name, as "id" displaces "_id".
+	displaced := i >= 0 && p.columns[i].exactIn == p.record && field != p.columns[i].Name
 	switch {
 	case i == noColumn && p.omitted.has(field):
 		return i, cellError(p.line, field, errors.New("the first rows lack it, so it is generated. Load the rows with it separately"))
@@ -317,7 +322,8 @@ func (p *pass) convertCell(column *target, from cell) ([]byte, error) {
 		p.undecided = true
 		return []byte{}, nil
 	}
-	if err != nil && !mayBeEmpty && slices.Contains(p.options.Null, from.text) { // it has quotes, but can be nothing else
+	// A quoted null word that is no valid value of the type must mean null.
+	if err != nil && !mayBeEmpty && slices.Contains(p.options.Null, from.text) {
 		return nil, nil
 	}
 	if err != nil {

@@ -44,9 +44,10 @@ var (
 	// relativeDate matches the words whose meaning would change when a load is resumed.
 	relativeDate = regexp.MustCompile(`(?i)\b(now|today|tomorrow|yesterday)\b`)
 	// namedMonth matches 15-Jan-24 and Jan 15, 24. The year is last, unless an option or another value shows that it
-	// is first. That is only a convention, so it decides nothing about other dates.
+	// is first. That is only a convention, so it is not used to decide the order of other dates.
 	namedMonth = regexp.MustCompile(`(?i)^(\d\d?[-/. ]*[a-z]{3,9}|[a-z]{3,9}[-/. ]*\d\d?)[-/., ]+\d\d\b`)
-	// bareNumber matches what PostgreSQL would cut into a year, a month and a day, though it may be none.
+	// bareNumber matches numbers that PostgreSQL would split into a year, a month and a day, although they may not be
+	// dates.
 	bareNumber = regexp.MustCompile(`^(\d{5,7}|\d{9,})([ T.,]|$)|^\d+[.,]\d+$`)
 )
 
@@ -87,7 +88,7 @@ func plainOffsets(text string) (plain string, err error) {
 	return plain, err
 }
 
-// hasSignAfterLetter spares most values the regular expression.
+// hasSignAfterLetter is a quick test that lets most values skip the regular expression.
 func hasSignAfterLetter(text string) bool {
 	for i := 1; i < len(text); i++ {
 		if (text[i] == '+' || text[i] == '-') && text[i-1] >= 'A' {
@@ -97,7 +98,8 @@ func hasSignAfterLetter(text string) bool {
 	return false
 }
 
-// lostPart names what a text says beyond kept, its value as type t. It returns "" if nothing is lost.
+// lostPart names the information in text that is lost in kept, the text's value as type t. It returns "" if nothing is
+// lost.
 func lostPart(utc *datum.Codec, t datum.OID, text string, kept int64) string {
 	switch t {
 	case datum.TimeOID: // timestamps count from this day
@@ -122,7 +124,8 @@ func lostPart(utc *datum.Codec, t datum.OID, text string, kept int64) string {
 	return ""
 }
 
-// dateShape matches the texts for which a new column gets a type of date or time. Versions such as 1.2.10 are none.
+// dateShape matches the texts for which a new column gets a type of date or time. It does not match versions such as
+// 1.2.10.
 var dateShape = regexp.MustCompile(`^(?:[A-Za-z]{3,9},? )?(?:` +
 	`\d{4}[-/.]\d\d?[-/.]\d\d?|\d\d?[-/.]\d\d?[-/.]\d{4}|\d\d?/\d\d?/\d\d|` +
 	`\d\d?[ -][A-Za-z]{3,9}[ -]\d{4}|\d\d?-[A-Za-z]{3}-\d\d|[A-Za-z]{3,9} \d\d?,? \d{4})` +

@@ -10,17 +10,18 @@ import (
 // maxFields limits the memory for a record, whose fields take far more than their text.
 const maxFields = 1 << 18
 
-// splitter cuts one record of CSV into fields. encoding/csv does not tell "" from an empty field, changes line
-// endings within quotes, and cannot try several delimiters on the same lines.
+// splitter splits one CSV record into fields. encoding/csv is not used, because it does not distinguish "" from an
+// empty field, changes line endings within quotes, and cannot try several delimiters on the same lines.
 type splitter struct {
 	lines     *lineReader
 	delimiter byte
-	at        int    // of the current line, for lines.peek
+	at        int    // the index of the current line, for lines.peek
 	line      line   // the current one
-	rest      string // of its text
+	rest      string // the unread text of the current line
 }
 
-// split returns the record that begins after some lines, and how many lines it has. It appends to cells.
+// split returns the record that begins after the given number of lines, and how many lines the record has. It appends
+// to cells.
 func (f *file) split(after int, delimiter byte, cells []cell) (record, int, error) {
 	first, err := f.lines.peek(after)
 	if err != nil {
@@ -52,7 +53,7 @@ func (f *file) errInField(line, field int, err error) error {
 	return fmt.Errorf("line %d, field %d: %w", line, field+1, err)
 }
 
-// bare reads up to the next delimiter. more says that there is one.
+// bare reads an unquoted field up to the next delimiter. more is true if there was a delimiter.
 func (s *splitter) bare() (text string, more bool) {
 	end := strings.IndexByte(s.rest, s.delimiter)
 	if end < 0 {
@@ -94,8 +95,8 @@ func (s *splitter) quoted() (text string, more bool, err error) {
 	}
 }
 
-// afterClosingQuote returns what follows the first quote that is not doubled. JSON has a quote every few bytes, so this
-// loop and the next one are faster than a search for each.
+// afterClosingQuote returns the text after the first quote that is not doubled. JSON has a quote every few bytes, so a
+// loop over the bytes is faster than searching for each quote. The same holds for withSingleQuotes.
 func afterClosingQuote(text string) (rest string, found bool) {
 	for i := strings.IndexByte(text, '"'); i >= 0 && i < len(text); i++ {
 		if text[i] != '"' {

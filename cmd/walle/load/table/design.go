@@ -14,7 +14,7 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// maxColumns is how many a stream can have.
+// maxColumns is the most columns that a stream can have.
 const maxColumns = 1600
 
 // Designer chooses the columns of a new stream from all values of its files. A column gets a type other than text only
@@ -24,38 +24,39 @@ type Designer struct {
 	calendar calendar
 	names    *names
 	columns  []*sketch
-	crowded  map[string]bool // the nameKeys of fields that differ only beyond the length of a name
+	crowded  map[string]bool // the nameKeys of fields whose names differ only after the length limit of a column name
 	commas   bool            // a file separates its fields by commas
 	european bool            // a file separates its fields by semicolons, as is usual with decimal commas
 	records  int             // so far
 }
 
-// sketch is what the values of a new column have had in common so far.
+// sketch collects what the values of a new column have in common so far.
 type sketch struct {
 	field    string
-	key      string    // its last name in JSON
+	key      string    // the field's last name in JSON
 	seenIn   int       // the number of the last record with the field
 	typ      datum.OID // 0 before the first value. Numbers are numeric until the end
-	possible Notations // of the numbers
-	inexact  Notations // in which one of them is no bigint
+	possible Notations // the notations that fit all numbers so far
+	inexact  Notations // the notations in which some number is not a bigint
 	typed    bool      // some value is more than text
 	reason   string    // why the type is text
 	list     string    // the first number that may be a list, with its line
 	noList   bool      // a separator shows that the values are numbers
 	dotted   string    // the first number that may be a code such as 12.300.400, with its line
 	commas   bool      // one of the numbers has a comma
-	doubt    string    // what else all values so far may be: see addDoubt
+	doubt    string    // another possible meaning of all values so far; see addDoubt
 	values   int
 
-	// PostgreSQL's COPY writes booleans and JSON as texts. These say whether all values are such texts.
+	// PostgreSQL's COPY writes booleans and JSON as plain text. noBoolean and noJSON are set once a value is not such
+	// a text.
 	noBoolean, noJSON bool
-	nested            bool // one is an object or an array
+	nested            bool // some value is a JSON object or array
 }
 
 // Choice is a column of a new stream.
 type Choice struct {
 	Column
-	Remark string // what the user may not expect
+	Remark string // a note on anything that may surprise the user
 }
 
 func NewDesigner(o Options) *Designer {
@@ -145,12 +146,12 @@ func (d *Designer) columnOf(field string, line int) (int, error) {
 	return len(d.columns) - 1, nil
 }
 
-// differsLate reports whether two fields are named after the same column only because its name is cut.
+// differsLate reports whether two fields map to the same column name only because that name is truncated.
 func differsLate(a, b string) bool { return (isLong(a) || isLong(b)) && fullName(a) != fullName(b) }
 
 func (d *Designer) addValue(s *sketch, c cell, line int) {
 	t := d.typeOf(s, c)
-	if d.options.Format == Lines { // they are kept byte for byte
+	if d.options.Format == Lines { // lines are kept byte for byte
 		s.noBoolean, s.noJSON = true, true
 	}
 	s.addSpelling(c)
@@ -179,8 +180,8 @@ var (
 	slotShape    = regexp.MustCompile(` \d\d?:\d\d ?-\d\d:\d\d$`)
 )
 
-// addDoubt notes whether all values so far are as likely to be versions, slots of time or letters as what their type
-// makes of them.
+// addDoubt notes whether all values so far could just as well be versions, time slots or letters, rather than values
+// of the detected type.
 func (s *sketch) addDoubt(text string, line int) {
 	s.values++
 	if s.values > 1 && s.doubt == "" {
@@ -264,7 +265,8 @@ func (d *Designer) typeOf(s *sketch, c cell) datum.OID {
 // separator as in "1.", and codes such as 12E34.
 var codeShape = regexp.MustCompile(`^[-\x{2212}]?0\d|^\+|^\d+( \d+)+$|[.,]$|^\d+[eE]\d+$`)
 
-// isIdentifier reports whether a text that can be read as a number would lose something as one.
+// isIdentifier reports whether a text that parses as a number is really a code, which would lose information as a
+// number.
 func isIdentifier(text string) bool {
 	_, err := netip.ParseAddr(text)
 	return err == nil || codeShape.MatchString(text)
@@ -285,14 +287,14 @@ func (s *sketch) addNumber(r readings) bool {
 	return true
 }
 
-// mayBeLists reports whether the numbers of a column are as likely to be lists. Only in a file that has other
-// delimiters, and no decimal points, does a single comma pass for a decimal one.
+// mayBeLists reports whether the numbers of a column could just as well be comma-separated lists. A single comma is
+// accepted as a decimal comma only in a file that has another delimiter and no decimal points.
 func (d *Designer) mayBeLists(s *sketch) bool {
 	return s.list != "" && !s.noList && d.options.Decimal == 0 &&
 		(d.commas || s.possible&DecimalComma == 0 || slices.ContainsFunc(d.columns, hasPoints))
 }
 
-// mayBeCodes reports whether a column has values such as 12.300.400 although points are decimal ones.
+// mayBeCodes reports whether a column has values such as 12.300.400, although the point is the decimal separator.
 func (d *Designer) mayBeCodes(s *sketch) bool {
 	pointIsDecimal := d.options.Decimal == DecimalPoint || d.options.Decimal == 0 && slices.ContainsFunc(d.columns, hasPoints)
 	return s.dotted != "" && !s.commas && pointIsDecimal
@@ -306,8 +308,8 @@ func hasCommas(s *sketch) bool {
 	return s.typ == datum.NumericOID && s.commas && s.possible == DecimalComma
 }
 
-// Columns returns the columns for the files so far. key names one of them, or is "". A versioned stream has a column
-// version of its own.
+// Columns returns the columns for the files so far. key names the key column, or is "". If versioned is set, the name
+// version is reserved for the stream's own column.
 func (d *Designer) Columns(key string, versioned bool) (columns []Choice, err error) {
 	keyIndex := d.names.find(key)
 	switch {

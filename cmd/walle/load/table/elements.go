@@ -35,13 +35,13 @@ func beginsArray(text *bufio.Reader) (array, indented bool) {
 	}
 }
 
-// elementReader cuts JSON into the elements of its outermost arrays, and any objects beside those. It holds one element
-// at a time, and returns it as a line of JSON Lines, with the number of the line in which it begins.
+// elementReader splits JSON into the elements of its top-level arrays, and any top-level objects. It holds one element
+// at a time. It returns each as a line of JSON Lines, with the number of the line in which the element begins.
 type elementReader struct {
 	decoder *jsontext.Decoder
 	decode  func(data []byte) ([]byte, error)
 	text    io.Reader
-	unseen  bytes.Buffer // what the decoder has read from the offset seen on
+	unseen  bytes.Buffer // the bytes that the decoder has read, starting at offset seen
 	seen    int64
 	breaks  int // line endings before seen
 
@@ -58,7 +58,7 @@ func newElementReader(text io.Reader, decode func([]byte) ([]byte, error)) *elem
 
 var errLargeElement = errors.New("this JSON object has more than 64 MiB")
 
-// Read is for the decoder, which has no limit of its own.
+// Read feeds the decoder, and enforces the size limit that the decoder lacks.
 func (r *elementReader) Read(p []byte) (int, error) {
 	if r.unseen.Len() > maxRecord {
 		return 0, errLargeElement
@@ -113,7 +113,7 @@ func (r *elementReader) read() (line, error) {
 	return line{number: number, text: string(compact)}, nil
 }
 
-// explain gives an error of the decoder its line.
+// explain adds the line number to an error of the decoder.
 func (r *elementReader) explain(err error) error {
 	switch syntax, ok := errors.AsType[*jsontext.SyntacticError](err); {
 	case errors.Is(err, errLargeElement):

@@ -26,11 +26,11 @@ func unescape(text string) (string, error) {
 	return copyEscapes.Replace(text), nil
 }
 
-// escaping is what the values of a file with tabs show about its backslashes. COPY writes a line feed as \n, but other
-// programs mean these two characters, as in C:\new.
+// escaping collects evidence on whether the backslashes in a tab-separated file are escapes. COPY writes a line feed
+// as \n, but in other programs' output these two characters are literal, as in C:\new.
 type escaping struct {
-	first   error // about the first value that may have escapes
-	literal bool  // COPY would have written some value otherwise
+	first   error // the doubt about the first value that may have escapes
+	literal bool  // some value has a backslash that COPY would not have written
 }
 
 func (e *escaping) add(c cell, line int) {

@@ -9,9 +9,9 @@ import (
 	"github.com/walle-log/walle/cmd/walle/internal/row"
 )
 
-// Fields collects the names in the files of a load, for a stream that has generated columns. They decide which columns the
-// load gives, and whether a JSON object is a row or the value of a column. Neither the order of the keys nor that of the
-// lines matters.
+// Fields collects the field names in the files of a load, for a stream that has generated columns. The names decide
+// which columns the load supplies, and whether a JSON object is a row or the value of a single column. The order of
+// the keys and of the lines does not matter.
 type Fields struct {
 	columns []Column
 	options Options
@@ -21,10 +21,10 @@ type Fields struct {
 
 	named   []bool // by column
 	objects bool   // a file is JSON
-	arrays  bool   // and not JSON Lines
+	arrays  bool   // a file is JSON, but not JSON Lines
 	rows    bool   // a line is surely a row: see noteObject
 	others  bool   // a line has a key without a column, or is no object
-	foreign bool   // a line has only such keys
+	foreign bool   // a line has only keys without a column
 }
 
 func NewFields(columns []Column, o Options) *Fields {
@@ -43,7 +43,7 @@ func NewFields(columns []Column, o Options) *Fields {
 	return f
 }
 
-// Add reads a file. It calls yield like Converter.Survey, and leaves bad lines to that.
+// Add reads a file. It calls yield like Converter.Survey, and leaves it to Survey to report bad lines.
 func (f *Fields) Add(source Source, yield func([]byte) bool) error {
 	file, err := open(source, f.options, f.names, false)
 	if err != nil {
@@ -72,7 +72,7 @@ func (f *Fields) Add(source Source, yield func([]byte) bool) error {
 	return ErrStopped
 }
 
-// note returns the result of names.find.
+// note records that a field occurs, and returns the result of names.find for it.
 func (f *Fields) note(field string) int {
 	i := f.names.find(field)
 	if i >= 0 {
@@ -81,8 +81,9 @@ func (f *Fields) note(field string) int {
 	return i
 }
 
-// noteObject takes an exported entry for a row. So it does an object with a key for the JSON column, unless all its further
-// keys are unknown: many documents have a member such as "data".
+// noteObject notes whether a JSON object looks like a row. An exported entry is a row. So is an object with a key for
+// the JSON column, unless it has other keys and all of those are unknown. That exception exists because many documents
+// have a member such as "data".
 func (f *Fields) noteObject(o row.Object) {
 	known, unknown, hasDocument := 0, 0, false
 	for _, m := range slices.Concat(o.System, o.Members) {
@@ -97,8 +98,8 @@ func (f *Fields) noteObject(o row.Object) {
 	f.foreign = f.foreign || (unknown > 0 && known == 0)
 }
 
-// Choose returns the columns that the load gives, and how it reads JSON objects. Where they could be either rows or
-// documents, it says what it has chosen.
+// Choose returns the columns that the load supplies, and how it reads JSON objects. If the objects could be either
+// rows or documents, it tells the user which it has chosen.
 func (f *Fields) Choose(say func(text string)) (given []Column, _ Objects, _ error) {
 	var named []string
 	for i, c := range f.columns {

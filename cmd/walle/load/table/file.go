@@ -16,7 +16,7 @@ import (
 	"github.com/walle-log/walle/cmd/walle/internal/row"
 )
 
-// cell is a value as a file has it.
+// cell is one value as it appears in a file.
 type cell struct {
 	name   string
 	text   string
@@ -25,9 +25,9 @@ type cell struct {
 	json   *row.Member // nil if the file is not JSON. Otherwise read sets text
 }
 
-// record is a row as a file has it. It is valid until the next one is read.
+// record is one row as it appears in a file. It is valid until the next record is read.
 type record struct {
-	line  int // its first
+	line  int // the record's first line
 	cells []cell
 }
 
@@ -41,7 +41,7 @@ type file struct {
 	cells    []cell // of the last record
 	isBytea  func(column string) bool
 	whole    wholeLines
-	rows     int // that next has returned
+	rows     int // how many rows next has returned
 
 	header    []string // the names of a delimited file's fields; "" if a field has none
 	keys      []string // the nameKey of each, up to width
@@ -53,9 +53,9 @@ type file struct {
 	allQuoted bool // the header has every field in quotes
 	exported  bool // the header is that of the console's export
 
-	bareNulls bool // a word of Options.Null stands without quotes somewhere
+	bareNulls bool // a word of Options.Null appears somewhere without quotes
 
-	toldEmpty, toldQuotedNull bool // such a note has been given
+	toldEmpty, toldQuotedNull bool // the corresponding note has been printed
 
 	widths   widths
 	quoting  quoting
@@ -64,8 +64,8 @@ type file struct {
 	totals   totals
 }
 
-// open reads a source up to its first row. columns is nil if the stream is yet to be created. documents says that its
-// only column is JSON, for which an array on one line is one value.
+// open reads a source up to its first row. columns is nil if the stream is yet to be created. documents says that the
+// stream's only column is JSON, so that an array on one line is a single value.
 func open(source Source, o Options, columns *names, documents bool) (*file, error) {
 	buffered := bufio.NewReader(source.Text)
 	source.Text = buffered
@@ -156,7 +156,8 @@ func (f *file) next() (r record, err error) {
 	}
 }
 
-// checkDoubts refuses a file that has two readings, given the records so far. Later records may settle such a doubt.
+// checkDoubts refuses a file that can be read in two ways, judging by the records so far. Later records may settle
+// such a doubt.
 func (f *file) checkDoubts() error {
 	return cmp.Or(f.lines.checkEncoding(), f.widths.doubt(), f.quoting.doubt(), f.escaping.doubt())
 }
@@ -210,8 +211,9 @@ func (f *file) nextDelimited() (record, error) {
 	return named, cmp.Or(err, misfit)
 }
 
-// skipsEmpty reports whether a record of blank fields is skipped. A spreadsheet saves an empty row as COPY writes a row
-// of nulls. Quotes show that a field is a value, unless the file quotes every field.
+// skipsEmpty reports whether to skip a record of blank fields. Such a record is ambiguous: a spreadsheet saves an
+// empty row in the same way as COPY writes a row of nulls. Quotes show that a field is a value, unless the file quotes
+// every field.
 func (f *file) skipsEmpty(r record) bool {
 	quoted := slices.ContainsFunc(r.cells, func(c cell) bool { return c.quoted })
 	switch {
@@ -226,7 +228,8 @@ func (f *file) skipsEmpty(r record) bool {
 	return true
 }
 
-// repeatsHeader reports whether a row has the header's names in some spelling, and whether it has them in their order.
+// repeatsHeader reports whether a row repeats the header's names, in any spelling, and whether it has them in the same
+// order.
 func (f *file) repeatsHeader(cells []cell) (repeats, inOrder bool) {
 	if f.width == 1 || slices.ContainsFunc(cells[:f.width], f.beginsNoName) {
 		return false, false
@@ -244,8 +247,8 @@ func (f *file) repeatsHeader(cells []cell) (repeats, inOrder bool) {
 	return slices.Equal(keys, slices.Sorted(slices.Values(f.keys))), false
 }
 
-// beginsNoName reports whether a cell's first character shows that it is no name of the header. It spares most rows the
-// cost of nameKey.
+// beginsNoName reports whether a cell's first character proves that the cell is not one of the header's names. It
+// saves most rows the cost of nameKey.
 func (f *file) beginsNoName(c cell) bool {
 	if c.text == "" {
 		return !f.isKey[""]
@@ -282,7 +285,7 @@ func (f *file) nameCells(r record) (record, error) {
 	return record{r.line, named}, nil
 }
 
-// readCell undoes what the file's writer has done to a value.
+// readCell decodes a cell: it recognizes nulls, and undoes escapes.
 func (f *file) readCell(c *cell, line int, emptyIsNull bool) (err error) {
 	switch {
 	case f.Escapes == CopyEscapes:
@@ -311,8 +314,8 @@ func (f *file) isRowNumber(c cell) bool {
 	return err == nil && (n == f.rows || n == f.rows+1)
 }
 
-// isNullWord reports whether a cell is one of the words of --null. In quotes it is text, unless the file quotes every
-// field. R quotes all but NA, so a row of texts alone does not show that.
+// isNullWord reports whether a cell is one of the words of --null. A quoted word is text, unless the file quotes every
+// field. R quotes everything except NA, so one fully quoted row does not prove that the file does.
 func (f *file) isNullWord(c cell, line int, allQuoted bool) bool {
 	switch {
 	case c.text == "" || !slices.Contains(f.Null, c.text):

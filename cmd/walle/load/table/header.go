@@ -22,11 +22,12 @@ const (
 type candidate struct {
 	record
 	delimiter byte
-	after     int // lines before it
+	after     int // the number of lines before the record
 	lines     int
 }
 
-// delimiters returns those to try. If several fit equally well, the first wins: a comma is the likeliest in a value.
+// delimiters returns the delimiters to try. If several fit equally well, the first wins. The comma usually comes last,
+// because it is the likeliest to occur in a value.
 func (f *file) delimiters() []byte {
 	if f.Delimiter != 0 {
 		return []byte{f.Delimiter}
@@ -68,7 +69,8 @@ func (f *file) readHeader(columns *names) (err error) {
 	return f.takeNames(h.record, columns)
 }
 
-// readSeparatorLine reads a first line such as sep=; which Excel understands. It returns how many lines that is.
+// readSeparatorLine reads a first line such as sep=; which Excel understands. It returns the number of lines to skip,
+// 0 or 1.
 func (f *file) readSeparatorLine() int {
 	first, _ := f.lines.peek(0)
 	if rest, ok := strings.CutPrefix(strings.Trim(first.text, `"`), "sep="); ok && len(rest) == 1 {
@@ -138,8 +140,8 @@ func (f *file) headerRecord() record {
 	return header
 }
 
-// best splits the record after some lines with each delimiter, and returns the candidate with the highest score.
-// Among equals, that with the most fields wins.
+// best splits a record with each delimiter, and returns the candidate with the highest score. after is the number of
+// lines before the record. In a tie, the candidate with the most fields wins.
 func (f *file) best(after int, score func([]cell) int) (best candidate, err error) {
 	for _, d := range f.delimiters() {
 		r, lines, splitErr := f.split(after, d, nil)
@@ -148,7 +150,8 @@ func (f *file) best(after int, score func([]cell) int) (best candidate, err erro
 			continue
 		}
 		better := cmp.Or(score(r.cells)-score(best.cells), len(r.cells)-len(best.cells))
-		if best.cells == nil || better > 0 || len(r.cells) == 1 && better == 0 { // a single column has commas
+		// if there is only one column, prefer the last delimiter, which is usually the comma.
+		if best.cells == nil || better > 0 || len(r.cells) == 1 && better == 0 {
 			best = candidate{r, d, after, lines}
 		}
 	}
@@ -180,8 +183,8 @@ func (f *file) firstRow(after int) (candidate, error) {
 	return f.settleDelimiter(first)
 }
 
-// settleDelimiter returns the first row for the only delimiter that gives all rows of a sample its number of fields. It
-// reads ahead only if the first row leaves a doubt.
+// settleDelimiter picks the only delimiter that gives all rows of a sample the same number of fields as the first row,
+// and returns that row. It reads ahead only if the first row is ambiguous.
 func (f *file) settleDelimiter(first candidate) (candidate, error) {
 	var rivals []candidate
 	for _, d := range f.delimiters() {
@@ -190,7 +193,7 @@ func (f *file) settleDelimiter(first candidate) (candidate, error) {
 			rivals = append(rivals, candidate{r, d, first.after, lines})
 		}
 	}
-	if len(rivals) < 2 || first.delimiter == '\t' { // a value has no tabs by chance
+	if len(rivals) < 2 || first.delimiter == '\t' { // tabs do not occur in values by chance
 		return first, nil
 	}
 	switch rivals = slices.DeleteFunc(rivals, f.isRagged); len(rivals) {
@@ -283,8 +286,9 @@ func (f *file) headerByShape(skip int) (candidate, error) {
 	return candidate{}, cmp.Or(f.lines.failure(), err, errors.New("the file has no header"))
 }
 
-// secondHeader returns the line of the record after first, if that looks like a header too: it has only words, and
-// either one of them stands above a column of numbers or dates, or first is written unlike the table.
+// secondHeader returns the line of the record after first, if that record looks like a header too. It must have only
+// words. In addition, either one of the words stands above a column of numbers or dates, or first is formatted
+// differently from the table.
 func (f *file) secondHeader(first candidate, rest []candidate) (line int, ok bool) {
 	rows := slices.DeleteFunc(slices.Clone(rest), func(c candidate) bool { return filled(c.cells) == 0 })
 	if len(rows) < 2 || slices.ContainsFunc(rows[0].cells, isValue) {

@@ -7,11 +7,13 @@ import (
 	"unicode"
 )
 
-// Without the columns of a stream, only the file can show that its first record is a header. A row that is taken for one
-// would be lost, whereas a refusal costs a flag. So a sign that a row can have by chance does not count alone.
+// Without the columns of a stream, only the file itself can show that its first record is a header. A row that is
+// mistaken for a header would be lost, whereas a refusal only makes the user add a flag. So no sign that a row can
+// have by chance is enough on its own.
 
-// isHeader reports whether a record has a field that is surely a name, or else mostly fields that are likely to be names.
-// Each field that recurs in its column, or is data like the values below it, cancels a sure one.
+// isHeader reports whether a record is a header. It needs one field that is certainly a name, or a majority of fields
+// that are likely names. Each field that recurs in its column, or that is data like the values below it, cancels one
+// certain name.
 func (f *file) isHeader(first candidate, rest []candidate) bool {
 	rows := slices.DeleteFunc(slices.Clone(rest), func(r candidate) bool { // joined files repeat their header
 		return slices.EqualFunc(r.cells, first.cells, func(a, b cell) bool { return a.text == b.text })
@@ -69,7 +71,7 @@ func isAboveRowNumbers(header candidate, rest []candidate) bool {
 
 var placeholder = regexp.MustCompile(`(?i)^\s*(-+|\?|#?n/?a|nan|null|none|unknown|tb[ad]|\\N)\s*$`)
 
-// isAbsent reports whether a field only stands in for a value, as it may in any column.
+// isAbsent reports whether a field is empty or a placeholder such as N/A, which may occur in any column.
 func (f *file) isAbsent(c cell) bool { return f.isMissing(c) || placeholder.MatchString(c.text) }
 
 // dataShape matches digits without letters, as in $12.50, and addresses, UUIDs, booleans and JSON.

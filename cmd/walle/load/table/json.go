@@ -41,12 +41,13 @@ func (f *file) nextLine() (record, error) {
 	return record{l.number, f.cells}, nil
 }
 
-// isNullString reports whether a member is a string that --null names. An empty word only says that \N is text.
+// isNullString reports whether a JSON member is a string that --null names. An empty string never is, because --null
+// with an empty word only says that \N is text.
 func (f *file) isNullString(m row.Member) bool {
 	if f.Null == nil || !m.IsString() {
 		return false
 	}
-	text, _, _ := m.Text(datum.TextOID) // an error comes again when the cell is read
+	text, _, _ := m.Text(datum.TextOID) // any error is reported later, when the cell is read
 	return text != "" && slices.Contains(f.Null, text)
 }
 
@@ -62,7 +63,7 @@ func (f *file) takeLine() (line, error) {
 	return l, err
 }
 
-// parseObject explains why a line is no object.
+// parseObject parses a line as a JSON object. If the line is not one, the error explains what it is instead.
 func (f *file) parseObject(line string) (row.Object, error) {
 	if err := checkText(line); err != nil {
 		return row.Object{}, err
@@ -82,7 +83,7 @@ func (f *file) parseObject(line string) (row.Object, error) {
 	return object, err
 }
 
-// read gives a cell of JSON its text for a type.
+// read sets the text of a JSON cell, for a column of type t.
 func (c *cell) read(t datum.OID) (err error) {
 	if c.json == nil || c.null {
 		return nil

@@ -25,19 +25,19 @@ type line struct {
 	ending string // "\n", "\r\n", "\r", or "" at the end of the file
 }
 
-// lineReader cuts a text into lines, and keeps those that were looked at until they are discarded. It keeps only their
-// bytes, since a quote that is never closed makes it look at millions of short lines.
+// lineReader splits a text into lines, and keeps the lines that were peeked at until they are discarded. It keeps only
+// their bytes, because an unclosed quote can make it look at millions of short lines.
 type lineReader struct {
 	source   Source
 	encoding *datum.Encoding // nil: UTF-8
 	scanner  *bufio.Scanner
 	searched int   // how many bytes of the scanner's next line are known to have no ending
 	read     int   // the number of the last line that was read
-	err      error // what follows that line; io.EOF at the end
+	err      error // the error after the last line that was read; io.EOF at the end
 
-	ahead strings.Builder // from start on, the lines that are kept
+	ahead strings.Builder // the kept lines, beginning at offset start
 	start int
-	kept  int    // how many
+	kept  int    // the number of kept lines
 	last  cursor // the line that peek has returned last, from which the next one is quickly found
 
 	// These count the lines that were converted from the encoding and are not ASCII.
@@ -77,7 +77,7 @@ func (r *lineReader) cutLine(data []byte, atEOF bool) (int, []byte, error) {
 	return end, data[:end], nil
 }
 
-// peek returns the line that comes after i others.
+// peek returns the kept line at index i, and reads more lines if necessary.
 func (r *lineReader) peek(i int) (line, error) {
 	for r.kept <= i && r.err == nil {
 		r.err = r.readLine()
@@ -145,7 +145,7 @@ func (r *lineReader) readLine() error {
 			return err
 		}
 	}
-	r.ahead.Grow(len(data)) // it doubles, and so leaves less garbage than Write
+	r.ahead.Grow(len(data)) // Grow doubles the buffer, and so leaves less garbage than Write alone
 	r.ahead.Write(data)
 	r.read, r.kept = number, r.kept+1
 	return nil
@@ -168,8 +168,8 @@ func (r *lineReader) decode(data []byte) ([]byte, error) {
 	return r.encoding.Decode(data)
 }
 
-// checkEncoding refuses lines that are valid UTF-8 too often for chance. In an encoding of single bytes that is rare,
-// but a few Chinese or Korean characters can be.
+// checkEncoding refuses a file with a declared encoding if too many of its non-ASCII lines are valid UTF-8. In a
+// single-byte encoding that rarely happens by chance, but a few Chinese or Korean characters can be valid UTF-8.
 func (r *lineReader) checkEncoding() error {
 	switch {
 	case r.encoding == nil, 10*r.validUTF8 <= r.otherBytes:
@@ -182,7 +182,7 @@ func (r *lineReader) checkEncoding() error {
 	return fmt.Errorf("the file is in UTF-8, not in %s. Load it without --encoding", r.encoding.Name)
 }
 
-// checkUnended is for a line without an ending, which may be cut off.
+// checkUnended checks a last line that has no line ending, and so may be cut off.
 func (r *lineReader) checkUnended(number int) error {
 	switch {
 	case r.scanner.Err() != nil:

@@ -36,7 +36,7 @@ func (n *names) add(column string) {
 	n.index(len(n.all) - 1)
 }
 
-// rename leaves the former name without a column.
+// rename gives column i a new name. The former name no longer matches any column.
 func (n *names) rename(i int, column string) {
 	delete(n.exact, n.all[i])
 	delete(n.byKey, nameKey(n.all[i]))
@@ -111,14 +111,15 @@ func fullName(field string) string {
 	return cmp.Or(strings.Join(words, "_"), field)
 }
 
-// isLong reports whether a column's name cannot hold a field's.
+// isLong reports whether a field's name is too long for a column name.
 func isLong(field string) bool {
 	full := fullName(field)
 	return datum.TruncateName(full) != full
 }
 
-// abridgedName is columnName for fields that differ only beyond the length of a name, as the questions of a survey
-// do. It has the beginning, the end and a checksum, so it does not depend on the other fields or on their order.
+// abridgedName is like columnName, for fields whose names differ only after the length limit, as the questions of a
+// survey do. The result has the name's beginning, its end and a checksum, so it does not depend on the other fields or
+// on their order.
 func abridgedName(field string) string {
 	if !isLong(field) {
 		return columnName(field)

@@ -37,7 +37,7 @@ func (r readings) valid() (n Notations) {
 	return n
 }
 
-// agree reports whether the text has the same meaning in all of some notations, and there is at least one.
+// agree reports whether the text has the same meaning in all the given notations. It is false if among is empty.
 func (r readings) agree(among Notations) bool {
 	for i, meaning := range r {
 		if among&(1<<i) != 0 && meaning != r[among.first()] {
@@ -47,7 +47,7 @@ func (r readings) agree(among Notations) bool {
 	return among != 0
 }
 
-// notationKind is what numbers and dates do not have in common.
+// notationKind holds what differs between the notations of numbers and those of dates.
 type notationKind struct {
 	all      Notations
 	names    [3]string // of the notations, to follow "is read" or "is written"
@@ -66,8 +66,8 @@ var (
 type notation struct {
 	kind     *notationKind // nil for a column that has neither numbers nor dates
 	possible Notations
-	reason   string // why the others are not; "" if an option has excluded them
-	assumed  bool   // the reason is no value of this column
+	reason   string // why the other notations are ruled out; "" if an option has excluded them
+	assumed  bool   // the reason does not come from a value of this column
 	weak     bool   // the type is a guess, and the values that give the reason may be lists or codes
 }
 
@@ -79,7 +79,7 @@ func (p *pass) choose(column *target, text string, r readings) (int, error) {
 	n, valid := &column.notation, r.valid()
 	switch {
 	case valid == 0:
-		return n.possible.first(), nil // the type's input function has the error
+		return n.possible.first(), nil // the type's input function will report the error
 	case valid&n.possible == 0 && n.reason == "":
 		return 0, fmt.Errorf("%s is written %s, but %s says otherwise",
 			shown(text), n.kind.names[valid.first()], n.kind.flag)
@@ -110,17 +110,20 @@ func (p *pass) choose(column *target, text string, r readings) (int, error) {
 	return n.possible.first(), nil
 }
 
-// mayBeNoNumber reports whether a text may be a list or a code. Semicolons between fields speak for a decimal comma, and
-// so for points between thousands.
+// mayBeNoNumber reports whether a text may be a list or a code rather than a number. Semicolons between fields suggest
+// a decimal comma, and therefore that points separate thousands.
 func (p *pass) mayBeNoNumber(text string) bool {
 	return listShape.MatchString(text) || p.file.Delimiter != ';' && dottedShape.MatchString(text)
 }
 
-// assume decides the notation of a column whose own values do not. The other columns decide if they are unanimous,
-// but none whose own notation is a guess. Nor do they make thousands of what may be a fraction: files with decimal
-// commas in their prices often have points in their coordinates.
-// Failing that, a point is decimal in JSON and in files that separate fields by commas, unless the column has integers
-// or such a guess says otherwise.
+// assume decides the notation of a column whose own values are ambiguous.
+//
+// First, the other columns decide if they all agree. A column whose own notation is a guess does not count. Other
+// columns also cannot turn a possible fraction into thousands, because files with decimal commas in their prices often
+// have points in their coordinates.
+//
+// Failing that, a point is a decimal point in JSON and in comma-separated files, unless the column has integers or
+// another column's guess contradicts it.
 func (p *pass) assume(column *target, text string, r readings) bool {
 	n := &column.notation
 	common, reason := n.kind.all, ""

@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-// groupMarks may separate thousands in either notation: spaces, of which two do not break, and apostrophes.
+// groupMarks may separate thousands in either notation. They are a space, two no-break spaces, and apostrophes.
 const groupMarks = " \u00a0\u202f'’"
 
 // listShape matches numbers with commas that may as well be lists of whole numbers: 3,10 but not 3,05 or 1,000.

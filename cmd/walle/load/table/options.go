@@ -22,7 +22,7 @@ const (
 	JSON  // arrays of objects, or objects, in any layout
 )
 
-// Objects says what the objects of a JSON file are, if the load gives only one column, and that is JSON.
+// Objects says how to read the objects of a JSON file, if the load supplies only one column and that column is JSON.
 type Objects int
 
 const (
@@ -49,7 +49,7 @@ const (
 	CopyEscapes // the file is in the text format of COPY
 )
 
-// Options say what is not to be detected. Error messages refer to them by the flags of walle load.
+// Options override what would otherwise be detected. Error messages refer to them by the flags of walle load.
 type Options struct {
 	Format        Format
 	Objects       Objects
@@ -60,8 +60,8 @@ type Options struct {
 	Quotes        bool     // the file quotes its values, whatever its lines look like
 	KeepEmpty     bool     // a row of empty fields is a row of nulls, and is not skipped
 	HeaderLine    int      // counted from 1
-	Names         []string // of the fields. Without HeaderLine, the file has no header
-	Null          []string // stand for null, beside an empty field
+	Names         []string // the names of the fields. Without HeaderLine, the file then has no header
+	Null          []string // words that stand for null, in addition to an empty field
 	Omitted       []string // the generated columns that the load leaves to the node
 	IgnoreUnknown bool     // fields without a column are left out
 	AnyOrder      bool     // exported entries need not be in their order
@@ -71,20 +71,21 @@ type Options struct {
 	YearsFrom     int  // the first of the hundred years that two digits stand for; 0 if it is not known
 	Totals        Totals
 	Escapes       Escapes
-	Zone          *time.Location // of times that name none; nil: UTC
+	Zone          *time.Location // the zone of times that name none; nil means UTC
 }
 
 // Source is one pass over a file.
 type Source struct {
 	Text    io.Reader
 	Unicode bool              // the file began with a byte order mark, so Options.Encoding does not apply
-	UTF16   bool              // Text is converted from that
+	UTF16   bool              // Text was converted from UTF-16
 	Say     func(text string) // shows a note
 	Growing func() bool       // reports whether the file is still being written
-	Tally   *Tally            // is increased; may be nil
+	Tally   *Tally            // receives the counts of lines; may be nil
 }
 
-// CheckConverted refuses a part of the text in which the conversion may have replaced half a character.
+// CheckConverted refuses a part of the text in which the conversion from UTF-16 may have replaced an incomplete
+// character.
 func (s Source) CheckConverted(part []byte) error {
 	if s.UTF16 && bytes.Contains(part, []byte(usertext.Replacement)) {
 		return errors.New("the text is UTF-16, and has half a character or U+FFFD, so it may be cut off or damaged. " +
@@ -100,10 +101,11 @@ type Column struct {
 	Typmod  int32 // -1: none
 	NotNull bool
 	Key     bool
-	Unique  bool   // a row that gives it has a whole unique key
+	Unique  bool   // a row that supplies this column has a complete unique key
 	Default []byte // in binary form; nil: null
-	Number  int16  // its attnum, which no other column of the stream ever gets
-	// Generated says that it has a counter or a computed default. Either all rows of a load give it, or none.
+	Number  int16  // the column's attnum, which no other column of the stream ever gets
+	// Generated says that the column has a counter or a computed default. Either all rows of a load supply it, or
+	// none.
 	Generated bool
 	Counter   bool
 }

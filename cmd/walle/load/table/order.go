@@ -5,15 +5,16 @@ import (
 	"strconv"
 )
 
-// order describes the records so far that are exported entries.
+// order tracks the ids of the records so far that are exported entries.
 type order struct {
-	last   uint64 // the id of the last one
-	begins bool   // it is the first one, or its id has fallen
+	last   uint64 // the id of the last such record
+	begins bool   // the last record is the first one, or its id is lower than the previous id
 	any    bool
 }
 
-// checkOrder looks at the ids of entries that were exported from a stream. Appended newest first, they would reverse
-// every history, which cannot be undone. A single fall may only begin the entries of another stream.
+// checkOrder checks the order of entries that were exported from a stream. Appending them newest first would reverse
+// every history, which cannot be undone. A single drop in the ids is allowed, since the entries of another stream may
+// begin there.
 func (f *file) checkOrder(r record) error {
 	named := func(name string) int { return slices.IndexFunc(r.cells, func(c cell) bool { return c.name == name }) }
 	at := named("entry_id")
@@ -26,7 +27,7 @@ func (f *file) checkOrder(r record) error {
 	}
 	id, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
-		return nil // it is no id of an entry
+		return nil // the value is not an entry id
 	}
 	previous := f.order
 	falls := id < previous.last

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// checkQuotes looks for signs that a file does not quote its values, so that a quote is a character like any other.
-// The record and its lines are the next ones.
+// checkQuotes looks for signs that a file does not quote its values, so that a quote is an ordinary character. r is
+// the next record, and lines is how many lines it has.
 func (f *file) checkQuotes(r record, lines int) error {
 	if f.Quotes || f.NoQuotes || f.allQuoted {
 		return nil
@@ -48,8 +48,9 @@ func (q *quoting) doubt() error {
 		"value. --quotes removes them, and --no-quotes keeps them", q.bareIn)
 }
 
-// checkJoined refuses a record whose lines are also rows. An address of two lines may have just the right number of
-// commas by chance, so that alone is no reason. A value has no tabs by chance, and no column of numbers.
+// checkJoined refuses a multi-line record if its lines could also be separate rows. The right number of commas alone
+// is no evidence, since a two-line address may have that by chance. But a value does not contain tabs or a column of
+// numbers by chance.
 func (f *file) checkJoined(r record, lines int) error {
 	filledLines, complete := 0, 0
 	numeric := slices.Repeat([]bool{true}, f.width) // by field: each complete line has a number or a date there

@@ -25,7 +25,8 @@ type Tally struct {
 // maxTold limits the fields that are named.
 const maxTold = 20
 
-// leftOut counts the values of a field without a column. The last of over maxTold stands for all further fields.
+// leftOut counts the values of a field that has no column. After maxTold fields, one last element counts all further
+// fields together.
 type leftOut struct {
 	field  string
 	values int64
@@ -49,7 +50,7 @@ func (t *Tally) leaveOut(field string) (first bool) {
 	return false
 }
 
-// noteCounter takes an integer of any size in binary form.
+// noteCounter raises t.Counter to value, which is an integer of any size in binary form.
 func (t *Tally) noteCounter(value []byte) {
 	n := int64(int8(value[0]))
 	for _, b := range value[1:] {

@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// checkGuessedHeader refuses a header that was chosen for its width, if the lines above it may as well be the header
-// and the first rows. Comments cannot. Otherwise the layout has to show a title, or the rows have to show a header.
+// checkGuessedHeader refuses a header that was chosen for its width, if the lines above it could be the real header
+// and the first rows. Comments above it are harmless. Otherwise either the layout must show that those lines are a
+// title, or the rows below must show that this record is a header.
 func (f *file) checkGuessedHeader(above []candidate, header candidate, rest []candidate) error {
 	titles := slices.DeleteFunc(slices.Clone(above), func(c candidate) bool {
 		return filled(c.cells) == 0 || isComment(c.cells)
@@ -34,7 +35,7 @@ func (f *file) checkGuessedHeader(above []candidate, header candidate, rest []ca
 func (f *file) checkTitle(skip int, header candidate) error {
 	var title *record
 	above, _ := f.lines.peek(max(header.after-1, 0))
-	setApart := isBlank(above.text) // only that tells a title from a row of a single column
+	setApart := isBlank(above.text) // only a blank line distinguishes a title from a row with a single column
 	for after := skip; after < header.after; after++ {
 		r, _, err := f.split(after, header.delimiter, nil)
 		if err != nil {

@@ -50,8 +50,8 @@ const sectionsMax = 32
 // totals recognizes the rows of totals in a delimited file.
 type totals struct {
 	sums sums
-	// sections has the sums as they were at the beginning of the file, and at the latest rows of totals and repeated
-	// headers. A subtotal adds up the rows since one of these.
+	// sections holds snapshots of the sums: at the beginning of the file, and at each recent row of totals or repeated
+	// header. A subtotal adds up the rows since one of these points.
 	sections []sums
 	figures  []figure // of the current row
 }
@@ -107,7 +107,7 @@ func (t *totals) isLabelledSum(cells []cell, isLast func() bool) bool {
 		}
 		isBare := totalsLabel.MatchString(strings.TrimSpace(cells[label].text))
 		allAreSums := !slices.ContainsFunc(amounts, func(f figure) bool { return !t.isSum(f, since) })
-		isSecondRow := t.sums.rows == 1 && since.rows == 0      // it may repeat the first by chance
+		isSecondRow := t.sums.rows == 1 && since.rows == 0      // the second row may equal the first by chance
 		if isBare || (allAreSums && !isSecondRow) || isLast() { // other amounts may be averages, or years
 			return true
 		}

@@ -8,11 +8,11 @@ import (
 	"github.com/walle-log/walle/query/copyformat"
 )
 
-// wholeLines says how the format Lines is read. Its zero value is for a type that has no blank values.
+// wholeLines says how the format Lines is read. The zero value is for a column whose type has no blank values.
 type wholeLines struct {
 	verbatim     bool // a line is taken as COPY … (FORMAT lines) and walle append take it
-	binary       bool // it need not be text
-	returnIsData bool // a carriage return alone ends no line
+	binary       bool // a line need not be text
+	returnIsData bool // a lone carriage return does not end a line
 }
 
 // readVerbatim prepares for a column that takes any text, or any bytes.

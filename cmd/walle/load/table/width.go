@@ -5,13 +5,14 @@ import (
 	"strings"
 )
 
-// A delimiter in a value without quotes moves the later values to the next columns. If the last value is empty, only a
-// blank extra field shows that. Some programs end every row with a delimiter, so such a field alone is no mistake.
+// A delimiter inside an unquoted value shifts the later values into the next columns. If the last value is empty, the
+// only sign of that is a blank extra field. Some programs end every row with a delimiter, so such a field alone is not
+// an error.
 
 // widths describes the rows of a delimited file so far.
 type widths struct {
-	line, extra int   // the first row, and its fields beyond those of the header
-	split       error // all rows have an extra field, and what may be the halves of a number
+	line, extra int   // the line of the first row, and how many more fields it has than the header
+	split       error // set if all rows have an extra field, and two fields may be the halves of one number
 }
 
 func (w *widths) doubt() error { return w.split }

@@ -19,4 +19,6 @@
 //   - O5. The stream checks a batch before its rows are deleted, so a bad row can still be corrected in the table.
 //
 // Rejected: logical decoding. A failover can lose its slot, and it shows commits that a failover then undoes.
+//
+// To test it: go test ./cmd/walle/outbox/relay
 package relay

@@ -4,8 +4,8 @@ package relay
 type Table interface {
 	// Load returns the state and the stored batch. They may not be durable, or may come from a deposed primary.
 	Load() (State, Batch, error)
-	// Save replaces them, and returns when that is durable. It fails if the state is not the one that this session has
-	// last loaded or written. After an error, the outcome is unknown.
+	// Save replaces the state and the stored batch, and returns once they are durable. It fails if the state is not
+	// the one that this session has last loaded or written. After an error, the outcome is unknown.
 	Save(State, Batch) error
 	// Peek returns the visible rows that have the lowest ids.
 	Peek() (Batch, error)
@@ -19,14 +19,19 @@ type Stream interface {
 	Renew() error
 	// Mark returns the mark of an entry up to the claim's tail.
 	Mark(entry int64) (Mark, error)
-	// Stage checks and buffers the entries that are to follow an entry. The last one gets the returned mark, or else
-	// none of them is appended.
+	// Stage checks a batch, and buffers it as the entries that follow entry after. Either the last entry is committed
+	// with the returned mark, or none of the entries is appended.
 	Stage(after int64, batch Batch) (Mark, error)
 	// Commit appends the staged entries. After an error, the next claim decides the outcome.
 	Commit() error
 }
 
-// A Relay lasts for one claim. After any error, begin again with new sessions and a new claim.
+// A Relay moves batches from a table to a stream under one claim. After any error, start again with new sessions and a
+// new claim.
+//
+// For example, if the process dies after Take but before Commit, the next relay finds that the stream ends with
+// State.After, and appends the stored batch. Simply appending first and deleting afterwards would append the rows
+// twice after a crash in between.
 type Relay struct {
 	Table  Table
 	Stream Stream
@@ -40,13 +45,13 @@ func (r Relay) Resume() (State, error) {
 		return State{}, err
 	}
 	if state.Stream != "" && state.Stream != r.Claim.Stream {
-		return State{}, r.conflict(state) // without a write, which would fence the relay of the right stream
+		return State{}, r.conflict(state) // do not write the state, which would fence the relay of the right stream
 	}
 	if state.Stream != "" || r.Claim.Tail.Entry == 0 {
 		state.Stream, state.Name = r.Claim.Stream, r.Claim.Name
 	}
-	// This write comes before the comparison. A deposed primary still answers reads, and its old state would look
-	// like lost commits, but it cannot commit.
+	// Write before comparing. A deposed primary still answers reads, and its old state would look like lost commits.
+	// But it cannot commit, so this write fails there.
 	state.Term = r.Claim.Term
 	if err := r.Table.Save(state, batch); err != nil {
 		return State{}, err

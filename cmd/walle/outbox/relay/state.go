@@ -1,7 +1,8 @@
 package relay
 
-// A Mark identifies an entry. Its id would not be enough, because a restore or a recovery issues ids again. Its values
-// would be too much, because they change when a column is dropped or erased. The zero Mark is a stream's beginning.
+// A Mark identifies an entry. The id alone is not enough, because a restore or a recovery issues ids again. The
+// entry's values cannot be used, because they change when a column is dropped or erased. The zero Mark is the
+// beginning of a stream.
 type Mark struct {
 	Entry int64 `json:"entry_id"`
 	Term  int64 `json:"term"`        // 0 if the entry is trimmed
@@ -31,7 +32,7 @@ type Batch struct {
 
 // Claim is what a relay has learned by claiming the stream.
 type Claim struct {
-	Stream string // tells the stream from all others, also in other clusters
+	Stream string // identifies the stream, even across clusters
 	Name   string
 	Term   int64
 	Tail   Mark

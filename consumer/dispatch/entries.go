@@ -45,7 +45,7 @@ func (r entryReader) read(ctx context.Context, from, last replication.EntryID, v
 		}
 		from += replication.EntryID(1 + len(ahead))
 	}
-	// The scan ended early, which a Survey must not mistake for the end of its range.
+	// If the scan ended early, fail, so that a Survey does not mistake that for the end of its range.
 	if scan.Err() == nil && from <= to {
 		return errRecovered(r.stream)
 	}

@@ -141,7 +141,7 @@ const (
 	ready                    // entries
 	searching                // perhaps entries: the dispatcher has more of the stream to read
 	clogged                  // nothing: parked entries fill the queue
-	// nothing: the position is unconfirmed (see state.Consumer); reply.failure has the next entry.
+	// unconfirmed means that the position needs confirming (see state.Consumer). reply.failure has the next entry.
 	unconfirmed
 	unreadable // nothing: the stream cannot be read, and reply.failure says why
 	jammed     // nothing: delayed entries fill the queue

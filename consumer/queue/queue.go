@@ -202,7 +202,7 @@ func (q *Queue) Backlog() state.Backlog {
 	b.Extended, b.Needed, b.Blocked, b.Full = true, q.Needed(), q.behind[Parked], q.Jammed()
 	passed := q.cancelled.upTo(q.cursor)
 	b.Scheduled = max(0, q.agenda.waiting-passed)
-	// if the earliest entry is cancelled, only reading the Spans finds the next due time.
+	// If the earliest entry is cancelled, only reading the Spans finds the next due time.
 	if s, ok := q.agenda.byLeast.Min(); ok && !q.Cancelled(s.least.id) {
 		b.NextDue = s.least.due
 	}

@@ -30,7 +30,7 @@ type attempt struct {
 // upload archives the next entries, if they are due.
 func (v *visit) upload(ctx context.Context) error {
 	st := v.stream
-	// first, because an upload would move the end of the archive past the strays.
+	// Look for strays first, because an upload would move the end of the archive past the strays.
 	if err := v.findStrays(ctx); err != nil {
 		return err
 	}

@@ -91,7 +91,7 @@ func (m *Mover) due() (due []*move, wait time.Duration) {
 			due = append(due, mv)
 		}
 	}
-	// sorted, so that simulations are deterministic.
+	// Sort, so that simulations are deterministic.
 	slices.SortFunc(due, func(a, b *move) int { return cmp.Compare(a.id, b.id) })
 	for _, mv := range due {
 		// Add jitter. With equal pauses, two nodes whose claims have collided would collide again at each visit.

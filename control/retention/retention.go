@@ -55,7 +55,7 @@ func (t *Trimmer) trimLimited(ctx context.Context) {
 		ids := t.cfg.Catalog.Limited.Take(ctx)
 		timetable.Run(ctx, len(ids), t.cfg.Every/16, trimsAtOnce, func(i int) {
 			if d, ok := t.cfg.Catalog.Snapshot().StreamByID(ids[i]); ok {
-				// exactly, because ALTER STREAM has told its client which entries will be deleted.
+				// Trim exactly, because ALTER STREAM has told its client which entries will be deleted.
 				t.trimOrLog(ctx, d, exactly)
 			}
 		})

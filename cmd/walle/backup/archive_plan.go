@@ -162,7 +162,7 @@ func (a *archived) doubts(j *job, until target) string {
 			"If those were clones, it has their appends and trims")
 	}
 	ends := func(n object.Name) bool { return n.Last == a.Confirmed.Last.ID && n.Chain == a.Confirmed.Last.Chain }
-	// Otherwise the two histories diverge before that entry.
+	// If no object ends at the last confirmed entry, the two histories diverge before that entry.
 	if x := a.Confirmed; !x.Empty() && slices.ContainsFunc(a.objects, ends) {
 		list = append(list, fmt.Sprintf("--from %d --until %d restores what was archived before", x.First, x.Last.ID))
 	}

@@ -110,7 +110,7 @@ func (r *run) pass(ctx context.Context) (err error) {
 	if err := r.cluster.addQueues(ctx, positions.consumers); err != nil {
 		return err
 	}
-	// After reading the positions, so that the cutoff includes what the consumers have produced.
+	// Survey after reading the positions, so that the cutoff includes what the consumers have produced.
 	if err := r.survey(ctx, known); err != nil {
 		return err
 	}

@@ -133,7 +133,7 @@ func (c *copier) confirm(ctx context.Context, at position) (position, bool, erro
 		ok, err := c.confirmLost(ctx, at, lost)
 		return at, ok, err
 	}
-	// if the entry is trimmed, the cluster reads the first kept entry instead, which may be abandoned.
+	// If the entry is trimmed, the cluster reads the first kept entry instead, which may be abandoned.
 	if c.Abandoned != nil {
 		if _, err := c.peek(ctx, streamEnd); err != nil || at.ID <= c.Base.ID {
 			return at, false, err
@@ -222,7 +222,7 @@ func (c *copier) copy(ctx context.Context, at *position, last replication.EntryI
 			if w, err = newEntriesWriter(c.run.zip, *at); err != nil {
 				return err
 			}
-			// preallocate: growth by doubling would take four times the memory, and copy the file twice.
+			// Preallocate: growth by doubling would take four times the memory, and copy the file twice.
 			w.buf.Grow(previousSize + previousSize/16)
 		}
 		if err = c.add(ctx, w, e); err == nil && e.GroupEnd && w.size >= fileBytes {

@@ -284,7 +284,7 @@ func (d *folder) cut(ctx context.Context, base, last position, until target) (po
 				end = positionOf(e)
 			}
 		}
-		// The file's last group ends in the abandoned range.
+		// If an abandoned range follows the file, the file's last group may end in that range.
 		if last := files[middle].last; all && end.ID < last.ID && d.lostAfter(last) != nil {
 			end = d.lostAfter(last).last
 		}

@@ -91,7 +91,7 @@ func (r *restore) awaitReplicas(ctx context.Context, wanted map[string]int, othe
 		}
 		bar.Left(left, count(len(wanted), "stream")+" left to replicate")
 		select {
-		// So that the nodes spend at most half their time on these queries.
+		// Pause so that the nodes spend at most half their time on these queries.
 		case <-time.After(max(awaitEvery, time.Since(began))):
 		case <-ctx.Done():
 			return ctx.Err()

@@ -65,7 +65,7 @@ func (d decoding) open(raw *bufio.Reader) (table.Source, error) {
 	}
 	head, err = firstBytes(text)
 	marked := !strings.HasPrefix(string(head), saved) // the reader has removed a byte order mark
-	// Check only the first line; the error for a zero byte in a later line names its column.
+	// With columns, check only the first line. The error for a zero byte in a later line names its column.
 	if d.columns {
 		head, _, _ = bytes.Cut(head, []byte("\n"))
 	}

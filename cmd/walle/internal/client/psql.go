@@ -55,7 +55,7 @@ func (f Flags) Psql(ctx context.Context) (args []string, env map[string]string, 
 			env[name] = value
 		}
 	}
-	// Passed as variables, so that they also apply if an option of psql names the database.
+	// Pass these as variables, so that they also apply if an option of psql names the database.
 	for keyword, value := range secure {
 		env[variableOf(keyword)] = value
 	}

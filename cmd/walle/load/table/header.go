@@ -150,7 +150,7 @@ func (f *file) best(after int, score func([]cell) int) (best candidate, err erro
 			continue
 		}
 		better := cmp.Or(score(r.cells)-score(best.cells), len(r.cells)-len(best.cells))
-		// if there is only one column, prefer the last delimiter, which is usually the comma.
+		// If there is only one column, prefer the last delimiter, which is usually the comma.
 		if best.cells == nil || better > 0 || len(r.cells) == 1 && better == 0 {
 			best = candidate{r, d, after, lines}
 		}

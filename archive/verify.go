@@ -26,7 +26,7 @@ const (
 	verifyPollEvery = verifyTimeout / 4
 )
 
-// verifyRequest is the request of rpc.ArchiveVerify and rpc.ArchiveVerifying.
+// verifyRequest is the request of verifyCall and verifyingCall.
 type verifyRequest struct {
 	Location state.LocationID
 	Stream   replication.StreamID
@@ -78,15 +78,15 @@ func (s *Service) verifyOn(ctx context.Context, node replication.NodeID, req ver
 	defer cancel()
 	polling.Go(func() {
 		for node != s.cfg.Self && backoff.Sleep(ctx, verifyPollEvery) {
-			if advances, _ := rpc.CallJSON[bool](ctx, s.cfg.Peers, node, rpc.ArchiveVerifying, req); advances {
+			if advances, _ := verifyingCall.Call(ctx, s.cfg.Peers, node, req); advances {
 				progress.Report(ctx)
 			}
 		}
 	})
-	return ask(ctx, s, node, rpc.ArchiveVerify, s.serveVerify, req)
+	return ask(ctx, s, node, verifyCall, s.serveVerify, req)
 }
 
-// serveVerifying answers rpc.ArchiveVerifying.
+// serveVerifying answers verifyingCall.
 func (s *Service) serveVerifying(_ context.Context, req verifyRequest) (advances bool) {
 	advanced, ok := s.verifying.Load(req)
 	return ok && advanced.(*atomic.Bool).Swap(false)
@@ -113,12 +113,13 @@ func (s *Service) connected(nodes []replication.NodeID) []replication.NodeID {
 // ask calls method on a node. If the node is this one, ask calls the function here instead. The caller sets the
 // timeout.
 func ask[Request any](
-	ctx context.Context, s *Service, node replication.NodeID, method string, here func(context.Context, Request) verdict, req Request,
+	ctx context.Context, s *Service, node replication.NodeID, method rpc.Method[Request, verdict],
+	here func(context.Context, Request) verdict, req Request,
 ) error {
 	if node == s.cfg.Self {
 		return here(ctx, req).err()
 	}
-	v, err := rpc.CallJSON[verdict](ctx, s.cfg.Peers, node, method, req)
+	v, err := method.Call(ctx, s.cfg.Peers, node, req)
 	return cmp.Or(err, v.err())
 }
 

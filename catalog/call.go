@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"sync"
 	"time"
@@ -25,6 +24,19 @@ const (
 	// is sent and appended again.
 	timePerByte = 16 * time.Microsecond
 )
+
+var (
+	// appendCall sends a change to the node that writes the system stream. The request is the data of the change's entry.
+	appendCall = rpc.Declare[[]byte, rpc.None]("catalog/append", codeChange, rpc.Empty)
+	// relayCall is like appendCall, for a node that may be able to reach the writer.
+	relayCall = rpc.Declare[[]byte, rpc.None]("catalog/relay", codeChange, rpc.Empty)
+	// systemCall asks which nodes hold the system stream.
+	systemCall = rpc.Declare[rpc.None, state.SystemInfo]("catalog/system", rpc.Empty, rpc.Encoded(state.EncodeSystemInfo, state.DecodeSystemInfo))
+	// reachedCall is answered once the node's snapshot of the catalog has a version.
+	reachedCall = rpc.Declare[replication.EntryID, rpc.None]("catalog/reached", rpc.Uvarint, rpc.Empty)
+)
+
+var codeChange = rpc.AtMost(rpc.MaxChange, rpc.Bytes[[]byte])
 
 // forward sends a change to the node that writes the system stream. If that node cannot be reached, this node tries to
 // become the writer, and meanwhile asks other nodes to relay the change: the writer may be alive behind a broken link.
@@ -110,13 +122,13 @@ func unreached(err error) bool {
 
 // sendChange sends a change to one node.
 func (c *Catalog) sendChange(ctx context.Context, to route, body []byte) error {
-	method, timeout := rpc.Append, directTimeout
+	method, timeout := appendCall, directTimeout
 	if to.relayed {
-		method, timeout = rpc.Relay, relayTimeout
+		method, timeout = relayCall, relayTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.Engine.Patience.ForWrite(timeout)+time.Duration(len(body))*timePerByte)
 	defer cancel()
-	_, err := c.cfg.Peers.Call(ctx, to.node, method, body)
+	_, err := method.Call(ctx, c.cfg.Peers, to.node, body)
 	if err == nil {
 		return nil
 	}
@@ -132,19 +144,18 @@ func (c *Catalog) sendChange(ctx context.Context, to route, body []byte) error {
 
 // Register makes mux answer the calls of other nodes' catalogs.
 func (c *Catalog) Register(mux *rpc.Mux) {
-	mux.Handle(rpc.Append, rpc.NoAnswer(c.serveAppend))
-	mux.Handle(rpc.Relay, rpc.NoAnswer(c.serveRelay))
-	mux.Handle(rpc.Announce, rpc.NoAnswer(c.serveAnnounce))
-	mux.Handle(rpc.Reached, rpc.NoAnswer(c.serveReached))
-	mux.Handle(rpc.Unchanged, answerer(c.Names.isUnchanged).serve)
-	mux.Handle(rpc.Informed, answerer(c.Pending.isInformed).serve)
-	mux.Handle(rpc.System, c.serveSystem)
-	mux.Handle(rpc.Saved, c.serveSaved)
-	mux.Handle(rpc.ReachedOn, rpc.NoAnswer(detour{c}.serve))
-	mux.Handle(rpc.Fetch, (&offer{meta: c.cfg.Meta}).serveFetch)
-	for _, method := range []string{rpc.Copies, rpc.Discard} {
-		mux.Handle(method, func(ctx context.Context, body []byte) ([]byte, error) { return c.Copies.serve(ctx, method, body) })
-	}
+	appendCall.Handle(mux, rpc.NoAnswer(c.serveAppend))
+	relayCall.Handle(mux, rpc.NoAnswer(c.serveRelay))
+	announceCall.Handle(mux, rpc.NoAnswer(c.serveAnnounce))
+	reachedCall.Handle(mux, rpc.NoAnswer(c.serveReached))
+	unchangedCall.Handle(mux, rpc.Infallible(c.Names.isUnchanged))
+	informedCall.Handle(mux, rpc.Infallible(c.Pending.isInformed))
+	systemCall.Handle(mux, rpc.Infallible(c.serveSystem))
+	savedCall.Handle(mux, rpc.Infallible(c.serveSaved))
+	reachedOnCall.Handle(mux, rpc.NoAnswer(detour{c}.serve))
+	fetchCall.Handle(mux, (&offer{meta: c.cfg.Meta}).serveFetch)
+	copiesCall.Handle(mux, c.Copies.serveCopies)
+	discardCall.Handle(mux, c.Copies.serveDiscard)
 }
 
 // serveAppend appends a change if this node writes the system stream.
@@ -196,9 +207,8 @@ func (c *Catalog) findSystem(ctx context.Context) bool {
 	var asking sync.WaitGroup
 	for _, n := range c.others() {
 		asking.Go(func() {
-			body, err := c.cfg.Peers.Call(ctx, n, rpc.System, nil)
-			info, malformed := state.DecodeSystemInfo(body)
-			if err != nil || malformed != nil || info.Config.Number <= 1 {
+			info, err := systemCall.Call(ctx, c.cfg.Peers, n, rpc.None{})
+			if err != nil || info.Config.Number <= 1 {
 				return
 			}
 			c.cfg.Met(info.Nodes)
@@ -207,7 +217,7 @@ func (c *Catalog) findSystem(ctx context.Context) bool {
 				_ = c.cfg.Engine.Replicas.Void(replication.SystemStream, info.Config.Recovered)
 			}
 			_ = c.applySystemConfig(info.Config)
-			c.rememberSystem(&systemAnswer{info.Config.Number, body})
+			c.rememberSystem(info)
 		})
 	}
 	asking.Wait()
@@ -227,14 +237,8 @@ func (c *Catalog) trackSystem(ctx context.Context) {
 	}
 }
 
-// systemAnswer is a node's answer to rpc.System.
-type systemAnswer struct {
-	number replication.ConfigNumber
-	body   []byte
-}
-
-func (c *Catalog) rememberSystem(a *systemAnswer) {
-	for old := c.heardSystem.Load(); (old == nil || old.number < a.number) && !c.heardSystem.CompareAndSwap(old, a); {
+func (c *Catalog) rememberSystem(info state.SystemInfo) {
+	for old := c.heardSystem.Load(); (old == nil || old.Config.Number < info.Config.Number) && !c.heardSystem.CompareAndSwap(old, &info); {
 		old = c.heardSystem.Load()
 	}
 }
@@ -245,19 +249,15 @@ func (c *Catalog) rememberSystem(a *systemAnswer) {
 //
 // Until the node has caught up, serveSystem does not use the snapshot, which may include a move that is never
 // committed. Other nodes would then adopt a configuration whose number the catalog may later give to other members.
-func (c *Catalog) serveSystem(context.Context, []byte) ([]byte, error) {
+func (c *Catalog) serveSystem(context.Context, rpc.None) state.SystemInfo {
 	select {
 	case <-c.caughtUp:
-		if s := c.Snapshot(); s.System().Number >= c.heardSystem.Load().number {
-			return systemOf(s).body, nil
+		if s := c.Snapshot(); s.System().Number >= c.heardSystem.Load().Config.Number {
+			return s.SystemInfo()
 		}
 	default:
 	}
-	return c.heardSystem.Load().body, nil
-}
-
-func systemOf(s *state.Snapshot) *systemAnswer {
-	return &systemAnswer{s.System().Number, s.EncodeSystemInfo()}
+	return *c.heardSystem.Load()
 }
 
 // applySystemConfig adopts a configuration of the system stream before this node has caught up. If the node is a
@@ -297,12 +297,8 @@ func checkChange(body []byte) error {
 }
 
 // serveReached returns once this node's snapshot shows a version.
-func (c *Catalog) serveReached(ctx context.Context, body []byte) error {
-	version, size := binary.Uvarint(body)
-	if size <= 0 || size < len(body) {
-		return &engine.Error{Op: "call", Kind: engine.KindInvalid, Err: state.ErrMalformed}
-	}
-	_, err := c.waitVersion(ctx, replication.EntryID(version))
+func (c *Catalog) serveReached(ctx context.Context, version replication.EntryID) error {
+	_, err := c.waitVersion(ctx, version)
 	return err
 }
 
@@ -310,6 +306,6 @@ func (c *Catalog) serveReached(ctx context.Context, body []byte) error {
 func (c *Catalog) AwaitVersionOn(ctx context.Context, node replication.NodeID, version replication.EntryID) error {
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.Engine.Patience.For(callTimeout))
 	defer cancel()
-	_, err := c.cfg.Peers.Call(ctx, node, rpc.Reached, binary.AppendUvarint(nil, uint64(version)))
+	_, err := reachedCall.Call(ctx, c.cfg.Peers, node, version)
 	return engine.FromPeer(err)
 }

@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"sync"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/internal/codec"
 	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
@@ -71,28 +69,41 @@ type savedCatalog struct {
 	sum   uint64 // of the whole
 }
 
+// fetchCall asks for the part of a node's saved catalog that begins at an offset.
+var fetchCall = rpc.Declare[uint64, catalogPart]("catalog/fetch", rpc.Uvarint, codeCatalogPart)
+
+type catalogPart struct {
+	Sum, Size uint64 // of the whole catalog
+	Bytes     []byte
+}
+
+func codeCatalogPart(c *rpc.Coder, p *catalogPart) {
+	rpc.LittleEndian(c, &p.Sum)
+	rpc.Uvarint(c, &p.Size)
+	rpc.Bytes(c, &p.Bytes)
+}
+
 // fetchFrom returns the saved catalog of a node, which sends it in parts. After a broken connection, the next call
 // continues with the missing ones.
 func (u *updater) fetchFrom(ctx context.Context, n replication.NodeID) (*state.Fold, error) {
 	for {
-		answer, err := u.fetchPart(ctx, n, len(u.fetched.bytes))
+		part, err := u.fetchPart(ctx, n, len(u.fetched.bytes))
 		if engine.KindOf(err) == engine.KindInvalid { // the node has a shorter one
 			u.fetched = savedCatalog{}
 		}
 		if err != nil {
 			return nil, err
 		}
-		d := codec.NewDecoder(answer)
-		sum, size := d.Fixed64(), d.Uvarint()
-		if !d.More() {
+		sum := part.Sum
+		if len(part.Bytes) == 0 {
 			return nil, state.ErrMalformed
 		}
 		if len(u.fetched.bytes) > 0 && sum != u.fetched.sum { // the node has another one
 			u.fetched = savedCatalog{}
 			continue
 		}
-		whole := append(u.fetched.bytes, d.Rest()...)
-		if uint64(len(whole)) < size {
+		whole := append(u.fetched.bytes, part.Bytes...)
+		if uint64(len(whole)) < part.Size {
 			u.fetched = savedCatalog{whole, sum}
 			continue
 		}
@@ -109,11 +120,11 @@ func (u *updater) fetchFrom(ctx context.Context, n replication.NodeID) (*state.F
 	}
 }
 
-func (u *updater) fetchPart(ctx context.Context, n replication.NodeID, from int) ([]byte, error) {
+func (u *updater) fetchPart(ctx context.Context, n replication.NodeID, from int) (catalogPart, error) {
 	ctx, cancel := progress.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	body, err := u.catalog.cfg.Peers.Call(ctx, n, rpc.Fetch, binary.AppendUvarint(nil, uint64(from)))
-	return body, engine.FromPeer(err)
+	part, err := fetchCall.Call(ctx, u.catalog.cfg.Peers, n, uint64(from))
+	return part, engine.FromPeer(err)
 }
 
 // offer is the saved catalog that other nodes are fetching from this one. It stays the same when a newer one is saved.
@@ -153,20 +164,15 @@ func (o *offer) withdraw() {
 	o.catalog = savedCatalog{}
 }
 
-// serveFetch sends a part of the saved catalog:
-//
-//	request  | offset uvarint |      answer  | checksum of the whole 8 | its size uvarint | part … |
-func (o *offer) serveFetch(_ context.Context, body []byte) ([]byte, error) {
-	from, width := binary.Uvarint(body)
+// serveFetch answers fetchCall.
+func (o *offer) serveFetch(_ context.Context, from uint64) (catalogPart, error) {
 	saved, err := o.get(from == 0)
-	whole := saved.bytes
+	size := uint64(len(saved.bytes))
 	switch {
 	case err != nil:
-		return nil, err
-	case width <= 0 || width < len(body) || from >= uint64(len(whole)):
-		return nil, &engine.Error{Op: "fetch", Kind: engine.KindInvalid, Detail: "There is no such part of a saved catalog."}
+		return catalogPart{}, err
+	case from >= size:
+		return catalogPart{}, &engine.Error{Op: "fetch", Kind: engine.KindInvalid, Detail: "There is no such part of a saved catalog."}
 	}
-	answer := binary.LittleEndian.AppendUint64(nil, saved.sum)
-	answer = binary.AppendUvarint(answer, uint64(len(whole)))
-	return append(answer, whole[from:min(from+partMax, uint64(len(whole)))]...), nil
+	return catalogPart{Sum: saved.sum, Size: size, Bytes: saved.bytes[from:min(from+partMax, size)]}, nil
 }

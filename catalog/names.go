@@ -127,6 +127,26 @@ func (n Names) reliableSnapshot() (*state.Snapshot, bool) {
 	}
 }
 
+// unchangedCall asks a member of an independent log whether it knows no more of that log than the caller does.
+var unchangedCall = rpc.Declare[unchangedRequest, bool]("catalog/unchanged", codeUnchangedRequest, rpc.Flag)
+
+// unchangedRequest is what the caller's catalog says about a log.
+type unchangedRequest struct {
+	Lineage state.Lineage
+	Version replication.EntryID
+	Log     replication.StreamID
+	Config  replication.ConfigNumber
+	Access  *uint64 // see accessDigest; nil before Version14, because older nodes refuse it
+}
+
+func codeUnchangedRequest(c *rpc.Coder, r *unchangedRequest) {
+	rpc.Word(c, &r.Lineage)
+	rpc.Word(c, &r.Version)
+	rpc.Word(c, &r.Log)
+	rpc.Word(c, &r.Config)
+	rpc.Optional(rpc.Word[uint64])(c, &r.Access)
+}
+
 // askMembers returns errUnconfirmed unless a majority of each log's members confirms that it knows no later change of
 // that log than s does.
 func (n Names) askMembers(ctx context.Context, s *state.Snapshot, logs []state.Desc) error {
@@ -134,11 +154,11 @@ func (n Names) askMembers(ctx context.Context, s *state.Snapshot, logs []state.D
 	asking.SetLimit(logsAtOnce)
 	for _, d := range logs {
 		asking.Go(func() error {
-			request := rpc.Encode(uint64(s.Lineage()), uint64(s.Version()), uint64(d.ID), uint64(d.Config.Number))
+			request := unchangedRequest{Lineage: s.Lineage(), Version: s.Version(), Log: d.ID, Config: d.Config.Number}
 			if s.ClusterVersion() >= state.Version14 {
-				request = append(request, rpc.Encode(accessDigest(d))...)
+				request.Access = new(accessDigest(d))
 			}
-			q := question{rpc.Unchanged, request, n.isUnchanged}
+			q := question[unchangedRequest]{unchangedCall, request, n.isUnchanged}
 			if !q.ask(ctx, &n.catalog.cfg, d.Config.Nodes(), d.Config.Majority) {
 				return errUnconfirmed
 			}
@@ -148,7 +168,7 @@ func (n Names) askMembers(ctx context.Context, s *state.Snapshot, logs []state.D
 	return asking.Wait()
 }
 
-// isUnchanged answers rpc.Unchanged. The asking node's members must be the newest that this node knows, or else:
+// isUnchanged answers unchangedCall. The asking node's members must be the newest that this node knows, or else:
 //
 //  1. The stream moves from A, B and C to D, E and F. A node that is cut off from the catalog misses that.
 //  2. The stream is renamed, which waits only for D, E and F.
@@ -156,12 +176,11 @@ func (n Names) askMembers(ctx context.Context, s *state.Snapshot, logs []state.D
 //
 // No move ends before a majority of the old members has promised a term in a newer configuration. The engine is told
 // of that configuration before the replica can promise, and the snapshot may show it only later.
-func (n Names) isUnchanged(_ context.Context, request []uint64) bool {
-	lineage, version := state.Lineage(request[0]), replication.EntryID(request[1])
-	log, config := replication.StreamID(request[2]), replication.ConfigNumber(request[3])
-	moved := n.catalog.cfg.Engine.Moved(log) > config
+func (n Names) isUnchanged(_ context.Context, req unchangedRequest) bool {
+	lineage, version, log := req.Lineage, req.Version, req.Log
+	moved := n.catalog.cfg.Engine.Moved(log) > req.Config
 	s, reliable := n.reliableSnapshot()
-	if d, _ := s.StreamByID(log); len(request) > 4 && s.Version() > version && accessDigest(d) != request[4] {
+	if d, _ := s.StreamByID(log); req.Access != nil && s.Version() > version && accessDigest(d) != *req.Access {
 		return false // or a node that has missed a REVOKE would begin a new claim with the old grants
 	}
 	return reliable && s.Lineage() == lineage && !moved && !s.ChangedSince(log, version)

@@ -8,29 +8,17 @@ import (
 )
 
 // question is a call that nodes answer with yes or no. A node that does not answer in time counts as saying no.
-type question struct {
-	method  string
-	request []byte
-	here    answerer // answers for this node
-}
-
-// answerer answers the words of a question's request.
-type answerer func(ctx context.Context, request []uint64) bool
-
-// serve is the rpc.Handler of a question.
-func (answer answerer) serve(ctx context.Context, request []byte) ([]byte, error) {
-	var yes uint64
-	if answer(ctx, rpc.Decode[uint64](request)) {
-		yes = 1
-	}
-	return rpc.Encode(yes), nil
+type question[Request any] struct {
+	method  rpc.Method[Request, bool]
+	request Request
+	here    func(context.Context, Request) bool // answers for this node
 }
 
 // quorum reports whether some nodes are enough, like replication.Configuration.Majority.
 type quorum func(includes func(replication.NodeID) bool) bool
 
 // ask asks some nodes at once, and reports whether enough of them say yes. It returns as soon as that is decided.
-func (q question) ask(ctx context.Context, cfg *Config, nodes []replication.NodeID, enough quorum) bool {
+func (q question[Request]) ask(ctx context.Context, cfg *Config, nodes []replication.NodeID, enough quorum) bool {
 	ctx, cancel := context.WithTimeout(ctx, cfg.Engine.Patience.For(callTimeout))
 	defer cancel()
 	type answer struct {
@@ -53,9 +41,10 @@ func (q question) ask(ctx context.Context, cfg *Config, nodes []replication.Node
 	return true
 }
 
-func (q question) askNode(ctx context.Context, cfg *Config, n replication.NodeID) bool {
+func (q question[Request]) askNode(ctx context.Context, cfg *Config, n replication.NodeID) bool {
 	if n == cfg.Self.ID {
-		return q.here(ctx, rpc.Decode[uint64](q.request))
+		return q.here(ctx, q.request)
 	}
-	return rpc.CallWord(ctx, cfg.Peers, n, q.method, q.request) == 1
+	yes, _ := q.method.Call(ctx, cfg.Peers, n, q.request)
+	return yes
 }

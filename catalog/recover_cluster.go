@@ -105,10 +105,9 @@ func (u *updater) tellLoss(ctx context.Context) error {
 func (c *Catalog) recoveredElsewhere(ctx context.Context, known replication.ConfigNumber) bool {
 	for _, n := range c.others() {
 		call, cancel := context.WithTimeout(ctx, directTimeout)
-		body, err := c.cfg.Peers.Call(call, n, rpc.System, nil)
+		info, err := systemCall.Call(call, c.cfg.Peers, n, rpc.None{})
 		cancel()
-		info, malformed := state.DecodeSystemInfo(body)
-		if err == nil && malformed == nil && info.Config.Recovered > known && info.Recovery.Voids(c.cfg.Self.ID) {
+		if err == nil && info.Config.Recovered > known && info.Recovery.Voids(c.cfg.Self.ID) {
 			return true
 		}
 	}

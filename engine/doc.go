@@ -26,7 +26,7 @@
 //	trim.go, retain.go           trimming, and Limits: what a limit of age or size keeps
 //	host.go, membership.go       starting and stopping replicas as the members change
 //	aside.go, gate.go            copies that take no part in their stream, and the only place that deletes one
-//	peer_call.go                 calls and scans between nodes; internal/rpc has the formats
+//	peer_call.go                 calls and scans between nodes; internal/rpc explains calls
 //	outcome.go                   the only place that turns errors of lower layers into a Kind
 //
 // # Packages below

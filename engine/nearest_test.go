@@ -2,13 +2,13 @@ package engine_test
 
 import (
 	"context"
+	"encoding/binary"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
-	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -61,9 +61,9 @@ func (r *regional) Call(ctx context.Context, to replication.NodeID, method strin
 	if to == r.near && r.callsHang.Load() {
 		<-ctx.Done()
 	}
-	if to == r.near && r.trickles.Load() && method == rpc.Bounds {
+	if to == r.near && r.trickles.Load() && method == "engine/bounds" {
 		<-time.After(100 * time.Millisecond)
-		return rpc.Encode(1, rpc.Decode[uint64](body)[1]+1), nil
+		return binary.Append(nil, binary.BigEndian, []uint64{1, binary.BigEndian.Uint64(body[8:]) + 1})
 	}
 	return r.Peers.Call(ctx, to, method, body)
 }

@@ -12,6 +12,35 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
+var (
+	// readingCall tells a member that statements read a stream, so that trims only hide its entries. The answer is true.
+	readingCall = rpc.Declare[replication.StreamID, bool]("engine/reading", rpc.Word, rpc.Flag)
+	// firstAtCall asks where a replica began at a recent time of day. The answer is 0 if the member cannot tell.
+	firstAtCall = rpc.Declare[streamAt, replication.EntryID]("engine/first-at", rpc.Fixed, rpc.Word)
+	// leadAtCall asks by how many µs the entries of a replica may have been dated ahead at a recent time of day. The
+	// answer is at least 1.
+	leadAtCall = rpc.Declare[streamAt, int64]("engine/lead-at", rpc.Fixed, rpc.Word)
+	// expiredCall asks below which entry a stream's retention has trimmed it. The answer is 0 if the member has heard of
+	// no such trim since its start.
+	expiredCall = rpc.Declare[expiredRequest, replication.EntryID]("engine/expired", codeExpiredRequest, rpc.Word)
+)
+
+// streamAt is a stream at a recent time of day.
+type streamAt struct {
+	Stream replication.StreamID
+	Wall   int64 // in µs since 1970
+}
+
+type expiredRequest struct {
+	Stream replication.StreamID
+	Below  *replication.EntryID // a trim by retention that the caller knows of; nil if the caller only asks
+}
+
+func codeExpiredRequest(c *rpc.Coder, r *expiredRequest) {
+	rpc.Word(c, &r.Stream)
+	rpc.Optional(rpc.Word[replication.EntryID])(c, &r.Below)
+}
+
 // announce tells the members now and then that a pinned stream is being read, since the read may turn to any of them. It
 // does not wait: a member that misses the news erases at once, and the read turns to another one.
 func (ps *Pins) announce(p *Pin) {
@@ -25,26 +54,26 @@ func (ps *Pins) announce(p *Pin) {
 	h.toldUntil, h.told = now.Add(grace.NoteEvery), config
 	id := p.Stream
 	for _, n := range config.Nodes() {
-		e.renewals.Go(func() { ps.call(e.closing, n, rpc.Reading, ps.serveReading, rpc.Encode(id)) })
+		e.renewals.Go(func() { ps.call(e.closing, n, readingCall, ps.serveReading, id) })
 	}
 }
 
-// call returns the number with which a member answers, or 0. here answers for this node.
-func (ps *Pins) call(ctx context.Context, n replication.NodeID, method string, here rpc.Handler, request []byte) uint64 {
+// call returns the answer of a member, or zero if there is none. here answers for this node.
+func (ps *Pins) call[Request, Answer any](ctx context.Context, n replication.NodeID, method rpc.Method[Request, Answer],
+	here func(context.Context, Request) Answer, request Request) Answer {
 	e := ps.engine
 	if n == e.cfg.Self {
-		answer, _ := here(ctx, request)
-		return rpc.Decode[uint64](answer)[0]
+		return here(ctx, request)
 	}
 	ctx, cancel := context.WithTimeout(ctx, e.Patience.question())
 	defer cancel()
-	return rpc.CallWord(ctx, e.cfg.Peers, n, method, request)
+	answer, _ := method.Call(ctx, e.cfg.Peers, n, request)
+	return answer
 }
 
-// serveReading answers rpc.Reading.
-func (ps *Pins) serveReading(_ context.Context, request []byte) ([]byte, error) {
-	ps.noteRead(rpc.Decode[replication.StreamID](request)[0])
-	return rpc.Encode(uint64(1)), nil
+func (ps *Pins) serveReading(_ context.Context, id replication.StreamID) bool {
+	ps.noteRead(id)
+	return true
 }
 
 func (ps *Pins) noteRead(id replication.StreamID) {
@@ -88,26 +117,24 @@ func (ps *Pins) FirstAt(ctx context.Context, p *Pin, wall int64) (first replicat
 			return first, true
 		}
 	}
-	began, ok := ps.highestAt(ctx, p, rpc.FirstAt, ps.serveFirstAt, wall)
-	return replication.EntryID(began), ok
+	return ps.highestAt(ctx, p, firstAtCall, ps.serveFirstAt, wall)
 }
 
 // LeadAt returns by how many µs a pinned stream may have been dated ahead at a recent time of day, as far as its members tell.
 func (ps *Pins) LeadAt(ctx context.Context, p *Pin, wall int64) int64 {
-	lead, _ := ps.highestAt(ctx, p, rpc.LeadAt, ps.serveLeadAt, wall)
-	return int64(lead)
+	lead, _ := ps.highestAt(ctx, p, leadAtCall, ps.serveLeadAt, wall)
+	return lead
 }
 
-// serveLeadAt answers rpc.LeadAt.
-func (ps *Pins) serveLeadAt(_ context.Context, request []byte) ([]byte, error) {
-	w := rpc.Decode[uint64](request)
-	return rpc.Encode(uint64(max(1, ps.grace.LeadAt(replication.StreamID(w[0]), int64(w[1])).Microseconds()))), nil
+func (ps *Pins) serveLeadAt(_ context.Context, at streamAt) int64 {
+	return max(1, ps.grace.LeadAt(at.Stream, at.Wall).Microseconds())
 }
 
 // highestAt asks the members about a time of day. It returns the highest answer, and whether a majority has given one above 0.
-func (ps *Pins) highestAt(ctx context.Context, p *Pin, method string, here rpc.Handler, wall int64) (highest uint64, ok bool) {
+func (ps *Pins) highestAt[T replication.EntryID | int64](ctx context.Context, p *Pin, method rpc.Method[streamAt, T],
+	here func(context.Context, streamAt) T, wall int64) (highest T, ok bool) {
 	config, told := ps.engine.newest(p.Stream, p.Config), make(map[replication.NodeID]bool)
-	for from, answer := range ps.callAll(ctx, config, method, here, rpc.Encode(uint64(p.Stream), uint64(max(wall, 0)))) {
+	for from, answer := range ps.callAll(ctx, config, method, here, streamAt{Stream: p.Stream, Wall: max(wall, 0)}) {
 		highest, told[from] = max(highest, answer), answer > 0
 		if config.Majority(func(n replication.NodeID) bool { return told[n] }) {
 			return highest, true
@@ -117,13 +144,13 @@ func (ps *Pins) highestAt(ctx context.Context, p *Pin, method string, here rpc.H
 }
 
 // callAll calls all members at once, and yields their answers as they arrive.
-func (ps *Pins) callAll(ctx context.Context, config replication.Configuration, method string, here rpc.Handler,
-	request []byte) iter.Seq2[replication.NodeID, uint64] {
+func (ps *Pins) callAll[Request, Answer any](ctx context.Context, config replication.Configuration, method rpc.Method[Request, Answer],
+	here func(context.Context, Request) Answer, request Request) iter.Seq2[replication.NodeID, Answer] {
 	type answer struct {
-		from replication.NodeID
-		word uint64
+		from  replication.NodeID
+		value Answer
 	}
-	return func(yield func(replication.NodeID, uint64) bool) {
+	return func(yield func(replication.NodeID, Answer) bool) {
 		ctx, cancel := context.WithCancel(ctx)
 		var asking sync.WaitGroup
 		defer asking.Wait()
@@ -133,29 +160,27 @@ func (ps *Pins) callAll(ctx context.Context, config replication.Configuration, m
 			asking.Go(func() { answers <- answer{n, ps.call(ctx, n, method, here, request)} })
 		}
 		for range config.Nodes() {
-			if a := <-answers; !yield(a.from, a.word) {
+			if a := <-answers; !yield(a.from, a.value) {
 				return
 			}
 		}
 	}
 }
 
-// serveFirstAt answers rpc.FirstAt.
-func (ps *Pins) serveFirstAt(_ context.Context, request []byte) ([]byte, error) {
-	w := rpc.Decode[uint64](request)
-	return rpc.Encode(ps.grace.FirstAt(replication.StreamID(w[0]), int64(w[1]))), nil
+func (ps *Pins) serveFirstAt(_ context.Context, at streamAt) replication.EntryID {
+	return ps.grace.FirstAt(at.Stream, at.Wall)
 }
 
 // NoteExpired is called on a member before it trims a stream by its retention. It also tells the other members, without
 // waiting for them, since a restart makes this one forget.
 func (ps *Pins) NoteExpired(id replication.StreamID, config replication.Configuration, below replication.EntryID) {
 	ps.grace.NoteExpired(id, below)
-	e, request := ps.engine, rpc.Encode(uint64(id), uint64(below))
+	e, request := ps.engine, expiredRequest{Stream: id, Below: &below}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, n := range config.Nodes() {
 		if n != e.cfg.Self && e.closing.Err() == nil {
-			e.renewals.Go(func() { ps.call(e.closing, n, rpc.Expired, ps.serveExpired, request) })
+			e.renewals.Go(func() { ps.call(e.closing, n, expiredCall, ps.serveExpired, request) })
 		}
 	}
 }
@@ -163,20 +188,17 @@ func (ps *Pins) NoteExpired(id replication.StreamID, config replication.Configur
 // IsExpired reports whether a member has found all entries below one to be beyond their retention. Their times and sizes
 // cannot tell, since they may be erased.
 func (ps *Pins) IsExpired(ctx context.Context, p *Pin, below replication.EntryID) bool {
-	for _, expired := range ps.callAll(ctx, ps.engine.newest(p.Stream, p.Config), rpc.Expired, ps.serveExpired, rpc.Encode(p.Stream)) {
-		if expired >= uint64(below) {
+	for _, expired := range ps.callAll(ctx, ps.engine.newest(p.Stream, p.Config), expiredCall, ps.serveExpired, expiredRequest{Stream: p.Stream}) {
+		if expired >= below {
 			return true
 		}
 	}
 	return false
 }
 
-// serveExpired answers rpc.Expired.
-func (ps *Pins) serveExpired(_ context.Context, request []byte) ([]byte, error) {
-	w := rpc.Decode[uint64](request)
-	id := replication.StreamID(w[0])
-	if p, hosted := ps.engine.node.Progress(id); hosted && len(w) > 1 {
-		ps.grace.NoteExpired(id, min(replication.EntryID(w[1]), p.Commit()+1)) // a recovery may give later ids to other entries
+func (ps *Pins) serveExpired(_ context.Context, req expiredRequest) replication.EntryID {
+	if p, hosted := ps.engine.node.Progress(req.Stream); hosted && req.Below != nil {
+		ps.grace.NoteExpired(req.Stream, min(*req.Below, p.Commit()+1)) // a recovery may give later ids to other entries
 	}
-	return rpc.Encode(ps.grace.ExpiredBelow(id)), nil
+	return ps.grace.ExpiredBelow(req.Stream)
 }

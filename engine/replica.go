@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/walle-log/walle/internal/progress"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -21,7 +22,8 @@ func (e *Engine) ReadWithin(req ReadRequest, bounds Bounds) Scanner { return e.n
 
 // CallMember calls a method on one of the other members of a stream after the other, until one answers. Each has the
 // question timeout. Like a read, it leaves out members whose replicas are void.
-func (e *Engine) CallMember(ctx context.Context, id replication.StreamID, config replication.Configuration, method string, body []byte) ([]byte, error) {
+func (e *Engine) CallMember[Answer any](ctx context.Context, id replication.StreamID, config replication.Configuration,
+	call rpc.Prepared[Answer]) (Answer, error) {
 	failed := errors.New("the stream has no other member")
 	members := e.otherMembers(e.newest(id, config))
 	for i, member := range members {
@@ -29,7 +31,7 @@ func (e *Engine) CallMember(ctx context.Context, id replication.StreamID, config
 			continue
 		}
 		limited, cancel := progress.WithTimeout(ctx, e.Patience.question())
-		answer, err := e.cfg.Peers.Call(limited, member, method, body)
+		answer, err := call.Call(limited, e.cfg.Peers, member)
 		if limited.Err() != nil && ctx.Err() == nil && e.responders.prefersFirst(members[i:]) {
 			e.responders.passOver(member)
 		}
@@ -39,5 +41,6 @@ func (e *Engine) CallMember(ctx context.Context, id replication.StreamID, config
 			return answer, failed
 		}
 	}
-	return nil, failed
+	var none Answer
+	return none, failed
 }

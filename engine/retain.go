@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
@@ -77,8 +78,8 @@ func (l Limits) firstWithin(ctx context.Context, all ReadRequest, req RetainRequ
 	if err != nil || first <= all.From {
 		return all.From, err
 	}
-	request := rpc.Encode(uint64(all.Stream), uint64(all.To), uint64(req.Bytes))
-	first = min(all.To, agreed[replication.EntryID](ctx, l.engine, all.Config, rpc.Within, l.serveWithin, request))
+	request := withinRequest{Stream: all.Stream, Commit: all.To, Bytes: uint64(req.Bytes)}
+	first = min(all.To, agreed(ctx, l.engine, all.Config, withinCall, l.serveWithin, request))
 	return l.FirstOfGroup(ctx, all, first)
 }
 
@@ -102,11 +103,17 @@ func (l Limits) FirstOfGroup(ctx context.Context, all ReadRequest, first replica
 	return first, scan.Err()
 }
 
-// serveWithin answers rpc.Within.
-func (l Limits) serveWithin(_ context.Context, request []byte) ([]byte, error) {
-	w := rpc.Decode[uint64](request)
-	first, err := l.FirstWithinHere(replication.StreamID(w[0]), replication.EntryID(w[1]), w[2])
-	return rpc.Encode(first), err
+// withinCall asks a member for the result of FirstWithinHere.
+var withinCall = rpc.Declare[withinRequest, replication.EntryID]("engine/within", rpc.Fixed, rpc.Word)
+
+type withinRequest struct {
+	Stream replication.StreamID
+	Commit replication.EntryID
+	Bytes  uint64
+}
+
+func (l Limits) serveWithin(_ context.Context, req withinRequest) (replication.EntryID, error) {
+	return l.FirstWithinHere(req.Stream, req.Commit, req.Bytes)
 }
 
 // FirstWithinHere returns the first entry from which on this node's replica takes at most so many
@@ -162,22 +169,20 @@ func (l Limits) firstYoung(ctx context.Context, all ReadRequest, req RetainReque
 	return young, err
 }
 
-// serveWall answers rpc.Wall with the time of day. If the request has an age in µs, the answer is the time from which that
-// age may be subtracted: it is earlier if the age reaches back to backdated entries.
-func (l Limits) serveWall(_ context.Context, request []byte) ([]byte, error) {
+// serveWall answers status.WallCall.
+func (l Limits) serveWall(_ context.Context, req status.WallRequest) (replication.Time, error) {
 	wall := l.engine.cfg.Clock.Wall()
-	if words := rpc.Decode[uint64](request); len(words) > 0 {
-		age := int64(words[0])
-		wall = l.spare(wall-age) + age
+	if age := req.AgeMicros; age != nil {
+		wall = l.spare(wall-*age) + *age
 	}
-	return rpc.Encode(uint64(wall)), nil
+	return replication.Time(wall), nil
 }
 
 // agreedCutoff returns the date before which entries have reached an age for a majority of the members. So neither one
 // wrong clock can make entries old, nor a member that was down while they were backdated.
 func (l Limits) agreedCutoff(ctx context.Context, config replication.Configuration, age time.Duration) (int64, error) {
-	request := rpc.Encode(uint64(age.Microseconds()))
-	wall := agreed[replication.Time](ctx, l.engine, config, rpc.Wall, l.serveWall, request)
+	request := status.WallRequest{AgeMicros: new(age.Microseconds())}
+	wall := agreed(ctx, l.engine, config, status.WallCall, l.serveWall, request)
 	if wall == 0 {
 		return 0, &Error{Op: "trim", Kind: KindNoQuorum, Err: errors.New("a majority of the members does not tell the time")}
 	}
@@ -187,8 +192,9 @@ func (l Limits) agreedCutoff(ctx context.Context, config replication.Configurati
 // agreed calls a method that answers with a number on all members, and returns the highest number that
 // a majority has reached; 0 if no majority answers. While the members change, it needs both majorities.
 // here answers for this node.
-func agreed[T replication.EntryID | replication.Time](
-	ctx context.Context, e *Engine, config replication.Configuration, method string, here rpc.Handler, request []byte,
+func agreed[Request any, T replication.EntryID | replication.Time](
+	ctx context.Context, e *Engine, config replication.Configuration,
+	method rpc.Method[Request, T], here func(context.Context, Request) (T, error), request Request,
 ) T {
 	ctx, cancel := context.WithTimeout(ctx, e.Patience.question())
 	defer cancel()
@@ -198,9 +204,9 @@ func agreed[T replication.EntryID | replication.Time](
 	for i, n := range nodes {
 		asking.Go(func() {
 			if n != e.cfg.Self {
-				numbers[i] = T(rpc.CallWord(ctx, e.cfg.Peers, n, method, request))
+				numbers[i], _ = method.Call(ctx, e.cfg.Peers, n, request)
 			} else if answer, err := here(ctx, request); err == nil {
-				numbers[i] = T(rpc.Decode[uint64](answer)[0])
+				numbers[i] = answer
 			}
 		})
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"sync/atomic"
 
-	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -133,8 +132,8 @@ func (t *Tiers) Exceeds(ctx context.Context, run ReadRequest, bytes int64) bool 
 	if first, _ := e.Limits.FirstWithinHere(run.Stream, run.To, uint64(bytes)); first <= run.From {
 		return false
 	}
-	request := rpc.Encode(uint64(run.Stream), uint64(run.To), uint64(bytes))
-	return agreed[replication.EntryID](ctx, e, e.newest(run.Stream, run.Config), rpc.Within, e.Limits.serveWithin, request) > run.From
+	request := withinRequest{Stream: run.Stream, Commit: run.To, Bytes: uint64(bytes)}
+	return agreed(ctx, e, e.newest(run.Stream, run.Config), withinCall, e.Limits.serveWithin, request) > run.From
 }
 
 // narrow leaves the archived entries out of a search by time: the entries before the result's From are older than wall,

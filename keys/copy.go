@@ -2,7 +2,6 @@ package keys
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"io"
 	"slices"
@@ -16,28 +15,56 @@ import (
 // pieceBytes is how much of a file one call carries.
 const pieceBytes = 256 << 10
 
+var (
+	// segmentCall asks for the name of the file of a segment.
+	segmentCall = rpc.Declare[segmentRequest, string]("index/segment", rpc.Fixed, rpc.Text)
+	// keySegmentCall is segmentCall for the index of a stream's key.
+	keySegmentCall = rpc.Declare[segmentPlace, string]("keys/segment", rpc.Fixed, rpc.Text)
+	// fileCall asks for a piece of such a file.
+	fileCall = rpc.Declare[fileRequest, []byte]("keys/file", rpc.AtMost(1<<10, codeFileRequest), rpc.Bytes)
+)
+
+// segmentPlace describes the segment that covers Entry. Unless After is 0, the segment must begin right after that entry.
+type segmentPlace struct {
+	Stream       replication.StreamID
+	Entry, After replication.EntryID
+}
+
+type segmentRequest struct {
+	Place segmentPlace
+	Index segment.Fingerprint
+}
+
+type fileRequest struct {
+	Offset uint64
+	Name   string
+}
+
+func codeFileRequest(c *rpc.Coder, r *fileRequest) {
+	rpc.Word(c, &r.Offset)
+	rpc.Text(c, &r.Name)
+}
+
 // copySegment copies the segment that covers entry next from another member, and reports whether it has succeeded. The
 // copy transfers 8 bytes for each entry, where building the segment would read the entries themselves. The copy is
 // checked when it is used, like any other file.
 func (s *stream) copySegment(ctx context.Context, next replication.EntryID) bool {
 	x, list := s.index, s.list()
 	d, _ := x.catalog.Snapshot().StreamByID(s.id)
-	call := func(method string, request []byte) ([]byte, error) {
-		return x.cfg.Engine.CallMember(ctx, s.id, d.Config, method, request)
-	}
-	method, words := rpc.KeySegment, []uint64{uint64(s.id), uint64(next), uint64(lastOf(list).ID)}
+	place := segmentPlace{Stream: s.id, Entry: next, After: lastOf(list).ID}
+	call := keySegmentCall.Prepare(place)
 	if s.fingerprint != segment.Key {
-		method, words = rpc.IndexSegment, append(words, uint64(s.fingerprint))
+		call = segmentCall.Prepare(segmentRequest{Place: place, Index: s.fingerprint})
 	}
-	name, err := call(method, rpc.Encode(words...))
-	seg, ok := segment.Parse(string(name))
+	name, err := x.cfg.Engine.CallMember(ctx, s.id, d.Config, call)
+	seg, ok := segment.Parse(name)
 	p, hosted := x.cfg.Engine.Progress(s.id)
 	if err != nil || !ok || !hosted || !s.owns(seg) || seg.Last.ID > p.Commit() || !x.hasRoomFor(seg) {
 		return false
 	}
 	err = x.cfg.Dir.Write(seg.Name(), true, func(w io.Writer) error {
 		for offset := uint64(0); ; offset += pieceBytes {
-			piece, err := call(rpc.KeyFile, append(rpc.Encode(offset), name...))
+			piece, err := x.cfg.Engine.CallMember(ctx, s.id, d.Config, fileCall.Prepare(fileRequest{Offset: offset, Name: name}))
 			if err != nil {
 				return err
 			}
@@ -59,30 +86,32 @@ func (x *Index) hasRoomFor(seg segment.Segment) bool {
 
 var errNoSegment = errors.New("this node has no such segment")
 
-// serveSegment answers rpc.KeySegment and rpc.IndexSegment. It checks the segment first, or else the caller would
-// copy a bad one again and again.
-func (x *Index) serveSegment(ctx context.Context, request []byte) ([]byte, error) {
-	w := append(rpc.Decode[replication.EntryID](request), replication.EntryID(segment.Key))
-	s, entry, after := x.stream(replication.StreamID(w[0]), segment.Fingerprint(w[3])), w[1], w[2]
+func (x *Index) serveKeySegment(ctx context.Context, place segmentPlace) (string, error) {
+	return x.serveSegment(ctx, segmentRequest{Place: place, Index: segment.Key})
+}
+
+// serveSegment answers segmentCall. It checks the segment first, or else the caller would copy a bad one again and again.
+func (x *Index) serveSegment(ctx context.Context, req segmentRequest) (string, error) {
+	s, entry, after := x.stream(req.Place.Stream, req.Index), req.Place.Entry, req.Place.After
 	if s == nil {
-		return nil, errNoSegment
+		return "", errNoSegment
 	}
 	list := s.list()
 	i := slices.IndexFunc(list, func(seg segment.Segment) bool { return span{seg.First(), seg.Last.ID}.has(entry) })
 	if i < 0 || list[i].Blind || after != 0 && list[i].After.ID != after {
-		return nil, errNoSegment
+		return "", errNoSegment
 	}
-	return []byte(list[i].Name()), s.verify(ctx, list[len(list)-1])
+	return list[i].Name(), s.verify(ctx, list[len(list)-1])
 }
 
-// serveFile answers rpc.KeyFile.
-func (x *Index) serveFile(_ context.Context, request []byte) ([]byte, error) {
-	seg, ok := segment.Parse(string(request[8:]))
+// serveFile answers fileCall.
+func (x *Index) serveFile(_ context.Context, req fileRequest) ([]byte, error) {
+	seg, ok := segment.Parse(req.Name)
 	s := x.stream(seg.Stream, seg.Index)
 	if !ok || s == nil {
 		return nil, errNoSegment
 	}
-	piece, err := segment.ReadPiece(x.cfg.Dir, seg, binary.BigEndian.Uint64(request), pieceBytes)
+	piece, err := segment.ReadPiece(x.cfg.Dir, seg, req.Offset, pieceBytes)
 	s.discardDamaged(err)
 	return piece, err
 }

@@ -2,11 +2,9 @@ package keys
 
 import (
 	"context"
-	"encoding/json"
 	"time"
 
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/internal/turn"
 )
 
@@ -36,9 +34,8 @@ func (s *scanner) askForRuns(ctx context.Context) {
 	defer cancel()
 	q := filterQuestion{Stream: s.req.Stream, From: s.rest.low, To: s.rest.high, Descending: s.req.Descending,
 		Most: s.most, Filter: *s.req.Filter, OnlyRuns: true}
-	body, _ := json.Marshal(q) // it has only numbers
 	turn.Of(ctx).Pause()
-	answer, err := s.index.cfg.Engine.CallMember(ctx, s.req.Stream, s.req.Config, rpc.IndexLookUp, body)
+	answer, err := s.index.cfg.Engine.CallMember(ctx, s.req.Stream, s.req.Config, filterCall.Prepare(q))
 	if err == nil && s.receive(answer) == nil && s.received != nil {
 		s.runs = nil
 	}

@@ -2,7 +2,6 @@ package keys
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 
 	"github.com/walle-log/walle/engine"
@@ -10,13 +9,23 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// filterQuestion is a request of rpc.IndexLookUp, as JSON. The member returns scattered candidates themselves, as for
-// rpc.Keys. For long runs and evicted entries it returns only their ids, because the node that asks reads those faster
-// by itself:
-//
-//	answer   | 0 8 | the last entry that it has passed 8 | first 8 | last 8 | first 8 …
-//
-// A member that lacks an index with the filter's fingerprint names all entries.
+// filterCall asks a member for the next candidates of a filter. The member returns the entries of scattered candidates,
+// as for lookUpCall. For long runs and evicted entries it returns only the runs, because the node that asks reads those
+// faster by itself. A member that lacks an index with the filter's fingerprint names all entries.
+var filterCall = rpc.Declare[filterQuestion, memberPart]("index/read", rpc.JSON, codePartWithRuns)
+
+func codePartWithRuns(c *rpc.Coder, p *memberPart) {
+	codePart(c, p)
+	if p.Candidates {
+		rpc.List(codeSpan)(c, &p.Runs)
+	}
+}
+
+func codeSpan(c *rpc.Coder, s *span) {
+	rpc.Word(c, &s.low)
+	rpc.Word(c, &s.high)
+}
+
 type filterQuestion struct {
 	Stream       replication.StreamID
 	From, To     replication.EntryID
@@ -29,20 +38,18 @@ type filterQuestion struct {
 
 func (s *scanner) askFiltered(ctx context.Context, f Filter) {
 	q := filterQuestion{s.req.Stream, s.rest.low, s.rest.high, s.req.Descending, s.most, s.stride, f, false}
-	body, _ := json.Marshal(q) // it has only numbers
-	s.startCall(ctx, rpc.IndexLookUp, body)
+	s.startCall(ctx, filterCall.Prepare(q))
 }
 
-// serveFiltered answers rpc.IndexLookUp.
-func (x *Index) serveFiltered(ctx context.Context, body []byte) ([]byte, error) {
-	var q filterQuestion
-	if json.Unmarshal(body, &q) != nil || q.From == 0 || q.From > q.To || q.Most < 1 {
-		return nil, errMalformed
+// serveFiltered answers filterCall.
+func (x *Index) serveFiltered(ctx context.Context, q filterQuestion) (memberPart, error) {
+	if q.From == 0 || q.From > q.To || q.Most < 1 {
+		return memberPart{}, errMalformed
 	}
 	limited, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
 	if err := x.awaitCommit(limited, q.Stream, q.To); err != nil {
-		return nil, err
+		return memberPart{}, err
 	}
 	read := engine.ReadRequest{Stream: q.Stream, From: q.From, Descending: q.Descending,
 		Pin: x.cfg.Engine.Pins.ForPeer(q.Stream, q.From, q.To)}
@@ -59,24 +66,14 @@ func (x *Index) serveFiltered(ctx context.Context, body []byte) ([]byte, error) 
 		s.rest = s.order.upTo(s.rest, s.planned)
 		return s.answerEntries(limited)
 	}
-	words := []replication.EntryID{0, s.planned}
-	for _, run := range s.runs {
-		words = append(words, run.low, run.high)
-	}
-	return rpc.Encode(words...), nil
+	return memberPart{Passed: s.planned, Candidates: true, Runs: slices.Clone(s.runs)}, nil
 }
 
-func (s *scanner) receiveRuns(answer []byte) error {
-	if len(answer) == 0 || len(answer)%16 != 0 {
-		return errMalformed
-	}
-	words := rpc.Decode[replication.EntryID](answer)
-	passed, list := words[1], []span(nil)
+func (s *scanner) receiveRuns(passed replication.EntryID, list []span) error {
 	left, ok := s.order.upTo(s.rest, passed), s.rest.has(passed)
-	for ends := range slices.Chunk(words[2:], 2) {
-		run := span{ends[0], ends[1]}
+	for _, run := range list {
 		ok = ok && !run.empty() && run.within(left) == run
-		left, list = s.order.after(left, s.order.end(run)), append(list, run)
+		left = s.order.after(left, s.order.end(run))
 	}
 	if !ok {
 		return errMalformed

@@ -8,7 +8,6 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
-	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/replication"
 )
@@ -67,7 +66,7 @@ func TestFilters(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		dir := t.TempDir()
 		f := newFixture(t, 2, dir)
-		f.cluster.Nodes[0].Calls.Handle(rpc.IndexLookUp, f.index.serveFiltered)
+		filterCall.Handle(f.cluster.Nodes[0].Calls, f.index.serveFiltered)
 		f.index.others.keep(map[replication.StreamID][]Definition{testStream: {byTens}})
 		for range 40 {
 			f.append(25, 400)

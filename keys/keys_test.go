@@ -12,7 +12,6 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/internal/row"
-	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -58,8 +57,8 @@ func newFixture(t testing.TB, nodes int, dir string, otherMembers ...int) *fixtu
 	f.must(err)
 	f.disk = &watchedDisk{Storage: n.Store}
 	f.open(dir, testBatch)
-	n.Calls.Handle(rpc.Keys, func(ctx context.Context, body []byte) ([]byte, error) {
-		return f.index.serveLookUp(ctx, rpc.Keys, body)
+	lookUpCall.Handle(n.Calls, func(ctx context.Context, r lookUpRequest) (memberPart, error) {
+		return f.index.serveLookUp(ctx, r, false)
 	})
 	return f
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine/enginetest"
-	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/pgfront"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/tools/longtest"
@@ -78,7 +77,7 @@ func TestRecoverWaitsForFormerMember_Slow(t *testing.T) {
 		exec(t, conn, "ALTER STREAM s SET (members = '{n1,n2,n4}')")
 		eventually(t, conn, "former", "SELECT coalesce(min(state), '') FROM walle.replicas WHERE stream = 's' AND node = 'n5'")
 		stop(3)
-		s.nodes.Nodes[4].Calls.Handle(rpc.Copies, func(context.Context, []byte) ([]byte, error) { return nil, context.DeadlineExceeded })
+		s.nodes.Nodes[4].Calls.HandleBytes("catalog/copies", func(context.Context, []byte) ([]byte, error) { return nil, context.DeadlineExceeded })
 		if got, want := run(conn, "ALTER STREAM s RECOVER FROM n1"), `55000 former member "n5" does not answer`; got != want {
 			t.Errorf("%q, want %q", got, want)
 		}

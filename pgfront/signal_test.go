@@ -15,7 +15,6 @@ import (
 	"github.com/walle-log/walle/certs"
 	"github.com/walle-log/walle/certs/certstest"
 	"github.com/walle-log/walle/engine/enginetest"
-	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/pgfront"
 )
 
@@ -57,7 +56,7 @@ func TestClusterSessions(t *testing.T) {
 
 		far := s.connect(2)
 		warnings = nil
-		s.nodes.Nodes[2].Calls.Handle(rpc.Sessions, func(context.Context, []byte) ([]byte, error) { return nil, errors.New("cut off") })
+		s.nodes.Nodes[2].Calls.HandleBytes("sessions", func(context.Context, []byte) ([]byte, error) { return nil, errors.New("cut off") })
 		exec(t, operator, "SELECT * FROM walle.cluster_sessions")
 		eventually(t, operator, "false", fmt.Sprintf("SELECT pg_terminate_backend(%d)::text", far.PgConn().PID()))
 		for _, want := range []string{"its sessions are not listed", "the session with PID"} {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/monitor/cutoff"
 	"github.com/walle-log/walle/pgfront"
 	"github.com/walle-log/walle/query/tempfile"
@@ -69,7 +68,7 @@ func (s *server) serveSQL(context.Context) error {
 	front.Cluster().Health.Register(&s.calls)
 	front.Cluster().Usage.Register(&s.calls)
 	front.Cluster().Indexes.Register(&s.calls)
-	s.calls.Handle(rpc.Metrics, front.Cluster().History.ServeCall)
+	front.Cluster().History.Register(&s.calls)
 	s.sql.running.Go(func() {
 		if err := front.Serve(s.sql.listener); err != nil {
 			s.die(err)

@@ -46,7 +46,7 @@ func TestNearestFirst(t *testing.T) {
 // Release 0.5 must be able to read where the system stream is, although it knows no hosts.
 func TestSystemInfoKeepsItsFormat(t *testing.T) {
 	s := NewFold([]Node{{ID: 1, Name: "n1", Host: "db1"}}).Now()
-	if err := decode(Version8, s.EncodeSystemInfo(), new(SystemInfo).format); err != nil {
+	if err := decode(Version8, EncodeSystemInfo(s.SystemInfo()), new(SystemInfo).format); err != nil {
 		t.Error(err)
 	}
 }

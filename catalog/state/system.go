@@ -95,11 +95,13 @@ func (info *SystemInfo) format(c *coder) {
 	repeated(c, &info.Nodes, 12, c.node)
 }
 
-// EncodeSystemInfo returns the SystemInfo of s, encoded.
-func (s *Snapshot) EncodeSystemInfo() []byte {
-	info := SystemInfo{Config: s.system, Recovery: s.recovery, Nodes: s.Nodes()}
-	return encode(systemInfoFormat, info.format)
+// SystemInfo returns the SystemInfo of s.
+func (s *Snapshot) SystemInfo() SystemInfo {
+	return SystemInfo{Config: s.system, Recovery: s.recovery, Nodes: s.Nodes()}
 }
+
+// EncodeSystemInfo returns the bytes of a SystemInfo.
+func EncodeSystemInfo(info SystemInfo) []byte { return encode(systemInfoFormat, info.format) }
 
 // DecodeSystemInfo is the inverse of EncodeSystemInfo.
 func DecodeSystemInfo(buf []byte) (info SystemInfo, err error) {

@@ -2,6 +2,7 @@ package archiver_test
 
 import (
 	"context"
+	"encoding/binary"
 	"strings"
 	"testing"
 	"time"
@@ -61,7 +62,7 @@ func TestHungVerifier_Slow(t *testing.T) {
 	longtest.Slow(t)
 	run(t, 2, func(t *testing.T, f *fixture) {
 		for _, n := range f.Nodes {
-			n.Calls.Handle(rpc.ArchiveVerify, func(ctx context.Context, _ []byte) ([]byte, error) {
+			n.Calls.HandleBytes("archive/verify", func(ctx context.Context, _ []byte) ([]byte, error) {
 				<-ctx.Done()
 				return nil, ctx.Err()
 			})
@@ -121,11 +122,11 @@ func TestSlowCopyOfKeys_Slow(t *testing.T) {
 		var served rpc.Mux
 		index.Register(&served)
 		index.Register(f.Nodes[0].Calls)
-		f.Nodes[0].Calls.Handle(rpc.KeyFile, func(ctx context.Context, request []byte) ([]byte, error) {
+		f.Nodes[0].Calls.HandleBytes("keys/file", func(ctx context.Context, request []byte) ([]byte, error) {
 			const pieceBytes = 256 << 10
 			backoff.Sleep(ctx, 110*time.Second)
-			piece, err := served.Serve(ctx, rpc.KeyFile, request)
-			if rpc.Decode[uint64](request[:8])[0] < 2*pieceBytes {
+			piece, err := served.Serve(ctx, "keys/file", request)
+			if binary.BigEndian.Uint64(request) < 2*pieceBytes {
 				piece = append(piece, make([]byte, pieceBytes-len(piece))...)
 			}
 			return piece, err

@@ -72,7 +72,7 @@ func (p *Purger) Close() {
 }
 
 // Register makes mux answer the calls of other nodes.
-func (p *Purger) Register(mux *rpc.Mux) { mux.Handle(rpc.Purge, rpc.JSON(p.answer)) }
+func (p *Purger) Register(mux *rpc.Mux) { purgeCall.Handle(mux, rpc.Infallible(p.answer)) }
 
 const (
 	// triesPerInterval limits how often a purge that ended with Holds is retried within one purge_interval.
@@ -156,7 +156,9 @@ func (p *Purger) noteProgress(step string, bytesLeft uint64) {
 // ticket names a pass of a node.
 type ticket struct{ Process, Pass uint64 }
 
-// request is the request of rpc.Purge.
+// purgeCall asks a node to purge its files, or how far it is.
+var purgeCall = rpc.Declare[request, answer]("purge", rpc.JSON, rpc.JSON)
+
 type request struct {
 	// Await is the ticket from the previous answer. A ticket that this process did not issue, such as the zero ticket,
 	// asks for a new purge. A node that restarts therefore purges again. If Await is nil, the request only asks for

@@ -3,7 +3,6 @@ package clock
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"slices"
 
 	"github.com/walle-log/walle/internal/rpc"
@@ -82,11 +81,16 @@ func (c *Clock) addBackdatedLocked(added Period) {
 	c.backdated = all[max(0, len(all)-maxPeriods):]
 }
 
-// ServeBackdated answers rpc.Backdated.
-func (c *Clock) ServeBackdated(context.Context, []byte) ([]byte, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return json.Marshal(c.backdated)
+// backdatedCall asks for a node's periods.
+var backdatedCall = rpc.Declare[rpc.None, []Period]("clock/backdated", rpc.Empty, rpc.JSON)
+
+// RegisterBackdated makes mux tell other nodes the periods of this one.
+func (c *Clock) RegisterBackdated(mux *rpc.Mux) {
+	backdatedCall.Handle(mux, func(context.Context, rpc.None) ([]Period, error) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return slices.Clone(c.backdated), nil
+	})
 }
 
 // learnBackdated adds the periods of the peers that are not in answered yet. Once per start is enough, because a running
@@ -97,12 +101,8 @@ func (c *Clock) learnBackdated(ctx context.Context, answered map[replication.Nod
 			continue
 		}
 		limited, cancel := context.WithTimeout(ctx, readTimeout)
-		answer, err := c.cfg.Call(limited, p.ID, rpc.Backdated, nil)
+		periods, err := backdatedCall.Call(limited, c.cfg.Call, p.ID, rpc.None{})
 		cancel()
-		var periods []Period
-		if err == nil {
-			err = json.Unmarshal(answer, &periods)
-		}
 		answered[p.ID] = err == nil
 		c.mu.Lock()
 		for _, period := range periods {

@@ -15,13 +15,13 @@
 package clock
 
 import (
-	"context"
 	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -37,7 +37,7 @@ type Config struct {
 	Machine node.Clock
 	Peers   func() []Peer          // all other nodes of the cluster
 	Links   func() <-chan struct{} // closed when a peer connects or disconnects
-	Call    func(ctx context.Context, to replication.NodeID, method string, body []byte) ([]byte, error)
+	Call    rpc.PeersFunc[replication.NodeID]
 	Logger  *slog.Logger
 	Hold    time.Duration // for how long a jump of the majority's clocks is not trusted; 0 trusts it at once
 

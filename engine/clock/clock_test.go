@@ -3,7 +3,6 @@ package clock_test
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -110,15 +109,15 @@ func (c cluster) start(i int) {
 }
 
 func (c cluster) call(_ context.Context, to replication.NodeID, method string, body []byte) ([]byte, error) {
-	switch m := c[to]; {
-	case method == rpc.Backdated:
-		return m.clock.ServeBackdated(context.Background(), body)
-	case method == rpc.Clock:
+	m := c[to]
+	if method == "clock/read" {
 		time.Sleep(time.Duration(m.late.Load()))
 		defer time.Sleep(time.Duration(m.slow.Load()))
-		return m.clock.ServeCall(context.Background(), body)
 	}
-	return nil, errors.New("no such method")
+	var mux rpc.Mux
+	m.clock.RegisterReadings(&mux)
+	m.clock.RegisterBackdated(&mux)
+	return mux.Serve(context.Background(), method, body)
 }
 
 // A node must use the median of the clocks if a majority agrees, and warn if that is more than a minute away.

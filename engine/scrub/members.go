@@ -17,11 +17,25 @@ import (
 // when it finds damage in any file, and after a while, and then reads the entries again. On a node that could not start
 // again, no replica counts as verified.
 
-// The answers to rpc.Verified and rpc.Verify.
+var (
+	// verifiedCall asks whether a member has verified its replica during a change of members.
+	verifiedCall = rpc.Declare[verifyRequest, proof]("engine/vouch", rpc.Fixed, rpc.Word)
+	// verifyCall is like verifiedCall, but also makes the member read its replica if it has not.
+	verifyCall = rpc.Declare[verifyRequest, proof]("engine/verify", rpc.Fixed, rpc.Word)
+)
+
+type verifyRequest struct {
+	Stream replication.StreamID
+	Change replication.ConfigNumber // see changeOf
+}
+
+// proof says how a member has verified its replica.
+type proof uint64
+
 const (
-	unverified        = iota
-	verifiedByReading // it has read all entries
-	verifiedByCopying // its replica began empty, and checks each entry as it arrives
+	unverified        proof = iota
+	verifiedByReading       // it has read all entries
+	verifiedByCopying       // its replica began empty, and checks each entry as it arrives
 )
 
 // verifyStepBytes is how many bytes of one replica are read before the next has its turn.
@@ -54,41 +68,44 @@ func changeOf(c replication.Configuration) replication.ConfigNumber {
 // MembersVerified reports whether the members of config, which must be complete, have verified their entries. If not,
 // they do so in the background and repair what is damaged, and the caller asks again later.
 func (v *Verifier) MembersVerified(ctx context.Context, id replication.StreamID, config replication.Configuration) bool {
-	ask := func(method string, member replication.NodeID) uint64 {
+	req := verifyRequest{Stream: id, Change: changeOf(config)}
+	ask := func(member replication.NodeID, method rpc.Method[verifyRequest, proof], here func(context.Context, verifyRequest) proof) proof {
 		if member == v.cfg.Self {
-			return v.replicaVerified(method, id, changeOf(config))
+			return here(ctx, req)
 		}
 		ctx, cancel := context.WithTimeout(ctx, v.cfg.Timeout)
 		defer cancel()
-		return rpc.CallWord(ctx, v.cfg.Peers, member, method, rpc.Encode(uint64(id), uint64(changeOf(config))))
+		answer, _ := method.Call(ctx, v.cfg.Peers, member, req)
+		return answer
 	}
-	copied := func(m replication.NodeID) bool { return ask(rpc.Verified, m) == verifiedByCopying }
+	copied := func(m replication.NodeID) bool { return ask(m, verifiedCall, v.serveVerified) == verifiedByCopying }
 	if len(config.Members) > 1 && slices.ContainsFunc(config.Members, copied) {
 		return true
 	}
 	all := true
 	for _, m := range config.Members {
-		all = ask(rpc.Verify, m) != unverified && all
+		all = ask(m, verifyCall, v.serveVerify) != unverified && all
 	}
 	return all
 }
 
-// serveVerified returns the handler of rpc.Verified or rpc.Verify.
-func (v *Verifier) serveVerified(method string) rpc.Handler {
-	return func(_ context.Context, request []byte) ([]byte, error) {
-		w := rpc.Decode[uint64](request)
-		return rpc.Encode(v.replicaVerified(method, replication.StreamID(w[0]), replication.ConfigNumber(w[1]))), nil
-	}
+func (v *Verifier) serveVerified(_ context.Context, req verifyRequest) proof {
+	return v.replicaVerified(req, false)
 }
 
-func (v *Verifier) replicaVerified(method string, id replication.StreamID, change replication.ConfigNumber) uint64 {
-	if answer := v.entriesVerified(method, id, change); answer != unverified && v.checkStart() == nil {
+func (v *Verifier) serveVerify(_ context.Context, req verifyRequest) proof {
+	return v.replicaVerified(req, true)
+}
+
+// replicaVerified says how this node has verified its replica. With mustRead, only a reading counts, and it starts one.
+func (v *Verifier) replicaVerified(req verifyRequest, mustRead bool) proof {
+	if answer := v.entriesVerified(req.Stream, req.Change, mustRead); answer != unverified && v.checkStart() == nil {
 		return answer
 	}
 	return unverified
 }
 
-func (v *Verifier) entriesVerified(method string, id replication.StreamID, change replication.ConfigNumber) uint64 {
+func (v *Verifier) entriesVerified(id replication.StreamID, change replication.ConfigNumber, mustRead bool) proof {
 	p, hosted := v.cfg.Node.Progress(id)
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -100,13 +117,13 @@ func (v *Verifier) entriesVerified(method string, id replication.StreamID, chang
 		r = &verification{change: change, began: now, damage: damage}
 		v.of[id] = r
 	}
-	answer := uint64(unverified)
+	answer := unverified
 	switch {
 	case r.read:
 		answer = verifiedByReading
-	case method == rpc.Verified && r.copied && r.damage == damage:
+	case !mustRead && r.copied && r.damage == damage:
 		answer = verifiedByCopying
-	case method == rpc.Verify && !r.reading:
+	case mustRead && !r.reading:
 		r.reading, r.until = true, 0
 		v.reading.Go(func() { v.verifyReplica(id, r, p.Commit()) })
 	}

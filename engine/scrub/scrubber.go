@@ -3,6 +3,7 @@ package scrub
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"sync"
@@ -76,7 +77,7 @@ func StartScrubber(v *Verifier) *Scrubber {
 }
 
 // Register makes mux answer the calls of other nodes about the scrub.
-func (s *Scrubber) Register(mux *rpc.Mux) { mux.Handle(rpc.Scrubbed, s.serveResults) }
+func (s *Scrubber) Register(mux *rpc.Mux) { resultsCall.Handle(mux, rpc.Infallible(s.resultsHere)) }
 
 // Wait returns once the scrub has stopped. Config.Closing must have ended.
 func (s *Scrubber) Wait() { s.running.Wait() }
@@ -284,35 +285,33 @@ func (s *Scrubber) repaired(d damagedRun) bool {
 	return errors.Is(err, ErrNoReplica)
 }
 
+// resultsCall asks for the results of a node's scrub. The answer has a Result for each stream.
+var resultsCall = rpc.Declare[[]replication.StreamID, []Result]("engine/scrubbed",
+	rpc.List(rpc.Word[replication.StreamID]), rpc.List(codeResult))
+
+func codeResult(c *rpc.Coder, r *Result) {
+	rpc.Word(c, &r.To)
+	rpc.Word(c, &r.At)
+	rpc.Word(c, &r.Damaged)
+	rpc.Word(c, &r.Repaired)
+}
+
 // Results asks a node for the results of its scrub for its replicas of some streams.
 func (s *Scrubber) Results(ctx context.Context, member replication.NodeID, ids []replication.StreamID) ([]Result, error) {
 	if member == s.cfg.Self {
-		return s.resultsHere(ids), nil
+		return s.resultsHere(ctx, ids), nil
 	}
 	ctx, cancel := progress.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
-	answer, err := rpc.CallWords(ctx, s.cfg.Peers, member, rpc.Scrubbed, rpc.Encode(ids...), 4*len(ids))
-	if err != nil {
-		return nil, err
+	list, err := resultsCall.Call(ctx, s.cfg.Peers, member, ids)
+	if err == nil && len(list) != len(ids) {
+		return nil, fmt.Errorf("node %v answered with %d results for %d streams", member, len(list), len(ids))
 	}
-	list := make([]Result, 0, len(ids))
-	for w := range slices.Chunk(answer, 4) {
-		list = append(list, Result{To: replication.EntryID(w[0]), At: int64(w[1]), Damaged: w[2], Repaired: w[3]})
-	}
-	return list, nil
-}
-
-// serveResults answers rpc.Scrubbed.
-func (s *Scrubber) serveResults(_ context.Context, request []byte) ([]byte, error) {
-	var answer []uint64
-	for _, k := range s.resultsHere(rpc.Decode[replication.StreamID](request)) {
-		answer = append(answer, uint64(k.To), uint64(k.At), k.Damaged, k.Repaired)
-	}
-	return rpc.Encode(answer...), nil
+	return list, err
 }
 
 // resultsHere returns the results of some replicas.
-func (s *Scrubber) resultsHere(ids []replication.StreamID) []Result {
+func (s *Scrubber) resultsHere(_ context.Context, ids []replication.StreamID) []Result {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	list := make([]Result, len(ids))

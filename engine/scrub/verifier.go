@@ -67,8 +67,8 @@ func NewVerifier(cfg Config) *Verifier {
 
 // Register makes mux answer the calls of other nodes' MembersVerified.
 func (v *Verifier) Register(mux *rpc.Mux) {
-	mux.Handle(rpc.Verified, v.serveVerified(rpc.Verified))
-	mux.Handle(rpc.Verify, v.serveVerified(rpc.Verify))
+	verifiedCall.Handle(mux, rpc.Infallible(v.serveVerified))
+	verifyCall.Handle(mux, rpc.Infallible(v.serveVerify))
 }
 
 func (v *Verifier) uptime() time.Duration { return time.Since(v.opened) }

@@ -39,6 +39,9 @@ func (in *Inspector) NoteLoss(loss Loss) {
 	l.noted++
 }
 
+// lossesCall asks a node why its sessions have lost their claims of a stream.
+var lossesCall = rpc.Declare[replication.StreamID, []Loss]("engine/losses", rpc.JSON, rpc.JSON)
+
 // Losses returns the losses of a stream that a node remembers, in any order; none if the node does not answer.
 func (in *Inspector) Losses(ctx context.Context, n replication.NodeID, id replication.StreamID) []Loss {
 	if n == in.cfg.Self {
@@ -46,7 +49,7 @@ func (in *Inspector) Losses(ctx context.Context, n replication.NodeID, id replic
 	}
 	ctx, cancel := context.WithTimeout(ctx, in.cfg.Timeout())
 	defer cancel()
-	list, _ := rpc.CallJSON[[]Loss](ctx, in.cfg.Peers, n, rpc.Losses, id)
+	list, _ := lossesCall.Call(ctx, in.cfg.Peers, n, id)
 	return list
 }
 

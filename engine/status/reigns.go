@@ -48,6 +48,9 @@ func (in *Inspector) ReignsHere(id replication.StreamID) (replication.ReignRepor
 	return in.cfg.Node.Reigns(id)
 }
 
+// reignsCall asks a member for its list of a stream's reigns.
+var reignsCall = rpc.Declare[replication.StreamID, reignsAnswer]("engine/reigns", rpc.JSON, rpc.JSON)
+
 // reignsAnswer is a replication.ReignReport as JSON, so a field keeps its name.
 type reignsAnswer struct {
 	Hosted  bool
@@ -65,7 +68,7 @@ func (in *Inspector) askReigns(ctx context.Context, n replication.NodeID, id rep
 		var err error
 		if n == in.cfg.Self {
 			a = in.answerReigns(ctx, id)
-		} else if a, err = rpc.CallJSON[reignsAnswer](ctx, in.cfg.Peers, n, rpc.Reigns, id); err != nil {
+		} else if a, err = reignsCall.Call(ctx, in.cfg.Peers, n, id); err != nil {
 			return reignsAnswer{from: n}
 		}
 		if a.Hosted || !delay.Wait(ctx) {

@@ -54,35 +54,45 @@ func (in *Inspector) Answering(ctx context.Context, id replication.StreamID, con
 	return members
 }
 
+// damageCall asks why a replica is quarantined. The answer is empty if it is not.
+var damageCall = rpc.Declare[replication.StreamID, string]("engine/damage", rpc.Word, rpc.Text)
+
 // damageOf returns a member's description of what is wrong with its replica.
 func (in *Inspector) damageOf(ctx context.Context, member replication.NodeID, id replication.StreamID) string {
 	if member == in.cfg.Self {
-		return in.damageHere(id)
+		return in.damageHere(ctx, id)
 	}
 	ctx, cancel := context.WithTimeout(ctx, in.cfg.Timeout())
 	defer cancel()
-	why, err := in.cfg.Peers.Call(ctx, member, rpc.Damage, rpc.Encode(id))
-	if err != nil || len(why) == 0 {
+	why, err := damageCall.Call(ctx, in.cfg.Peers, member, id)
+	if err != nil || why == "" {
 		return "damaged"
 	}
-	return string(why)
+	return why
 }
 
-func (in *Inspector) damageHere(id replication.StreamID) string {
+func (in *Inspector) damageHere(_ context.Context, id replication.StreamID) string {
 	if why := in.cfg.Node.Quarantined(id); why != nil {
 		return why.Error()
 	}
 	return ""
 }
 
-// serveDamage answers rpc.Damage.
-func (in *Inspector) serveDamage(_ context.Context, request []byte) ([]byte, error) {
-	return []byte(in.damageHere(rpc.Decode[replication.StreamID](request)[0])), nil
+// WallCall asks for a node's time of day, in µs since 1970. Package engine answers it, and uses it for retention.
+var WallCall = rpc.Declare[WallRequest, replication.Time]("engine/wall", codeWallRequest, rpc.Word)
+
+// WallRequest is the request of WallCall.
+type WallRequest struct {
+	// AgeMicros, unless it is nil, asks for the time from which that age may be subtracted. That time is earlier than
+	// the time of day if the age reaches back to backdated entries.
+	AgeMicros *int64
 }
+
+func codeWallRequest(c *rpc.Coder, r *WallRequest) { rpc.Optional(rpc.Word[int64])(c, &r.AgeMicros) }
 
 // Responds reports whether the process of another node answers before ctx ends. Unlike a question about a stream,
 // this does not wait for the goroutine that owns the stream.
 func (in *Inspector) Responds(ctx context.Context, to replication.NodeID) bool {
-	_, err := in.cfg.Peers.Call(ctx, to, rpc.Wall, nil)
+	_, err := WallCall.Call(ctx, in.cfg.Peers, to, WallRequest{})
 	return err == nil
 }

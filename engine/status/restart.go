@@ -9,6 +9,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
+// restartWaitCall asks a member how much longer it waits for a lease only because it has restarted.
+var restartWaitCall = rpc.Declare[replication.StreamID, time.Duration]("engine/restart-wait", rpc.Word, rpc.Word)
+
 // RestartWaits returns those of some nodes whose replicas of a stream wait out a lease only because they have restarted,
 // and for how much longer at most.
 func (in *Inspector) RestartWaits(ctx context.Context, id replication.StreamID, nodes []replication.NodeID) (waiting []replication.NodeID, longest time.Duration) {
@@ -19,9 +22,9 @@ func (in *Inspector) RestartWaits(ctx context.Context, id replication.StreamID, 
 	for i, n := range nodes {
 		asking.Go(func() {
 			if n == in.cfg.Self {
-				waits[i] = in.cfg.Node.RestartWait(id)
+				waits[i] = in.restartWaitHere(ctx, id)
 			} else {
-				waits[i] = time.Duration(rpc.CallWord(ctx, in.cfg.Peers, n, rpc.RestartWait, rpc.Encode(uint64(id))))
+				waits[i], _ = restartWaitCall.Call(ctx, in.cfg.Peers, n, id)
 			}
 		})
 	}
@@ -34,7 +37,6 @@ func (in *Inspector) RestartWaits(ctx context.Context, id replication.StreamID, 
 	return waiting, longest
 }
 
-func (in *Inspector) serveRestartWait(_ context.Context, request []byte) ([]byte, error) {
-	id := replication.StreamID(rpc.Decode[uint64](request)[0])
-	return rpc.Encode(uint64(in.cfg.Node.RestartWait(id))), nil
+func (in *Inspector) restartWaitHere(_ context.Context, id replication.StreamID) time.Duration {
+	return in.cfg.Node.RestartWait(id)
 }

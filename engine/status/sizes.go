@@ -2,11 +2,15 @@ package status
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
+
+// sizesCall asks how many bytes some replicas take on a node's disk. The answer has a size for each stream.
+var sizesCall = rpc.Declare[[]replication.StreamID, []uint64]("engine/sizes", codeStreams, rpc.List(rpc.Word[uint64]))
 
 // Sizes asks a node how many bytes its replicas of some streams take on its disk: 0 for one that it
 // does not have. See DiskUsage. Another node can be asked about rpc.MaxStreams at a time, from
@@ -17,12 +21,11 @@ func (in *Inspector) Sizes(ctx context.Context, member replication.NodeID, ids [
 	}
 	ctx, cancel := progress.WithTimeout(ctx, in.cfg.Timeout())
 	defer cancel()
-	return rpc.CallWords(ctx, in.cfg.Peers, member, rpc.Sizes, rpc.Encode(ids...), len(ids))
-}
-
-// serveSizes answers rpc.Sizes.
-func (in *Inspector) serveSizes(ctx context.Context, request []byte) ([]byte, error) {
-	return rpc.Encode(in.sizesHere(ctx, rpc.Decode[replication.StreamID](request))...), nil
+	sizes, err := sizesCall.Call(ctx, in.cfg.Peers, member, ids)
+	if err == nil && len(sizes) != len(ids) {
+		return nil, fmt.Errorf("node %v answered with %d sizes for %d streams", member, len(sizes), len(ids))
+	}
+	return sizes, err
 }
 
 // sizesHere returns the sizes of this node's replicas, also of former ones and of those that are being restored. One

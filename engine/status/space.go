@@ -91,27 +91,25 @@ func (in *Inspector) spaceOf(ctx context.Context, n replication.NodeID) NodeSpac
 	if ok && in.cfg.Clock.Now().Sub(seen.at) < spaceAge {
 		return seen.NodeSpace
 	}
-	answer := NodeSpace{Node: n}
-	if body, err := in.cfg.Peers.Call(ctx, n, rpc.Space, nil); err == nil {
-		answer.Space, err = decodeSpace(body)
-		answer.Known = err == nil
-	}
+	space, err := spaceCall.Call(ctx, in.cfg.Peers, n, rpc.None{})
+	answer := NodeSpace{Node: n, Known: err == nil, Space: space}
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.spaces[n] = spaceSeen{at: in.cfg.Clock.Now(), NodeSpace: answer}
 	return answer
 }
 
-// serveSpace answers rpc.Space.
-func (in *Inspector) serveSpace(context.Context, []byte) ([]byte, error) {
-	s := in.cfg.Storage.Space()
-	return append(rpc.Encode(s.Free, s.Total, s.Reserve), byte(s.Room)), nil
+// spaceCall asks for the space on a node's disk.
+var spaceCall = rpc.Declare[rpc.None, node.Space]("engine/space", rpc.Empty, codeSpace)
+
+func codeSpace(c *rpc.Coder, s *node.Space) {
+	rpc.Word(c, &s.Free)
+	rpc.Word(c, &s.Total)
+	rpc.Word(c, &s.Reserve)
+	rpc.Fixed(c, &s.Room)
+	if s.Room > node.RoomNone {
+		c.Fail(fmt.Errorf("unknown room %d on a disk", s.Room))
+	}
 }
 
-func decodeSpace(b []byte) (s node.Space, err error) {
-	if len(b) != 25 || node.Room(b[24]) > node.RoomNone {
-		return s, fmt.Errorf("%d bytes for the room on a disk", len(b))
-	}
-	w := rpc.Decode[uint64](b)
-	return node.Space{Free: w[0], Total: w[1], Reserve: w[2], Room: node.Room(b[24])}, nil
-}
+func (in *Inspector) serveSpace(context.Context, rpc.None) node.Space { return in.SpaceHere() }

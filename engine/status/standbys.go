@@ -7,6 +7,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
+// standbysCall asks a member for the claims that wait for a stream.
+var standbysCall = rpc.Declare[replication.StreamID, []replication.Standby]("engine/standbys", rpc.JSON, rpc.JSON)
+
 // Standbys lists the claims that wait behind a writer that WriterOf has found, in the order of their turns. It
 // returns false if the replica that knows those claims does not answer.
 func (in *Inspector) Standbys(ctx context.Context, id replication.StreamID, w Writer) ([]replication.Standby, bool) {
@@ -18,7 +21,7 @@ func (in *Inspector) Standbys(ctx context.Context, id replication.StreamID, w Wr
 	}
 	ctx, cancel := context.WithTimeout(ctx, in.cfg.Timeout())
 	defer cancel()
-	list, err := rpc.CallJSON[[]replication.Standby](ctx, in.cfg.Peers, w.lineAt, rpc.Standbys, id)
+	list, err := standbysCall.Call(ctx, in.cfg.Peers, w.lineAt, id)
 	return list, err == nil
 }
 

@@ -137,56 +137,56 @@ func superseded(s replication.Status, config replication.Configuration, replicas
 
 // termOf returns the term of a claim; 0 if it does not serve, or its node does not tell.
 func (in *Inspector) termOf(ctx context.Context, id replication.StreamID, claim replication.ClaimID) replication.Term {
-	return replication.Term(in.askClaim(ctx, rpc.ClaimTerm, id, claim))
+	return in.askClaim(ctx, termCall, in.termHere, id, claim)
 }
 
 // WriterSince returns when a writer's claim became ready; false if it has ended, or its node does not tell.
 func (in *Inspector) WriterSince(ctx context.Context, id replication.StreamID, w Writer) (time.Time, bool) {
-	since := in.askClaim(ctx, rpc.ClaimSince, id, w.Claim)
-	return time.UnixMicro(int64(since)).UTC(), since != 0
+	since := in.askClaim(ctx, sinceCall, in.sinceHere, id, w.Claim)
+	return time.UnixMicro(since).UTC(), since != 0
 }
 
 // WriterLatency returns how long the recent appends of a writer have taken; zero if its node does not tell.
 func (in *Inspector) WriterLatency(ctx context.Context, id replication.StreamID, w Writer) Latency {
-	if w.Node == in.cfg.Self {
-		return in.cfg.Serving(id, w.Claim.Nonce).Latency
-	}
-	ctx, cancel := context.WithTimeout(ctx, in.cfg.Timeout())
-	defer cancel()
-	words, err := rpc.CallWords(ctx, in.cfg.Peers, w.Node, rpc.ClaimLatency, rpc.Encode(uint64(id), w.Claim.Nonce), 2)
-	if err != nil {
-		return Latency{}
-	}
-	return Latency{Median: time.Duration(words[0]), P99: time.Duration(words[1])}
+	return in.askClaim(ctx, latencyCall, in.latencyHere, id, w.Claim)
 }
 
-func (in *Inspector) serveLatency(_ context.Context, request []byte) ([]byte, error) {
-	w := rpc.Decode[uint64](request)
-	c := in.cfg.Serving(replication.StreamID(w[0]), w[1])
-	return rpc.Encode(uint64(c.Median), uint64(c.P99)), nil
+// These calls ask a node about one of its own claims. The answer is zero unless that claim serves.
+var (
+	// termCall asks for the claim's term.
+	termCall = rpc.Declare[claimRequest, replication.Term]("engine/token", rpc.Fixed, rpc.Word)
+	// sinceCall asks when the claim began to serve, in µs since 1970.
+	sinceCall = rpc.Declare[claimRequest, int64]("engine/since", rpc.Fixed, rpc.Word)
+	// latencyCall asks how long the claim's recent appends have taken.
+	latencyCall = rpc.Declare[claimRequest, Latency]("engine/latency", rpc.Fixed, rpc.Fixed)
+)
+
+type claimRequest struct {
+	Stream replication.StreamID
+	Nonce  uint64
 }
 
-func (in *Inspector) askClaim(ctx context.Context, method string, id replication.StreamID, c replication.ClaimID) uint64 {
+// askClaim returns the answer of a claim's node, or zero if there is none. here answers for this node.
+func (in *Inspector) askClaim[Answer any](ctx context.Context, method rpc.Method[claimRequest, Answer],
+	here func(context.Context, claimRequest) Answer, id replication.StreamID, c replication.ClaimID) Answer {
+	req := claimRequest{Stream: id, Nonce: c.Nonce}
 	if c.Node == in.cfg.Self {
-		return in.claimHere(method, id, c.Nonce)
+		return here(ctx, req)
 	}
 	ctx, cancel := context.WithTimeout(ctx, in.cfg.Timeout())
 	defer cancel()
-	return rpc.CallWord(ctx, in.cfg.Peers, c.Node, method, rpc.Encode(uint64(id), c.Nonce))
+	answer, _ := method.Call(ctx, in.cfg.Peers, c.Node, req)
+	return answer
 }
 
-// serveClaim returns the handler of rpc.ClaimTerm or rpc.ClaimSince.
-func (in *Inspector) serveClaim(method string) rpc.Handler {
-	return func(_ context.Context, request []byte) ([]byte, error) {
-		w := rpc.Decode[uint64](request)
-		return rpc.Encode(in.claimHere(method, replication.StreamID(w[0]), w[1])), nil
-	}
+func (in *Inspector) termHere(_ context.Context, req claimRequest) replication.Term {
+	return in.cfg.Serving(req.Stream, req.Nonce).Term
 }
 
-func (in *Inspector) claimHere(method string, id replication.StreamID, nonce uint64) uint64 {
-	c := in.cfg.Serving(id, nonce)
-	if method == rpc.ClaimSince {
-		return uint64(c.Since)
-	}
-	return uint64(c.Term)
+func (in *Inspector) sinceHere(_ context.Context, req claimRequest) int64 {
+	return in.cfg.Serving(req.Stream, req.Nonce).Since
+}
+
+func (in *Inspector) latencyHere(_ context.Context, req claimRequest) Latency {
+	return in.cfg.Serving(req.Stream, req.Nonce).Latency
 }

@@ -189,10 +189,20 @@ func (w *WriterWatch) awaitChange(ctx context.Context, config replication.Config
 	return changed
 }
 
+// versionCall asks for the version of a replica's state, once it is not the known one. The answer is 0 if the version
+// does not change within watchRest.
+var versionCall = rpc.Declare[versionRequest, uint64]("engine/version", rpc.Fixed, rpc.Word)
+
+type versionRequest struct {
+	Stream replication.StreamID
+	Known  uint64
+}
+
 // nextVersion returns the version of a replica's state once it is not the known one; 0 if the node does not tell.
 func (in *Inspector) nextVersion(ctx context.Context, n replication.NodeID, id replication.StreamID, known uint64) uint64 {
 	if n != in.cfg.Self {
-		return rpc.CallWord(ctx, in.cfg.Peers, n, rpc.StateVersion, rpc.Encode(uint64(id), known))
+		version, _ := versionCall.Call(ctx, in.cfg.Peers, n, versionRequest{Stream: id, Known: known})
+		return version
 	}
 	p, hosted := in.cfg.Node.Progress(id)
 	if !hosted {
@@ -211,10 +221,8 @@ func (in *Inspector) nextVersion(ctx context.Context, n replication.NodeID, id r
 	}
 }
 
-// serveVersion answers rpc.StateVersion.
-func (in *Inspector) serveVersion(ctx context.Context, request []byte) ([]byte, error) {
+func (in *Inspector) serveVersion(ctx context.Context, req versionRequest) uint64 {
 	ctx, cancel := context.WithTimeout(ctx, watchRest)
 	defer cancel()
-	w := rpc.Decode[uint64](request)
-	return rpc.Encode(in.nextVersion(ctx, in.cfg.Self, replication.StreamID(w[0]), w[1])), nil
+	return in.nextVersion(ctx, in.cfg.Self, req.Stream, req.Known)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/grpcnet"
 	"github.com/walle-log/walle/replication/node"
@@ -134,7 +135,9 @@ func TestReportEncoding(t *testing.T) {
 	if err := json.Unmarshal([]byte(`{"Replicas":"AQI="}`), &got); err == nil {
 		t.Error("half a replica is accepted")
 	}
-	starting, _ := Starting(t.Context(), nil)
+	var mux rpc.Mux
+	RegisterStarting(&mux)
+	starting, _ := mux.Serve(t.Context(), "health", []byte("{}"))
 	if err := json.Unmarshal(starting, &got); err != nil || !got.Opening {
 		t.Errorf("a node that starts says %+v, %v", got, err)
 	}

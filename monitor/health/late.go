@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
-	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -72,7 +71,7 @@ func (l *lateNodes) ask(ctx context.Context, peers catalog.Peers, n replication.
 	defer l.asking.Delete(n)
 	ctx, cancel := context.WithTimeout(ctx, lateTimeout)
 	defer cancel()
-	if r, err := rpc.CallJSON[report](ctx, peers, n, rpc.Health, request{Chores: true}); err == nil {
+	if r, err := healthCall.Call(ctx, peers, n, request{Chores: true}); err == nil {
 		l.note(n, r)
 	}
 }

@@ -28,7 +28,7 @@ func TestOverloadedIsNotHung(t *testing.T) {
 			{0, 0, "well", "n2"},
 		} {
 			s.waiting[1].Store(step.waiting)
-			s.Nodes[1].Calls.Handle(rpc.Health, rpc.JSON(func(ctx context.Context, req request) report {
+			healthCall.Handle(s.Nodes[1].Calls, rpc.Infallible(func(ctx context.Context, req request) report {
 				backoff.Sleep(ctx, step.delay)
 				return s.checkers[1].answer(ctx, req)
 			}))

@@ -13,7 +13,6 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/control/quota"
 	"github.com/walle-log/walle/engine/status"
-	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/grpcnet"
 )
@@ -110,7 +109,7 @@ func (c *Checker) ask(ctx context.Context, n *nodeState, req request) (report, e
 	if n.Name == c.cfg.Node {
 		return c.answer(ctx, req), nil
 	}
-	return rpc.CallJSON[report](ctx, c.cfg.Peers, n.ID, rpc.Health, req)
+	return healthCall.Call(ctx, c.cfg.Peers, n.ID, req)
 }
 
 // absenceOf says why a node has given no report, right after the call.

@@ -2,7 +2,6 @@ package metrics
 
 import (
 	"context"
-	"encoding/json"
 	"sync"
 	"time"
 
@@ -18,7 +17,7 @@ const (
 	// keptSamples cover an hour.
 	keptSamples = int(time.Hour / Interval)
 
-	// askTimeout is how long a node may take to answer rpc.Metrics.
+	// askTimeout is how long a node may take to answer samplesCall.
 	askTimeout = 800 * time.Millisecond
 )
 
@@ -44,8 +43,13 @@ func (h *History) own() []Sample {
 	return h.samples
 }
 
-// ServeCall answers rpc.Metrics.
-func (h *History) ServeCall(context.Context, []byte) ([]byte, error) { return json.Marshal(h.own()) }
+// samplesCall asks for a node's recent samples.
+var samplesCall = rpc.Declare[rpc.None, []Sample]("metrics", rpc.Empty, rpc.JSON)
+
+// Register makes mux answer the calls of other nodes for the samples of this one.
+func (h *History) Register(mux *rpc.Mux) {
+	samplesCall.Handle(mux, func(context.Context, rpc.None) ([]Sample, error) { return h.own(), nil })
+}
 
 // NodeSamples are the samples of one node, oldest first.
 type NodeSamples struct {
@@ -67,7 +71,7 @@ func (h *History) Of(ctx context.Context, nodes []state.Node) []NodeSamples {
 			answer.Samples = h.own()
 			continue
 		}
-		asking.Go(func() { answer.Samples, answer.Err = rpc.CallJSON[[]Sample](ctx, h.Peers, n.ID, rpc.Metrics, nil) })
+		asking.Go(func() { answer.Samples, answer.Err = samplesCall.Call(ctx, h.Peers, n.ID, rpc.None{}) })
 	}
 	asking.Wait()
 	return list

@@ -26,7 +26,9 @@ type Cluster struct {
 	Peers catalog.Peers
 }
 
-// request and answer are the messages of rpc.Usage.
+// usageCall asks what roles and statements have used of a node.
+var usageCall = rpc.Declare[request, answer]("usage", rpc.JSON, rpc.JSON)
+
 type request struct {
 	Statements bool // return the statements instead of the totals
 }
@@ -37,7 +39,7 @@ type answer struct {
 }
 
 // Register makes mux answer the calls of other nodes about the usage of this one.
-func (c *Cluster) Register(mux *rpc.Mux) { mux.Handle(rpc.Usage, rpc.JSON(c.answer)) }
+func (c *Cluster) Register(mux *rpc.Mux) { usageCall.Handle(mux, rpc.Infallible(c.answer)) }
 
 func (c *Cluster) answer(_ context.Context, req request) answer {
 	if !req.Statements {
@@ -76,7 +78,7 @@ func (c *Cluster) askAll(ctx context.Context, s *state.Snapshot, req request, us
 		case n.Name == c.Self:
 			answers[i] = c.answer(ctx, req)
 		case s.StateOf(n.ID) != state.NodeDropped:
-			asking.Go(func() { answers[i], errs[i] = rpc.CallJSON[answer](ctx, c.Peers, n.ID, rpc.Usage, req) })
+			asking.Go(func() { answers[i], errs[i] = usageCall.Call(ctx, c.Peers, n.ID, req) })
 		}
 	}
 	asking.Wait()

@@ -134,8 +134,11 @@ func (c *Cluster) askAll(ctx context.Context, nodes []state.Node, r request) (al
 	return slices.Concat(answers...), missing
 }
 
+// sessionsCall lists or signals a node's sessions.
+var sessionsCall = rpc.Declare[request, []Session]("sessions", rpc.JSON, rpc.JSON)
+
 func (c *Cluster) ask(ctx context.Context, node replication.NodeID, r request) ([]Session, error) {
-	sessions, err := rpc.CallJSON[[]Session](ctx, c.Peers, node, rpc.Sessions, r)
+	sessions, err := sessionsCall.Call(ctx, c.Peers, node, r)
 	if err != nil && ctx.Err() != nil {
 		return nil, fmt.Errorf("no answer within %v", askTimeout)
 	}
@@ -144,7 +147,7 @@ func (c *Cluster) ask(ctx context.Context, node replication.NodeID, r request) (
 
 // Register makes mux answer the calls of other nodes about the sessions of this one.
 func (c *Cluster) Register(mux *rpc.Mux) {
-	mux.Handle(rpc.Sessions, rpc.JSON(func(_ context.Context, r request) []Session { return c.answer(r) }))
+	sessionsCall.Handle(mux, rpc.Infallible(func(_ context.Context, r request) []Session { return c.answer(r) }))
 }
 
 func (c *Cluster) answer(r request) []Session {

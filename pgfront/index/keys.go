@@ -33,7 +33,9 @@ func (r *Registry) DueDefinitions(d state.Desc) []keys.Definition {
 	return slices.DeleteFunc(r.Definitions(d), func(x keys.Definition) bool { return !isDue[x.Fingerprint] })
 }
 
-// keyQuestion is a request of rpc.KeyProgress.
+// keyProgressCall asks a node how far it has built the index of one further key.
+var keyProgressCall = rpc.Declare[keyQuestion, keys.Progress]("keys/progress", rpc.JSON, rpc.JSON)
+
 type keyQuestion struct {
 	Stream replication.StreamID
 	Index  segment.Fingerprint
@@ -74,5 +76,5 @@ func (r *Registry) askKey(ctx context.Context, node replication.NodeID, q keyQue
 	}
 	ctx, cancel := progress.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	return rpc.CallJSON[keys.Progress](ctx, r.cfg.Peers, node, rpc.KeyProgress, q)
+	return keyProgressCall.Call(ctx, r.cfg.Peers, node, q)
 }

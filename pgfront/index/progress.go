@@ -19,10 +19,13 @@ const askTimeout = 2 * time.Second
 // Report is the progress of indexes on one node.
 type Report map[state.IndexID]keys.Progress
 
+// progressCall asks a node how far it has built the indexes of some streams.
+var progressCall = rpc.Declare[[]replication.StreamID, Report]("index/progress", rpc.JSON, rpc.JSON)
+
 // Register makes mux answer the calls of other nodes.
 func (r *Registry) Register(mux *rpc.Mux) {
-	mux.Handle(rpc.IndexProgress, rpc.JSON(r.report))
-	mux.Handle(rpc.KeyProgress, rpc.JSON(r.keyProgress))
+	progressCall.Handle(mux, rpc.Infallible(r.report))
+	keyProgressCall.Handle(mux, rpc.Infallible(r.keyProgress))
 }
 
 func (r *Registry) report(_ context.Context, streams []replication.StreamID) Report {
@@ -68,7 +71,7 @@ func (r *Registry) ask(ctx context.Context, node replication.NodeID, streams []r
 	}
 	ctx, cancel := progress.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	return rpc.CallJSON[Report](ctx, r.cfg.Peers, node, rpc.IndexProgress, streams)
+	return progressCall.Call(ctx, r.cfg.Peers, node, streams)
 }
 
 func (r *Registry) isSelf(node replication.NodeID) bool {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine/clock"
-	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -61,7 +60,7 @@ func (p *process) openClock(logger *slog.Logger) node.Clock {
 		Machine: steadyMachine{p}, Peers: p.clockPeers, Links: w.net.Changed, Call: p.Call, Logger: logger, Hold: w.weights.clockHold,
 	})
 	// Backdated periods are neither saved nor served, so a restarted node is like one that has not heard of them yet.
-	p.calls.Handle(rpc.Clock, c.ServeCall)
+	c.RegisterReadings(&p.calls)
 	go c.Run(p.serving)
 	return agreedClock{c, p}
 }

@@ -28,7 +28,7 @@ func copyMutants() []mutant {
 		{name: "a void copy is deleted although it has more entries than the members", dir: "engine", file: "gate.go", rests: "copies are kept", hunter: nodes,
 			old: "\tcase own.ID > s.Point:\n\t\treturn false, nil\n", new: "\tcase own.ID > s.Point:\n\t\treturn true, nil\n"},
 		{name: "one replica's estimate trims a stream", dir: "engine", file: "retain.go", rests: "copies are kept", hunter: nodes,
-			old: "first = min(all.To, agreed[replication.EntryID](ctx, l.engine, all.Config, rpc.Within, l.serveWithin, request))", new: "first, _ = min(all.To, first), request"},
+			old: "first = min(all.To, agreed(ctx, l.engine, all.Config, withinCall, l.serveWithin, request))", new: "first, _ = min(all.To, first), request"},
 		{name: "a writer shows the term that it tries to rise to", file: "won_term.go", rests: "terms are unique and grow", hunter: nodes,
 			old: "return w.wonTerm }", new: "return w.term }"},
 	}

@@ -26,7 +26,7 @@ func machineMutants() []mutant {
 		{name: "new nodes do not know of a pause", dir: clock, file: "compare.go", rests: times,
 			test: test{clock, "^TestNewNodesLearnOfPause$"}, old: "c.learnBackdated(ctx, answered)", new: "clear(answered)"},
 		{name: "a member that has missed a pause deletes entries", dir: "engine", file: "retain.go", rests: times,
-			test: test{"server/sim", "^TestClocksAfterPause$"}, old: "l.spare(wall-age) + age", new: "wall - age + age"},
+			test: test{"server/sim", "^TestClocksAfterPause$"}, old: "l.spare(wall-*age) + *age", new: "wall - *age + *age"},
 		{name: "nodes slew apart", dir: clock, file: "compare.go", rests: times,
 			test: test{clock, "^TestSlewsTogether$"}, old: "c.slewTogetherLocked(readings, goal, now)", new: ""},
 		{name: "errors of measurement draw a slew out", dir: clock, file: "slew.go", rests: "A4",

@@ -28,7 +28,7 @@ func snapshotMutants() []mutant {
 		{name: "snapshots: ten minutes have no margin", dir: "engine/grace", file: "erase.go", rests: "G2",
 			test: test{"engine/grace", "^TestTenMinutes$"}, old: "k.cfg.Period - sweepEvery", new: "10 * time.Minute"},
 		{name: "snapshots: a restart forgets what has expired", dir: "engine", file: "pin_members.go", rests: "C3",
-			test: inSim("TestReportOutlastsRestarts"), old: "hosted && len(w) > 1", new: "hosted && false"},
+			test: inSim("TestReportOutlastsRestarts"), old: "hosted && req.Below != nil", new: "hosted && false"},
 		{name: "snapshots: a restart makes an old trim seem new", dir: cut, file: "rewind.go", rests: "C3",
 			test: inSim("TestReportOutlastsRestarts"), old: "if first >= p.First ||", new: "if ok && first >= p.First ||"},
 		{name: "snapshots: streams wait one after the other", dir: "engine", file: "ends.go", rests: "waits do not add up", test: cutOff,

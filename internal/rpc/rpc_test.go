@@ -3,117 +3,127 @@ package rpc
 import (
 	"context"
 	"errors"
+	"reflect"
 	"testing"
 )
 
-// Nodes of two releases call each other during an upgrade, so a released method must keep its name, and must accept
-// the same requests.
-func TestReleasedMethods(t *testing.T) {
-	const none = -1
-	released := []struct {
-		method, name      string
-		accepted, refused int // sizes of requests
-	}{
-		{Bounds, "engine/bounds", 24, 16},
-		{Within, "engine/within", 24, 32},
-		{Wall, "engine/wall", 0, none},
-		{Clock, "clock/read", 0, none},
-		{Backdated, "clock/backdated", 0, none},
-		{Reading, "engine/reading", 8, 0},
-		{FirstAt, "engine/first-at", 16, 8},
-		{Expired, "engine/expired", 8, 0},
-		{LeadAt, "engine/lead-at", 16, 8},
-		{Space, "engine/space", 0, none},
-		{Sizes, "engine/sizes", 65536, 65544},
-		{Synced, "engine/synced", 0, none},
-		{Step, "engine/step", 0, none},
-		{Commits, "engine/commits", 65536, 65544},
-		{Damage, "engine/damage", 8, 0},
-		{ClaimTerm, "engine/token", 16, 8},
-		{ClaimSince, "engine/since", 16, 8},
-		{RestartWait, "engine/restart-wait", 8, 16},
-		{Standbys, "engine/standbys", 1, none},
-		{Reigns, "engine/reigns", 1, none},
-		{Losses, "engine/losses", 1, none},
-		{ClaimLatency, "engine/latency", 16, 8},
-		{StateVersion, "engine/version", 16, 8},
-		{Scrubbed, "engine/scrubbed", 1 << 20, 9},
-		{Verified, "engine/vouch", 16, 8},
-		{Verify, "engine/verify", 16, 8},
-		{Append, "catalog/append", 8 << 20, 8<<20 + 1},
-		{Relay, "catalog/relay", 8 << 20, 8<<20 + 1},
-		{Announce, "catalog/announce", 8 << 20, 8<<20 + 1},
-		{ReachedOn, "catalog/reached-on", 16, 8},
-		{System, "catalog/system", 0, none},
-		{Reached, "catalog/reached", 1, 8<<20 + 1},
-		{Unchanged, "catalog/unchanged", 32, 24},
-		{Informed, "catalog/informed", 16, 8},
-		{Saved, "catalog/saved", 0, none},
-		{Fetch, "catalog/fetch", 3, none},
-		{Copies, "catalog/copies", 3, none},
-		{Discard, "catalog/discard", 3, none},
-		{Keys, "keys/read", 33, none},
-		{KeysOrIDs, "keys/ids", 33, none},
-		{KeySegment, "keys/segment", 24, 16},
-		{KeyFile, "keys/file", 80, 7},
-		{IndexSegment, "index/segment", 32, 24},
-		{IndexLookUp, "index/read", 33, none},
-		{IndexProgress, "index/progress", 0, none},
-		{KeyProgress, "keys/progress", 2, none},
-		{ArchiveProbe, "archive/probe", 2, none},
-		{ArchiveVerify, "archive/verify", 2, none},
-		{ArchiveVerifying, "archive/verifying", 2, none},
-		{ArchiveLacks, "archive/lacks", 2, none},
-		{ArchiveAcquired, "archive/acquired", 2, none},
-		{ArchiveOwned, "archive/owned", 2, none},
-		{Purge, "purge", 2, none},
-		{Health, "health", 2, none},
-		{Metrics, "metrics", 0, none},
-		{Sessions, "sessions", 2, none},
-		{Usage, "usage", 2, none},
+type (
+	sumRequest struct {
+		Stream, After uint64
+		WaitMS        int64
 	}
-	if len(released) != len(requests) {
-		t.Errorf("the table has %d methods, and this test %d", len(requests), len(released))
+	sumAnswer struct{ First, Commit uint64 }
+)
+
+var sumCall = Declare[sumRequest, sumAnswer]("test/sum", Fixed, Fixed)
+
+func serveSum(_ context.Context, r sumRequest) sumAnswer {
+	return sumAnswer{First: r.Stream, Commit: r.After + uint64(r.WaitMS)}
+}
+
+func loopback(mux *Mux) PeersFunc[int] {
+	return func(ctx context.Context, _ int, method string, request []byte) ([]byte, error) {
+		return mux.Serve(ctx, method, request)
 	}
+}
+
+// A caller must be able to tell a node that is starting from one that will never answer the call.
+func TestMux(t *testing.T) {
 	var mux Mux
-	zeros := make([]byte, 8<<20+1)
-	for _, r := range released {
-		if _, err := mux.Serve(t.Context(), r.name, zeros[:r.accepted]); !errors.Is(err, ErrStarting) {
-			t.Errorf("%s without a handler: %v", r.name, err)
-		}
-		mux.Handle(r.method, func(context.Context, []byte) ([]byte, error) { return []byte(r.name), nil })
-		if answer, err := mux.Serve(t.Context(), r.name, zeros[:r.accepted]); string(answer) != r.name {
-			t.Errorf("%s with %d bytes reaches %q: %v", r.name, r.accepted, answer, err)
-		}
-		if r.refused == none {
-			continue
-		}
-		if _, err := mux.Serve(t.Context(), r.name, zeros[:r.refused]); !errors.Is(err, ErrUnsupported) {
-			t.Errorf("%s with %d bytes: %v", r.name, r.refused, err)
-		}
+	if _, err := sumCall.Call(t.Context(), loopback(&mux), 1, sumRequest{}); !errors.Is(err, ErrStarting) {
+		t.Errorf("a method without a handler: %v", err)
 	}
-	if _, err := mux.Serve(t.Context(), "engine/later", nil); !errors.Is(err, ErrUnsupported) {
+	sumCall.Handle(&mux, Infallible(serveSum))
+	if got, err := sumCall.Call(t.Context(), loopback(&mux), 1, sumRequest{7, 8, 9}); err != nil || got != (sumAnswer{7, 17}) {
+		t.Errorf("got %+v, %v", got, err)
+	}
+	if _, err := mux.Serve(t.Context(), "test/later", nil); !errors.Is(err, ErrUnsupported) {
 		t.Errorf("an unknown method: %v", err)
 	}
-}
-
-// echo answers with the request.
-type echo struct{}
-
-func (echo) Call(_ context.Context, _ int, _ string, request []byte) ([]byte, error) {
-	return request, nil
-}
-
-// Callers index the answer of CallWords, so one of another size must be an error.
-func TestCallWords(t *testing.T) {
-	const two = "\x00\x00\x00\x00\x00\x00\x01\x02\x00\x00\x00\x00\x00\x00\x00\x03"
-	if got := Encode[uint64](258, 3); string(got) != two {
-		t.Errorf("two words are encoded as %x", got)
+	for _, size := range []int{0, 23, 25} {
+		if _, err := mux.Serve(t.Context(), "test/sum", make([]byte, size)); !errors.Is(err, ErrUnsupported) {
+			t.Errorf("a request of %d bytes: %v", size, err)
+		}
 	}
-	for size := range len(two) + 1 {
-		got, err := CallWords(t.Context(), echo{}, 1, Wall, []byte(two[:size]), 1)
-		if (err == nil) != (size == 8) || err == nil && got[0] != 258 {
-			t.Errorf("an answer of %d bytes gives %v, %v", size, got, err)
+}
+
+// Callers that ignore the error rely on a zero answer, so an answer of another size must not be decoded in part.
+func TestMalformedAnswer(t *testing.T) {
+	for _, answer := range []string{"", "12345678", "1234567812345678+"} {
+		peers := PeersFunc[int](func(context.Context, int, string, []byte) ([]byte, error) { return []byte(answer), nil })
+		if got, err := sumCall.Call(t.Context(), peers, 1, sumRequest{}); err == nil || got != (sumAnswer{}) {
+			t.Errorf("the answer %q gives %+v, %v", answer, got, err)
+		}
+	}
+}
+
+// Two methods of one name would take each other's calls.
+func TestNameIsTaken(t *testing.T) {
+	defer func() {
+		if recover() == nil {
+			t.Error("a name can be declared twice")
+		}
+	}()
+	Declare[None, None]("test/sum", Empty, Empty)
+}
+
+type mixed struct {
+	Word   int64
+	Flag   bool
+	Small  uint16
+	Little uint64
+	Varint uint64
+	Items  [][]byte
+}
+
+func codeMixed(c *Coder, m *mixed) {
+	Word(c, &m.Word)
+	Flag(c, &m.Flag)
+	Fixed(c, &m.Small)
+	LittleEndian(c, &m.Little)
+	Uvarint(c, &m.Varint)
+	List(Sized)(c, &m.Items)
+}
+
+// A message must be read as it was written, and must be refused if it is cut within a field.
+func TestFormats(t *testing.T) {
+	const head = "\xff\xff\xff\xff\xff\xff\xff\xfe" + "\x00\x00\x00\x00\x00\x00\x00\x01" + "\x01\x02" +
+		"\x01\x02\x00\x00\x00\x00\x00\x00" + "\xac\x02"
+	const message = head + "\x00\x00\x00\x02ab"
+	format, want := Format[mixed](codeMixed), mixed{-2, true, 0x0102, 0x0201, 300, [][]byte{[]byte("ab")}}
+	if got, err := format.encode(want); err != nil || string(got) != message {
+		t.Errorf("encoded as %q, %v", got, err)
+	}
+	if got, err := format.decode([]byte(message)); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("decoded as %+v, %v", got, err)
+	}
+	for n := range len(message) {
+		if _, err := format.decode([]byte(message[:n])); (err == nil) != (n == len(head)) {
+			t.Errorf("%d bytes give the error %v", n, err)
+		}
+	}
+	if _, err := Format[int](Fixed[int]).encode(1); err == nil {
+		t.Error("an int, which has no fixed size, is encoded")
+	}
+}
+
+// A message may share the memory of its first field, so a later field must not overwrite what follows that memory.
+func TestBytesAreNotOverwritten(t *testing.T) {
+	memory := []byte("abcd")
+	twice := Format[[]byte](func(c *Coder, b *[]byte) { Bytes(c, b); Bytes(c, b) })
+	if got, _ := twice.encode(memory[:2]); string(got) != "abab" || string(memory) != "abcd" {
+		t.Errorf("the message is %q, and the memory %q", got, memory)
+	}
+}
+
+// BenchmarkCall measures both ends of a small call, without a network.
+func BenchmarkCall(b *testing.B) {
+	var mux Mux
+	sumCall.Handle(&mux, Infallible(serveSum))
+	peers := loopback(&mux)
+	for b.Loop() {
+		if _, err := sumCall.Call(b.Context(), peers, 1, sumRequest{7, 8, 9}); err != nil {
+			b.Fatal(err)
 		}
 	}
 }

@@ -14,24 +14,24 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// Node has the parts of a node that a commit uses.
+// Node holds the parts of a node that a commit uses.
 type Node struct {
 	Catalog   *catalog.Catalog
 	Engine    *engine.Engine
 	Sequencer *sequencer.Service
 }
 
-// Session is the client of a commit.
+// Session is the client's session on whose behalf a commit runs.
 type Session interface {
 	// Uninterrupted returns a context that only a shutdown ends, for work that must not stop halfway.
 	Uninterrupted(context.Context) (context.Context, context.CancelFunc)
 	// Holds reports whether the session has claimed a stream, and a majority has just renewed its lease.
 	Holds(context.Context, replication.StreamID) bool
-	// WaitForLease returns the context of a wait for another session's lease, to which lock_timeout applies.
+	// WaitForLease returns a context for waiting until another session's lease expires. lock_timeout applies to it.
 	WaitForLease(context.Context) (_ context.Context, end func())
 }
 
-// Rows are those of a transaction: for any of its new tables, and for one existing stream.
+// Rows are the rows that a transaction has inserted. They may go to any of its new tables, and to one existing stream.
 type Rows interface {
 	// Fills reports whether there are rows for the new table with a provisional id.
 	Fills(id replication.StreamID) bool
@@ -43,7 +43,7 @@ type Rows interface {
 	Append(ctx context.Context, tables map[replication.StreamID]state.Desc) error
 }
 
-// NoRows is for a statement that is a whole transaction.
+// NoRows implements Rows for a transaction that inserts nothing, such as a single DDL statement.
 type NoRows struct{}
 
 func (NoRows) Fills(replication.StreamID) bool                                   { return false }
@@ -51,31 +51,41 @@ func (NoRows) Fill(context.Context, replication.StreamID, state.Desc) error     
 func (NoRows) Try(context.Context) (*state.Desc, error)                          { return nil, nil }
 func (NoRows) Append(context.Context, map[replication.StreamID]state.Desc) error { return nil }
 
-// Commit is the commit of a draft. The functions are needed only for a draft that gives an existing table new rules.
+// Commit publishes the changes of one Draft, and appends the rows of its transaction.
+//
+// For example, a transaction creates the table a, inserts into a, and adds a unique key to the table b. Run fills a
+// nameless table, tests the rows of b for duplicates, and then writes one catalog entry that names the table and adds
+// the key. That entry alone would not do: rows are stored in their own streams, and b takes appends all the time.
+//
+// Test, TypeOf and AwaitKeys are needed only if the draft adds rules to an existing table.
 type Commit struct {
 	Node
 	Session Session
 	Draft   *Draft
 	Rows    Rows
-	// Test returns an error if a row of a table violates some rules. The table has the name and the schema of the draft.
+	// Test returns an error if a row of the table violates one of the rules. The table is described with the name and
+	// the schema that it has in the draft.
 	Test func(context.Context, state.Desc, Rules) error
 	// TypeOf returns the type of a column as SQL.
 	TypeOf func(state.Definition) string
-	// AwaitKeys waits until the members of a table have indexed its keys up to an entry, or cannot.
+	// AwaitKeys waits until the table's members have indexed its keys up to the given entry, or are unable to.
 	AwaitKeys func(context.Context, state.Desc, replication.EntryID)
 }
 
-// Result is a commit that is published.
+// Result describes a commit that has been published.
 type Result struct {
 	catalog.Committed
-	// Forced says that each statement which takes a name has said FORCE, and so accepts Committed.Lost.
+	// Forced is true if every statement that drops or renames a table specified FORCE. The client then accepts the
+	// losses that Committed.Lost reports.
 	Forced bool
-	// Unappended is the error of step 4, or nil.
+	// Unappended is the error from appending the rows to the existing stream (step 4 in the package comment), or nil.
 	Unappended error
 }
 
-// Run takes the steps. Until step 3, ctx can cancel it. After an error, nothing has changed unless the error is of
-// KindUnknown: then the commit may be published, without step 4.
+// Run performs the four steps in the package comment. ctx can cancel it until it publishes the changes (step 3).
+//
+// If Run returns an error, nothing has changed, unless the error is of KindUnknown. In that case the changes may have
+// been published, but the rows for the existing stream have not been appended.
 func (c Commit) Run(ctx context.Context) (Result, error) {
 	a := attempt{Commit: c, gentle: NewEviction(c.Catalog, c.Session, false), forced: NewEviction(c.Catalog, c.Session, true)}
 	r := Result{Forced: c.Draft.forcesAll()}
@@ -99,13 +109,14 @@ func (c Commit) Run(ctx context.Context) (Result, error) {
 	return r, nil
 }
 
-// errMovedOn ends an attempt whose streams another statement has changed meanwhile.
+// errMovedOn ends an attempt because another statement has changed its streams in the meantime. The commit is retried.
 var errMovedOn = errors.New("the commit has to begin again")
 
-// abandonedMax is how many attempts of one commit may be abandoned for it, or lose their reservations.
+// abandonedMax limits how many attempts of one commit may fail with state.ErrAbandoned. An attempt fails in that way
+// if it is abandoned by someone else, or if it loses a reservation.
 const abandonedMax = 5
 
-// attempting calls try until that has an outcome which another attempt would not change.
+// attempting calls try repeatedly, until try succeeds or returns an error that a retry would not fix.
 func attempting(try func() error) error {
 	for abandoned := 0; ; {
 		err := try()
@@ -120,12 +131,12 @@ func attempting(try func() error) error {
 	}
 }
 
-// attempt is the steps 1 to 3.
+// attempt holds the state for preparing and publishing a commit (steps 1 to 3 in the package comment).
 type attempt struct {
 	Commit
 	gentle, forced *Eviction
 
-	// Each run sets these anew.
+	// Each call of run resets the following fields.
 	prepared *catalog.Preparation
 	victims  map[*Eviction][]state.Desc
 	trials   []*trial
@@ -143,7 +154,7 @@ func (a *attempt) run(ctx context.Context) (catalog.Committed, error) {
 		return catalog.Committed{}, err
 	}
 	if err := a.work(ctx); err != nil {
-		if ctx.Err() == nil && a.prepared.IsAbandoned() { // the error may only be about a nameless table that is gone
+		if ctx.Err() == nil && a.prepared.IsAbandoned() { // err may only say that a nameless table is gone
 			err = state.Abandoned()
 		}
 		return catalog.Committed{}, err
@@ -191,7 +202,8 @@ func (a *attempt) plan(ctx context.Context) error {
 	return nil
 }
 
-// reserve waits for the other commits that are changing the draft's tables, and takes step 1 of its evictions.
+// reserve waits for other commits that are changing the draft's tables. Then it reserves the streams that the draft
+// drops or renames (step 1 of Eviction).
 func (a *attempt) reserve(ctx context.Context) error {
 	for _, t := range a.Draft.Changes().Tables() {
 		e := a.gentle
@@ -218,7 +230,7 @@ func (a *attempt) reserve(ctx context.Context) error {
 	return nil
 }
 
-// prepare is step 1.
+// prepare creates the nameless tables and sets the marks (step 1 in the package comment).
 func (a *attempt) prepare(ctx context.Context) (err error) {
 	marks, isNeeded := a.markings()
 	if !isNeeded || !hasMarks(a.Catalog) {
@@ -229,16 +241,16 @@ func (a *attempt) prepare(ctx context.Context) (err error) {
 		tables = append(tables, t.Creation())
 	}
 	a.nameless, err = a.prepared.Prepare(ctx, tables, marks)
-	if catalog.IsOvertaken(err) { // the fault may be a consumer's, which is not in the draft
+	if catalog.IsOvertaken(err) { // a consumer may have changed, which Draft.Check does not notice
 		return cmp.Or(a.Draft.Check(), errMovedOn)
 	}
 	return err
 }
 
-// markings returns the marks of the commit, and whether it has anything to prepare.
+// markings returns the marks that the commit sets, and whether the commit has anything to prepare.
 //
-// It marks all existing tables that it changes, and not only those that need it. Otherwise step 3 might have to wait for
-// another commit, which in turn waits for one of these marks.
+// The commit marks all existing tables that it changes, even those that need no preparation. Otherwise it might have
+// to wait for another commit before it can publish, while that commit waits for one of these marks: a deadlock.
 func (a *attempt) markings() (marks []state.Marking, isNeeded bool) {
 	isNeeded = len(a.filled)+len(a.trials) > 0
 	for _, t := range a.Draft.Changes().Tables() {
@@ -262,7 +274,8 @@ func (a *attempt) markings() (marks []state.Marking, isNeeded bool) {
 	return marks, isNeeded
 }
 
-// work is step 2. The rows for the existing stream come last, so that little can happen between their trial and step 4.
+// work renews the reservations, fills the new tables and validates the new rules (step 2 in the package comment). It
+// checks the rows for the existing stream last, so that little can change between that check and their append.
 func (a *attempt) work(ctx context.Context) error {
 	for _, e := range a.evictions() {
 		if err := cmp.Or(e.renew(ctx, a.victims[e]), e.checkCovered(a.Draft.victims(a.Catalog.Snapshot(), e.force), a.victims[e])); err != nil {
@@ -280,7 +293,7 @@ func (a *attempt) work(ctx context.Context) error {
 	return a.tryRows(ctx)
 }
 
-// tryRows returns the error that step 4 would get now.
+// tryRows returns the error that appending the rows for the existing stream would get now. It appends nothing.
 func (a *attempt) tryRows(ctx context.Context) error {
 	existing, err := a.Rows.Try(ctx)
 	if err != nil || existing == nil {
@@ -318,7 +331,8 @@ func (a *attempt) validate(ctx context.Context) error {
 	return nil
 }
 
-// current returns an existing table of a draft as the catalog has it, or has had it last.
+// current returns the catalog's current description of an existing table of a draft. If the table has been dropped
+// meanwhile, it returns the description that the draft started from.
 func (n Node) current(t state.DraftTable) state.Desc {
 	if d, exists := n.Catalog.Snapshot().StreamByID(t.ID()); exists {
 		return d
@@ -326,7 +340,8 @@ func (n Node) current(t state.DraftTable) state.Desc {
 	return *t.Before
 }
 
-// publish is step 3, which also checks the rights of the statements again.
+// publish writes the catalog entry that makes the changes visible (step 3 in the package comment). The privileges that
+// the statements needed are checked again at this point.
 func (a *attempt) publish(ctx context.Context) (catalog.Committed, error) {
 	if err := context.Cause(ctx); err != nil || a.Draft.Changes().IsEmpty() {
 		return catalog.Committed{}, err
@@ -335,7 +350,7 @@ func (a *attempt) publish(ctx context.Context) (catalog.Committed, error) {
 	for i, t := range a.filled {
 		nameless[t.ID()] = a.nameless[i].ID
 	}
-	lasting, cancel := a.Session.Uninterrupted(ctx) // or a cancel would leave the outcome unknown
+	lasting, cancel := a.Session.Uninterrupted(ctx) // cancelling now would leave the outcome unknown
 	defer cancel()
 	done, err := a.Draft.Publish(lasting, a.prepared.Commit(), nameless)
 	for _, e := range a.evictions() {

@@ -1,7 +1,8 @@
 // Package commit makes the changes of a transaction, or of one statement, visible all at once.
 //
-// Most changes are one entry of the catalog. Some need work first: new tables have to get their rows, new rules have to
-// hold for all rows, and a stream that loses its name must have no leader. That work is invisible, and can be abandoned:
+// Most changes are one entry of the catalog. Some changes need work first: new tables have to be filled, new rules
+// have to hold for all rows, and a stream that loses its name must have no leader. That work is invisible to other
+// sessions, and can be abandoned:
 //
 //	         ┌ 1 Prepare ─────────┐   ┌ 2 Work ────────────────┐   ┌ 3 Publish ─┐   ┌ 4 Append ────┐
 //	reserve ─┤ nameless tables,   ├───┤ renew, fill, validate, ├───┤ one entry  ├───┤ the rows for │
@@ -13,12 +14,21 @@
 // must prove that all the rest is there. A commit with nothing to prepare skips step 1.
 //
 //	commit.go     the steps                                                     start here
-//	draft.go      what the statements of a transaction leave for them
-//	rules.go      which rules the rows have yet to be tested for
-//	trial.go      the trial rules that stand in for those meanwhile
+//	draft.go      the changes that a transaction has not committed yet
+//	rules.go      which new rules the existing rows may violate
+//	trial.go      the trial rules, which apply while the existing rows are tested
 //	eviction.go   the leaders of streams that lose their names; also the same steps for a single DROP or RENAME
-//	room.go       whether the members of a stream can take rows
+//	room.go       whether the members of a stream have disk space for more rows
 //
-// catalog/state/prepared.go has the entries, and catalog.Preparations abandons the commits of nodes that have failed. This
-// package evaluates no SQL and has no rows: it leaves both to its caller, which is a session or the simulator.
+// catalog/state/prepared.go defines the catalog entries. catalog.Preparations abandons the commits of failed nodes.
+// This package evaluates no SQL and stores no rows: it leaves both to its caller, which is a session or the simulator.
+//
+// The comments use these words. A draft is the set of catalog changes that a transaction has made, but not committed.
+// A rule is a unique key, a check or a NOT NULL constraint. A trial rule is a temporary copy of a new rule, which
+// keeps writers from violating the rule while the existing rows are tested. A nameless table is a new table that other
+// sessions cannot find yet. A mark is a note on a stream in the catalog, which says that a commit is about to change
+// the stream. A victim is a stream or a consumer that loses its name to a DROP or a RENAME. To reserve a victim is to
+// claim it, so that no other session can be its leader.
+//
+// To test it: go test ./sqltests ./server/sim
 package commit

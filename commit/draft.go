@@ -9,15 +9,18 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Draft has the changes of a transaction. One goroutine owns it.
+// Draft holds the catalog changes that a transaction has made, but not committed. The transaction's own statements see
+// the changes, and other sessions do not. For example, after CREATE TABLE in a transaction block, the table exists
+// only in the draft until Commit.Run publishes it. One goroutine owns a Draft.
 type Draft struct {
 	*catalog.Draft
 	notes
 }
 
-// notes is what the statements of a draft have told its commit, apart from their changes.
+// notes holds what the statements of a draft have recorded for the commit, apart from their catalog changes.
 type notes struct {
-	// Revoked has the scopes of the statements that take rights away. Their client has to learn of nodes that miss the commit.
+	// Revoked lists the scopes of the statements that revoke privileges. The client has to be told if a node has not
+	// learned of such a commit.
 	Revoked []rights.Scope
 
 	forced []replication.StreamID // see NoteForce. Savepoints share the list, so it is never changed in place
@@ -35,13 +38,13 @@ type Savepoint struct {
 // Savepoint returns the present state.
 func (d *Draft) Savepoint() Savepoint { return Savepoint{d.Snapshot(), d.notes} }
 
-// RollbackTo returns to a savepoint, or with a snapshot of the catalog as its View to the beginning.
+// RollbackTo returns to a savepoint. To discard all changes, pass a Savepoint whose View is a snapshot of the catalog.
 func (d *Draft) RollbackTo(p Savepoint) {
 	d.Reset(p.View)
 	d.notes = p.notes
 }
 
-// NoteForce records whether a statement that takes a table's name has said FORCE.
+// NoteForce records whether the statement that drops or renames a table specified FORCE.
 func (d *Draft) NoteForce(table state.Desc, force bool) {
 	switch {
 	case d.isForced(table.ID) == force:
@@ -54,12 +57,13 @@ func (d *Draft) NoteForce(table state.Desc, force bool) {
 
 func (d *Draft) isForced(table replication.StreamID) bool { return slices.Contains(d.forced, table) }
 
-// forcesAll reports whether each statement that takes a name from a table has said FORCE.
+// forcesAll reports whether every statement that drops or renames a table specified FORCE.
 func (d *Draft) forcesAll() bool {
 	return !slices.ContainsFunc(d.Changes().Tables(), func(t state.DraftTable) bool { return t.LosesName() && !d.isForced(t.ID()) })
 }
 
-// victims lists the tables that lose their names with FORCE, or those that do without, and the consumers of the dropped ones.
+// victims lists the tables that the draft drops or renames, and the consumers of the dropped tables. forced selects
+// either the tables whose statements specified FORCE, or the others.
 func (d *Draft) victims(now *state.Snapshot, forced bool) (list []state.Desc) {
 	for _, t := range d.Changes().Tables() {
 		if !t.LosesName() || d.isForced(t.ID()) != forced {

@@ -10,23 +10,24 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Eviction is the part of DROP and RENAME that concerns the leaders of other sessions. It fails with a
-// *catalog.OccupiedError while a lease runs, or with force waits until the lease has ended. Then:
+// Eviction makes sure that no other session leads a stream when DROP or RENAME takes the stream's name away. If
+// another session holds a lease, the Eviction fails with a *catalog.OccupiedError. With force, it waits for the lease
+// to end instead. Then it takes four steps:
 //
 //  1. It reserves the streams, with claims of its own.
-//  2. It marks them in the catalog, so that later claims give way.
+//  2. It marks them in the catalog, so that later claims by other sessions do not take them.
 //  3. It renews the reservations, which fails if another claim has come before the mark. Then it begins again.
 //  4. It publishes the change, however long that takes.
 //
-// Before state.Version14 it leaves step 2 out. One goroutine owns an Eviction, and has to call End.
+// Step 2 is skipped until the cluster has state.Version14. One goroutine owns an Eviction, and has to call End.
 type Eviction struct {
 	catalog *catalog.Catalog
 	session Session
 	force   bool
 
 	vacancy *catalog.Vacancy
-	own     map[replication.StreamID]bool // the streams that the session's own claims reserve
-	inDoubt bool                          // a change may yet be committed
+	own     map[replication.StreamID]bool // true for streams that the session itself has claimed
+	inDoubt bool                          // the outcome of publishing a change is unknown
 }
 
 // NewEviction returns an Eviction without streams.
@@ -38,14 +39,14 @@ func NewEviction(c *catalog.Catalog, s Session, force bool) *Eviction {
 type Removal struct {
 	Name    state.Ref
 	Cascade bool
-	// Victims returns what loses its name, given what has Name. It fails if the statement is going to fail, so that force
-	// fences no leader in vain.
+	// Victims returns the streams and consumers that lose their names, given the one that Name refers to. It returns
+	// an error if the statement is going to fail, so that FORCE does not fence a leader needlessly.
 	Victims func(state.Desc) ([]state.Desc, error)
-	// Publish makes the change, with a guard and the id of the commit.
+	// Publish writes the change to the catalog, under the given guard and commit id.
 	Publish func(catalog.Guard, state.CommitID) error
 }
 
-// Remove takes all steps, and returns the error of Publish if it gets that far.
+// Remove performs all four steps of an Eviction for r. If it gets as far as r.Publish, it returns that error.
 func (e *Eviction) Remove(ctx context.Context, r Removal) error {
 	return attempting(func() error {
 		d, exists, err := e.catalog.FindFresh(ctx, r.Name)
@@ -54,7 +55,8 @@ func (e *Eviction) Remove(ctx context.Context, r Removal) error {
 		}
 		var victims []state.Desc
 		if exists {
-			if list, err := r.Victims(d); err == nil { // otherwise the guard reports it, without revealing a hidden stream
+			// if Victims fails, the guard reports that error later, without revealing a hidden stream.
+			if list, err := r.Victims(d); err == nil {
 				victims = list
 			}
 		}
@@ -67,7 +69,8 @@ func (e *Eviction) removeOnce(ctx context.Context, r Removal, victims []state.De
 		return err
 	}
 	marks := e.markings(victims)
-	if r.Cascade && len(victims) > 0 && victims[0].Sequenced() { // it must get no consumer that nobody has reserved
+	// The mark keeps the stream from getting a new, unreserved consumer.
+	if r.Cascade && len(victims) > 0 && victims[0].Sequenced() {
 		marks = append(marks, state.MarkingOf(&victims[0], true))
 	}
 	p := e.catalog.Preparations.Begin()
@@ -95,7 +98,8 @@ func (e *Eviction) removeOnce(ctx context.Context, r Removal, victims []state.De
 
 func hasMarks(c *catalog.Catalog) bool { return c.Snapshot().ClusterVersion() >= state.Version14 }
 
-// Clear is step 1. A statement with several removals calls it first for all their victims.
+// Clear reserves the victims (step 1 of Eviction). A statement that removes several streams first calls Clear with the
+// victims of all its removals.
 func (e *Eviction) Clear(ctx context.Context, victims []state.Desc) error {
 	if e.force {
 		var end func()
@@ -127,8 +131,8 @@ func (e *Eviction) awaitOtherCommit(ctx context.Context, id replication.StreamID
 	return e.catalog.Preparations.AwaitUnmarked(ctx, id)
 }
 
-// markings returns those of step 2. A stream that force could not claim gets none: there is no reservation to renew, and
-// its members, which may be lost, could not learn of the mark.
+// markings returns the marks to set on the victims (step 2 of Eviction). A stream that FORCE could not claim gets no
+// mark. Such a stream has no reservation to renew, and its members may be lost, so they could not learn of the mark.
 func (e *Eviction) markings(victims []state.Desc) (marks []state.Marking) {
 	for _, d := range victims {
 		if !d.Sequenced() && !e.vacancy.HasOutwaited(d) {
@@ -138,7 +142,7 @@ func (e *Eviction) markings(victims []state.Desc) (marks []state.Marking) {
 	return marks
 }
 
-// renew is step 3.
+// renew renews the reservations (step 3 of Eviction). It returns state.Abandoned() if one has been lost.
 func (e *Eviction) renew(ctx context.Context, victims []state.Desc) error {
 	isLost := func(d state.Desc) bool { return e.own[d.ID] && !e.session.Holds(ctx, d.ID) }
 	if e.vacancy.Renew(ctx, victims) && !slices.ContainsFunc(victims, isLost) {
@@ -150,7 +154,7 @@ func (e *Eviction) renew(ctx context.Context, victims []state.Desc) error {
 	return state.Abandoned()
 }
 
-// checkCovered returns errMovedOn if a change has other victims by now than those for which the steps were taken.
+// checkCovered returns errMovedOn unless each of the change's current victims (now) has been reserved.
 func (e *Eviction) checkCovered(now, reserved []state.Desc) error {
 	isListed := make(map[replication.StreamID]bool)
 	for _, d := range reserved {
@@ -164,10 +168,10 @@ func (e *Eviction) checkCovered(now, reserved []state.Desc) error {
 	return nil
 }
 
-// note takes the outcome of step 4.
+// note records whether publishing the change has ended with an unknown outcome.
 func (e *Eviction) note(outcome error) {
 	e.inDoubt = e.inDoubt || engine.KindOf(outcome) == engine.KindUnknown
 }
 
-// End gives the reservations back.
+// End releases the reservations.
 func (e *Eviction) End(ctx context.Context) { e.vacancy.End(context.WithoutCancel(ctx), e.inDoubt) }

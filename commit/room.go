@@ -11,10 +11,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// roomTimeout is how long checkRoom waits for members whose answers would decide.
+// roomTimeout is how long checkRoom waits for slow members, if the result depends on their answers.
 const roomTimeout = 2 * time.Second
 
-// checkRoom returns an error unless a majority of a stream's members has said that it takes new entries.
+// checkRoom returns an error unless a majority of the stream's members report that they have space for new entries.
 func (n Node) checkRoom(ctx context.Context, d *state.Desc) error {
 	spaces := n.Engine.Status.Spaces(ctx, d.Config.Nodes())
 	some := func(is func(status.NodeSpace) bool) func(replication.NodeID) bool {

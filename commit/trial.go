@@ -25,7 +25,8 @@ import (
 // has that constant in place of the column.
 
 const (
-	// appendGrace is the time in step 1. An empty table does not get it: that is most likely being set up.
+	// appendGrace is how long step 1 waits for the appends that are under way. There is no wait for an empty table,
+	// which is most likely just being set up.
 	appendGrace = 500 * time.Millisecond
 	// unindexedBytes is the size up to which a sequencer may scan a table for a new key.
 	unindexedBytes = 256 << 10
@@ -37,7 +38,7 @@ type trial struct {
 	wanted Rules
 	typeOf func(state.Definition) string // Commit.TypeOf
 
-	last    replication.EntryID // of the table before step 1
+	last    replication.EntryID // the table's last entry before step 1
 	isLarge bool
 
 	checks []state.Check
@@ -85,24 +86,25 @@ func (n Node) isLarge(ctx context.Context, d state.Desc) (bool, error) {
 	return false, err
 }
 
-// never is the condition of a trial that can only succeed if the table stays empty.
+// never returns a condition that rejects every row. It stands in for a rule that holds only while the table is empty.
 func never() state.Expression { return state.Expression{{Text: "(false)"}} }
 
 func (t *trial) addNotNull(column int) {
 	name := t.table.After.Schema.Columns[column].Name + "_not_null"
-	if t.isNew(column + 1) { // its constant is null
+	if t.isNew(column + 1) { // a new column is null in all rows that lack it
 		t.add(state.Check{Name: name, Condition: never()})
 	} else {
 		t.add(state.Check{Name: name, Condition: state.NotNullCondition(column)})
 	}
 }
 
-// addCheck dates the trial of a check that is NOT VALID so far like that check, since the rows that were made with it are fine.
+// addCheck adds a trial rule for the check with index i. If the check already exists as NOT VALID, the trial rule
+// inherits its Since: writers that knew the check have applied it to their rows.
 func (t *trial) addCheck(i int) {
 	before, c := t.table.Before.Schema, t.table.After.Schema.Checks[i]
 	standIn := state.Check{Name: c.Name, Condition: t.onOldColumns(c.Condition)}
 	if i < len(before.Checks) {
-		if c.Since == 0 { // a restore has brought it, so all writers know it
+		if c.Since == 0 { // the check came with a restore, so all writers know it
 			return
 		}
 		standIn.Since = c.Since
@@ -116,7 +118,8 @@ func (t *trial) add(c state.Check) {
 	t.checks = append(t.checks, c)
 }
 
-// addKey leaves the new columns out, which do not tell two rows apart. If one of them is null, all rows are exempt.
+// addKey adds a trial rule for a unique key. It omits the key's new columns, which have the same value in all rows and
+// so cannot tell two rows apart. If a new column is null, no rows can conflict, and no trial rule is needed.
 func (t *trial) addKey(k state.UniqueKey) {
 	isNull := func(position int) bool {
 		return t.isNew(position) && t.table.After.Schema.Columns[position-1].Missing() == nil
@@ -131,10 +134,11 @@ func (t *trial) addKey(k state.UniqueKey) {
 	}
 }
 
-// isNew reports whether the commit adds the column with a position, counted from 1.
+// isNew reports whether the column at position, counted from 1, is one that the commit adds.
 func (t *trial) isNew(position int) bool { return position > len(t.table.Before.Schema.Columns) }
 
-// onOldColumns returns a condition that means for the present columns what another means for those of the commit.
+// onOldColumns rewrites a condition on the table's new schema into an equivalent one on its current schema. New
+// columns become constants, and columns whose type changes get a cast.
 func (t *trial) onOldColumns(condition state.Expression) (list state.Expression) {
 	before, after := t.table.Before.Schema, t.table.After.Schema
 	for _, f := range condition {
@@ -151,8 +155,8 @@ func (t *trial) onOldColumns(condition state.Expression) (list state.Expression)
 	return list
 }
 
-// constantOf returns the SQL for the value that a new column has in the rows that lack it. The text of a default keeps the
-// digits that its first type rounds away.
+// constantOf returns the SQL for the value that a new column has in the rows that lack it. The value is cast to the
+// column's original type first, because the text of the default may have digits that this type rounds away.
 func (t *trial) constantOf(c *state.Column) string {
 	text := "NULL"
 	if c.Missing() != nil {
@@ -161,7 +165,7 @@ func (t *trial) constantOf(c *state.Column) string {
 	return fmt.Sprintf("((%s)::%s::%s)", text, t.typeOf(c.First()), t.typeOf(c.Current()))
 }
 
-// nameFor returns the name of a trial rule, which the errors of writers show.
+// nameFor returns an unused name for a trial rule. Writers that violate the trial rule see this name in their errors.
 func (t *trial) nameFor(rule string) string {
 	const suffix = "_trial"
 	taken := state.Schema{Checks: slices.Concat(t.table.Before.Schema.Checks, t.checks), Keys: slices.Concat(t.table.Before.Schema.Keys, t.keys)}
@@ -179,8 +183,9 @@ func (t *trial) isBuilding() bool {
 	return slices.ContainsFunc(t.keys, func(k state.UniqueKey) bool { return k.Building })
 }
 
-// leavesKeyUnindexed reports whether a large table gets a key on a new column, which the members can index only once the
-// commit is published. Until they have, each row with all columns of that key makes the sequencer scan.
+// leavesKeyUnindexed reports whether a large table gets a key on a new column. The members can index such a key only
+// after the commit is published. Until they have done so, the sequencer scans the table for each row that has values
+// in all columns of the key.
 func (t *trial) leavesKeyUnindexed() bool {
 	return t.isLarge && slices.ContainsFunc(t.wanted.Keys, func(i int) bool {
 		return slices.ContainsFunc(t.table.After.Schema.Keys[i].Columns, t.isNew)

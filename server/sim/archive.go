@@ -19,7 +19,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// hasArchive reports whether a run has an archive anyway. The first seeds have none: quick hunts of mutants rely on them.
+// hasArchive reports whether a run has an archive even without Options.Archive. The first 1000 seeds have none,
+// because the quick mutant tests rely on those runs staying as they are.
 func hasArchive(o Options) bool {
 	return o.Seed > 1000 && o.Seed%9 == 0 && !o.Small && !o.Consumers && !o.Workers
 }
@@ -30,10 +31,10 @@ type archiveWeights struct {
 	flaws       storeFlaws
 	deleteAfter time.Duration
 	cacheBytes  int64
-	late        bool // the archive is set while clients and faults are at work
+	late        bool // the archive is configured only after clients and faults have started
 }
 
-// addArchive makes the run one with an archive. Its streams live long enough to be evicted.
+// addArchive gives the run an archive, and makes its streams live long enough for entries to be evicted.
 func (w *weights) addArchive(r *rand.Rand, o Options) {
 	w.archive = &archiveWeights{
 		scale: archiver.Scale{
@@ -51,7 +52,9 @@ func (w *weights) addArchive(r *rand.Rand, o Options) {
 		w.names, w.length, w.think = min(w.names, 2), 5*time.Second, scaled(r, 40*time.Millisecond, 200*time.Millisecond)
 		w.every, w.outage = scaled(r, 200*time.Millisecond, time.Second), scaled(r, 50*time.Millisecond, time.Second)
 	}
-	if o.Seed%4 != 0 { // the other runs have a directory, and so more of the archiver's steps among their faults
+	// Most runs are as slow as an object store. The others are as fast as a directory, so that more of the archiver's
+	// steps meet faults.
+	if o.Seed%4 != 0 {
 		w.archive.flaws.least, w.length, w.think = storeTime, 2*w.length, 2*w.think
 	}
 	w.statements = min(w.statements, 100)
@@ -88,10 +91,11 @@ func (p *process) openArchive(e *engine.Engine, c *catalog.Catalog, logger *slog
 	return weights.scale
 }
 
-// archivist sets and moves the archive, changes the local limits of streams, and reads parts of them.
+// archivist is a client that sets and moves the archive, changes the local limits of streams, and reads parts of
+// streams.
 type archivist struct {
 	*operator
-	setting atomic.Bool // it is setting a location
+	setting atomic.Bool // true while it is setting a location
 }
 
 // startArchivist starts the archivist, if the run has an archive.
@@ -149,7 +153,7 @@ func (a *archivist) setLocation(ctx context.Context) error {
 	defer a.setting.Store(false)
 	var unmounted bool
 	w.withStore(func(s *objectStore) { unmounted = s.private != nil })
-	if unmounted && len(s.Remaining()) == 1 { // no other node could notice that
+	if unmounted && len(s.Remaining()) == 1 { // no other node could notice that the store is not mounted
 		return errStore
 	}
 	if err := p.archive.SetDeleteAfter(ctx, w.weights.archive.deleteAfter); err != nil {
@@ -172,7 +176,7 @@ func localLimits(r *rand.Rand) (limits state.Retention) {
 	return limits
 }
 
-// localLimits returns those of a new stream.
+// localLimits returns the local limits for a new stream. It has none until the archive is set.
 func (c *client) localLimits() state.Retention {
 	if c.session.catalog.Snapshot().Archive().Current == 0 {
 		return state.Retention{}
@@ -180,8 +184,8 @@ func (c *client) localLimits() state.Retention {
 	return localLimits(c.random)
 }
 
-// repeatLost does what the manual asks of an operator. It adopts the archive, and repeats the trims that the catalog does
-// not have. After a recovery of the catalog, it also repeats lost drops, and confirms the timeline.
+// repeatLost does what the manual asks of an operator after a loss. It adopts the archive, and repeats the trims that
+// the catalog has lost. After a recovery of the catalog, it also repeats lost drops, and confirms the timeline.
 func (o *operator) repeatLost(ctx context.Context) error {
 	w, s := o.world, o.session.catalog.Snapshot()
 	_, recovered := w.history.catalogRecovered()
@@ -190,7 +194,7 @@ func (o *operator) repeatLost(ctx context.Context) error {
 	for d := range s.Archived() {
 		o.name = d.Name
 		first, revived := w.lostTrim(d), recovered && w.ledger.dropAsked(d.ID)
-		switch known := madeBy(d) != 0; { // to the clients
+		switch known := madeBy(d) != 0; { // whether the clients know the stream
 		case revived && known:
 			o.drop()
 		case revived:
@@ -205,7 +209,8 @@ func (o *operator) repeatLost(ctx context.Context) error {
 	return nil
 }
 
-// storeMissed lists the nodes that have yet to notice that the store is back. They refuse appends that need it.
+// storeMissed lists the nodes that have not yet noticed that the object store is reachable again. Those nodes refuse
+// appends that need the store.
 func (w *world) storeMissed() (found []string) {
 	unreachable := func(f archive.Finding) bool { return f.Trouble == archive.Unreachable }
 	for _, p := range w.processes() {

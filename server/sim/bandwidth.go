@@ -12,27 +12,29 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// bandwidth says how long bytes take. With the zero value they take no time.
+// bandwidth holds the speeds of links and disks. With the zero value, transfers take no time.
 type bandwidth struct {
 	link, disk int // bytes a second; all connections in one direction of a link share its rate and its unlimited buffer
-	// ballast is added to the size of one entry in eight, so that a run has large entries without their memory.
+	// ballast is added to the nominal size of one entry in eight. It simulates large entries without using their
+	// memory.
 	ballast int
 }
 
 // megabit is 1 Mbit/s in bytes a second.
 const megabit = 125_000
 
-// throttle gives the run a bandwidth. Its messages travel in lanes, which lose them only when they break.
+// throttle limits the run's bandwidth. Messages then travel in lanes (lane.go), which lose them only when they break.
 func (w *weights) throttle(r *rand.Rand) {
 	w.bandwidth = bandwidth{link: 10 * megabit << r.IntN(3), disk: 10e6 << r.IntN(5), ballast: 64 << 10 << r.IntN(5)}
 	w.inOrder, w.loss, w.spikes = true, 0, 0
 }
 
-// jam is a time that bytes have spent in the buffer of a link.
+// jam is a period for which bytes waited in the buffer of a link.
 type jam struct{ from, to time.Duration }
 
-// outlasts reports whether a busy link can have cost a sequencer its lease while s ran: bytes have waited in a buffer
-// for half of the lease. The transport keeps that wait at about 100 ms, so longer leases have no excuse.
+// outlasts reports whether a busy link may have cost a sequencer its lease while s ran. That takes bytes that waited
+// in a buffer for half of the lease. The transport limits such waits to about 100 ms, so a busy link never excuses the
+// loss of a lease of 250 ms or more.
 func (n *network) outlasts(lease time.Duration, s *statement) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -67,7 +69,7 @@ func (b bandwidth) writeTime(writes []replication.Write) (d time.Duration) {
 	return d
 }
 
-// transferTime is how long a link needs for all that was written of a stream.
+// transferTime returns how long a link needs to carry every entry that was ever written to a stream.
 func (w *world) transferTime(stream replication.StreamID) time.Duration {
 	w.ledger.mu.Lock()
 	defer w.ledger.mu.Unlock()
@@ -80,7 +82,8 @@ func (w *world) transferTime(stream replication.StreamID) time.Duration {
 	return timeFor(bytes, b.link)
 }
 
-// occupy puts bytes into the buffer of a link. They delay all that is sent from now on, until they have left it.
+// occupy puts bytes into the buffer of a link. Until the link has carried them, they delay everything that is sent
+// later.
 func (n *network) occupy(from, to *host, bytes int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -92,8 +95,8 @@ func (n *network) occupy(from, to *host, bytes int) {
 	}
 }
 
-// carryReply returns when all but the last part of a reply have arrived. Like grpcnet, it reports each part to the
-// caller's context.
+// carryReply waits until all but the last part of a reply have arrived. Like grpcnet, it reports each part to the
+// caller's context as progress.
 func (n *network) carryReply(ctx context.Context, from, to *host, bytes int) error {
 	for ; n.world.weights.bandwidth.link > 0 && bytes > grpcnet.ReplyPart; bytes -= grpcnet.ReplyPart {
 		arrived := make(chan error, 1)

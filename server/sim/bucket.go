@@ -21,11 +21,11 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// objectStore has the objects at all locations of the archive. The ledger's mutex guards it.
+// objectStore simulates the object store that holds all locations of the archive. The ledger's mutex guards it.
 type objectStore struct {
 	shared   bucket
-	private  map[*host]bucket // what hosts see instead while the store is not mounted there
-	outages  map[*host]int    // the number of faults that keep a host from the store
+	private  map[*host]bucket // what a host sees instead of shared while the store is not mounted there
+	outages  map[*host]int    // for each host, the number of faults that cut it off from the store
 	flaws    storeFlaws
 	requests uint64
 	removals []removal
@@ -34,16 +34,16 @@ type objectStore struct {
 // storeTime is how long a request to a real object store takes.
 const storeTime = 100 * time.Millisecond
 
-// storeFlaws are what a store does wrong throughout a run.
+// storeFlaws describes how slow and unreliable the store is throughout a run.
 type storeFlaws struct {
-	least    time.Duration // that a request and its answer take together
-	delay    time.Duration // the mean that each of them takes in addition
-	listing  time.Duration // the maximum until a new object is listed
+	least    time.Duration // the minimum time for a request and its answer
+	delay    time.Duration // the mean extra delay in each direction
+	listing  time.Duration // the longest time until a new object shows in listings
 	failures float64       // the chance that a request fails. It may take effect all the same, also later
 	garbles  float64       // the chance that a new object or record gets wrong bytes
 }
 
-// bucket has objects by their addresses.
+// bucket maps addresses to objects.
 type bucket map[string]*blob
 
 // blob is an object in a store.
@@ -55,12 +55,13 @@ type blob struct {
 	writers  []*host
 	alone    bool // its writer knew of no other node
 	verified bool // another node has read all of it, and it was not removed since
-	damaged  bool // by a fault, after it was stored
+	damaged  bool // a fault has damaged it after it was stored
 }
 
 func (b *blob) intact() bool { return slices.Equal(b.data, b.sent) }
 
-// maybeEntries returns which entries an object has, unless it is another kind of file.
+// maybeEntries returns the stream and the range of entries that an object holds. It returns false for other kinds of
+// file.
 func (b *blob) maybeEntries() (replication.StreamID, object.Name, bool) {
 	stream, _ := strconv.ParseUint(path.Base(path.Dir(b.address)), 10, 64)
 	name, ok := object.ParseName(path.Base(b.address))
@@ -70,11 +71,13 @@ func (b *blob) maybeEntries() (replication.StreamID, object.Name, bool) {
 // removal is the deletion of an object by a node.
 type removal struct {
 	*blob
-	at   time.Duration
-	only replication.EntryID // its last entry that no other object had; 0 if it is left over from a failed upload
+	at time.Duration
+	// only is the last entry that no other object held. It is 0 if the object was left over from a failed upload.
+	only replication.EntryID
 }
 
-// lastUnreplacedLocked returns the last entry of a removed object that no verified object in its folder has; else 0.
+// lastUnreplacedLocked returns the last entry of a removed object that is in no verified object of the same folder. It
+// returns 0 if there is no such entry.
 func (l *ledger) lastUnreplacedLocked(b *blob) replication.EntryID {
 	_, name, ok := b.maybeEntries()
 	r := l.records[name.Chain]
@@ -102,7 +105,7 @@ const lateRequest = 2 * time.Second
 
 func (c storeClient) String() string { return c.url }
 
-// world returns the one that has the store.
+// world returns the world that owns the store. In a run with several clusters, that is the family's.
 func (c storeClient) world() *world { return cmp.Or(c.process.host.world.family, c.process.host.world) }
 
 // send sends a request to the store, and waits for its answer. apply runs with the ledger's mutex held.

@@ -14,7 +14,7 @@ func (w *world) withStore(use func(*objectStore)) {
 	use(&w.ledger.store)
 }
 
-// cutStore keeps one host or all from the store, sometimes for longer than any retention.
+// cutStore cuts one host or all hosts off from the store, sometimes for longer than any retention.
 func cutStore(w *world, r *rand.Rand) {
 	hosts := w.hosts
 	if r.IntN(2) == 0 {
@@ -36,7 +36,7 @@ func cutStore(w *world, r *rand.Rand) {
 	}
 }
 
-// unmountStore lets one host see an empty store of its own, as below a mount point.
+// unmountStore makes one host see an empty store of its own, like the bare directory under a missing mount.
 func unmountStore(w *world, r *rand.Rand) {
 	h, begun := w.hosts[r.IntN(len(w.hosts))], false
 	w.withStore(func(s *objectStore) {
@@ -66,7 +66,7 @@ func damageObject(w *world, r *rand.Rand) {
 	})
 }
 
-// mend ends the flaws of the store. An operator puts back the objects that were damaged, and removes garbled records.
+// mend ends the flaws of the store. Like an operator, it also restores damaged objects and removes garbled records.
 func (s *objectStore) mend() {
 	s.flaws = storeFlaws{delay: time.Millisecond}
 	for address, b := range s.shared {

@@ -7,11 +7,11 @@ import (
 	"sync"
 )
 
-// calls records what has begun and must end.
+// calls tracks the goroutines that the simulator has started, so that a run can check that all of them end.
 type calls struct {
 	mu   sync.Mutex // guards the rest
 	next int
-	open map[int]any // a description of each, for people
+	open map[int]any // a readable description of each running call
 }
 
 // start runs f in a goroutine, and returns a channel that is closed when f has ended.

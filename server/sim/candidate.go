@@ -30,7 +30,7 @@ const (
 	orderMove    order = "move of a session"
 )
 
-// lockTimeouts are those of the guide and of the packages.
+// lockTimeouts are the values of lock_timeout that the guide and the client libraries use.
 var lockTimeouts = [...]time.Duration{2 * time.Second, 500 * time.Millisecond}
 
 var (
@@ -62,7 +62,7 @@ func (c *candidate) run() {
 	}
 }
 
-// ended tells the watch why a session has ended.
+// ended tells the tenure.Watch why the candidate's session has ended.
 func (c *candidate) ended(p *process, err error) {
 	c.elections.world.tell("%s leaves %s: %v", c, p, err)
 	c.elections.note(func(watch *tenure.Watch, now time.Duration) {
@@ -76,7 +76,7 @@ func (c *candidate) ended(p *process, err error) {
 	})
 }
 
-// lead claims the stream in a session, and leads until something ends that.
+// lead claims the stream in a session, and then acts as its leader until an error or an order ends the session.
 func (c *candidate) lead(ctx context.Context, s *session) error {
 	e, w := c.elections, c.elections.world
 	claim, err := c.claim(ctx, s)
@@ -84,7 +84,7 @@ func (c *candidate) lead(ctx context.Context, s *session) error {
 		return err
 	}
 	w.tell("%s has claimed on %s in term %d", c, s.process, claim.Term())
-	if e.writer() == c { // it has moved
+	if e.writer() == c { // it was already the leader, and has moved to this session
 		c.leads(s.process.trusts(claim))
 	}
 	for appends := c.random.IntN(2) == 0; ; {
@@ -131,7 +131,7 @@ func (c *candidate) claim(ctx context.Context, s *session) (*engine.Claim, error
 	}
 }
 
-// obey returns an error if the session ends.
+// obey carries out an order. It returns an error if the order ends the session.
 func (c *candidate) obey(ctx context.Context, s *session, claim *engine.Claim, o order) error {
 	e := c.elections
 	e.world.tell("%s: %s", c, o)
@@ -143,7 +143,7 @@ func (c *candidate) obey(ctx context.Context, s *session, claim *engine.Claim, o
 		return errMoves
 	case orderRelease:
 		e.note(func(watch *tenure.Watch, now time.Duration) { watch.Depose(now, tenure.Released) })
-		_, _ = s.release(ctx, contested) // the watch notices a lease that is left
+		_, _ = s.release(ctx, contested) // if the release fails, the watch notices the remaining lease
 	case orderHang:
 		e.note(func(watch *tenure.Watch, now time.Duration) { watch.Depose(now, tenure.Hung) })
 		c.trimUntilReplaced(ctx, newSession(s.process), claim)
@@ -151,7 +151,8 @@ func (c *candidate) obey(ctx context.Context, s *session, claim *engine.Claim, o
 	return errors.New(string(o))
 }
 
-// trimUntilReplaced is another session on the node of a leader that hangs.
+// trimUntilReplaced keeps trimming the stream from a second session on the node of a hung leader, until the leader
+// loses its claim. The trims must not keep the leader's lease alive.
 func (c *candidate) trimUntilReplaced(ctx context.Context, s *session, claim *engine.Claim) {
 	e := c.elections
 	config := e.stream().Config.Number
@@ -160,7 +161,7 @@ func (c *candidate) trimUntilReplaced(ctx context.Context, s *session, claim *en
 			_, _ = s.trim(ctx, contested, first) // only its effect on the lease matters
 		}
 		time.Sleep(e.Lease / 2)
-		if now := e.stream().Config.Number; now != config { // a move for balance
+		if now := e.stream().Config.Number; now != config { // the cluster has moved the stream to balance its nodes
 			config = now
 			e.note((*tenure.Watch).Prolong)
 		}

@@ -10,14 +10,16 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// hasCaretakers reports whether the run has clients that keep reading its shared streams. These are the runs in which
-// the appends pause: see awaitLull. Scripts have the seed 0.
+// hasCaretakers reports whether the run has clients that keep reading its shared streams. Steady reads start a
+// caretaker: a sequencer that exists only for its node's reads, and hands the stream over to a member that keeps
+// appending. These are the runs in which the appends pause: see awaitLull. Scripted tests have the seed 0.
 func (w *world) hasCaretakers() bool {
 	return w.weights.shared && w.options.Seed%3 == 0 && w.options.Seed > 0 && w.weights.length > 0
 }
 
-// sequencerLimits returns the limits of all nodes. With caretakers, a few reads or appends are enough to move a sequencer,
-// and in half of the small worlds it ends during each lull.
+// sequencerLimits returns the sequencer limits for all nodes. In a run with caretakers, a few reads or appends are
+// enough to move a sequencer. In half of the small worlds among them, a sequencer also stops during each pause of the
+// appends.
 func (w *world) sequencerLimits() sequencer.Config {
 	limits, r := w.weights.limits, w.chance(forCaretakers)
 	if w.hasCaretakers() {
@@ -29,7 +31,7 @@ func (w *world) sequencerLimits() sequencer.Config {
 	return limits
 }
 
-// startSteadyReaders starts a client on each of some nodes.
+// startSteadyReaders starts a client that keeps reading the shared streams, on about two thirds of the nodes.
 func (w *world) startSteadyReaders() {
 	for i, h := range w.hosts {
 		if r := w.chance(forCaretakers, uint64(i)); w.hasCaretakers() && r.IntN(3) > 0 {

@@ -22,7 +22,7 @@ func (w *world) chance(purpose ...uint64) *rand.Rand {
 // sumOf turns a text into an argument of chance.
 func sumOf(text string) uint64 { return xxhash.Sum64String(text) }
 
-// The purposes. Further arguments of chance tell apart the sources of one purpose.
+// These constants name the purposes for chance. Its other arguments tell apart several sources with one purpose.
 const (
 	forWeights = iota + 1
 	forHosts

@@ -46,8 +46,9 @@ func (w *world) check() {
 	w.judge("grants are as told", checkGrants(lasting, w.newest()))
 }
 
-// checkAllNames checks the names against the catalog's log. A recovery of the catalog may cut off the end of that log. So the
-// answers before it must fit one of the logs that disks had then, and those after it the log that the nodes have now.
+// checkAllNames checks the names against the catalog's log. A recovery of the catalog may cut off the end of that log.
+// So the answers from before the recovery must fit one of the logs that the disks had at that time. The answers from
+// after the recovery must fit the log that the nodes have now.
 func (w *world) checkAllNames(log *catalogLog) (err error) {
 	h := &w.history
 	at, recovered := h.catalogRecovered()
@@ -63,8 +64,8 @@ func (w *world) checkAllNames(log *catalogLog) (err error) {
 	return errors.Join(err, checkNames(after, h.order, versionsOf(log.committed(w.newest().Version(), recovered))))
 }
 
-// checkAllEntries checks the entries without any excuse up to the first recovery, and then without those that recoveries
-// have given up.
+// checkAllEntries checks the entries in two passes. Up to the first recovery, no entry may be missing. Over the whole
+// run, only the entries that recoveries have given up may be missing.
 func (w *world) checkAllEntries(stages map[replication.StreamID][]stage, forfeited map[payload]bool) error {
 	h := &w.history
 	sized := make(map[int]replication.EntryID)
@@ -83,7 +84,8 @@ func (w *world) checkAllEntries(stages map[replication.StreamID][]stage, forfeit
 	}
 	before := h.only(func(s *statement) bool { return s.ended.at < h.recoveries[0].at })
 	at, _ := h.catalogRecovered()
-	lasting := h.only(func(s *statement) bool { return s.verb != rename || s.began.at >= at }) // the catalog may have lost the others
+	// A recovery of the catalog may have lost the renames from before it.
+	lasting := h.only(func(s *statement) bool { return s.verb != rename || s.began.at >= at })
 	return errors.Join(checkEntries(before, sized, nil), checkEntries(lasting, sized, forfeited))
 }
 

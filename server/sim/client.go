@@ -10,7 +10,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// client uses streams by their names. It connects to one node after the other.
+// client simulates a program that uses streams by their names. It opens one session at a time, each on a random node.
 type client struct {
 	world   *world
 	number  int
@@ -18,16 +18,16 @@ type client struct {
 	session *session
 	name    string              // the name that it uses now
 	patient bool                // it has no timeouts, and waits for other writers
-	timeout time.Duration       // of each statement; 0: some have one
+	timeout time.Duration       // the timeout of each statement; with 0, only some statements have one
 	stall   func()              // if set, it runs between the success of a claim and its answer
-	next    verb                // what its last statement suggests as the next; 0 if nothing
-	attempt replication.Attempt // its last one; zero if it claims without a token
+	next    verb                // the statement that its last outcome suggests next; 0 if none
+	attempt replication.Attempt // its last attempt to claim; zero if it claims without a token
 }
 
 // names are the names of the streams.
 var names = [...]string{"a", "b", "c", "d"}
 
-// pick returns a random name, in half of the cases the one that a client has changed last.
+// pick returns a random stream name. Half of the time, it returns the name that any client has changed last.
 func (c *client) pick() string {
 	if changed := c.world.history.lastChanged(); changed != "" && c.random.IntN(2) == 0 {
 		return changed
@@ -49,7 +49,7 @@ func (c *client) run() {
 	}
 }
 
-// with opens a session for a name, and ends it after use.
+// with opens a session on p, calls use with the client set to the stream name, and then ends the session.
 func (c *client) with(p *process, name string, use func(*client)) {
 	if !p.connect() {
 		return
@@ -76,8 +76,9 @@ func (c *client) visit() {
 	}
 }
 
-// leave ends the session, usually cleanly. Sometimes a pool resets it first. A client with a token relies on its leases
-// through both, unless it has promised otherwise.
+// leave ends the session, usually cleanly. Sometimes it first resets the session, as a connection pool would. A client
+// with a token keeps relying on its leases after a reset or a close, unless it has set ClosesToRelease and closes
+// without a reset.
 func (c *client) leave() {
 	s := c.session
 	inOrder := s.process.serving.Err() == nil && c.random.IntN(5) > 0

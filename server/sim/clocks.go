@@ -12,7 +12,8 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// mayOffsetClocks reports whether the world has no checker that compares the nodes' times of day with the true one.
+// mayOffsetClocks reports whether the nodes' clocks may be set wrong. That is allowed only if no checker of the run
+// compares the nodes' time of day with the true time.
 func (w *weights) mayOffsetClocks() bool {
 	return w.hosts > 1 && w.unlimited && w.archive == nil && !w.keyed && !w.consumed && !w.worked && !w.damaged
 }
@@ -34,12 +35,13 @@ func (p *process) Wall() int64 {
 	return time.Now().Add(ahead).UnixMicro()
 }
 
-// steadyMachine has a monotonic clock that keeps pace with its time of day, as on a real machine. The one for leases drifts.
+// steadyMachine gives a process a monotonic clock that advances exactly like its time of day, as on a real machine.
+// The process's own monotonic clock, which is used for leases, drifts.
 type steadyMachine struct{ *process }
 
 func (m steadyMachine) Now() replication.Time { return replication.Time(m.host.world.now()) }
 
-// agreedClock has the agreed time of day, and the monotonic clock for leases.
+// agreedClock combines the time of day that the nodes agree on with the process's drifting clock for leases.
 type agreedClock struct {
 	*clock.Clock
 	process *process
@@ -80,7 +82,7 @@ type spreads struct {
 
 type spread struct{ at, width time.Duration }
 
-// sample does nothing in a world with right clocks.
+// sample records the current spread. It does nothing in a world whose clocks are correct.
 func (s *spreads) sample(w *world) {
 	if w.weights.offsets == nil {
 		return
@@ -99,7 +101,8 @@ func (s *spreads) sample(w *world) {
 	}
 }
 
-// widest returns the greatest spread with an effect between two times. An entry that is dated ahead has one until its date.
+// widest returns the greatest spread that has an effect between two times. A spread's effect lasts for as long as the
+// spread is wide, because an entry may have been given a time that far in the future.
 func (s *spreads) widest(from, to time.Duration) (width time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

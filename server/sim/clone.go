@@ -33,13 +33,14 @@ func (h *host) nextSite() timeline.Site {
 	return h.site
 }
 
-// adopt runs ADOPT ARCHIVE if a finding asks for it.
+// adopt runs ADOPT ARCHIVE if the node has found that it may not write or delete in the archive.
 func (o *operator) adopt(ctx context.Context) {
 	p := o.session.process
 	asks := func(f archive.Finding) bool { return f.Trouble == archive.ReadOnly || f.Trouble == archive.AddOnly }
 	if slices.ContainsFunc(p.archive.Findings.List(), asks) {
 		o.world.count("adoption")
-		_, recovered := o.world.history.catalogRecovered() // a late request of a lost node looks like a rival's
+		// After a recovery the adoption needs FORCE, because a lost node's late request looks like another cluster's.
+		_, recovered := o.world.history.catalogRecovered()
 		_, err := p.archive.Ownership.Adopt(ctx, recovered)
 		o.world.tell("%s adopts the archive: %v", p, err)
 	}
@@ -47,7 +48,8 @@ func (o *operator) adopt(ctx context.Context) {
 
 var suggested = regexp.MustCompile(`archive_timeline = '(\w+)'`)
 
-// confirmTimeline tells a recovery that no clone has run, if it asks.
+// confirmTimeline answers a recovery that asks which timeline of the archive to continue. It accepts the suggested
+// one.
 func (o *operator) confirmTimeline(ctx context.Context) {
 	p := o.session.process
 	if match := suggested.FindStringSubmatch(questionOf(p.archive)); match != nil {
@@ -56,16 +58,18 @@ func (o *operator) confirmTimeline(ctx context.Context) {
 	}
 }
 
-// clone is a second cluster, made from snapshots of all disks. It runs after the original, on the store as that was at
-// the time of the snapshots. So it finds what it would if the original had been down ever since.
+// clone is a second cluster, started from snapshots of all disks. It runs after the original has finished, on a copy
+// of the object store from the time of the snapshots. So it sees what it would see if the original had been down ever
+// since.
 type clone struct {
 	*world
 	random *rand.Rand
-	exact  bool   // its nodes have the original's homes
+	exact  bool   // its nodes have the same timeline.Site.Home as the original's
 	before bucket // the store at the time of the snapshots
 }
 
-// snapshotAll makes the run's clone, in the midst of whatever else is happening. A later one replaces it.
+// snapshotAll takes snapshots of all disks for the run's clone, while clients and faults go on. A later call replaces
+// the clone.
 func snapshotAll(w *world, r *rand.Rand) {
 	c := &clone{world: &world{options: w.options, weights: w.weights, began: w.began, isClone: true}, random: r, exact: r.IntN(2) == 0}
 	c.weights.keyed, c.weights.shared, c.weights.purges = false, false, false
@@ -121,7 +125,7 @@ func (c *clone) run() {
 	}
 }
 
-// discard trims or drops each archived stream. A clone whose snapshots lack a majority cannot.
+// discard tries to trim or drop each archived stream. That fails if the snapshots do not include a majority.
 func (c *clone) discard(ctx context.Context) error {
 	s := newSession(c.processes()[0])
 	if err := s.process.archive.SetDeleteAfter(ctx, time.Microsecond); err != nil {
@@ -159,7 +163,8 @@ func (c *clone) check() error {
 	return nil
 }
 
-// tryClone runs and checks the clone, if the run has one. The other checkers do not know its past, so they do not count.
+// tryClone runs and checks the clone, if the run has one. Failures that other checkers find in the clone are ignored,
+// because those checkers do not know the clone's past.
 func (w *world) tryClone() {
 	if w.clone == nil || w.failed() {
 		return

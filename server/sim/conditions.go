@@ -19,7 +19,7 @@ func (a *sharedAppend) toldEnd() (end replication.EntryID, ok bool) {
 	return a.result.Last, a.result.Err == nil && a.result.Last != 0
 }
 
-// unchanged: the group of a conditional append directly follows the entry that it has named.
+// unchanged checks that the entries of a conditional append directly follow the entry that its condition named.
 func (c *sequenceCheck) unchanged(a *sharedAppend, e *record, _ []*record) error {
 	after := a.request.Unchanged
 	if after != nil && !a.repeated && e.ID != *after+1+replication.EntryID(parsePayload(e.Data).nth) {
@@ -28,7 +28,8 @@ func (c *sequenceCheck) unchanged(a *sharedAppend, e *record, _ []*record) error
 	return nil
 }
 
-// changes: a conditional append is refused only if the stream ended elsewhere at some moment of its statement.
+// changes checks that a conditional append was refused only if, at some moment during the statement, the stream ended
+// at another entry than the condition named.
 func (c *sequenceCheck) changes() error {
 	for _, a := range c.appends {
 		if engine.KindOf(a.result.Err) != engine.KindChanged {

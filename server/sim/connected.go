@@ -9,11 +9,11 @@ import (
 // silentFor is how long a node may be silent before others count it as disconnected.
 const silentFor = 5 * time.Second
 
-// unresponsiveAfter is the same for grpcnet.Net.Responsive.
+// unresponsiveAfter is how long a node may be silent before Responsive reports false, as in grpcnet.Net.
 const unresponsiveAfter = 2 * time.Second
 
-// reaches reports whether a node is connected to this one, as catalog.Config.Alive. The end of a
-// process is noticed at once, a blocked link only after a while.
+// reaches reports whether a node is connected to this one. It implements catalog.Config.Alive. The end of a process is
+// noticed at once, but a blocked link only after silentFor.
 func (p *process) reaches(id replication.NodeID) bool { return p.hasHeard(id, silentFor) }
 
 // hasHeard reports whether a node runs, and its link to this one has worked within some time.

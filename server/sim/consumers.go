@@ -15,10 +15,11 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// hasConsumers reports whether a run has consumers anyway. They cost time, so only some do.
+// hasConsumers reports whether a run has consumers even without Options.Consumers. They cost time, so only some runs
+// do.
 func hasConsumers(o Options) bool { return o.Seed%16 == 10 || o.Small && o.Seed%3 == 0 }
 
-// consumerNames are the names of the consumers. A stream has the first of them too.
+// consumerNames are the names of the consumers. The first is also the name of a stream.
 var consumerNames = [...]string{"a", "x"}
 
 const (
@@ -28,8 +29,8 @@ const (
 	ackTrimEvery = 4
 )
 
-// consume makes the run one with consumers. If it is aimed at them, its streams live long enough to be read, more of them
-// have a retention, and recoveries lose entries.
+// consume gives the run consumers. If aimed is set, the run concentrates on them: its streams live long enough to be
+// read, more streams have a retention, and recoveries lose entries.
 func (w *weights) consume(aimed bool) {
 	w.consumed, w.faults = true, append(slices.Clip(w.faults), weighted[fault]{6, fault{"full disks", fillDisks}})
 	if !aimed {
@@ -46,7 +47,8 @@ func (w *weights) consume(aimed bool) {
 	}
 }
 
-// reader is a client that creates, reads, restarts and drops consumers. It reports what it is told to the positions.
+// reader is a client that creates, reads, restarts and drops consumers. It reports its answers to the checker
+// positions.
 type reader struct {
 	client
 	service consumer.Service
@@ -86,7 +88,7 @@ func (r *reader) statement() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(r.session.process.serving, 3*time.Second)
 }
 
-// told notes an answer in the story. It reports whether the statement has succeeded, and the client has heard that.
+// told writes an answer into the story. It reports whether the statement succeeded and the answer reached the client.
 func (r *reader) told(err error, format string, args ...any) bool {
 	if r.session.process.over.Err() != nil {
 		err = errHungUp
@@ -120,7 +122,7 @@ func needsRestart(err error) bool {
 	return engine.KindOf(err) == engine.KindTrimmed || errors.Is(err, consumer.ErrUnconfirmed)
 }
 
-// from returns where a consumer shall begin. That may be out of range.
+// from returns a random entry for a consumer to begin at. The entry may be out of range.
 func (r *reader) from(stream replication.StreamID) replication.EntryID {
 	some := 1 + replication.EntryID(r.random.Uint64N(uint64(r.world.ledger.last(stream))+2))
 	return [...]replication.EntryID{consumer.First, consumer.First, consumer.End, some}[r.random.IntN(4)]
@@ -135,7 +137,7 @@ func (r *reader) create() {
 	defer cancel()
 	req := consumer.CreateRequest{Stream: stream, From: r.from(stream.ID), Hold: r.random.IntN(3) > 0}
 	req.Name, req.Members, req.Lease = r.name, r.members(), time.Duration(1+r.random.IntN(5))*leaseStep
-	if r.random.IntN(4) == 0 { // for hideHolder
+	if r.random.IntN(4) == 0 { // a single replica, which hideHolder can take down
 		req.Members = []string{r.session.process.host.self.Name}
 	}
 	d, _, err := r.service.Create(ctx, req)
@@ -260,8 +262,8 @@ func (r *reader) ack(held *consumer.Reader, n replication.EntryID) error {
 	return err
 }
 
-// healConsumers demands that every consumer can be claimed and read to its end. If retention is to wait for one, it has
-// the time to go wrong first.
+// healConsumers checks that every consumer can be claimed and read to its end. If a consumer holds back retention,
+// healConsumers first waits long enough for a faulty retention to trim the held entries.
 func (w *world) healConsumers() {
 	all := slices.Collect(w.newest().Consumers())
 	if !w.weights.unlimited && slices.ContainsFunc(all, func(d state.Desc) bool { return d.Consumer.Hold }) {
@@ -277,7 +279,7 @@ func (w *world) healConsumers() {
 		r.name = d.Name
 		err := r.read(engine.Wait, ackTrimEvery)
 		if _, recovered := w.history.catalogRecovered(); recovered && errors.Is(err, consumer.ErrOrphaned) {
-			continue // it was found, and its stream was not
+			continue // the recovery has found the consumer, but not its stream
 		}
 		for try := 0; try < 5 && needsRestart(err); try++ { // retention goes on
 			r.restart(d, consumer.First)
@@ -293,7 +295,7 @@ func (w *world) healConsumers() {
 
 // longestAge returns a time after which all entries are older than their streams' retention.
 func (w *world) longestAge() (age time.Duration) {
-	if w.archivist == nil { // only runs with an archive are long enough for the saving to matter
+	if w.archivist == nil { // the shorter wait is worth computing only in the long runs with an archive
 		return maxAge
 	}
 	for d := range w.newest().Streams() {
@@ -302,7 +304,8 @@ func (w *world) longestAge() (age time.Duration) {
 	return age
 }
 
-// hideHolder takes the only replica of a consumer with Hold down, until the entries that it needs are old.
+// hideHolder crashes the only replica of a consumer with Hold. It keeps the replica down until the entries that the
+// consumer needs are older than the stream's retention.
 func hideHolder(w *world, r *rand.Rand) {
 	s := w.newest()
 	for d := range s.Consumers() {
@@ -347,8 +350,9 @@ func (o *operator) rewind() {
 	acknowledge()
 }
 
-// readAhead lets a new consumer process entries that a recovery is about to lose. It returns a function that issues their
-// ids again, and only then acknowledges them. Chance hardly ever keeps a reader for so long.
+// readAhead lets a new consumer process entries that a recovery is about to lose. The returned function appends other
+// entries under the same ids, and only then acknowledges the lost ones. Random clients almost never wait that long
+// between a read and its ACK.
 func (o *operator) readAhead(d state.Desc) (acknowledge func()) {
 	w, processes := o.world, o.world.processes()
 	i := slices.IndexFunc(processes, func(p *process) bool { return !d.Config.Has(p.host.self.ID) })

@@ -11,9 +11,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Due times, filters, and what people do to a consumer with workers.
+// This file adds due times and filters to consumers with workers, and the statements that operators run on them.
 
-// year2000 is when simulated time begins, and from when a timestamptz counts.
+// year2000 is the start of simulated time, and also the time from which a timestamptz counts.
 var year2000 = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // dueType marks the column with due times. Streams have it in worlds that are aimed at workers.
@@ -28,7 +28,7 @@ func (p payload) due() time.Time {
 	return year2000.Add(time.Duration(p.statement/8+n%23) * 400 * time.Millisecond % (healing / 2))
 }
 
-// field returns what an entry has in a column after those of its key, its payload and its version.
+// field returns the entry's value for a column other than the key, the payload and the version.
 func (p payload) field(c state.Column) []byte {
 	switch {
 	case c.Type == ticketType:
@@ -94,7 +94,7 @@ func (k *worker) alter(req catalog.AlterRequest) error {
 	return err
 }
 
-// apply returns the entries that the worker knows a verb to have changed.
+// apply runs a control verb on the consumer. It returns the entries that the answer reports as changed.
 func (k *worker) apply(d state.Desc, verb dispatch.Verb, ids ...replication.EntryID) ([]replication.EntryID, error) {
 	ctx, cancel := k.statement()
 	defer cancel()
@@ -105,7 +105,8 @@ func (k *worker) apply(d state.Desc, verb dispatch.Verb, ids ...replication.Entr
 	return effect.Changed, nil
 }
 
-// mend follows the hints of a consumer that is lost or unconfirmed. Neither may repeat a finished entry.
+// mend repairs a consumer that has lost entries to a trim, or is unconfirmed after a recovery, as the errors' hints
+// advise. Neither repair may cause a finished entry to be delivered again.
 func (k *worker) mend(d state.Desc) {
 	defer k.world.jobs.beginStart(k.world, d.Consumer.Stream)()
 	_, _ = k.apply(d, dispatch.SkipTrimmed)

@@ -8,12 +8,12 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// checkCopies judges every change of a disk that has deleted or hidden a committed entry. The program must never lower
-// the number of disks that hold it below the stream's replication factor. The disks of nodes that are down count, and so
-// do copies that are set aside. The exceptions are a committed DROP, trims and evictions: see checkTrims.
+// checkCopies checks every disk change that has deleted or hidden a committed entry. Such a change must never leave
+// the entry on fewer disks than the stream's replication factor. Disks of nodes that are down count, and so do copies
+// that are set aside. The exceptions are a committed DROP, trims and evictions: see checkTrims.
 //
-// The ledger takes the evidence at the change itself. The verdict has to wait, because a node may know that a change of
-// the catalog is committed before any disk does.
+// The ledger records the facts at the moment of the change. They are checked only at the end of the run, because a
+// node may know that a change of the catalog is committed before any disk shows it.
 func (w *world) checkCopies(log *catalogLog) error {
 	_, recovered := w.history.catalogRecovered()
 	stages := log.stages(recovered)
@@ -29,7 +29,8 @@ func (w *world) checkCopies(log *catalogLog) error {
 		}
 		now := past[len(past)-1]
 		factor, left := d.duty(past)
-		// A node cannot know that a disk is lost which it has just seen.
+		// A disk counts even if it is lost, unless it was lost before the deleting host left the stream. A node cannot
+		// know that a disk which it has just seen is lost.
 		holders := slices.DeleteFunc(slices.Clone(d.holders), func(h *host) bool { lost := w.ledger.disks[h].lost; return lost > 0 && lost < left })
 		if len(holders) < factor {
 			return fmt.Errorf("at %v, %s deletes entry %d of stream %d (%q, %v), which should be on %d disks. It is left on %v",
@@ -50,8 +51,8 @@ func stagesUntil(stages []stage, at time.Duration) []stage {
 	return stages
 }
 
-// duty returns on how many disks the entry has to stay, and since when the host is no member. The factor may have
-// changed since then, and a node cannot know that at once: the lowest one counts.
+// duty returns how many disks must keep the entry, and when the deleting host stopped being a member. The replication
+// factor may have changed since then. A node cannot learn that at once, so the lowest factor counts.
 func (d deletion) duty(past []stage) (factor int, left time.Duration) {
 	for _, s := range past {
 		if s.Config.Number < d.config || s.Config.Has(d.host.self.ID) || s.Config.Old != nil {

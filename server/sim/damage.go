@@ -11,7 +11,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// mayDamage draws whether the disks of a run lose entries. With an operator, other copies may be lost at the same time.
+// mayDamage decides at random whether the disks of a run lose entries. They never do in a run with an operator, who
+// might lose the other copies at the same time.
 func (w *weights) mayDamage(r *rand.Rand) bool { return !w.operated && w.hosts > 1 && r.IntN(5) < 2 }
 
 // damage makes the run one with damage. Its streams have a retention, and live long enough for it to apply.
@@ -50,7 +51,8 @@ func damageOne(w *world, r *rand.Rand) {
 	}
 }
 
-// lose removes the committed entries low..high, if the cluster has to survive that. The replica does not notice it.
+// lose removes the committed entries low..high from the disk, without telling the replica. It does so only if the
+// cluster must be able to survive the loss, and reports whether it has.
 func (d *disk) lose(id replication.StreamID, low, high replication.EntryID) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -61,12 +63,13 @@ func (d *disk) lose(id replication.StreamID, low, high replication.EntryID) bool
 	w.tell("the disk of %s loses the entries %d..%d of stream %d", d.host, low, high, id)
 	w.count("lost entries")
 	d.Store.Lose(id, low, high)
-	d.changedLocked([]replication.Write{}) // the ledger takes it for no deletion
+	d.changedLocked([]replication.Write{}) // empty but not nil, so that the ledger does not record a deletion
 	return true
 }
 
-// damage records that a disk is about to lose entries. It refuses unless each member has them, and the members are not
-// changing: a member that has verified its entries may be the only one soon.
+// damage records that a disk is about to lose entries. It refuses, and returns false, unless every member has the
+// entries and the members are not changing. During a change, a member that has already verified its entries may soon
+// hold the only copy.
 func (l *ledger) damage(h *host, id replication.StreamID, low, high replication.EntryID) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -102,9 +105,10 @@ func (r *record) noteRepair(h *host) {
 	}
 }
 
-// justRepairedOn reports whether h has repaired the entry so lately that a read from before may still report the damage.
+// justRepairedOn reports whether h has repaired the entry so recently that an earlier read may still report the
+// damage.
 func (r *record) justRepairedOn(h *host) bool {
-	const longestRead = 5 * time.Second // on a node that pauses, or whose disk hangs
+	const longestRead = 5 * time.Second // the longest read on a node that pauses, or whose disk hangs
 	at := r.damagedOn[h]
 	return at > 0 && h.world.now()-at <= longestRead
 }
@@ -118,8 +122,8 @@ func (l *ledger) forgetDamageLocked(h *host, id replication.StreamID) {
 	}
 }
 
-// withDamaged adds to the holders of an entry the disks that have lost it by damage. The host that deletes its copy
-// cannot know of these, and only has to leave one that is intact.
+// withDamaged adds to an entry's holders the disks that have lost the entry to damage. A host that deletes its copy
+// cannot know about that damage, so those disks count as long as one intact copy remains.
 func (r *record) withDamaged(holders []*host, deleting *host) []*host {
 	for h := range r.damagedOn {
 		if len(holders) > 0 && h != deleting && !slices.Contains(holders, h) {
@@ -129,7 +133,8 @@ func (r *record) withDamaged(holders []*host, deleting *host) []*host {
 	return holders
 }
 
-// byTime returns where TRIM STREAM … BEFORE trims to, for the time of entry id. That must not be beyond the entry.
+// byTime returns the first entry that TRIM STREAM … BEFORE keeps, given the time of entry id. A correct result is
+// never above id.
 func (s *session) byTime(ctx context.Context, d state.Desc, id replication.EntryID) (replication.EntryID, error) {
 	w := s.process.host.world
 	at, ok := w.ledger.appendedAt(d.ID, id)

@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// departures puts all that is sent at one instant into a fixed order. The goroutines of an instant run in an order that
-// Go draws at random. If each message took the link's next delay, that order would decide the rest of the run.
+// departures puts all messages that are sent at one instant into a fixed order. Go runs the goroutines of an instant
+// in a random order. If each message simply drew the link's next delay, that random order would change the rest of the
+// run.
 type departures struct {
 	mu      sync.Mutex // guards waiting
 	waiting map[time.Time][]departure
@@ -18,13 +19,14 @@ type departures struct {
 // departure is a frame, a call, a reply or a message of a pipe.
 type departure struct {
 	from, to *host
-	// kind and content tell it from the others on its link. Equal ones may leave in any order.
+	// kind and content order the departure among the others on its link. Equal departures may leave in any order.
 	kind    string
 	content []byte
 	leave   func()
 }
 
-// Events that follow each other directly have different distances, so that those of two kinds seldom meet at one instant.
+// These gaps separate consecutive events. They all differ, so that events of two kinds seldom fall on the same
+// instant.
 const (
 	departAfter   = 1 * time.Nanosecond   // from the instant of sending
 	nextInsertGap = 13 * time.Nanosecond  // between two inserts of a client that does not wait for answers

@@ -13,23 +13,26 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// disk holds the replicas and the records of one process of a node. A change is visible at
-// once. For a crash, the disk keeps a list of its states, one after each change. The next
-// process finds one of them at random, not older than the last synced one.
+// disk simulates the storage of one process: its replicas and its metadata records.
+//
+// A change is visible at once, but durable only after a sync. To simulate a crash, the disk keeps an image of its
+// content after each change. For example, if the changes A, B and C are made and only A is synced, the next process
+// finds the image after A, after B or after C, at random.
 type disk struct {
 	*memstore.Store // the current content
 	host            *host
-	testing         atomic.Pointer[time.Time]  // since when RefreshMeta is running
-	checked         atomic.Pointer[node.Space] // by the last CheckSpace
+	testing         atomic.Pointer[time.Time]  // when the running RefreshMeta began; nil if none is running
+	checked         atomic.Pointer[node.Space] // the result of the last CheckSpace
 
-	mu       sync.Mutex // guards the rest
-	records  map[string][]byte
-	dropped  map[replication.StreamID]replication.ConfigNumber // streams whose replicas were deleted, and their configurations
-	states   []diskImage                                       // since the last sync, which made the first one durable
-	changes  int                                               // number of changes up to the last of states
-	detached bool                                              // its process has ended, or is a clone: the ledger ignores its changes
-	ready    time.Time                                         // when the last sync ends
-	took     time.Duration                                     // the last sync that has ended
+	mu      sync.Mutex // guards the rest
+	records map[string][]byte
+	dropped map[replication.StreamID]replication.ConfigNumber // streams whose replicas were deleted, and their configurations
+	// states holds the image of the last sync, and one image for each later change.
+	states   []diskImage
+	changes  int           // number of changes up to the last of states
+	detached bool          // its process has ended, or is a clone: the ledger ignores its changes
+	ready    time.Time     // when the last sync ends
+	took     time.Duration // the duration of the last completed sync
 }
 
 // diskImage is the content of a disk after one of its changes. It is immutable.
@@ -175,7 +178,8 @@ func (d *disk) RefreshMeta(name string, value []byte) error {
 	return d.SetMeta(name, value)
 }
 
-// SyncTimes implements step.Disk. The syncs of this disk overlap, so the present one is that of the gauge's test.
+// SyncTimes implements step.Disk. The syncs of this disk overlap, so there is no single current sync. present is the
+// age of the running RefreshMeta, with which the node probes its disk.
 func (d *disk) SyncTimes() (last, present time.Duration) {
 	if began := d.testing.Load(); began != nil {
 		present = time.Since(*began)

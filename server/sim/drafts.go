@@ -16,10 +16,12 @@ import (
 )
 
 // With -drafts, clients make most changes of names, columns, indexes and rights in transactions, which stay open for a
-// while. The net effect of each is that of the plain statement, so the same checkers judge it. Package commit
-// commits them, so a drop or a rename also reserves and marks its streams.
+// while. (A draft holds a transaction's uncommitted changes of the catalog.) Each transaction has the same net effect
+// as the plain statement, so the same checkers apply. The transactions go through package commit, so a drop or a
+// rename also reserves and marks its streams.
 
-// drafts reports whether the change with a number is made in a transaction. Independent streams allow none.
+// drafts reports whether the change with this number is made in a transaction. It never is in a run with independent
+// streams, which do not allow that.
 func (w *world) drafts(number int) bool {
 	return w.options.Drafts && !w.options.Independent && number%4 != 0
 }
@@ -52,7 +54,8 @@ func (w *world) transact(ctx context.Context, s *session, number int, change fun
 	return state.Desc{}, &engine.Error{Op: "change", Kind: engine.KindInvalid, Detail: err.Error()}
 }
 
-// byDetour gives a stream a name. In a transaction, the stream first gets another one, which no other session may ever see.
+// byDetour calls give to create or rename a stream. In a transaction, it first gives the stream a temporary name, and
+// then the final one. No other session may ever see the temporary name.
 func (w *world) byDetour(ctx context.Context, s *session, number int, name string,
 	give func(st *catalog.Statements, name string) (state.Desc, error)) (state.Desc, error) {
 	return w.transact(ctx, s, number, func(st *catalog.Statements) (state.Desc, error) {
@@ -71,7 +74,7 @@ func (s *session) node() commit.Node {
 	return commit.Node{Catalog: s.catalog, Engine: s.engine, Sequencer: s.process.shared()}
 }
 
-// These make a session a commit.Session.
+// The following methods implement commit.Session.
 
 func (s *session) Uninterrupted(context.Context) (context.Context, context.CancelFunc) {
 	return context.WithCancel(s.process.serving)

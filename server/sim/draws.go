@@ -11,8 +11,8 @@ type instantDraws struct {
 	byCaller map[uint64]uint64
 }
 
-// draw is the Random of all parts of a process. A number depends on the time and on the functions that ask for it. So two
-// goroutines that draw at one instant get the same numbers, whichever of them runs first.
+// draw is the source of random numbers for all parts of a process. A number depends on the time and on the caller's
+// stack. So two goroutines that draw at one instant each get the same number, whichever of them runs first.
 func (p *process) draw() uint64 {
 	w, caller := p.host.world, callerSum()
 	p.mu.Lock()
@@ -24,7 +24,7 @@ func (p *process) draw() uint64 {
 	return w.chance(forNonces, uint64(p.host.index), uint64(p.life), uint64(p.drawn.at), caller, p.drawn.byCaller[caller]).Uint64()
 }
 
-// callerSum is a hash of the names of the functions that have led to draw. It leaves out their lines, so that a run stays
+// callerSum hashes the function names on the stack of draw's caller. It leaves out line numbers, so that a run stays
 // the same when you add a line to debug it.
 func callerSum() (sum uint64) {
 	var calls [16]uintptr

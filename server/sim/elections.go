@@ -15,11 +15,11 @@ import (
 )
 
 // elections is a run with Options.Leaders. All nodes are slow, but a majority always works. Programs compete for one
-// stream, one incident follows the other, and package tenure checks who leads.
+// stream while incidents happen one after another, and package tenure checks who leads.
 type elections struct {
 	tenure.Slowness
 	world      *world
-	random     *rand.Rand // of the incidents
+	random     *rand.Rand // chooses the incidents
 	candidates []*candidate
 
 	mu    sync.Mutex // guards watch
@@ -76,7 +76,7 @@ func (e *elections) play(candidates int) {
 	e.awaitWriter()
 }
 
-// note tells the watch of something that happens now, and checks the promises.
+// note reports a current event to the tenure.Watch, and fails the run if the watch finds a violation.
 func (e *elections) note(tell func(watch *tenure.Watch, now time.Duration)) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -88,7 +88,7 @@ func (e *elections) note(tell func(watch *tenure.Watch, now time.Duration)) {
 	}
 }
 
-// writer returns nil if no program leads, or the run has failed.
+// writer returns the program that leads. It returns nil if none does, or if the run has failed.
 func (e *elections) writer() (c *candidate) {
 	e.note(func(watch *tenure.Watch, _ time.Duration) {
 		if n := watch.Writer(); n != 0 {

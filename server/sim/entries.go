@@ -7,8 +7,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// checkEntries checks everything that clients were told about entries. sized says up to where streams were
-// trimmed for their size, and forfeited which entries may be missing.
+// checkEntries checks everything that clients were told about entries. sized says up to where each stream was trimmed
+// because of its size limit. forfeited holds the entries that recoveries have given up, which may be missing.
 func checkEntries(statements []*statement, sized map[int]replication.EntryID, forfeited map[payload]bool) error {
 	c := &entryCheck{
 		statements: statements,
@@ -53,8 +53,8 @@ func (c *entryCheck) trimmed(stream int) replication.EntryID {
 	return max(c.trims[stream], c.trims[0])
 }
 
-// mayLack reports whether a read may lack an entry: it was trimmed by a client or for the stream's size, or was
-// old enough for the nodes to trim it when the read ended.
+// mayLack reports whether the read s may lack an entry. It may if a client or the size limit has trimmed the entry, or
+// if the entry was older than the stream's retention when the read ended.
 func (c *entryCheck) mayLack(s *statement, id replication.EntryID) bool {
 	if id < max(c.trimmed(s.stream), c.sized[s.stream]) {
 		return true
@@ -104,15 +104,15 @@ func (c *entryCheck) note(s *statement, at place, p payload) error {
 	return nil
 }
 
-// repeated reports whether a payload was sent more than once. Once it is trimmed, it may be appended again, also without
-// the rest of its group: see sequenceCheck.once.
+// repeated reports whether a payload was sent more than once. After such a payload is trimmed, a retry may append it
+// again, even without the rest of its group: see sequenceCheck.once.
 func (c *entryCheck) repeated(p payload) bool {
 	s := c.statement(p.statement)
 	return s != nil && s.repeated
 }
 
-// applied: an entry whose append was refused must not be in a stream. An append that
-// failed because its stream was dropped says nothing about its entries.
+// applied checks that no stream holds an entry whose append was refused. An append that failed because its stream was
+// dropped may or may not have written its entries.
 func (c *entryCheck) applied() error {
 	for _, s := range c.statements {
 		if at, ok := c.of[payload{s.number, 0, s.payloads}]; ok && s.verb == insert && !s.repeated && (s.outcome == refused || s.outcome == missing && s.stream == 0) {
@@ -122,7 +122,7 @@ func (c *entryCheck) applied() error {
 	return nil
 }
 
-// original: every entry must have been appended by a client.
+// original checks that every entry was appended by a client.
 func (c *entryCheck) original() error {
 	for p, at := range c.of {
 		if s := c.statement(p.statement); s == nil || s.verb != insert || p.of != s.payloads {
@@ -132,7 +132,7 @@ func (c *entryCheck) original() error {
 	return nil
 }
 
-// whole: a read must have no holes, and no incomplete group. Damage can make it fail in the middle of one.
+// whole checks that no read has a hole or an incomplete group. A read that fails may end in the middle of a group.
 func (c *entryCheck) whole() error {
 	for _, s := range c.statements {
 		if slices.ContainsFunc(s.entries, func(e entry) bool { return c.repeated(e.payload) }) && s.entries[0].id > 1 {
@@ -155,16 +155,16 @@ func (c *entryCheck) whole() error {
 	return nil
 }
 
-// knowledge is the last entry of a stream that some client knew of, from a moment on.
+// knowledge records that, from a moment on, some client knew that a stream reached a certain entry.
 type knowledge struct {
 	from moment
 	last replication.EntryID
 	by   *statement
 }
 
-// seen: a linearizable read must return every entry that was acknowledged anywhere before
-// it began, and every entry that an earlier read returned. Any other read must return at
-// least what the same process has told clients before.
+// seen checks that reads are not stale. A linearizable read must return every entry that was acknowledged or read
+// anywhere before it began. Any other read must return at least the entries that the same process has reported to
+// clients before.
 func (c *entryCheck) seen() error {
 	known := make(map[int][]knowledge)
 	for _, s := range c.statements {
@@ -185,8 +185,8 @@ func (c *entryCheck) seen() error {
 	return nil
 }
 
-// underName: a linearizable read must show a stream as it was while it had the name:
-// without entries whose append began after the stream had been renamed.
+// underName checks that a linearizable read shows a stream as it was while it had the requested name. The read must
+// not return an entry whose append began after the stream had been renamed.
 func (c *entryCheck) underName() error {
 	renames := make(map[int][]*statement)
 	for _, s := range c.statements {
@@ -206,8 +206,8 @@ func (c *entryCheck) underName() error {
 	return nil
 }
 
-// renamedBefore finds the rename that took the name of read s from its stream for good,
-// before the other statement began to append.
+// renamedBefore returns the rename that permanently took the name used by the read s from its stream, before the
+// statement appended began. It returns nil if there is none.
 func renamedBefore(renames map[int][]*statement, s, appended *statement) (gone *statement) {
 	for _, r := range renames[s.stream] {
 		if r.name == s.name && r.outcome == done && r.ended.order < appended.began.order {
@@ -246,8 +246,7 @@ func (c *entryCheck) lastKept(s *statement) replication.EntryID {
 	return s.last()
 }
 
-// ordered: the entries of an append that begins after another was acknowledged must come
-// after that one's.
+// ordered checks that if append A was acknowledged before append B began, the entries of B come after those of A.
 func (c *entryCheck) ordered() error {
 	inserts := make(map[int][]*statement)
 	for _, s := range c.statements {
@@ -257,7 +256,7 @@ func (c *entryCheck) ordered() error {
 	}
 	for _, list := range inserts {
 		slices.SortFunc(list, func(a, b *statement) int { return int(a.first) - int(b.first) })
-		var earliest *statement // the first to end, among those behind
+		var earliest *statement // of the appends later in the log, the one that ended first
 		for _, s := range slices.Backward(list) {
 			if earliest != nil && earliest.ended.order < s.began.order {
 				return fmt.Errorf("the second of these came after the first, and is before it:\n%v\n%v", earliest, s)

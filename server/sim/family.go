@@ -19,9 +19,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// family is a run of several clusters with one identity and one store: an original, and what is started from snapshots of
-// its disks. One operator does one thing at a time, while the archivers of all running clusters work. family_check.go has
-// what must hold.
+// family is a run of several clusters that share one identity and one object store: an original, and clusters started
+// from snapshots of its disks. It tests that a cloned or rolled-back cluster cannot harm another one's archive. One
+// operator does one thing at a time, while the archivers of all running clusters work. The checks are in
+// family_check.go.
 type family struct {
 	*world    // has the store, the story and the result, and no hosts
 	random    *rand.Rand
@@ -38,20 +39,20 @@ type relative struct {
 	name    string
 	streams map[replication.StreamID]expected
 	deposed bool             // another cluster has run ADOPT ARCHIVE during its life
-	moves   []state.Location // to which it has moved
-	unnoted int              // how many of these it had made when one last left no note
+	moves   []state.Location // the archive locations to which it has moved
+	unnoted int              // len(moves) after the last move that left no note at the old location
 }
 
-// expected is what a stream must have.
+// expected is the content that a stream must have.
 type expected struct {
 	entries            []string
-	trimmed, inherited int // so many at the beginning are trimmed, and from the cluster's snapshot
+	trimmed, inherited int // how many leading entries are trimmed, and how many come from the cluster's snapshot
 }
 
 // snapshot is the disks of a cluster at one moment.
 type snapshot struct {
 	of      *relative
-	moves   int // that it had made
+	moves   int // how many moves the cluster had made
 	disks   []diskImage
 	streams map[replication.StreamID]expected
 }
@@ -227,7 +228,7 @@ func (f *family) anySnapshot() snapshot {
 	return f.snapshots[i]
 }
 
-// unique returns a part of a site that no other has.
+// unique returns a new value for a field of timeline.Site.
 func (f *family) unique() string { return fmt.Sprint(f.random.Uint32()) }
 
 // startCopy starts a cluster beside c, as an exact clone or on other machines. Sometimes c is down meanwhile.
@@ -248,7 +249,7 @@ func (f *family) startCopy(c *relative) {
 	}
 }
 
-// rollBack puts a snapshot in the place of a cluster's disks, so that no site tells.
+// rollBack replaces a cluster's disks with a snapshot. The sites stay the same, so they do not reveal the rollback.
 func (f *family) rollBack(c *relative) {
 	f.count("rollback")
 	f.lose(c)

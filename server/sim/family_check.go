@@ -21,8 +21,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// finish checks all running clusters. Then one of them remains, and must be able to archive all its entries. A restore,
-// and a recovery from one of its earlier snapshots, must find exactly those.
+// finish checks all running clusters. Then it stops all but one, which must be able to archive all its entries. A
+// restore must find exactly those entries, and so must a recovery from one of that cluster's earlier snapshots.
 func (f *family) finish() {
 	time.Sleep(20 * familyTick)
 	for _, c := range f.running {
@@ -34,11 +34,11 @@ func (f *family) finish() {
 			f.lose(other)
 		}
 	}
-	time.Sleep(20 * familyTick) // until it has seen all that the others have done
+	time.Sleep(20 * familyTick) // wait until it has seen all that the other clusters have done
 	if rival := c.newest().Archive().Rival; rival != "" && f.born == 1 {
 		f.fail("only a fork is a dispute", "the rival is %s", rival)
 	}
-	if !f.checkReads(c) { // its move would wait for the missing objects
+	if !f.checkReads(c) { // a move of its archive would wait for the missing objects
 		return
 	}
 	at := c.newest().Archive().InUse()[0]
@@ -70,8 +70,8 @@ func (f *family) finish() {
 	}
 }
 
-// mayLose reports whether a cluster may lose an entry: only to another cluster's trim or drop, and only if it has inherited
-// the entry, or an operator has deposed it.
+// mayLose reports whether a cluster is allowed to have lost an entry. Another cluster must have trimmed or dropped the
+// stream. Also, the entry must come from the cluster's snapshot, or another cluster must have adopted the archive.
 func (f *family) mayLose(c *relative, id replication.StreamID, entry int) bool {
 	cut := slices.ContainsFunc(f.cuts[id], func(other *relative) bool { return other != c })
 	return cut && (entry <= c.streams[id].inherited || c.deposed)
@@ -217,7 +217,8 @@ func (f *family) recover(lost *relative, from snapshot) {
 
 var movedTo = regexp.MustCompile(`timeline (\w+) \([^)]*\) has moved to "(\w+)"`)
 
-// answer does what a finding asks of an operator, who knows which of the timelines that it lists were the lost cluster's.
+// answer responds to a recovery's question about the archive. It acts as an operator who knows which of the listed
+// timelines belonged to the lost cluster.
 func (f *family) answer(ctx context.Context, s *session, was *state.Archive) error {
 	service := s.process.archive
 	question := questionOf(service)

@@ -138,7 +138,7 @@ func stayAway(w *world, r *rand.Rand) {
 	}
 }
 
-// slowCopies lets about half of the hosts fetch missing entries slowly, or not at all.
+// slowCopies makes about half of the hosts fetch missing entries slowly, or not at all.
 func slowCopies(w *world, r *rand.Rand) {
 	for _, h := range w.hosts {
 		if r.IntN(2) == 0 {
@@ -154,15 +154,16 @@ func slowCopies(w *world, r *rand.Rand) {
 // stalled stands for a fetch that never ends.
 const stalled = time.Hour
 
-// slowCopies lets the host's replicas fetch their missing entries one by one, each in a time; 0 is normal.
+// slowCopies makes the host's replicas fetch missing entries one by one, each taking d. A d of 0 restores normal
+// speed.
 func (h *host) slowCopies(d time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.fetch = d
 }
 
-// mute loses all messages of one type between hosts, so that claims and rises stop half-way: only a claim's own replica
-// hears of them. Then a host may crash.
+// mute drops all messages of one type between hosts. Claims, and attempts to rise to a higher term, then stop halfway:
+// only the replica on the writer's own node hears of them. Afterwards, a host may crash.
 func mute(w *world, r *rand.Rand) {
 	kind := [...]replication.Message{replication.Prepare{}, replication.Prepare{}, replication.Begin{}}[r.IntN(3)]
 	w.tell("each %T is lost", kind)
@@ -212,7 +213,7 @@ func lose(h *host) (undo func()) {
 	return h.start
 }
 
-// cutOff separates a host from all others until undo. Nothing tells them.
+// cutOff separates a host from all others until undo is called. No host is notified.
 func cutOff(h *host) (undo func()) {
 	return h.world.cutLinks(func(from, to *host) bool { return from == h || to == h })
 }

@@ -11,7 +11,8 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// In some runs the first clients append to shared streams under one name, and take it from each other.
+// In some runs, the first clients append to shared streams under the same writer name. Each call of Settle takes the
+// name over, and fences the appends that other sessions have made under it.
 
 // settlement is a successful call of sequencer.Writer.Settle.
 type settlement struct {
@@ -20,7 +21,7 @@ type settlement struct {
 	end          replication.EntryID // where a read has found the stream afterwards
 }
 
-// namedWriter is the name of a session, with its last settlement of each stream.
+// namedWriter is a session's sequencer.Writer, with its last settlement for each stream.
 type namedWriter struct {
 	*sequencer.Writer
 	settled map[replication.StreamID]*settlement
@@ -34,7 +35,7 @@ func (c *client) newNamedWriter() namedWriter {
 	return namedWriter{c.session.process.shared().NewWriter("rivals"), make(map[replication.StreamID]*settlement)}
 }
 
-// maybeSettle sometimes settles the session's name.
+// maybeSettle sometimes calls Settle for the session's writer name, and records where the stream ends afterwards.
 func (c *client) maybeSettle(d state.Desc) {
 	w, writer := c.world, c.session.shared.writer
 	if writer.Writer == nil || c.patient || c.random.IntN(3) > 0 {
@@ -58,8 +59,8 @@ func (c *client) maybeSettle(d state.Desc) {
 	w.appends.settlements = append(w.appends.settlements, s)
 }
 
-// fenced: the read after a settlement finds all that is ever committed under the name, except for the appends of a
-// session whose own settlement may be the later one.
+// fenced checks that a settlement is final: no append under the writer name is committed beyond the end that was read
+// after the settlement. The exception is an append of a session that may itself have settled later.
 func (c *sequenceCheck) fenced(a *sharedAppend, e *record, _ []*record) error {
 	if a.request.Writer == nil || a.repeated || e.committedBy == 0 || c.recovered(a) {
 		return nil

@@ -18,8 +18,8 @@ const (
 	trimsLast     = "a trim that a read has shown lasts"
 )
 
-// sightings has the last entry of each stream that any client was told of. A recovery may give ids out again, so each
-// value of Configuration.Recovered has its own.
+// sightings records the last entry of each stream that any client was told of. A recovery may reuse entry ids, so
+// there is a separate record for each value of Configuration.Recovered.
 type sightings struct {
 	mu   sync.Mutex // guards the rest
 	last map[replication.StreamID]map[replication.ConfigNumber]replication.EntryID
@@ -51,18 +51,19 @@ func (s *sightings) of(stream replication.StreamID) map[replication.ConfigNumber
 	return maps.Clone(s.last[stream])
 }
 
-// forget is for a recovery of the catalog, which may undo a DROP, or give the ids of streams out again.
+// forget discards all sightings. It is called for a recovery of the catalog, which may undo a DROP or reuse stream
+// ids.
 func (s *sightings) forget() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.last = nil
 }
 
-// checkedEnd finds the end of a stream as a statement does, and compares it with what clients had been told before.
-// Only a Nearby read may lag, and has to say so.
+// checkedEnd finds the end of a stream as a statement does, and checks it against what clients were told before. Only
+// a Nearby read may be behind, and then its result must not be marked as confirmed.
 func (s *session) checkedEnd(ctx context.Context, level engine.Consistency, d state.Desc) (engine.End, error) {
 	w := s.process.host.world
-	s.process.host.sleepPaused() // its clock stands still meanwhile
+	s.process.host.sleepPaused() // the host's clock stands still during a pause
 	began, seen, trimmed := w.now(), w.ledger.sightings.of(d.ID), w.ledger.firsts.of(d.ID)
 	d, err := s.catalog.AwaitRecovered(ctx, d)
 	if err != nil {
@@ -91,7 +92,7 @@ func (s *session) checkedEnd(ctx context.Context, level engine.Consistency, d st
 				s.process, began, d.ID, end.Commit, d.Config.Recovered, last, recovered)
 		}
 	}
-	known, _ := s.engine.Known(d.ID) // end leaves out a trim of which the node has heard during the read
+	known, _ := s.engine.Known(d.ID) // end does not include a trim that the node learned of during the read
 	if first := trimmed[d.Config.Recovered]; level == engine.Linearizable && max(known.First, end.First) < first {
 		w.fail(trimsLast, "a read on %s from %v on begins stream %d at entry %d. An earlier read began at entry %d",
 			s.process, began, d.ID, end.First, first)

@@ -10,24 +10,27 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// Some tables have a further key, on the column of their key and on a ticket. It meets all faults of their worlds.
+// A further key is a unique key in addition to a table's main key. In some runs, tables have one on the main key's
+// column and a ticket column. It is exposed to all the faults of those runs.
 
 // ticketType marks the column with tickets.
 const ticketType = 17
 
-// withFurtherKey gives some new tables that key.
+// withFurtherKey adds the further key to some new tables.
 func (w *world) withFurtherKey(req state.CreateRequest) state.CreateRequest {
 	if s := req.Schema; s.IsTable() && !w.options.Workers && w.options.Seed%5 < 3 {
 		s.Columns = append(s.Columns, state.Column{Name: "ticket", Type: ticketType})
 		s.Keys = []state.UniqueKey{{Name: "once", Columns: []int{len(s.Columns), 1 + keyColumn}}}
-		if !w.weights.mixed && w.options.Seed%5 == 2 { // as a crash leaves it: it must be indexed, and refuse none of its many duplicates
+		// Add a key that a crash has left unfinished. It must be indexed, but must refuse none of its many duplicates.
+		if !w.weights.mixed && w.options.Seed%5 == 2 {
 			s.Keys = append(s.Keys, state.UniqueKey{Name: "unfinished", Columns: []int{len(s.Columns)}, NotValid: true, Building: true})
 		}
 	}
 	return req
 }
 
-// ticket is null for half of the statements. The others share a few values, of which some are long in the past.
+// ticket returns the payload's value for the ticket column. It is null for half of the statements. The others share a
+// few values, some of which were last used long before.
 func (p payload) ticket() []byte {
 	if p.statement%2 == 0 {
 		return nil
@@ -39,7 +42,7 @@ func (p payload) rivals(other payload) bool {
 	return p.ticket() != nil && slices.Equal(p.ticket(), other.ticket()) && slices.Equal(p.key(), other.key())
 }
 
-// takenRow returns the row of a whose further key its answer says is taken.
+// takenRow returns the row that, according to the append's answer, conflicts on the further key.
 func (a *sharedAppend) takenRow() (row int, ok bool) {
 	if e, ok := errors.AsType[*sequencer.VersionError](a.result.Err); ok {
 		return e.Row, e.Further != 0
@@ -47,7 +50,7 @@ func (a *sharedAppend) takenRow() (row int, ok bool) {
 	return 0, slices.Contains(a.request.OnConflict, sequencer.SkipFurther(1)) && slices.Contains(a.result.Versions, 0)
 }
 
-// unrivalled: no entry that is kept has the further key of a later one.
+// unrivalled checks that an entry does not have the same further key as an earlier entry that is still kept.
 func (c *sequenceCheck) unrivalled(a *sharedAppend, e *record, before []*record) error {
 	if !a.desc.Schema.HasFurtherKeys() {
 		return nil
@@ -60,8 +63,8 @@ func (c *sequenceCheck) unrivalled(a *sharedAppend, e *record, before []*record)
 	return nil
 }
 
-// rivalsExist: a row is refused or skipped for its further key only because of an entry that gets committed. That is
-// never its own entry, unless a client has sent the row again.
+// rivalsExist checks that a row is refused or skipped for its further key only if a conflicting entry gets committed.
+// The row's own entry counts as a conflict only if a client has sent the row twice.
 func (c *sequenceCheck) rivalsExist() error {
 	records := slices.Collect(maps.Values(c.world.ledger.records))
 	for _, a := range c.appends {

@@ -12,7 +12,7 @@ import (
 	"github.com/walle-log/walle/engine"
 )
 
-// grant makes a role with the number of the statement, and lets it read the stream.
+// grant creates a role that is named after the statement's number, and lets that role read the stream.
 func (c *client) grant() {
 	c.do(&statement{verb: grant, name: c.name}, func(ctx context.Context, s *statement) (state.Desc, error) {
 		edit := func(e *rights.Edit) error {

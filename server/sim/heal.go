@@ -33,8 +33,9 @@ func (w *world) heal() {
 		w.fail("nodes agree", "after %v\n%s", healing, strings.Join(differ, "\n"))
 		return
 	}
-	// Messages of crashed nodes may arrive until then, and a stream may begin to grow onto a node that is back. An append
-	// to a shared stream can fail while members change, if its sequencer loses the claim to the node that changes them.
+	// Wait for the last messages of crashed nodes, and then for changes of members, which may begin when a node is
+	// back. An append to a shared stream can fail during such a change, if its sequencer loses the claim to the node
+	// that changes the members.
 	time.Sleep(time.Until(w.net.quiet()))
 	if left := w.within(healing, w.mending(w.unsettled)); len(left) > 0 {
 		w.fail("copies settle", "after %v\n%s", healing, strings.Join(left, "\n"))
@@ -45,8 +46,8 @@ func (w *world) heal() {
 	}
 	hosts := w.living()
 	last := &client{world: w, random: w.chance(forHealing), patient: true}
-	// A node may have an uncommitted change in its log after a crash. The next change of
-	// the catalog decides whether it happens.
+	// After a crash, a node may have an uncommitted change in its catalog log. The next change of the catalog decides
+	// whether that one takes effect, so make a change first.
 	last.use(hosts[0], "last")
 	for i := range max(len(hosts), w.weights.names) { // each host and each name at least once
 		last.use(hosts[i%len(hosts)], names[i%w.weights.names])
@@ -65,7 +66,8 @@ func (w *world) heal() {
 	}
 }
 
-// mending returns find, with an operator who sees to the streams that have lost disks or entries for good.
+// mending wraps find, so that each call also lets an operator repair the streams that have lost disks or entries for
+// good.
 func (w *world) mending(find func() []string) func() []string {
 	o := newOperator(w, w.chance(forHealing, 1))
 	return func() []string {
@@ -110,8 +112,8 @@ func (c *client) use(h *host, name string) {
 		before := len(c.world.history.statements)
 		d, shared := c.sharedStream()
 		step()
-		// The catalog's log may keep a single change here, so even a healthy node can fall behind by more than that. It
-		// then cannot know the outcome of its change, but must know that of the next try.
+		// The catalog's log may keep just one change here, so even a healthy node can fall behind the start of the
+		// log. The node then cannot know the outcome of its own change. It must know the outcome of a second try.
 		if made := c.world.history.statements[before:]; len(made) == 1 && errors.Is(made[0].err, catalog.ErrOutcomeMissed) {
 			before++
 			step()
@@ -142,15 +144,17 @@ func (c *client) use(h *host, name string) {
 	}
 }
 
-// lostToMover reports whether an insert has an unknown outcome because a busy link has cost the writer its lease while
-// the members changed. A mover rightly claims a stream without a lease. was is the stream before the writer's claim.
+// lostToMover reports whether an insert has an unknown outcome because a busy link cost the writer its lease while the
+// members changed. The node that changes the members is right to claim a stream whose lease has ended. was describes
+// the stream before the writer's claim.
 func (w *world) lostToMover(was state.Desc, s *statement) bool {
 	now, ok := w.newest().StreamByID(was.ID)
 	moved := ok && (was.Config.Old != nil || now.Config.Number != was.Config.Number)
 	return s.verb == insert && s.outcome == unknown && moved && w.net.outlasts(was.Lease, s)
 }
 
-// strays lists the replicas on a disk whose streams do not exist. A recovered catalog may have lost a stream, or its DROP.
+// strays lists the replicas on the process's disk whose streams do not exist. After a recovery of the catalog, it
+// skips older streams, because the catalog may have lost such a stream or its DROP.
 func (p *process) strays(s *state.Snapshot) (found []string) {
 	ids, _ := p.disk.Streams()
 	at, recovered := p.host.world.history.catalogRecovered()

@@ -63,23 +63,23 @@ type statement struct {
 	outcome      outcome
 	err          error
 	unheard      bool // the answer was a warning: the stream's writer may not know the change yet
-	independent  bool // its stream had that option, as far as its node knew
-	// known is a moment's order. The node knew all changes of names that had ended by
-	// then.
+	independent  bool // the stream had the option "independent", as far as the node knew
+	// known is a moment.order. When the statement began, its node knew all changes of names that had ended by that
+	// moment.
 	known int
-	// stream is the number of the statement that created the stream which this one used; 0
-	// if the client was not told.
+	// stream identifies the stream that the statement used, by the number of the statement that created it. It is 0 if
+	// the client was not told.
 	stream int
 
-	age          time.Duration       // of a create: entries are kept for so long; 0 is for ever
-	term         replication.Term    // of a claim, a renewal or a view
+	age          time.Duration       // for a create: how long entries are kept; 0 is for ever
+	term         replication.Term    // the term that a claim, a renewal or a view returned
 	writer       string              // the process that has this term
-	payloads     int                 // of an insert
-	repeated     bool                // of an insert: another one has sent its payloads again
+	payloads     int                 // for an insert: the number of entries
+	repeated     bool                // for an insert: another insert has sent its payloads again
 	first        replication.EntryID // for an insert, the id of its first entry; for a trim, the first entry to keep
-	kept         replication.EntryID // of a trim: the first entry, as the client was told
+	kept         replication.EntryID // for a trim: the first remaining entry, as the client was told
 	linearizable bool                // the read must return everything that was acknowledged before
-	entries      []entry             // of a read
+	entries      []entry             // the entries that a read returned
 }
 
 // moment is a point in a run. The order distinguishes events at the same time.
@@ -94,7 +94,8 @@ type entry struct {
 	payload payload
 }
 
-// payload identifies an entry by its origin: the nth of so many entries of an insert.
+// payload identifies an entry by its origin: it is entry nth, counted from 0, of an insert statement with "of"
+// entries.
 type payload struct{ statement, nth, of int }
 
 func (p payload) bytes() []byte {
@@ -156,7 +157,9 @@ func (s *statement) claimed() bool {
 	return s.stream != 0 && (s.verb == insert || s.verb == renew || s.verb == release)
 }
 
-// history holds all statements of clients, with their answers.
+// history records all statements of the clients, with their answers. It is the clients' view of a run, as the ledger
+// is the disks' view. Simulated time alone cannot order the events, since many share an instant, so each also gets a
+// sequence number (see moment).
 type history struct {
 	mu         sync.Mutex // guards the rest
 	order      int
@@ -176,7 +179,7 @@ func (h *history) begin(s *statement, at time.Duration) {
 	s.number, s.began, s.known = len(h.statements), h.momentLocked(at), h.known[s.node]
 }
 
-// knowsLocked records that a node knows all changes that had ended by a moment's order.
+// knowsLocked records that a node knows all changes of names that had ended by the moment with this order.
 func (h *history) knowsLocked(node string, order int) {
 	if h.known == nil {
 		h.known = make(map[string]int)
@@ -184,8 +187,8 @@ func (h *history) knowsLocked(node string, order int) {
 	h.known[node] = max(h.known[node], order)
 }
 
-// starts records the start of a node. A starting node knows no names until it knows all of
-// them.
+// starts records the start of a node. A starting node resolves no names until it has caught up with all earlier
+// changes.
 func (h *history) starts(node string, at time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

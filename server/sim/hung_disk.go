@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// hangs lets the writes of a host's disk wait, without an error.
+// hangs makes the syncs of a host's disk block, without an error.
 type hangs struct {
 	mu     sync.Mutex    // guards the rest
 	faults int           // how many hold the disk up
 	over   chan struct{} // closed when the last of them ends; nil before the first
 }
 
-// hangDisk lets no sync of the host end until undo.
+// hangDisk blocks all syncs of the host until undo is called.
 func (h *host) hangDisk() (undo func()) {
 	h.world.tell("the disk of %s hangs", h)
 	g := &h.hangs

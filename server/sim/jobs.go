@@ -13,7 +13,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// The checkers of workers.
+// These are the names of the checkers for workers.
 const (
 	allDone       = "every entry is done or parked"
 	oneWorker     = "no key is with two workers"
@@ -23,7 +23,7 @@ const (
 	onlySelected  = "no entry comes early, or against the filter"
 )
 
-// job is a delivery, as its worker sees it.
+// job is one delivery of an entry, as its worker sees it.
 type job struct {
 	log     state.Desc
 	entry   replication.Entry
@@ -31,10 +31,11 @@ type job struct {
 	receipt dispatch.Receipt
 
 	asked, got time.Duration // the beginning and the end of its RECEIVE
-	until      time.Duration // the worker may rely on it so long: its timeout, or until it began an ACK or a RETRY
-	given      bool          // it has begun one of those
-	acks       int           // that may have counted
-	acked      time.Duration // when one was known to; 0 if none is
+	// until is how long the worker may rely on the delivery: up to its timeout, or until it begins an ACK or a RETRY.
+	until time.Duration
+	given bool          // the worker has begun an ACK or a RETRY
+	acks  int           // how many ACKs may have taken effect
+	acked time.Duration // when an ACK was known to have taken effect; 0 if none was
 }
 
 func (j *job) String() string {
@@ -49,28 +50,29 @@ func (j *job) excludes(e replication.Entry) bool {
 		j.log.Consumer.Workers.Ordered && slices.Equal(parsePayload(e.Data).key(), parsePayload(j.entry.Data).key())
 }
 
-// history is the part of the receipt that changes with each restart or recovery. Those void all deliveries.
+// history returns the part of the receipt that changes with each restart or recovery. Both invalidate all deliveries.
 func (j *job) history() string {
 	text := j.receipt.Text(j.log.ID)
 	return text[len(text)-16 : len(text)-8]
 }
 
-// jobs knows what workers have done and were told, and checks that at once.
+// jobs records what workers have done and were told, and checks each event as it happens.
 type jobs struct {
 	mu       sync.Mutex // guards the rest, and the jobs
 	all      []*job
 	cancels  []*cancellation
 	replayed atomic.Bool // a RESTART has begun
-	// A CREATE, a RESTART or a SKIP … TRIMMED leaves out the entries that are trimmed.
+	// A CREATE, a RESTART or a SKIP … TRIMMED makes the consumer skip the entries that are trimmed. The next two
+	// fields track those statements.
 	starting  int                                          // how many are under way
-	startedAt map[replication.StreamID]replication.EntryID // the last entry after the latest one
+	startedAt map[replication.StreamID]replication.EntryID // each stream's last entry when the latest of them ended
 }
 
 // cancellation is a statement that cancels an entry.
 type cancellation struct {
 	log   replication.StreamID
 	entry replication.EntryID
-	done  time.Duration // when it was known to have counted; 0 if it is not
+	done  time.Duration // when it was known to have taken effect; 0 if it was not
 }
 
 func (js *jobs) beginCancel(w *world, log state.Desc, id replication.EntryID) (counted func()) {
@@ -85,8 +87,8 @@ func (js *jobs) beginCancel(w *world, log state.Desc, id replication.EntryID) (c
 	}
 }
 
-// checkUnfinishedLocked checks that j was not finished before, whatever was trimmed or recovered since. Only a RESTART,
-// lost records of the consumer, or a recovery that may have replaced the entry excuse that.
+// checkUnfinishedLocked checks that the entry of j was not acknowledged or cancelled before this delivery. The only
+// excuses are a RESTART, lost records of the consumer, and a recovery that may have replaced the entry.
 func (js *jobs) checkUnfinishedLocked(w *world, j *job) {
 	stream, exists := w.newest().StreamByID(j.log.Consumer.Stream)
 	if !exists || js.replayed.Load() || w.mayHaveLost(j.log.ID) || stream.Surviving(state.Position{Entry: j.entry.ID}) < j.entry.ID {
@@ -101,7 +103,7 @@ func (js *jobs) checkUnfinishedLocked(w *world, j *job) {
 	}
 }
 
-// beginStart records the beginning of such a statement, and returns what records its end.
+// beginStart records the beginning of a CREATE, a RESTART or a SKIP … TRIMMED. The returned function records its end.
 func (js *jobs) beginStart(w *world, stream replication.StreamID) (end func()) {
 	js.mu.Lock()
 	defer js.mu.Unlock()
@@ -117,7 +119,8 @@ func (js *jobs) beginStart(w *world, stream replication.StreamID) (end func()) {
 	}
 }
 
-// mayBeDoneLocked reports whether an entry may have been acknowledged or left out. Without a Chain, e is any with its id.
+// mayBeDoneLocked reports whether an entry may have been acknowledged, cancelled or skipped. If e has no Chain, it
+// stands for any entry with its id.
 func (js *jobs) mayBeDoneLocked(w *world, log state.Desc, e replication.Entry) bool {
 	stream, anyChain := log.Consumer.Stream, e.Chain == replication.Entry{}.Chain
 	cancelled := func(c *cancellation) bool { return c.log == log.ID && c.entry == e.ID }
@@ -167,7 +170,7 @@ func (js *jobs) compareLocked(w *world, j *job) {
 	}
 }
 
-// beginSettle records the beginning of an ACK, a RETRY or a RENEW, and returns what checks its answer.
+// beginSettle records the beginning of an ACK, a RETRY or a RENEW. The returned function checks the answer.
 func (js *jobs) beginSettle(w *world, verb dispatch.Verb, batch []*job) (answered func([]queue.Verdict)) {
 	js.mu.Lock()
 	defer js.mu.Unlock()

@@ -20,8 +20,8 @@ type keyFiles struct {
 	removed map[string][]byte
 }
 
-// next returns what the next process finds; f is nil before the first. The index syncs next to nothing, so files may
-// be missing or empty, and removed ones may be back.
+// next returns the files that the next process finds. f is nil before the first process. The index hardly ever syncs,
+// so files may be missing or empty, and removed files may reappear.
 func (f *keyFiles) next(r *rand.Rand) *keyFiles {
 	next := &keyFiles{files: map[string][]byte{}, removed: map[string][]byte{}}
 	if f == nil {

@@ -26,12 +26,12 @@ const (
 
 func (p payload) key() []byte { return []byte{byte((p.statement + p.nth) % keyCount)} }
 
-// keyClient looks up keys and alters columns beside the other clients, and checks the answers at once.
+// keyClient looks up keys and alters columns alongside the other clients, and checks each answer at once.
 type keyClient struct {
 	world   *world
 	random  *rand.Rand
 	added   int          // changes of columns so far
-	altered []state.Desc // their results, as far as it was told
+	altered []state.Desc // the results of the acknowledged changes
 }
 
 func (c *keyClient) run() {
@@ -132,8 +132,8 @@ func samePosition(e replication.Entry) func(replication.Entry) bool {
 	return func(other replication.Entry) bool { return other.Position() == e.Position() }
 }
 
-// checkLookup checks that a look-up has found only what req asks for, in order, and all such entries of lasting, which
-// the stream had throughout.
+// checkLookup checks that a look-up has returned only entries that req asks for, in order. It must also have returned
+// every matching entry of lasting, which holds the entries that existed throughout the look-up.
 func checkLookup(req keys.Request, found, lasting []replication.Entry) error {
 	asked := func(e replication.Entry) bool {
 		key := parsePayload(e.Data).key()
@@ -156,7 +156,7 @@ func checkLookup(req keys.Request, found, lasting []replication.Entry) error {
 	return nil
 }
 
-// wasTrimmed reports whether some disk has trimmed an entry. Then each read may or may not return it.
+// wasTrimmed reports whether some disk has trimmed an entry. If so, any read may or may not return the entry.
 func (l *ledger) wasTrimmed(stream replication.StreamID, id replication.EntryID) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -7,13 +7,13 @@ import (
 	"github.com/walle-log/walle/replication/outflow"
 )
 
-// lane carries the protocol's messages from one process to another in a run with a bandwidth. It has the queue of the
-// real transport.
+// lane carries the protocol's messages from one process to another in a run with limited bandwidth. It uses the real
+// transport's queue.
 type lane struct {
 	from, to *process
 
 	mu    sync.Mutex     // guards queue
-	queue *outflow.Queue // of the present connection; nil after it has broken
+	queue *outflow.Queue // the queue of the current connection; nil after that has broken
 }
 
 // laneKey identifies one of the lanes of a process.
@@ -81,7 +81,7 @@ func (l *lane) carryLocked(from, to *process, bytes int, arrived func()) {
 	})
 }
 
-// arrive delivers the messages that a frame of queue completes, and confirms it.
+// arrive delivers the messages whose last piece is in frame, and confirms the frame to the sender's queue.
 func (l *lane) arrive(queue *outflow.Queue, frame outflow.Frame) {
 	var messages []replication.Envelope
 	for _, e := range frame.Messages {

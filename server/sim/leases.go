@@ -22,8 +22,8 @@ func (h *history) trust(s *statement, in *session, c *engine.Claim, until time.D
 	h.trusts = append(h.trusts, &trust{statement: s, session: in, claim: c, from: s.ended.at, until: until})
 }
 
-// giveUp records that a client does not rely on the claims of a session any more, because
-// it is about to release them; nor on its earlier attempts.
+// giveUp records that a client no longer relies on the claims of a session, because it is about to release them. That
+// includes the claims of its earlier attempts with the same token.
 func (h *history) giveUp(s *session, at time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -12,12 +12,18 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// ledger knows every entry that was ever written, which disks hold it now, and when one of them gave it up. It
-// learns that from the disks and the clients, and never asks a node. An entry is identified by its chain, so it does
-// not matter under which stream a disk keeps it.
+// ledger records every entry that was ever written, which disks hold it now, and when a disk deleted it. The checkers
+// take it as the truth.
+//
+// The ledger learns from the disks and from the clients, and never asks a node, since a faulty node could hide its own
+// fault. For example, if a node deletes its replica too early after a move, no client may ever notice. The ledger
+// still sees that a committed entry was left on too few disks.
+//
+// An entry is identified by its chain, which is a checksum of the log up to that entry. So it does not matter under
+// which stream id a disk keeps the entry.
 type ledger struct {
 	sightings sightings
-	firsts    sightings // of the first entries that reads have shown
+	firsts    sightings // like sightings, for the first entry of each stream that reads have shown
 
 	mu        sync.Mutex // guards the rest, and the records
 	records   map[replication.Chain]*record
@@ -32,19 +38,22 @@ type ledger struct {
 type record struct {
 	replication.Entry
 	stream  replication.StreamID
-	config  replication.ConfigNumber // of the replica that wrote it first
+	config  replication.ConfigNumber // the configuration of the replica that wrote it first
 	written time.Duration
-	// committedBy is at or above the term that has committed it; 0 while no disk or client has said that one did.
+	// committedBy is an upper bound of the term that committed the entry. It is 0 until a disk or a client shows that
+	// the entry is committed.
 	committedBy replication.Term
-	trimmed     bool          // the catalog begins after it, or some replica does and it is not archived
-	evicted     time.Duration // when a replica first began after it while it was archived; 0: never
-	objects     []*blob       // those with it that another node has read back
+	trimmed     bool          // trimmed in the catalog, or dropped by a replica without being archived
+	evicted     time.Duration // when a replica first dropped it while it was archived; 0: never
+	objects     []*blob       // the objects that hold it, and that another node has read back
 	trimAsked   time.Duration // when a client first asked to trim it; 0: never
-	// damagedOn has the disks whose present copies have lost it by damage, and when each wrote it again; 0: not yet.
+	// damagedOn lists the disks whose current replica has lost the entry to damage. The value is when the disk wrote
+	// the entry again, or 0 if it has not yet.
 	damagedOn map[*host]time.Duration
 }
 
-// lineage is all that was written of a stream. Several entries may have one id, so they form a tree.
+// lineage holds every entry that was ever written to a stream. Different terms may write different entries under one
+// id, so the entries form a tree.
 type lineage struct {
 	at        map[replication.EntryID][]*record
 	began     time.Duration       // when a disk first wrote something of it
@@ -60,7 +69,7 @@ type content struct {
 	lost    time.Duration // when the disk was lost; 0 while it exists
 }
 
-// namedCopy is what a host has of a stream.
+// namedCopy identifies a host's copy of a stream.
 type namedCopy struct {
 	host   *host
 	stream replication.StreamID
@@ -71,10 +80,10 @@ type deletion struct {
 	*record
 	host     *host
 	at       time.Duration
-	config   replication.ConfigNumber // of the replica
+	config   replication.ConfigNumber // the replica's configuration
 	trim     bool                     // the replica now begins after the entry
 	archived bool                     // a verified object has the entry
-	last     replication.EntryID      // of the stream at that time
+	last     replication.EntryID      // the stream's last entry at that time
 	holders  []*host                  // the other disks with the entry, lost ones among them
 }
 
@@ -119,7 +128,7 @@ func (l *ledger) lose(h *host) {
 	l.disks[h].lost = h.world.now()
 }
 
-// changed records a change of a disk. after is its new content. A change without writes may be anything.
+// changed records a change of a disk, whose new content is after. If writes is nil, any stream may have changed.
 func (l *ledger) changed(h *host, after *memstore.Store, writes []replication.Write) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -182,8 +191,8 @@ func (l *ledger) commitLocked(r *record) {
 	}
 }
 
-// parentLocked returns the entry before r; nil if there is none. A catalog that was saved before VersionPlacement has no
-// chain. A recovery from it begins a new one, after a committed entry.
+// parentLocked returns the entry before r, or nil if there is none. A catalog that was saved before VersionPlacement
+// has no chain, so a recovery from it starts a new chain after a committed entry.
 func (l *ledger) parentLocked(r *record) *record {
 	anew := r.stream == replication.SystemStream && replication.Chain(0).Next(r.Sum) == r.Chain
 	for _, p := range l.streams[r.stream].at[r.ID-1] {
@@ -206,7 +215,7 @@ func (l *ledger) told(stream replication.StreamID, id replication.EntryID, term 
 	}
 }
 
-// askTrim records that a client has asked, since some time, to trim the entries below first that exist now.
+// askTrim records that a client asked, at the time since, to trim the existing entries below first.
 func (l *ledger) askTrim(stream replication.StreamID, first replication.EntryID, since time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -219,7 +228,7 @@ func (l *ledger) askTrim(stream replication.StreamID, first replication.EntryID,
 	}
 }
 
-// name records that an operator has named a copy, which may be deleted until some time.
+// name records that an operator has allowed a host to delete its copy of a stream, until the given time.
 func (l *ledger) name(h *host, stream replication.StreamID, until time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -229,7 +238,7 @@ func (l *ledger) name(h *host, stream replication.StreamID, until time.Duration)
 	l.named[namedCopy{h, stream}] = until
 }
 
-// excuse forgets what a host has deleted of a stream since some time.
+// excuse forgets the deletions that a host has made in a stream since the given time.
 func (l *ledger) excuse(h *host, stream replication.StreamID, since time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -248,9 +257,11 @@ func (l *ledger) compareLocked(h *host, before, after *memstore.Store, id replic
 	for _, c := range had {
 		r := l.records[c]
 		trim := exists && r.ID < now.State.First
-		// A replica obeys the newest writer that it knows. That one may drop a tail which a later one commits elsewhere.
+		// A replica obeys the newest writer that it knows. That writer may truncate a tail which a later writer
+		// commits on other replicas.
 		outdated := exists && !trim && r.ID > was.Commit && now.State.Promised < r.committedBy
-		// The catalog trims its log as it likes. A copy that has missed a trim may go as if it had not.
+		// The catalog may trim its own log at any time. A copy that has missed a trim may still delete the trimmed
+		// entries.
 		needless := (r.trimmed || r.evicted > 0) && (!trim || r.stream == replication.SystemStream)
 		named := !exists && h.world.now() <= l.named[namedCopy{h, r.stream}]
 		// A report of damage may reach the replica after the repair, and a read may overtake the write that fills a gap.
@@ -287,7 +298,8 @@ func holds(disk *memstore.Store, r *record) bool {
 	return slices.ContainsFunc(ids, under)
 }
 
-// readable lists those of the entries from..to that a disk has under a stream, and that its state does not hide.
+// readable lists the chains of the entries from..to that a disk stores for a stream. It omits entries that the
+// replica's state marks as trimmed or as part of a gap.
 func readable(disk *memstore.Store, id replication.StreamID, from, to replication.EntryID) (chains []replication.Chain) {
 	l, ok, _ := disk.Load(id)
 	if !ok {

@@ -10,10 +10,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// catalogLog has the catalog after each entry that was ever written to its log, also after those that the nodes have
-// trimmed, or never committed.
+// catalogLog holds the state of the catalog after each entry that was ever written to its log. That includes entries
+// that the nodes have trimmed, or never committed.
 type catalogLog struct {
-	changes []*change // by id
+	changes []*change // sorted by entry id
 }
 
 // change is an entry of the catalog's log.
@@ -23,7 +23,7 @@ type change struct {
 	at       time.Duration // when it was appended
 	fold     *state.Fold
 	snapshot *state.Snapshot
-	beaten   bool // another entry with its id is committed, and it is not
+	beaten   bool // it lost to another entry with the same id, which is committed
 }
 
 // catalogLog replays what the disks have written of the catalog's log.
@@ -72,7 +72,7 @@ func (c *change) line() (line []*change) {
 	return line
 }
 
-// committed returns the entry that a running node means by a version of the catalog.
+// committed returns the log entry that produced a version of the catalog, as the running nodes know it.
 func (l *catalogLog) committed(version replication.EntryID, recovered bool) (best *change) {
 	for _, c := range l.changes {
 		if c.ID == version && (!c.beaten || recovered) && (best == nil || best.Term < c.Term) {
@@ -82,7 +82,7 @@ func (l *catalogLog) committed(version replication.EntryID, recovered bool) (bes
 	return best
 }
 
-// ends lists the last entries of all logs as they were at a time.
+// ends returns the last entry of each branch of the log, as of the given time.
 func (l *catalogLog) ends(at time.Duration) (ends []*change) {
 	for _, c := range l.changes {
 		if c.written < at {
@@ -99,8 +99,8 @@ type stage struct {
 	dropped bool
 }
 
-// stages returns the stages of all streams, in the order of time. If the catalog was recovered, nodes may have gone by
-// entries that others have replaced.
+// stages returns the stages of all streams, in the order of time. If the catalog was recovered, it includes entries
+// that were later replaced, because nodes may have acted on them.
 func (l *catalogLog) stages(recovered bool) map[replication.StreamID][]stage {
 	stages := make(map[replication.StreamID][]stage)
 	for _, c := range l.changes {

@@ -82,8 +82,8 @@ func idsOf(hosts []*host) (ids []replication.NodeID) {
 	return ids
 }
 
-// recover is ALTER STREAM … RECOVER FROM. As the statement, it demands that exactly the named members answer, and adds the
-// former members that have a copy.
+// recover simulates ALTER STREAM … RECOVER FROM. Like the statement, it requires that exactly the named members
+// answer, and adds the former members that have a copy.
 func (s *session) recover(ctx context.Context, d state.Desc, named []*host) error {
 	w := s.process.host.world
 	reports := s.engine.Reports(ctx, d.ID, d.Config)
@@ -127,8 +127,8 @@ func (s *session) formerMembers(ctx context.Context, d state.Desc) (hosts []*hos
 	return hosts
 }
 
-// recoverCatalog is walle recover on a host that is down. Unless the command refuses, the disks of lost are lost. All
-// nodes must be down.
+// recoverCatalog simulates "walle recover" on this host. All nodes must be down. Unless the command refuses, the hosts
+// in lost lose their disks for good.
 func (h *host) recoverCatalog(lost []*host) error {
 	w := h.world
 	disk := newDisk(h, h.state)

@@ -54,7 +54,7 @@ type version struct {
 
 type nameCheck struct {
 	versions []version
-	made     []*statement         // the acknowledged statement that made each version, if there is one
+	made     []*statement         // for each version, the acknowledged statement that made it, or nil
 	told     []int                // indexed by order: the newest version that any client had been told of
 	repeated map[int][]*statement // by version: the drops and renames that have found no stream there
 }
@@ -97,8 +97,8 @@ func (c *nameCheck) oldest(s *statement) int {
 	return c.told[s.known]
 }
 
-// lost reports whether s should have known that the stream which has its name in version i
-// has lost that name: the change was acknowledged before s began, without a warning.
+// lost reports whether s should have known that its stream no longer has the name that it had in version i. That is so
+// if the change was acknowledged, without a warning, before s began.
 func (c *nameCheck) lost(i int, s *statement) bool {
 	for i < len(c.versions) && c.versions[i].names[s.name] == s.stream {
 		i++
@@ -141,8 +141,8 @@ func (c *nameCheck) makes(i int, s *statement) bool {
 	return moved != 0 && before[s.to] == 0 && now[s.to] == moved && (s.stream == 0 || s.stream == moved)
 }
 
-// explained demands a statement for every version that no acknowledged one has made. Each
-// statement with an unknown outcome may have made one.
+// explained checks that every change of names was requested by a client. A version that no acknowledged statement made
+// must match a statement with an unknown outcome. Each such statement can explain one version.
 func (c *nameCheck) explained(statements []*statement) error {
 	used := make(map[*statement]bool)
 	for i := 1; i < len(c.versions); i++ {

@@ -17,18 +17,18 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// network connects the nodes. Messages of the protocol may be lost. Calls use connections:
-// data for a blocked link are sent again until the connection times out.
+// network connects the simulated nodes. It may lose messages of the replication protocol. Calls behave like TCP
+// instead: data for a blocked link are sent again until the connection times out.
 type network struct {
 	world      *world
 	departures departures
 
 	mu      sync.Mutex            // guards the rest
-	links   [][]link              // from one host to another
+	links   [][]link              // indexed by the sending and the receiving host
 	changed chan struct{}         // see Changed
 	muted   []replication.Message // messages of these types are lost
 	reset   time.Duration         // see resetNext
-	jams    []jam                 // those that may matter to a lease
+	jams    []jam                 // the jams that are long enough to affect a lease
 }
 
 type link struct {
@@ -93,7 +93,7 @@ func (n *network) mutes(m replication.Message) bool {
 	return slices.ContainsFunc(n.muted, func(kind replication.Message) bool { return reflect.TypeOf(kind) == reflect.TypeOf(m) })
 }
 
-// quiet returns a time at which all that was sent so far has arrived, if the network is mended.
+// quiet returns a time by which everything sent so far will have arrived, provided that the network is mended.
 func (n *network) quiet() time.Time {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -113,9 +113,12 @@ func (n *network) mend() {
 	n.world.weights.spikes, n.world.weights.loss = 0, 0
 }
 
-// way returns the delay of a message that is sent now; ok is false if the link is blocked.
-// lost is true if the message is lost unless it is sent again. Both depend on the message's kind, and not on how many others
-// are sent now: a goroutine that finds its context ended and a timer expired may or may not make one more call.
+// way decides the fate of a message that is sent now. d is its delay, lost is true if this transmission is lost, and
+// ok is false if the link is blocked.
+//
+// The random numbers depend on the message's kind, and not on how many other kinds are sent at this instant. That
+// number is not repeatable: a goroutine that finds both its context ended and a timer expired may or may not make one
+// more call.
 func (n *network) way(from, to *host, kind string) (d time.Duration, lost, ok bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -154,8 +157,8 @@ func (h *host) arrive(d time.Duration, f func()) {
 	})
 }
 
-// connection delivers something over a connection, which may take a while. It calls
-// arrived on delivery, or broken after a timeout. kind is as for way, and content as in departure.
+// connection delivers something over a simulated connection, and sends it again after a loss. It calls arrived on
+// delivery, or broken after a timeout. kind and content are the fields of departure.
 func (n *network) connection(from, to *host, kind string, content []byte, arrived, broken func()) {
 	began := time.Now()
 	var leave func()
@@ -228,7 +231,8 @@ func (p *process) sendFrames() {
 	}
 }
 
-// holdsBack reports whether a fault takes care of a message: it is lost, or asks for fewer entries and comes late.
+// holdsBack reports whether a fault intercepts a message, so that the caller must not send it. A muted message is
+// lost. A Fetch from a slowed host is changed to ask for fewer entries, and is delivered late.
 func (p *process) holdsBack(env replication.Envelope, to *host) bool {
 	h := p.host
 	h.mu.Lock()

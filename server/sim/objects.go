@@ -29,7 +29,8 @@ func (r *record) archivedAt(prefix string) bool {
 	return slices.ContainsFunc(r.objects, func(b *blob) bool { return b.verified && strings.HasPrefix(b.address, prefix) })
 }
 
-// passLocked records that a replica begins after an entry. That is an eviction if the entry is archived, or else a trim.
+// passLocked records that a replica has dropped its entries up to r. That counts as an eviction if an entry is
+// archived, and as a trim otherwise.
 func (l *ledger) passLocked(r *record, now time.Duration) {
 	for trim := false; r != nil && !r.trimmed && (trim || r.evicted == 0); r = l.parentLocked(r) {
 		trim = trim || r.trimAsked > 0 || !r.archivedAt("")
@@ -40,7 +41,8 @@ func (l *ledger) passLocked(r *record, now time.Duration) {
 	}
 }
 
-// noteChangeLocked records the trims and drops in the catalog's log. A trim of evicted entries shows on no other disk.
+// noteChangeLocked records the trims and drops in an entry of the catalog's log. A trim of evicted entries is visible
+// only there, since no replica has those entries any more.
 func (l *ledger) noteChangeLocked(h *host, e replication.Entry) {
 	_, change, _ := state.DecodeChange(e.Data) // catalogLog reports errors
 	if c, ok := change.(*state.StreamDropped); ok {
@@ -91,7 +93,8 @@ func (l *ledger) addArchived(kept map[replication.Chain]bool, last replication.C
 	}
 }
 
-// lostTrim returns up to where the replicas of an archived stream were trimmed, if the catalog does not know it; else 0.
+// lostTrim returns the first entry to keep, if the replicas of an archived stream were trimmed and the catalog does
+// not know of that trim. Otherwise it returns 0.
 func (w *world) lostTrim(d state.Desc) replication.EntryID {
 	l, x, living := &w.ledger, d.Extent(), w.living()
 	at, _ := w.newest().LocationOf(d)
@@ -179,8 +182,8 @@ func (w *world) unarchived() (found []string) {
 	return found
 }
 
-// checkEvicted demands that each evicted entry is in a verified object where the catalog expects it, until its trim or
-// drop, and that no later entry has its id.
+// checkEvicted checks that each evicted entry is in a verified object where the catalog expects it, unless the entry
+// was trimmed or its stream dropped. It also checks that no later entry has reused the id.
 func (w *world) checkEvicted() error {
 	s, l := w.newest(), &w.ledger
 	l.mu.Lock()
@@ -212,8 +215,8 @@ func (w *world) checkEvicted() error {
 	return nil
 }
 
-// checkRemovals demands that objects have gone no sooner than archive_delete_after after their trim or drop, and that
-// they have gone by now. One that was still on its way at that time may stay.
+// checkRemovals checks that no object was deleted sooner than archive_delete_after after its trim or drop, and that
+// all such objects are deleted by now. An object whose upload was still under way at the time of the trim may remain.
 func (w *world) checkRemovals(log *catalogLog) error {
 	s, store := w.newest(), &w.ledger.store
 	current, _ := s.Archive().Location(s.Archive().Current)
@@ -244,7 +247,7 @@ func (w *world) checkRemovals(log *catalogLog) error {
 	return nil
 }
 
-// maybeCut returns when the first committed change was appended that has trimmed an entry, or dropped its stream.
+// maybeCut returns the time of the first committed catalog change that trimmed the entry or dropped its stream.
 func (l *catalogLog) maybeCut(stream replication.StreamID, id replication.EntryID) (at time.Duration, ok bool) {
 	for _, c := range l.changes {
 		d, exists := c.snapshot.StreamByID(stream)

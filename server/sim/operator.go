@@ -15,14 +15,14 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// operator runs the cluster with the documented commands. A run has one, who does one thing at a time, while clients
-// and other faults go on.
+// operator administers the cluster with the documented commands. A run has one operator, who does one thing at a time
+// while clients and other faults go on.
 type operator struct{ client }
 
 func newOperator(w *world, r *rand.Rand) *operator { return &operator{client{world: w, random: r}} }
 
-// operate makes a fault of a task of the operator. It is left out while the operator is busy. A task may need a cluster
-// that works, so it can outlast the other faults.
+// operate wraps a task of the operator as a fault. The fault is skipped while the operator is busy. A task may need a
+// working cluster, so it can outlast the other faults.
 func operate(task func(*operator)) func(*world, *rand.Rand) {
 	return func(w *world, r *rand.Rand) {
 		if w.operating.CompareAndSwap(false, true) {
@@ -102,7 +102,8 @@ func (o *operator) remove(h *host) (dropped bool) {
 			h.leaving.Store(true)
 			dropped, err = o.session.catalog.Statements.ChangeNode(ctx, h.self.Name, state.NodeDropped, false)
 		}
-		if engine.KindOf(err) == engine.KindNodeInUse && o.session.process.host != h { // it has void copies, or has got a replica meanwhile
+		// Give up if the node is in use: it has copies from before a recovery, or has got a replica meanwhile.
+		if engine.KindOf(err) == engine.KindNodeInUse && o.session.process.host != h {
 			return nil
 		}
 		return err
@@ -118,7 +119,7 @@ func (o *operator) remove(h *host) (dropped bool) {
 	return true
 }
 
-// discard names a copy that is set aside, if there is one.
+// discard tells a node to delete a copy that it has set aside, if any node has one.
 func (o *operator) discard() {
 	w := o.world
 	o.try(func(ctx context.Context) error {
@@ -201,7 +202,8 @@ func needsRecovery(c replication.Configuration, survivors []*host) bool {
 	return !established(c).Majority(func(n replication.NodeID) bool { return slices.Contains(idsOf(survivors), n) })
 }
 
-// established returns c without the members that a change adds. If these are lost, the change is taken back.
+// established returns c without the members that a running change adds. If those new members are lost, the cluster
+// reverts the change, so no recovery is needed.
 func established(c replication.Configuration) replication.Configuration {
 	if c.Old != nil {
 		return replication.Configuration{Members: c.Old}
@@ -274,8 +276,8 @@ func (o *operator) moveAway(name string) {
 	})
 }
 
-// recoverWithout recovers a stream while some hosts are down. They start when all running nodes know the outcome: until then,
-// they and such a node could go on by themselves.
+// recoverWithout recovers a stream while the hosts in gone are down. It restarts them only when all running nodes know
+// of the recovery. Otherwise they could form a majority with a node that has not heard of it.
 func (o *operator) recoverWithout(d state.Desc, gone, survivors []*host) {
 	w := o.world
 	for _, h := range gone {
@@ -304,8 +306,8 @@ func (o *operator) recoverWithout(d state.Desc, gone, survivors []*host) {
 	})
 }
 
-// loseMajority loses a majority of the disks with the catalog, and recovers the cluster from one node. That one may have
-// been down for a while, and missed that a stream has moved.
+// loseMajority loses a majority of the disks that hold the catalog, and recovers the cluster from one node. That node
+// may have been down for a while, and may have missed the move of a stream.
 func (o *operator) loseMajority() {
 	w := o.world
 	_, again := w.history.catalogRecovered()
@@ -328,8 +330,8 @@ func (o *operator) loseMajority() {
 	}
 }
 
-// recoverCluster stops all other hosts, loses so many that the catalog has no majority, and goes on with the catalog of
-// survivor, if walle recover accepts that. All the hosts are reserved.
+// recoverCluster stops all other hosts, and loses enough of their disks that the catalog has no majority. Then it goes
+// on with the catalog of survivor, if "walle recover" accepts that. The caller has reserved all the hosts.
 func (o *operator) recoverCluster(survivor *host, others []*host) {
 	w := o.world
 	system := w.newest().System()

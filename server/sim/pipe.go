@@ -17,12 +17,13 @@ type pipeEnd struct {
 	open    context.Context // ends when it is closed
 	cancel  context.CancelFunc
 	signal  chan struct{} // a message has arrived
-	late    atomic.Int64  // the delay of its last message, if it has been reset. The peer notices that even later
+	// late is the delay of its last message, if the pipe was reset. The peer notices the reset even later.
+	late atomic.Int64
 
 	mu       sync.Mutex     // guards the rest
 	sent     int            // how many messages it has sent
-	received int            // and returned
-	arrived  map[int][]byte // by their numbers; nil says that the peer has closed
+	received int            // how many messages Recv has returned
+	arrived  map[int][]byte // messages by their numbers; a nil message says that the peer has closed
 }
 
 func newPipeEnd(p *process) *pipeEnd {
@@ -50,7 +51,7 @@ func (p *process) Pipe(ctx context.Context, to replication.NodeID) (grpcnet.Pipe
 // Responsive implements sequencer.Peers.
 func (p *process) Responsive(id replication.NodeID) bool { return p.hasHeard(id, unresponsiveAfter) }
 
-// Send now and then breaks the pipe at this end, while the message is still on its way, and late.
+// Send sends a message. Now and then it also breaks the pipe at this end, and the message arrives late.
 func (e *pipeEnd) Send(message []byte) error {
 	if e.open.Err() != nil {
 		return errBroken

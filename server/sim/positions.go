@@ -13,7 +13,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// The checkers of consumers.
+// These are the names of the checkers for consumers.
 const (
 	nothingSkipped = "consumers skip nothing"
 	positionsRise  = "positions are as acknowledged"
@@ -21,14 +21,14 @@ const (
 	entriesHeld    = "retention waits for consumers"
 )
 
-// positions knows what the readers of consumers have done and were told. It checks most of that at once.
+// positions records what the readers of consumers have done and were told. It checks most events as they happen.
 type positions struct {
 	mu     sync.Mutex // guards the rest
 	stints []*stint
 	claims []granted
 }
 
-// stint is a consumer from one CREATE or RESTART to the next.
+// stint is the life of a consumer from one CREATE or RESTART to the next.
 type stint struct {
 	log       state.Desc
 	known     time.Duration // when a client first heard of it
@@ -36,7 +36,7 @@ type stint struct {
 	acks      []*ack
 }
 
-// ack is an ACK, from its beginning.
+// ack is an ACK statement. It is recorded when the statement begins.
 type ack struct {
 	state.Position
 	began, ended time.Duration
@@ -61,8 +61,8 @@ func (p *positions) stintLocked(w *world, log state.Desc) *stint {
 	return s
 }
 
-// sinceLocked lists the stints whose acknowledgements may count for log: its own, and after a recovery of the
-// catalog those that this may have lost.
+// sinceLocked lists the stints whose acknowledgements may count for the consumer. That is its own stint and, after a
+// recovery of the catalog, the later stints that the recovery may have lost.
 func (p *positions) sinceLocked(w *world, log state.Desc) []*stint {
 	own := p.stintLocked(w, log)
 	_, lossy := w.history.catalogRecovered()
@@ -100,8 +100,9 @@ func positionOf(r *consumer.Reader, n replication.EntryID) state.Position {
 	return state.Position{Entry: n, Recovered: r.Stream().Config.Recovered}
 }
 
-// seen checks the position that a statement was told. It must include each ACK that was answered before the statement
-// began, unless a recovery came in between, and none that was refused, or that a RESTART has replaced.
+// seen checks the position that a statement was told. The position must include each ACK that was answered before the
+// statement began, unless a recovery came in between. It must not include an ACK that was refused, or that a RESTART
+// has replaced.
 func (p *positions) seen(w *world, log state.Desc, at state.Position, began time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -129,8 +130,9 @@ func (w *world) mayHaveLost(stream replication.StreamID) bool {
 	})
 }
 
-// processed records entries that a reader has got. If they are from the stream as the reader has claimed it, all entries
-// before them must have been processed too, or left out by the statement that started the consumer.
+// processed records the entries that a reader has received. current says that the stream has had no recovery since the
+// reader's claim. In that case, all earlier entries must have been processed too, or skipped by the statement that
+// started the consumer.
 func (p *positions) processed(w *world, r *consumer.Reader, entries []replication.Entry, current bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -171,7 +173,7 @@ func (p *positions) begin(w *world, r *consumer.Reader, n replication.EntryID) *
 	return a
 }
 
-// end records its answer. It must not succeed if a later claim was granted before it began.
+// end records the answer to an ACK. The ACK must not succeed if a later claim was granted before the ACK began.
 func (p *positions) end(w *world, r *consumer.Reader, a *ack, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -190,8 +192,9 @@ func (p *positions) end(w *world, r *consumer.Reader, a *ack, err error) {
 	}
 }
 
-// checkHolds returns an error if retention has trimmed an entry for its age that a consumer with Hold had not
-// acknowledged. It leaves out consumers that may be lost: by TRIM, by a recovery, or since their beginning.
+// checkHolds returns an error if retention has trimmed an entry for its age, although a consumer with Hold had not
+// acknowledged the entry. It skips consumers that may have lost entries legitimately: to a TRIM, to a recovery, or
+// because their first entry had already expired when they started.
 func (w *world) checkHolds(log *catalogLog) error {
 	w.positions.mu.Lock()
 	defer w.positions.mu.Unlock()
@@ -218,7 +221,8 @@ func (w *world) checkHolds(log *catalogLog) error {
 	return nil
 }
 
-// lifetime returns the age to which the stream is limited, and when a change that may end s was appended.
+// lifetime returns the retention age of the consumer's stream, and the time of the first catalog change that may have
+// ended the stint.
 func (s *stint) lifetime(log *catalogLog) (age, until time.Duration) {
 	has := func(c *change) bool {
 		d, ok := c.snapshot.StreamByID(s.log.ID)

@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// unsettled lists what the cluster still has to do by itself: changes of members and recoveries end, lost nodes are
-// replaced, each member has all entries, and no other node keeps a copy that the members make needless.
+// unsettled lists the work that the cluster still has to finish by itself. Changes of members and recoveries must end,
+// lost nodes must be replaced, each member must have all entries, and other nodes must delete redundant copies.
 func (w *world) unsettled() (found []string) {
 	s, living := w.newest(), w.living()
 	filling := s.Backfilling()
@@ -47,8 +47,8 @@ func (w *world) unsettled() (found []string) {
 	return found
 }
 
-// unequal lists the members that lack a committed entry of another one. If the stream has all its members, it also lists
-// the copies that have nothing more than these.
+// unequal lists the members that lack a committed entry which another member has. If complete is set, it also lists
+// the redundant copies, which hold nothing that the members lack.
 func (l *ledger) unequal(d state.Desc, hosts []*host, complete bool) (found []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -94,8 +94,9 @@ func (l *ledger) extentLocked(d state.Desc, hosts []*host) (first replication.En
 	return first, last
 }
 
-// needless reports whether a copy has to go, given the entries of the members. One from before a recovery may wait for
-// an operator, unless the members have its last entry. One that is kept for entries that the archive lacks always waits.
+// needless reports whether a copy must be deleted, given the entries that the members have. A copy from before a
+// recovery may wait for an operator's decision, unless the members have its last entry. A copy that is kept because
+// the archive lacks its entries always waits.
 func needless(disk *memstore.Store, key replication.StreamID, config replication.Configuration, members map[replication.Chain]bool) bool {
 	if (node.Copy{Key: key}).IsKept() {
 		return false

@@ -8,7 +8,8 @@ import (
 	"github.com/walle-log/walle/control/purge"
 )
 
-// Purges cut indexes and trim the logs of consumers, which no checker may notice. storesim has those of the store.
+// A purge erases deleted data from a node's files. It cuts indexes and trims the logs of consumers, and no checker may
+// notice a difference. Package storesim tests the purges of the store itself.
 
 // purgedDisk has no files, and so nothing to rewrite.
 type purgedDisk struct{ *disk }
@@ -35,7 +36,7 @@ func (p *process) purgeOften(logger *slog.Logger) {
 			return
 		}
 		ctx, cancel := context.WithTimeout(p.serving, time.Second)
-		_, _ = purger.PurgeAll(ctx, func(purge.NodeStatus) {}) // faults hold most of them back
+		_, _ = purger.PurgeAll(ctx, func(purge.NodeStatus) {}) // most purges fail during faults
 		cancel()
 	}
 }

@@ -8,16 +8,16 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// recovery is an operator's decision to go on with some disks alone. It is the only excuse for an acknowledged entry that is
-// missing, and only if none of these disks had the entry.
+// recovery is an operator's decision to continue with only some disks, the survivors. It is the only excuse for a
+// missing acknowledged entry, and only if no survivor had the entry.
 type recovery struct {
 	stream replication.StreamID // the system stream stands for all
 	at     time.Duration
 	kept   map[replication.Chain]bool // the entries of the survivors
 }
 
-// recovers records a recovery that is about to be asked for. Copies that an earlier one has given up do not count: the stream
-// may have gone on with other entries since.
+// recovers records a recovery that is about to be requested. Copies that an earlier recovery has given up do not count
+// as survivors' entries, because the stream may have continued with other entries since.
 func (w *world) recovers(stream replication.StreamID, survivors []*host) {
 	known := described(w.newest())
 	r := recovery{stream: stream, at: w.now(), kept: w.ledger.heldBy(survivors, func(h *host, key replication.StreamID, of replication.Configuration) bool {
@@ -72,13 +72,14 @@ func (w *world) forfeited(stages map[replication.StreamID][]stage) map[payload]b
 	return forfeited
 }
 
-// forfeits reports whether an entry is of a configuration from before r, and on none of its survivors.
+// forfeits reports whether the recovery gives up an entry: the entry is from a configuration before the recovery, and
+// no survivor has it.
 func (r recovery) forfeits(e *record, stages []stage) bool {
 	return (r.stream == e.stream || r.stream == replication.SystemStream) && !r.kept[e.Chain] &&
 		slices.ContainsFunc(stagesUntil(stages, r.at), func(s stage) bool { return s.Config.Number >= e.config })
 }
 
-// only returns the statements as if just those had been answered for which counts returns true.
+// only returns all statements, but changes the outcome to unknown in those for which counts returns false.
 func (h *history) only(counts func(*statement) bool) []*statement {
 	list := slices.Clone(h.statements)
 	for i, s := range list {

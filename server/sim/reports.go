@@ -12,7 +12,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// hasReports reports whether a run has a reporter, and a shop that gives it something to see.
+// hasReports reports whether a run has a reporter. Such a run also has a shop, a client that appends and trims quickly
+// so that the reporter's transactions meet changes.
 func (w *world) hasReports() bool { return w.options.Seed%3 == 2 }
 
 // The numbers of these clients are above all others.
@@ -55,17 +56,18 @@ func (c *client) sell(steps int) {
 	}
 }
 
-// reporter pins streams as a transaction does, at once or one after the other, and reads them later.
+// reporter is a client that pins streams as a transaction does, all at once or one after another, and reads them
+// later. A pin fixes the range of entries that the transaction sees in a stream.
 type reporter struct {
 	world   *world
 	random  *rand.Rand
-	reports []report // that have no excuse
+	reports []report // those that must show a consistent state
 }
 
 // report is what a transaction has seen.
 type report struct {
 	node         string
-	began, ended time.Duration // of the pinning
+	began, ended time.Duration // when the pinning began and ended
 	streams      []state.Desc
 	bounds       []engine.Bounds
 }
@@ -105,7 +107,7 @@ func (r *reporter) act(p *process) error {
 		}
 		seen.bounds = append(seen.bounds, pin.Bounds)
 	}
-	// Only a recent read has an excuse, and only for a cause that the world confirms.
+	// Only a recentRead may be inconsistent, and only if a question went unanswered or the clocks really differ.
 	excused := t.level == recentRead && t.doubted && (t.unanswered || r.world.weights.offsets != nil)
 	if !excused && p.over.Err() == nil {
 		if r.world.weights.offsets != nil {

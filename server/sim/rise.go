@@ -9,8 +9,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// riseInVain lets a writer try to rise to a term that it never gets, and tells its client the term meanwhile. Chance
-// hardly ever does that:
+// riseInVain makes a writer try to rise, that is, to move to a higher term without giving up its claim. The writer
+// never gets that term, and its client is told a term in the meantime. Random faults almost never produce this
+// sequence:
 //
 //  1. A client claims a stream on a node without a replica of it. The answer is late, as when the catalog is slow.
 //  2. Each Prepare is lost. A rival claims on a member, where only its own replica promises, and gives up.

@@ -73,13 +73,14 @@ func (c *sequenceCheck) eachEntry(check func(a *sharedAppend, e *record, before 
 	return nil
 }
 
-// mayBeTrimmed reports whether a sequencer may have heard that an entry is trimmed. A crash can hide that from the disks.
+// mayBeTrimmed reports whether a sequencer may have heard that an entry is trimmed. After a crash, the disks may no
+// longer show such a trim.
 func (a *sharedAppend) mayBeTrimmed(e *record) bool {
 	return e.trimmed || e.trimAsked != 0 || a.desc.Retention.Age != 0 || a.desc.Retention.Bytes != 0
 }
 
-// once: a payload is appended once, to its stream, as part of its whole group, and only if its append may have succeeded.
-// A retry appends again only what has been trimmed.
+// once checks that a payload is appended only once, to the right stream, as part of its whole group, and only if its
+// append may have succeeded. A retry may append a payload again only after the first copy was trimmed.
 func (c *sequenceCheck) once(a *sharedAppend, e *record, before []*record) error {
 	p := parsePayload(e.Data)
 	for _, earlier := range before {
@@ -100,14 +101,14 @@ func (c *sequenceCheck) once(a *sharedAppend, e *record, before []*record) error
 	return nil
 }
 
-// mayBeVoid reports whether an entry may stem from a first sending that a later claim has discarded. The outcome that its
-// session was told is then that of the second sending. Only a recovery can still commit such an entry.
+// mayBeVoid reports whether an entry may come from a first transmission that a later claim has discarded. The session
+// was then told the outcome of the second transmission. Only a recovery can still commit such an entry.
 func (c *sequenceCheck) mayBeVoid(a *sharedAppend, e *record) bool {
 	return e.committedBy == 0 || c.recovered(a)
 }
 
-// counted: an entry has the version after that of its key's last entry, or 1 if the key is unknown. That is the version that
-// its row was given, if any.
+// counted checks that an entry's version is one above that of the key's previous entry, or 1 if the key is unknown. If
+// the client supplied a version, the entry must have that version.
 func (c *sequenceCheck) counted(a *sharedAppend, e *record, before []*record) error {
 	if a.desc.Schema == nil {
 		return nil
@@ -131,8 +132,9 @@ func (c *sequenceCheck) counted(a *sharedAppend, e *record, before []*record) er
 	return nil
 }
 
-// inOrder: no later append of an entry's session is before it. All earlier ones since the session's last Resume are,
-// unless the sequencer may have answered them without an append.
+// inOrder checks that the appends of a session keep their order. No later append of the session may come before the
+// entry. All earlier appends since the session's last Resume must come before it, unless the sequencer may have
+// answered them without appending.
 func (c *sequenceCheck) inOrder(a *sharedAppend, e *record, before []*record) error {
 	if a.repeated {
 		return nil
@@ -157,7 +159,7 @@ func (c *sequenceCheck) inOrder(a *sharedAppend, e *record, before []*record) er
 	return nil
 }
 
-// mayBeAnswered reports whether a sequencer may have taken a, and appended none of its own payloads.
+// mayBeAnswered reports whether a sequencer may have processed the append without writing any of its payloads.
 func (a *sharedAppend) mayBeAnswered() bool {
 	if a.outcome != unknown {
 		return a.result.Err == nil && a.outcome != done || sequencer.IsConflict(a.result.Err)
@@ -170,20 +172,20 @@ func (a *sharedAppend) mayAppendNothing() bool {
 		versionOf(a.request.Rows[0]) != 0 || a.desc.Schema.HasUniqueKey()
 }
 
-// recovered reports whether a recovery may have taken entries from the stream of a.
+// recovered reports whether a recovery may have removed entries from the append's stream.
 func (c *sequenceCheck) recovered(a *sharedAppend) bool {
 	return c.revived[madeBy(a.desc)] || slices.ContainsFunc(c.world.history.recoveries, func(r recovery) bool {
 		return r.stream == a.desc.ID || r.stream == replication.SystemStream
 	})
 }
 
-// observation is what an answer says of the latest version of a key, at some moment while its statement ran.
+// observation is what an answer reveals about the latest version of a key, at some moment while its statement ran.
 type observation struct {
 	streamKey
 	version int64
 	atLeast bool   // the latest version may be higher
 	data    []byte // if not nil, the entry with that version has this payload
-	differs bool   // it has another one instead
+	differs bool   // the entry's payload differs from data instead
 	wrote   bool   // the statement has appended the version
 }
 
@@ -218,9 +220,9 @@ func (a *sharedAppend) observations() (list []observation) {
 	return list
 }
 
-// answers checks that each answer was true at some moment of its statement. The versions of a key only rise, so that
-// holds if the version was committed by the end, and if no answer from before the beginning has a higher one. A trim or
-// a recovery lets versions fall, and weakens the check for its stream.
+// answers checks that each answer was true at some moment during its statement. The versions of a key only rise. So it
+// is enough that the version was committed when the statement ended, and that no answer from before the statement has
+// a higher version. A trim or a recovery lets versions fall, so the check is weaker for such streams.
 func (c *sequenceCheck) answers() error {
 	type told struct {
 		by      *sharedAppend
@@ -255,7 +257,8 @@ func (c *sequenceCheck) answers() error {
 	return nil
 }
 
-// ownsEntries reports whether each entry that a was told of has a payload of a, and the term and time of the answer.
+// ownsEntries reports whether each entry in the append's answer holds one of the append's payloads, and has the term
+// and time that the answer gives.
 func (c *sequenceCheck) ownsEntries(a *sharedAppend) bool {
 	isOwn := func(e *record) bool {
 		return parsePayload(e.Data).statement == a.number && e.Term == a.result.Term && e.AppendedAt == a.result.AppendedAt.UnixMicro()
@@ -268,8 +271,8 @@ func (c *sequenceCheck) ownsEntries(a *sharedAppend) bool {
 	return true
 }
 
-// unsafe reports whether the answer to a, which has appended nothing, rests on a version that no majority of the stream's
-// members has durably now. That proves a fault only if the stream keeps its members and entries.
+// unsafe reports whether the answer to an append that wrote nothing depends on a version that is not yet durable on a
+// majority. That proves a fault only if the stream's members and entries have not changed.
 func (l *ledger) unsafe(a *sharedAppend) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -310,8 +313,8 @@ func (a *sharedAppend) consistent() error {
 	return nil
 }
 
-// written reports whether an entry that agrees with o was written when a ended, and is committed. If the stream is
-// dropped or recovered, no disk may ever learn of the commit.
+// written reports whether an entry that matches o had been written when the append ended, and is committed. The commit
+// is not required if the stream was dropped or recovered, because no disk may ever learn of it.
 func (c *sequenceCheck) written(a *sharedAppend, o observation) bool {
 	_, exists := c.world.latest.StreamByID(a.desc.ID)
 	return slices.ContainsFunc(c.world.ledger.withVersionLocked(o), func(e *record) bool {
@@ -320,7 +323,7 @@ func (c *sequenceCheck) written(a *sharedAppend, o observation) bool {
 	})
 }
 
-// trimmed reports whether the stream of a may have been trimmed.
+// trimmed reports whether the append's stream may have been trimmed.
 func (c *sequenceCheck) trimmed(a *sharedAppend) bool {
 	return slices.ContainsFunc(c.world.ledger.lineageLocked(a.desc.ID).at[1], a.mayBeTrimmed)
 }

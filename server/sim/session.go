@@ -20,7 +20,7 @@ type session struct {
 	process *process
 	engine  *engine.Engine
 	catalog *catalog.Catalog
-	options claiming.Options // of its next claim; a Lease of 0 is the stream's
+	options claiming.Options // the options for its next claim; a Lease of 0 means the stream's lease
 	claims  *claiming.Set[*claiming.Claim]
 	shared  *sharedSession // nil before the first append to a shared stream
 }
@@ -58,8 +58,8 @@ func noStream(op, name string) error {
 	return &engine.Error{Op: op, Name: name, Kind: engine.KindNoStream}
 }
 
-// told returns err as a client sees it. If a member has no replica, the stream may still
-// exist: the member may be starting, or may not have heard of the stream yet.
+// told returns err as a client would see it. An error that says "no such stream" becomes "no quorum" if the catalog
+// still has the stream. The member that reported it may be starting, or may not have heard of the stream yet.
 func (s *session) told(err error) error {
 	var e *engine.Error
 	if !errors.As(err, &e) || e.Kind != engine.KindNoStream {
@@ -123,7 +123,7 @@ func (s *session) claimed(ctx context.Context, name string) (*claiming.Claim, st
 	return c, d, err
 }
 
-// noted tells c the outcome of a statement that has used it, and returns that.
+// noted reports the outcome of a statement to the claim that it used, and returns the error for the client.
 func noted(c *claiming.Claim, err error) error {
 	if err == nil {
 		c.NoteSuccess()

@@ -17,7 +17,7 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// hasShared reports whether the ordinary run of a seed has shared streams. Half of these have keys.
+// hasShared reports whether a run has shared streams even without Options.Small. Half of these runs have keys.
 func hasShared(seed uint64) bool { return seed%16 == 10 || seed%16 == 13 }
 
 // sharedVerbs are the statements in a small world.
@@ -39,7 +39,7 @@ func (w *weights) shrink(r *rand.Rand, seed uint64) {
 	}
 }
 
-// tightLimits returns limits that a run can reach.
+// tightLimits returns sequencer limits that are low enough for a run to reach them.
 func tightLimits(r *rand.Rand) sequencer.Config {
 	return sequencer.Config{
 		PipeBytes: 1000 << r.IntN(6), CacheBytes: 1 << r.IntN(12), IdleAfter: time.Second << r.IntN(6),
@@ -64,7 +64,7 @@ func (p *process) openShared(logger *slog.Logger) {
 	p.sequencer, p.dispatch = s, &dispatch.Service{Catalog: cfg.Catalog, Engine: cfg.Engine, Sequencer: s}
 }
 
-// shared returns nil if the process has no sequencer, or none yet.
+// shared returns the process's sequencer service, or nil if it has none or is still starting.
 func (p *process) shared() *sequencer.Service {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -102,15 +102,15 @@ func (w *world) share(req state.CreateRequest, statement int) state.CreateReques
 // versionColumn is the column of the version in a shared stream with a key.
 const versionColumn = firstAdded
 
-// sharedAppend is an insert into a shared stream, with all that its statement does not record.
+// sharedAppend is an insert into a shared stream. It adds the details that statement does not record.
 type sharedAppend struct {
 	*statement
 	session *sharedSession
-	resumes int // of the session before it
+	resumes int // how often the session had called Resume before this append
 	desc    state.Desc
 	request sequencer.Request
 	repeats *sharedAppend // the append whose rows it sends again, or nil
-	settled *settlement   // the last one of its session before it, or nil
+	settled *settlement   // the session's last settlement before this append, or nil
 	result  sequencer.Result
 	early   bool // its answer rested on an entry that too few disks had
 }
@@ -123,8 +123,9 @@ type sharedSession struct {
 	planned state.Desc // the stream of its last append
 }
 
-// sharedStream finds the stream with the client's name as pgfront does, and reports whether it is shared. A transaction
-// block may have found it long before its commit, so that is often the stream of the last append.
+// sharedStream finds the stream that has the client's current name, as pgfront does, and reports whether it is shared.
+// It often returns the stream of the last append instead, because a transaction block may look a stream up long before
+// it commits.
 func (c *client) sharedStream() (state.Desc, bool) {
 	if c.session.process.shared() == nil || !caughtUp(c.session.catalog) {
 		return state.Desc{}, false
@@ -175,7 +176,7 @@ type appendKind uint8
 
 const (
 	insertNext   appendKind = iota // the next versions
-	insertGiven                    // versions that the client expects, often rightly
+	insertGiven                    // versions that the client guesses, often correctly
 	insertOrSkip                   // the same, with sequencer.SkipSame
 	insertIfNew                    // with sequencer.SkipKnown
 	insertAgain                    // an exact retry
@@ -230,7 +231,8 @@ func (c *client) nextAppend(d state.Desc) *sharedAppend {
 		a.request.OnConflict = slices.Repeat([]sequencer.OnConflict{sequencer.SkipSame}, len(a.request.Rows))
 		a.request.Given = slices.Repeat([]row.Set{givenFields}, len(a.request.Rows))
 	}
-	if versionOf(a.request.Rows[0]) == 0 && a.number%3 != 0 { // its payloads name it, and no append repeats them
+	// The unique payloads identify the append, and no retry repeats them.
+	if versionOf(a.request.Rows[0]) == 0 && a.number%3 != 0 {
 		a.request.Witness.Value = sequencer.RandomUUID
 	}
 	w.appends.add(a)
@@ -260,7 +262,7 @@ func versionOf(data []byte) int64 {
 	return 0
 }
 
-// errNothingNew stands for the success of a statement whose own payloads are in no stream.
+// errNothingNew is recorded for a statement that succeeded without appending any payload of its own.
 var errNothingNew = &engine.Error{Op: "append", Kind: engine.KindEntryExists, Err: errors.New("nothing new")}
 
 // beginShared starts an append. It returns false if the node has gone.
@@ -303,7 +305,7 @@ type sharedAppends struct {
 	mu   sync.Mutex // guards the rest, and the results
 	list []*sharedAppend
 	told map[streamKey]int64                          // the last version that a client was told of
-	ends map[replication.StreamID]replication.EntryID // the same for the end of a stream
+	ends map[replication.StreamID]replication.EntryID // the last end of each stream that a client was told of
 
 	settlements   []*settlement
 	redefinitions []redefinition
@@ -347,7 +349,8 @@ func (s *sharedAppends) guessEnd(stream replication.StreamID) replication.EntryI
 	return s.ends[stream]
 }
 
-// repeat makes a the exact retry of an earlier append with given versions, if there is one. That may be in flight.
+// repeat turns a into an exact retry of an earlier append with explicit versions, and reports whether it found one.
+// The earlier append may still be in flight.
 func (s *sharedAppends) repeat(a *sharedAppend, r *rand.Rand) (found bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -8,7 +8,7 @@ import (
 	"github.com/walle-log/walle/replication/tenure"
 )
 
-// pingEvery is that of the real transport.
+// pingEvery is the ping interval of the real transport.
 const pingEvery = time.Second
 
 // slowDown makes all nodes slow until the clients stop.

@@ -7,10 +7,11 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// reserve is that of the disks in runs with consumers. In the others, nodes do not watch their disks, which saves time.
+// reserve is the space that disks keep free in runs with consumers. In other runs, nodes do not watch their disks,
+// which saves time.
 const reserve = 1 << 30
 
-// measure returns how full a disk is. That does not depend on its content here.
+// measure returns how full a disk is. Faults set that directly, so it does not depend on the disk's content.
 func (d *disk) measure() node.Space {
 	if !d.host.world.weights.consumed {
 		return node.Space{}

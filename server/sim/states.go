@@ -21,9 +21,12 @@ func isWhole(entries []replication.Entry, b engine.Bounds) bool {
 	return b.First+replication.EntryID(len(entries)) == b.Commit+1
 }
 
-// checkStates demands that no report lacks an append or a trim that was acknowledged before one that it shows began. A
-// recovery gives ids to other entries, so only what was answered before the first one counts. No node can measure
-// a clock exactly, so events count as simultaneous if they are closer than the corrected clocks (C1).
+// checkStates checks that each report shows a state that really existed. If a report shows the effect of statement B,
+// it must also show every append or trim that was acknowledged before B began.
+//
+// A recovery reuses entry ids, so only statements that were answered before the first recovery count. No node can
+// measure a clock exactly, so two events count as simultaneous if they are closer than the spread of the corrected
+// clocks (C1).
 func (w *world) checkStates() error {
 	if w.reporter == nil {
 		return nil
@@ -55,7 +58,8 @@ func (w *world) checkStates() error {
 func (r report) compare(statements []*statement) (shown, lacking []*statement) {
 	for i, d := range r.streams {
 		b := r.bounds[i]
-		explained := b.First <= 1 || d.Retention != state.Retention{} // otherwise by the earliest trim that goes so far
+		// Unless the stream is untrimmed or has a retention, the earliest trim that reaches b.First has to explain it.
+		explained := b.First <= 1 || d.Retention != state.Retention{}
 		for _, s := range statements {
 			ours := s.stream == madeBy(d)
 			switch {

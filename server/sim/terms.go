@@ -21,7 +21,8 @@ func checkTerms(statements []*statement, trusts []*trust) error {
 		for _, a := range told[b.stream] {
 			same := claims[a] == claims[b]
 			after := a.ended.order < b.began.order
-			if a.verb == view || b.verb == view { // it names the process; a claim that begins later is another one
+			// A view names only the process; a claim that begins later is a different claim.
+			if a.verb == view || b.verb == view {
 				same = a.writer == b.writer && !(after && b.verb == claim)
 			}
 			switch {

@@ -14,8 +14,8 @@ const (
 	trafficSlack = 8
 )
 
-// traffic counts the bytes of the entries that lanes deliver. A process needs each entry once, however many claims
-// there are. So a node that keeps giving up its claim, and starts again, shows here.
+// traffic counts the bytes of the entries that lanes deliver. A process needs each entry only once, however many
+// claims there are. So the count exposes a node that keeps giving up its claim and starting again.
 type traffic struct {
 	mu              sync.Mutex // guards the rest
 	got             map[arrival]bool

@@ -16,7 +16,7 @@ type isolation int
 const (
 	serializable isolation = iota
 	linearizableRead
-	recentRead // the only one that goes on with a doubt
+	recentRead // the only level that accepts pins which may show different times
 	repeatableRead
 	isolations // their number
 )

@@ -61,8 +61,8 @@ func (h *host) entryBytes() int64 {
 	return entryBytes
 }
 
-// SeekSize returns the first entry of from..to from which on a stream takes at most so many bytes, by the estimate
-// of this disk; to if even that entry takes more.
+// SeekSize returns the start of the longest suffix of from..to that fits in bytes, by this disk's estimate. It returns
+// to if not even the last entry fits.
 func (d *disk) SeekSize(_ replication.StreamID, from, to replication.EntryID, bytes uint64) (replication.EntryID, error) {
 	fit := max(1, replication.EntryID(bytes/uint64(d.host.entryBytes())))
 	return max(from, to+1-min(fit, to)), nil

@@ -76,7 +76,7 @@ func (c *client) withTimeout(s *statement, ctx context.Context) (context.Context
 const leaseStep = 100 * time.Millisecond
 
 const (
-	maxAge      = 5 * time.Second // of entries, in the streams that limit it
+	maxAge      = 5 * time.Second // the longest retention age of any stream
 	retainEvery = time.Second     // see catalog.Config
 )
 
@@ -137,7 +137,7 @@ func (c *client) drop() {
 
 func (c *client) rename() {
 	to := c.pick()
-	if c.world.options.Small && c.random.IntN(2) == 0 { // its few names are nearly always taken
+	if c.world.options.Small && c.random.IntN(2) == 0 { // a small world has few names, which are nearly always taken
 		to = names[c.random.IntN(c.world.weights.names+1)]
 	}
 	if to != c.name {
@@ -290,7 +290,7 @@ func (c *client) read(linearizable bool) {
 	})
 }
 
-// trim deletes some of the entries that a client has read last under that name.
+// trim trims the stream up to a random entry, chosen from those that the last read under this name returned.
 func (c *client) trim() {
 	h := &c.world.history
 	h.mu.Lock()

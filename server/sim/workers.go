@@ -15,11 +15,11 @@ import (
 	"github.com/walle-log/walle/engine"
 )
 
-// hasWorkers reports whether a run has workers anyway.
+// hasWorkers reports whether a run has workers even without Options.Workers.
 func hasWorkers(o Options) bool { return o.Seed%32 == 13 && !o.Small && !o.Consumers }
 
 const (
-	crewName = "w" // of the consumer with workers
+	crewName = "w" // the name of the consumer with workers
 	crewSize = 3
 )
 
@@ -32,7 +32,7 @@ func (w *weights) employ(o Options) {
 	}
 }
 
-// tightDispatch returns limits of dispatchers that a run can reach.
+// tightDispatch returns dispatcher limits that are low enough for a run to reach them.
 func tightDispatch(r *rand.Rand) dispatch.Limits {
 	return dispatch.Limits{
 		Limits: queue.Limits{Items: 4 << r.IntN(4), Bytes: 1 << 20, Followers: r.IntN(12), PerKey: 1 + r.IntN(4),
@@ -41,7 +41,8 @@ func tightDispatch(r *rand.Rand) dispatch.Limits {
 	}
 }
 
-// worker is a client that receives entries, and acknowledges, retries, renews or forgets them. It reports to the jobs.
+// worker is a client that receives entries, and acknowledges, retries, renews or forgets them. It reports its answers
+// to the checker jobs.
 type worker struct{ reader }
 
 func (w *world) startWorkers() {
@@ -55,7 +56,7 @@ func (k *worker) run() {
 	for w := k.world; !w.stopping(); time.Sleep(about(k.random, w.weights.think)) {
 		var batch []*job
 		k.onAnyNode(func() { batch = k.act() })
-		for len(batch) > 0 && k.random.IntN(12) > 0 { // or it dies
+		for len(batch) > 0 && k.random.IntN(12) > 0 { // otherwise the worker dies, and forgets the batch
 			time.Sleep(about(k.random, w.weights.think))
 			if k.random.IntN(15) == 0 {
 				time.Sleep(between(k.random, 0, 2*batch[0].timeout()))
@@ -65,14 +66,14 @@ func (k *worker) run() {
 			}.draw(k.random)
 			n := 1 + k.random.IntN(len(batch))
 			k.onAnyNode(func() { _ = k.settle(verb, batch[:n]) })
-			if verb != dispatch.Renew && k.random.IntN(10) > 0 { // or it uses the receipts again
+			if verb != dispatch.Renew && k.random.IntN(10) > 0 { // otherwise it uses the receipts again
 				batch = batch[n:]
 			}
 		}
 	}
 }
 
-// onAnyNode makes a statement as through a pool.
+// onAnyNode runs a statement on a random node, as a connection pool would.
 func (k *worker) onAnyNode(statement func()) {
 	if p := k.world.hosts[k.random.IntN(len(k.world.hosts))].running(); p != nil && p.shared() != nil && p.connect() {
 		defer p.sessions.Done()
@@ -136,7 +137,8 @@ func (k *worker) restart(d state.Desc) {
 	k.told(err, "restart %d", d.ID)
 }
 
-// target begins a call. That waits while the node is paused: with its clock stopped, a deposed dispatcher would trust its lease.
+// target returns the dispatch.Target for a call. It first waits while the node is paused, because a deposed dispatcher
+// whose clock has stopped would still trust its lease.
 func (k *worker) target(d state.Desc) dispatch.Target {
 	k.session.process.host.sleepPaused()
 	if k.patient {
@@ -159,7 +161,7 @@ func (k *worker) receive(d state.Desc, limit int, wait time.Duration) (got []*jo
 		return nil, err
 	}
 	defer batch.Close()
-	for (k.patient || k.random.IntN(20) > 0) && batch.Next(ctx) { // or its connection breaks
+	for (k.patient || k.random.IntN(20) > 0) && batch.Next(ctx) { // otherwise its connection breaks
 		j := &job{log: d, entry: *batch.Entry(), attempt: batch.Attempt(), receipt: batch.Receipt(), asked: asked}
 		j.entry.Data = slices.Clone(j.entry.Data)
 		if k.told(nil, "receive %v", j) {
@@ -250,6 +252,6 @@ func (k *worker) drain(d state.Desc) (finished bool, err error) {
 		return false, errors.Join(err, k.unpark(d))
 	}
 	entries, _ := collect(ctx, 0)(k.session.engine.Read(ctx, engine.ReadRequest{Stream: p.Stream.ID, Config: p.Stream.Config}))
-	k.world.jobs.finished(k.world, d, entries) // as far as retention has left them
+	k.world.jobs.finished(k.world, d, entries) // checks only the entries that retention has left
 	return true, nil
 }

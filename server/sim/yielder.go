@@ -8,11 +8,12 @@ import (
 
 // startYielder makes runtime.Gosched wait for all goroutines that are ready to run, until stop is called.
 //
-// The nodes yield to gather a batch. Go puts such a goroutine into its global queue, which it serves when nothing else is
-// ready. But it also takes the first goroutine of that queue at every 61st switch, counted since the program began. So in
-// some runs a batch would leave early. With a goroutine that does nothing but yield, that one is the first.
+// The nodes yield in order to gather a batch. Go puts a yielding goroutine into its global queue, and normally resumes
+// it only when nothing else is ready. But at every 61st switch, counted since the program began, Go runs the first
+// goroutine of that queue early. In some runs a batch would therefore leave too soon. The yielder does nothing but
+// yield, so it is always the first in the queue, and takes that early turn.
 //
-// It must run outside the bubble, whose time would otherwise stand still.
+// The yielder must run outside the synctest bubble, whose time would otherwise stand still.
 func startYielder() (stop func()) {
 	var stopping atomic.Bool
 	var running sync.WaitGroup

@@ -13,7 +13,8 @@ import (
 // A node announces its addresses as the operator gave them. It never resolves a name: the name stays
 // when the IP address changes.
 
-// metaListened is the record of the node's address in --cluster, if that has been its --peer too.
+// metaListened names the stored record of the last address that was both this node's entry in --cluster and its
+// --peer.
 const metaListened = "listened"
 
 // peerAddress returns the address that this node announces to the others.
@@ -41,9 +42,10 @@ func (s *server) peerAddress() (string, error) {
 	return withPort(host, cmp.Or(listed, s.cfg.Peer)), nil
 }
 
-// peerAddress chooses among the flags. listed is the node's address in --cluster, which may be a name
-// for --peer, or lead to it through NAT. But if the node once listened at that very address, and now
-// listens at another one, it has moved and --cluster is outdated.
+// peerAddress chooses the address to announce from the flags. listed is the node's address in --cluster. It is
+// normally preferred to --peer, because it may be a host name for --peer, or lead there through NAT. listened is the
+// record metaListened. If the node once listened at the listed address itself and now listens elsewhere, the node has
+// moved and --cluster is outdated, so --peer wins.
 func (c *Config) peerAddress(listed, listened string) string {
 	switch {
 	case c.Advertise != "":
@@ -54,8 +56,8 @@ func (c *Config) peerAddress(listed, listened string) string {
 	return listed
 }
 
-// sqlAddress returns the address for clients that a node announces. bound is that of its listener,
-// and peer the one that it announces to other nodes.
+// sqlAddress returns the address that the node announces to clients. bound is the address of the SQL listener, and
+// peer is the address that the node announces to other nodes.
 func (c *Config) sqlAddress(bound, peer string) string {
 	if c.AdvertiseSQL != "" {
 		return withPort(c.AdvertiseSQL, bound)
@@ -81,21 +83,21 @@ func checkAdvertise(flag, value string) error {
 	return nil
 }
 
-// withPort returns addr, with the port of other if it has none.
+// withPort returns addr. If addr has no port, the port of other is added.
 func withPort(addr, other string) string {
 	if _, _, err := net.SplitHostPort(addr); err == nil {
 		return addr
 	}
-	_, port, _ := net.SplitHostPort(other) // checked
+	_, port, _ := net.SplitHostPort(other) // Config.Validate has checked the address
 	return net.JoinHostPort(strings.Trim(addr, "[]"), port)
 }
 
 func hostOf(addr string) string {
-	host, _, _ := net.SplitHostPort(addr) // checked
+	host, _, _ := net.SplitHostPort(addr) // Config.Validate has checked the address
 	return host
 }
 
-// hasHost reports whether addr names one host, and not all addresses of a machine.
+// hasHost reports whether addr names a specific host, unlike ":7433" or "0.0.0.0:7433".
 func hasHost(addr string) bool {
 	host := hostOf(addr)
 	return host != "" && !net.ParseIP(host).IsUnspecified()

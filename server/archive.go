@@ -17,7 +17,8 @@ import (
 	"github.com/walle-log/walle/internal/fileid"
 )
 
-// storeRetryTimeout is how long a request to the archive is repeated. A query may be waiting for it.
+// storeRetryTimeout is how long a failed request to the archive is retried. It is short because a query may be
+// waiting.
 const storeRetryTimeout = 5 * time.Second
 
 func (s *server) openArchive() {
@@ -28,8 +29,8 @@ func (s *server) openArchive() {
 	s.archive.Register(&s.calls)
 }
 
-// site identifies the data directory by its lock file, which the store never replaces. The directory itself would stay
-// the same if its files were swapped for copies.
+// site identifies the data directory, so that the archive can tell it from a copy. It uses the inode of the lock file,
+// which the store never replaces. The directory's own inode would not change if its files were swapped for copies.
 func (s *server) site() (site timeline.Site) {
 	dir, err := filepath.Abs(s.cfg.Data)
 	if err != nil {
@@ -49,7 +50,7 @@ func (s *server) site() (site timeline.Site) {
 // objectStores opens the locations of the archive.
 type objectStores struct {
 	data   string   // the node's data directory
-	mounts sync.Map // of a path to its *place.Mount, which counts the calls that hang there
+	mounts sync.Map // maps a path to its *place.Mount, which counts the calls that hang there
 }
 
 func (o *objectStores) open(ctx context.Context, at state.Location) (archive.Store, error) {

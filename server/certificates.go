@@ -11,15 +11,15 @@ import (
 	"github.com/walle-log/walle/engine/store/datadir"
 )
 
-// certKeeper has the certificates of a running node, and looks for renewed ones.
+// certKeeper holds the certificates of a running node, and reloads them periodically to pick up renewed ones.
 type certKeeper struct {
 	*certs.Directory
 	stop    chan struct{}
 	running sync.WaitGroup
 }
 
-// openCerts reads the certificates of --certs. It is the first step of a start, because an error is most likely
-// here when a node starts with a new configuration.
+// openCerts reads the certificates of --certs. It is the first step of a start, because this is where a new
+// configuration is most likely to fail.
 func (s *server) openCerts(context.Context) error {
 	if s.cfg.Certs == "" {
 		return nil
@@ -54,7 +54,7 @@ func (k *certKeeper) close() {
 	k.running.Wait()
 }
 
-// certificates returns nil without --certs.
+// certificates returns the node's certificates, or nil without --certs.
 func (s *server) certificates() *certs.Directory {
 	if s.certs == nil {
 		return nil

@@ -16,14 +16,14 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// clockKeeper is the node's clock, and compares it with those of the other nodes until close.
+// clockKeeper holds the node's clock, and keeps comparing it with the other nodes' clocks until close is called.
 type clockKeeper struct {
 	*clock.Clock
 	stop    context.CancelFunc
 	running sync.WaitGroup
 }
 
-// openClock needs the list of peers: a node without any is a majority by itself.
+// openClock starts the node's clock. The peers must be known by then, or the node would count as a majority by itself.
 func (s *server) openClock(context.Context) error {
 	machine, err := node.NewSystemClock()
 	if err != nil {
@@ -44,7 +44,8 @@ func (s *server) openClock(context.Context) error {
 	return nil
 }
 
-// backdatedFile is the path of the file that keeps the clock's periods. It exists only after a jump of the clocks.
+// backdatedFile is the path of the file that stores clock.Config.Backdated. The file exists only once the cluster's
+// clocks have jumped.
 type backdatedFile string
 
 func (f backdatedFile) load() (periods []clock.Period, err error) {
@@ -66,7 +67,8 @@ func (f backdatedFile) save(periods []clock.Period) error {
 	return atomicfile.Write(string(f), text, 0o600)
 }
 
-// compareClock lets the node step to the agreed time before it serves. Without peers, its first claim does that.
+// compareClock compares the node's clock with those of its peers, so that a wrong clock is corrected before the node
+// serves clients. If no peer answers now, the node's first claim triggers the comparison.
 func (s *server) compareClock(ctx context.Context) error {
 	s.clock.EnsureCompared(ctx)
 	return nil

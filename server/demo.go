@@ -18,10 +18,10 @@ import (
 
 // Demo is a cluster on loopback in one process.
 type Demo struct {
-	Data    string // has a data directory for each node
+	Data    string // the parent of the nodes' data directories
 	Archive string // the directory of the archive; "" leaves the archive as it is
 	Nodes   int
-	SQLPort int // of the first node
+	SQLPort int // the first node's SQL port
 	Version string
 	Log     *slog.Logger
 	Out     io.Writer // for messages to the user
@@ -31,11 +31,11 @@ type Demo struct {
 
 const (
 	demoNodesMost = 9
-	DemoPortStep  = 10 // from one node's SQL port to the next one's
-	// demoMinFree is less than the default of a node, so that the demo itself uses little
-	// of the disk.
+	DemoPortStep  = 10 // the distance from one node's SQL port to the next node's
+	// demoMinFree is the demo's --min-free. It is below a node's default, so that the demo needs little free disk
+	// space.
 	demoMinFree = 128 << 20
-	// demoDrain is less than the default of a node, so that a demo ends quickly.
+	// demoDrain is the demo's --drain-time. It is below a node's default, so that a demo ends quickly.
 	demoDrain = time.Second
 )
 
@@ -78,7 +78,7 @@ func (d *Demo) run(ctx context.Context) error {
 func (d *Demo) serve(ctx context.Context, nodes *DemoNodes, start time.Time) error {
 	console := ""
 	if d.Console != nil {
-		if link, stop, err := d.Console(ctx, nodes); err != nil { // the nodes are useful without it
+		if link, stop, err := d.Console(ctx, nodes); err != nil { // the demo is useful without a console
 			console = fmt.Sprintf("There is no console: %v\n\n", err)
 		} else {
 			defer stop()
@@ -114,8 +114,8 @@ and try
 	return nodes.wait(ctx)
 }
 
-// checkNodes returns an error if the data were made with another number of nodes, before
-// directories are made for more of them.
+// checkNodes returns an error if the existing data belong to a demo with a different number of nodes. It runs before
+// any new data directory is created.
 func (d *Demo) checkNodes() error {
 	var formed []string
 	for i := range demoNodesMost {
@@ -127,7 +127,7 @@ func (d *Demo) checkNodes() error {
 	if len(formed) == 0 || len(formed) == d.Nodes {
 		return nil
 	}
-	// The first start may have been interrupted, so that not all nodes are formed.
+	// The first start may have been interrupted before all nodes had joined the cluster, so count the stored founders.
 	s, err := store.Open(store.Config{Dir: formed[0], ReadOnly: true, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return err
@@ -162,7 +162,7 @@ func (d *Demo) servers() ([]*server, error) {
 			SQL: fmt.Sprintf("127.0.0.1:%d", d.SQLPort+i*DemoPortStep), Peer: m.Addr,
 			Files: openFiles() / d.Nodes, Nodes: d.Nodes, Scrub: DefaultScrubRate, MinFree: demoMinFree, Drain: demoDrain,
 		}
-		if d.Nodes == 1 { // see awaitDispute
+		if d.Nodes == 1 { // without --cluster, the node starts without the wait in awaitDispute
 			cfg.Node, cfg.Cluster = "", nil
 		}
 		if err := cfg.Validate(); err != nil {
@@ -173,8 +173,8 @@ func (d *Demo) servers() ([]*server, error) {
 	return servers, nil
 }
 
-// freeAddr returns a loopback address with this port, or with any free port if it is
-// taken. The nodes of a demo find each other with any port.
+// freeAddr returns a loopback address with the given port, or with any free port if that one is taken. The nodes of a
+// demo find each other whatever their ports are.
 func freeAddr(port int) (string, error) {
 	l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
 	if err != nil {

@@ -9,12 +9,13 @@ import (
 	"sync/atomic"
 )
 
-// DemoNodes is the nodes of a running demo, which can be stopped and started again. It is safe for concurrent use.
+// DemoNodes controls the nodes of a running demo, which can be stopped and started again. It is safe for concurrent
+// use.
 type DemoNodes struct {
 	demo    *Demo
 	configs []Config
 	servers []atomic.Pointer[server] // nil while a node is stopped
-	// alive ends when a node cannot continue, with the same cause.
+	// alive is cancelled as soon as any node cannot continue, with that node's cause.
 	alive context.Context
 	kill  context.CancelCauseFunc
 
@@ -37,7 +38,7 @@ func (n *DemoNodes) watch(s *server) {
 	context.AfterFunc(s.alive, func() { n.kill(context.Cause(s.alive)) })
 }
 
-// Names lists the nodes. The configuration of a single node has no name.
+// Names lists the names of the nodes. It does not read them from configs, where a demo's only node has no name.
 func (n *DemoNodes) Names() (names []string) {
 	for i := range n.configs {
 		names = append(names, demoNode(i))
@@ -59,7 +60,7 @@ func (n *DemoNodes) Running(name string) bool {
 	return i >= 0 && n.servers[i].Load() != nil
 }
 
-// Stop shuts a node down, unless it is stopped.
+// Stop shuts a node down. It does nothing if the node is stopped already.
 func (n *DemoNodes) Stop(name string) error {
 	return n.change(name, func(i int) error {
 		if s := n.servers[i].Swap(nil); s != nil {
@@ -69,7 +70,7 @@ func (n *DemoNodes) Stop(name string) error {
 	})
 }
 
-// Start starts a node, unless it runs.
+// Start starts a node. It does nothing if the node is running already.
 func (n *DemoNodes) Start(ctx context.Context, name string) error {
 	return n.change(name, func(i int) error {
 		if n.servers[i].Load() != nil {

@@ -10,4 +10,6 @@
 // Start with server.open in server.go, which lists the steps of a start.
 //
 // docs/concepts.md explains the terms.
+//
+// To test it: go test ./server
 package server

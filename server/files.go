@@ -5,13 +5,12 @@ import (
 	"fmt"
 )
 
-// fileShare is the division of the files that the process may open. Each client connection
-// uses one.
+// fileShare divides the process's limit of open files among the node's parts. Each client connection uses one file.
 type fileShare struct {
 	limit       int // limit of the process
 	store       int
 	connections int
-	perPort     int // connections of the HTTP port, and those of the peer port that are not from a member
+	perPort     int // limit for HTTP connections, and also for connections to the peer port from non-members
 }
 
 const (
@@ -23,15 +22,16 @@ const (
 
 	storeFilesMost  = 4096 // more would not make the store faster
 	storeFilesLeast = 64
-	// otherFiles is reserved for links to other nodes, the database's log, the index of keys, clients that are
-	// refused, and perPortLeast for each of the two ports.
+	// otherFiles is the number of files reserved for everything else: links to other nodes, the database's log, the
+	// index of keys, clients that are being refused, and perPortLeast connections each for the HTTP port and the peer
+	// port.
 	otherFiles   = 128
 	perPortLeast = 32
 	perPortMost  = 128
 )
 
-// shareFiles divides limit files. With connections 0, clients get half of them, up to
-// connectionsDefault.
+// shareFiles divides a limit of open files. If connections is 0, clients get half of the files that are not reserved,
+// up to connectionsDefault.
 func shareFiles(limit, connections int) (fileShare, error) {
 	least, free := cmp.Or(connections, connectionsLeast), limit-otherFiles
 	if free-least < storeFilesLeast {

@@ -20,21 +20,21 @@ import (
 	"github.com/walle-log/walle/replication/grpcnet"
 )
 
-// formation makes a cluster of nodes that start with empty disks, and lets the nodes of a
-// cluster recognize each other later.
+// formation forms a cluster from nodes that start with empty disks, and lets the nodes recognize each other later.
 //
-// Each node gets the names and addresses of all founding members, and asks each of them
-// for the identity of its data directory. It does not take part in anything before it
-// knows them all. Then it stores the list, with the cluster's number, which is computed
-// from the names and identities, so two nodes of one cluster cannot have stored different
-// lists. From then on a node refuses any identity that is not on the list, whatever its
-// name: a node whose disk was wiped has forgotten what it has promised and acknowledged,
-// and must not vote. It can only join as a new node, like one that --cluster does not name.
+// Each node gets the names and addresses of all founding members from --cluster, and asks each founder for the
+// identity of its data directory. The node takes part in nothing until it knows all identities. Then it stores the
+// list together with the cluster's number. That number is a hash of the names and identities, so two nodes of one
+// cluster cannot have stored different lists.
+//
+// Names alone would not be enough. Suppose the disk of n2 is wiped. n2 has then forgotten what it promised and
+// acknowledged, and must not vote. Its new data directory has a new identity, which the other nodes refuse. It can
+// only join as a new node, like a node that --cluster does not name.
 type formation struct {
 	self    replication.NodeID
 	name    string
-	version string   // of the program
-	addr    string   // that this node announces
+	version string   // the program's version
+	addr    string   // the address that this node announces
 	cluster []Member // as given by --cluster; may be empty
 	join    []string // as given by --join
 	log     *slog.Logger
@@ -45,7 +45,7 @@ type formation struct {
 	met      []grpcnet.Peer // the nodes of the cluster, if this one has just joined it
 }
 
-// metaFounders is the record of the founding members: JSON, a list of peers.
+// metaFounders names the stored record of the founding members, which is a JSON list of peers.
 const metaFounders = "founders"
 
 // restore reads the stored list of founders, and checks --cluster against it.
@@ -58,7 +58,7 @@ func (f *formation) restore(s *store.Store) error {
 	if err != nil {
 		return err
 	}
-	if len(f.cluster) > 0 && f.among(founders) { // for other nodes --cluster only says where to look
+	if len(f.cluster) > 0 && f.among(founders) { // on a node that joined later, --cluster only gives addresses to try
 		if given := memberNames(f.cluster); given != peerNames(founders) {
 			return fmt.Errorf("--cluster names %s, but the data directory belongs to the cluster of %s: leave --cluster out, or name the same nodes", given, peerNames(founders))
 		}
@@ -161,8 +161,9 @@ func (f *formation) seeds() []string {
 	return addrs
 }
 
-// foundedAt returns the address that a node had in --cluster, if it is a founder. That may still lead to it when
-// the announced one does not: without the flag, a node at --peer :7433 announces the name of its machine.
+// foundedAt returns the address that a founder had in --cluster, or nothing for a node that joined later. That address
+// may still work when the announced one does not. For example, a node that is restarted with --peer :7433 and without
+// --cluster announces its machine's name, which other machines may not know.
 func (f *formation) foundedAt(id replication.NodeID) (addrs []string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -180,12 +181,14 @@ const (
 	meetReport  = 50              // rounds between two log messages
 )
 
-// meet asks all founding members for their identities until all have answered. If they have formed
-// their cluster with another data directory of this name, the node joins it.
+// meet asks the other founding members for their identities until all have answered. If they have already formed the
+// cluster with another data directory under this node's name, this node asks to join instead.
 func (f *formation) meet(ctx context.Context, net *grpcnet.Net) ([]grpcnet.Peer, error) {
 	known := map[string]grpcnet.Peer{f.name: {ID: f.self, Name: f.name, Addr: addrIn(f.cluster, f.name)}}
 	for round := 0; ; round++ {
-		var misled error // it may be a stale name, so it does not count if another member leads to the formed cluster
+		// Misled is set if an address leads to the wrong node. That may be a stale host name, so it is ignored if
+		// another member leads to the formed cluster.
+		var misled error
 		seeds := f.seeds()
 		for _, m := range f.cluster {
 			if _, ok := known[m.Name]; ok {
@@ -244,7 +247,7 @@ func (f *formation) greet(ctx context.Context, net *grpcnet.Net, m Member) (grpc
 	return net.Hello(ctx, m.Addr, f.hello())
 }
 
-// adopt returns the founders of the cluster of the answering node.
+// adopt checks the answer from a node whose cluster is already formed, and returns that cluster's founders.
 func (f *formation) adopt(answer grpcnet.Hello) ([]grpcnet.Peer, error) {
 	if n := clusterNumber(answer.Members); n != answer.Cluster {
 		return nil, fmt.Errorf("node %s says it is of cluster %016x, and its founders make %016x", answer.Node.Name, answer.Cluster, n)
@@ -252,9 +255,8 @@ func (f *formation) adopt(answer grpcnet.Hello) ([]grpcnet.Peer, error) {
 	return f.readdressed(answer.Members), nil
 }
 
-// bringBack tells an operator what to do if a node has lost its data directory. A new
-// directory cannot take its place, and a new cluster would answer clients that look for
-// the old one.
+// bringBack tells an operator what to do if a node has lost its data directory. An empty directory cannot replace the
+// lost one. Forming a new cluster is wrong too: it would answer clients that are looking for the old cluster.
 const bringBack = "If the node has run before, give --data its directory. If that is lost, " +
 	"or the node is a new one, let it join: see \"Replace a dead node\" in docs/operations/nodes.md"
 
@@ -276,9 +278,8 @@ func (f *formation) hello() grpcnet.Hello {
 	return h
 }
 
-// answer is the handler of Hello. It returns this node's description, or an error if the
-// other node belongs to another cluster, or is about to form one. A new node sees in the
-// answer whether it is a founder.
+// answer handles Hello. It returns this node's description, or an error if the sender belongs to another cluster or is
+// about to form a different one. A new node learns from the answer whether it is a founder.
 func (f *formation) answer(_ context.Context, h grpcnet.Hello) (grpcnet.Hello, error) {
 	me := f.hello()
 	err := f.refusal(me, h)

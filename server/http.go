@@ -64,7 +64,7 @@ func (s *server) serveHTTP(context.Context) error {
 				limited.NoteIdle(conn.RemoteAddr())
 			}
 		},
-		ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelDebug), // about handshakes that failed
+		ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelDebug), // failed TLS handshakes are logged here
 	}}
 	s.http.running.Go(func() {
 		if err := s.http.server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
@@ -74,7 +74,7 @@ func (s *server) serveHTTP(context.Context) error {
 	return nil
 }
 
-// withTLS returns a listener that takes TLS, unless dir is nil.
+// withTLS wraps l so that it accepts TLS. It returns l unchanged if dir is nil.
 func withTLS(l net.Listener, dir *certs.Directory, acceptInsecure bool) net.Listener {
 	switch {
 	case dir == nil:

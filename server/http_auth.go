@@ -15,7 +15,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// forMonitors admits nodes, and roles that may log in and have the rights of pg_monitor.
+// forMonitors restricts h to the cluster's nodes, and to roles that may log in and have the rights of pg_monitor.
 func (s *server) forMonitors(h http.Handler) http.Handler {
 	return monitorsOnly{next: h, certs: s.certificates(), logins: s.sql.front.Logins()}
 }
@@ -51,7 +51,7 @@ func (m monitorsOnly) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // check returns an error unless the client of a request may monitor the cluster.
 func (m monitorsOnly) check(r *http.Request) error {
-	addr, _ := netip.ParseAddrPort(r.RemoteAddr) // the listener's is TCP
+	addr, _ := netip.ParseAddrPort(r.RemoteAddr) // the listener is TCP, so the address is valid
 	from := net.TCPAddrFromAddrPort(addr)
 	role, secret, named := r.BasicAuth()
 	if m.certs != nil {
@@ -63,7 +63,8 @@ func (m monitorsOnly) check(r *http.Request) error {
 	return mayMonitor(m.logins.CheckBasic(r.Context(), from, secure, role, secret))
 }
 
-// checkCertificate is for a node with certificates. Its listener sets r.TLS even if the client comes without TLS.
+// checkCertificate returns an error unless the client's certificate belongs to a node, or to a role that may monitor
+// the cluster. It needs --certs. r.TLS is then never nil: the listener sets it even for a client without TLS.
 func (m monitorsOnly) checkCertificate(r *http.Request, from net.Addr) error {
 	set, now := m.certs.Current(), time.Now()
 	if _, err := set.Verify(r.TLS.PeerCertificates, certs.Node, now); err == nil {
@@ -76,7 +77,7 @@ func (m monitorsOnly) checkCertificate(r *http.Request, from net.Addr) error {
 	return mayMonitor(m.logins.CheckCertified(from, role))
 }
 
-// mayMonitor takes the outcome of a login.
+// mayMonitor returns the login's error, or an error if the role that logged in lacks the rights of pg_monitor.
 func mayMonitor(actor *rights.Actor, err error) error {
 	if err == nil && !actor.Has(rights.PgMonitor) {
 		return fmt.Errorf("this page needs the rights of pg_monitor: GRANT pg_monitor TO %s",

@@ -16,26 +16,29 @@ import (
 	"github.com/walle-log/walle/replication/incarnation"
 )
 
-// The records of incarnations, in JSON.
+// These are the names of the stored JSON records about incarnations. An incarnation is one run of a node, from a start
+// to the next stop. Nodes remember each other's incarnations in order to detect a data directory that was cloned or
+// rolled back.
 const (
-	metaPast = "incarnations" // a past
-	metaSeen = "seen"         // grpcnet.Sightings
+	metaPast = "incarnations" // holds a value of type past
+	metaSeen = "seen"         // holds a grpcnet.Sightings
 )
 
 // past is what a data directory knows about its own incarnations.
 type past struct {
 	Lineage incarnation.Lineage
-	// Refused is why the newest incarnation was refused; "" if it was not. It is stored because the next start
-	// might meet only nodes that cannot tell.
+	// Refused is the reason why a peer refused the newest incarnation, or "" if none did. It is stored because the
+	// next start might reach only peers that cannot detect the problem.
 	Refused string                  `json:",omitempty"`
-	Seen    incarnation.Incarnation `json:",omitzero"` // by the node that has refused it
+	Seen    incarnation.Incarnation `json:",omitzero"` // the incarnation that the refusing peer had seen
 }
 
-// token is the value of --accept-rollback for this refusal. A flag that stays in a unit file, or is
-// cloned with the machine, must not override later ones.
+// token is the value of --accept-rollback that overrides this refusal. Each refusal has its own token, so that a flag
+// that stays in a unit file, or is cloned with the machine, does not override later refusals.
 func (p past) token() string { return fmt.Sprintf("%016x", p.Lineage.Current().Nonce) }
 
-// disownedError ends a node that is a copy of another one, or behind its own past.
+// disownedError stops a node whose data directory is a clone of another node's, or was rolled back to an earlier
+// state.
 type disownedError struct {
 	name string
 	past past
@@ -48,11 +51,11 @@ func (e *disownedError) Error() string {
 		e.past.Refused, e.name, e.past.token(), quote.Name(e.name))
 }
 
-// incarnations keeps the records of a node's own incarnations and of those that it has seen.
+// incarnations stores the node's own incarnations, and the incarnations of other nodes that it has seen.
 type incarnations struct {
 	store *store.Store
 	past  past
-	seen  grpcnet.Sightings // as stored; after keep, owned by its goroutine
+	seen  grpcnet.Sightings // the stored value; once keep is called, its goroutine owns the field
 
 	stop    context.CancelFunc // nil before keep
 	running sync.WaitGroup
@@ -83,7 +86,7 @@ func (s *server) incarnate(context.Context) error {
 	return in.save(metaPast, in.past)
 }
 
-// disown ends the node, which the network has withdrawn.
+// disown stores a peer's refusal of this incarnation, and stops the node. The network has already cut the node off.
 func (s *server) disown(r *grpcnet.Refusal) {
 	refused := past{Lineage: s.incarnations.past.Lineage, Refused: r.Error(), Seen: r.Seen}
 	if err := s.incarnations.save(metaPast, refused); err != nil {
@@ -103,11 +106,13 @@ func (in *incarnations) save(name string, record any) error {
 	return in.store.SetMeta(name, text)
 }
 
-// rememberEvery is how often the marks of the other nodes are stored while they rise.
+// rememberEvery is how often the other nodes' marks are stored if they have changed. A mark is a counter that advances
+// with a node's writes (see store.Store.Mark), so a lower mark reveals a rollback.
 const rememberEvery = time.Second
 
-// keep stores what net sees until close. A new incarnation is stored as soon as it connects. The handshake
-// does not wait for that: a node whose disk hangs must still be able to read from the others.
+// keep stores the incarnations and marks that net sees, until close is called. A peer's new incarnation is stored as
+// soon as the peer connects. The handshake does not wait for that write, because a node whose disk hangs must still be
+// able to read from other nodes.
 func (in *incarnations) keep(net *grpcnet.Net) {
 	ctx, stop := context.WithCancel(context.Background())
 	in.stop = stop
@@ -122,7 +127,7 @@ func (in *incarnations) keep(net *grpcnet.Net) {
 				tick.Reset(beat.Next(rememberEvery))
 			case <-ctx.Done():
 			}
-			// If the disk fails, the store ends the node.
+			// An error needs no handling here: if the disk fails, the store stops the node.
 			if seen := net.Seen(); !maps.Equal(seen, in.seen) && in.save(metaSeen, seen) == nil {
 				in.seen = seen
 			}
@@ -130,7 +135,7 @@ func (in *incarnations) keep(net *grpcnet.Net) {
 	})
 }
 
-// close stores what was seen last.
+// close stops the goroutine of keep, which stores the latest sightings before it ends.
 func (in *incarnations) close() {
 	if in.stop != nil {
 		in.stop()

@@ -11,7 +11,7 @@ import (
 	"github.com/walle-log/walle/server/budget"
 )
 
-// goLimit is GOMEMLIMIT. It is read before limitMemory replaces it.
+// goLimit returns the original GOMEMLIMIT. Its first call comes before limitMemory replaces that limit.
 var goLimit = sync.OnceValue(budget.GoLimit)
 
 // memory returns the node's shares of the memory limit.
@@ -25,8 +25,8 @@ func (c *Config) memory() budget.Shares {
 	})
 }
 
-// limitMemory applies the limits that hold for the whole process, and warns if they are too tight. A node still starts
-// then, because it needs much less under a light load.
+// limitMemory applies the memory limits that hold for the whole process. If they are too tight, it only warns, because
+// a node needs much less memory under a light load.
 func limitMemory(m budget.Shares, log *slog.Logger) (stop func()) {
 	switch {
 	case m.Limit < budget.Least:
@@ -39,7 +39,7 @@ func limitMemory(m budget.Shares, log *slog.Logger) (stop func()) {
 	return m.Enforce()
 }
 
-// archiveCache returns the size of the archive's cache. That is on the heap, and so counts against --query-memory.
+// archiveCache returns the size of the archive's cache. The cache is on the heap, so it counts against --query-memory.
 func (c *Config) archiveCache() int64 {
 	return cmp.Or(int64(c.ArchiveCache), min(archive.CacheBytesDefault, c.memory().Queries/4))
 }

@@ -139,7 +139,8 @@ func (s *server) collectPeers(out metrics.Scrape) {
 	snapshot, seen := s.catalog.Snapshot(), make(map[string]bool)
 	for _, p := range s.net.Peers() {
 		_, listed := snapshot.NodeByID(p.ID)
-		// A node's replacement may have its name, and a series that is there twice would fail the scrape.
+		// A replacement node may have the name of the node that it replaces, and a duplicate series would fail the
+		// scrape.
 		if listed && snapshot.StateOf(p.ID) == state.NodeDropped || seen[p.Name] {
 			continue
 		}

@@ -12,7 +12,8 @@ import (
 	"github.com/walle-log/walle/monitor/metrics"
 )
 
-// monitor learns in the background what a scrape must not wait for, and takes the samples of walle.metrics.
+// monitor collects, in the background, the values that are too slow to compute during a scrape. It also takes the
+// samples for walle.metrics.
 type monitor struct {
 	ready     atomic.Bool
 	diskBytes *diskReading[uint64]
@@ -25,7 +26,7 @@ func (s *server) startMonitor(context.Context) error {
 	ctx, stop := context.WithCancel(context.Background())
 	s.monitor = &monitor{stop: stop, diskBytes: &diskReading[uint64]{read: s.store.Size}}
 	files := datadir.NewWatch(s.cfg.Data)
-	s.checkFiles(files) // notes them before the node is ready
+	s.checkFiles(files) // the first check records the files, and must come before the node is ready
 	s.monitor.running.Go(func() { s.watchFiles(ctx, files) })
 	s.monitor.running.Go(func() { s.poll(ctx) })
 	s.monitor.running.Go(func() { s.sample(ctx) })
@@ -45,8 +46,8 @@ const (
 	pollPerPeer     = 50 * time.Millisecond // limits the calls in a large cluster
 )
 
-// poll checks whether this node is ready, and asks the others about their disks. The check makes an idle disk sync,
-// which is the only way to learn that it hangs.
+// poll periodically checks whether this node is ready, and asks the other nodes about their disks. The check makes an
+// idle disk sync, which is the only way to find out that the disk hangs.
 func (s *server) poll(ctx context.Context) {
 	for ctx.Err() == nil {
 		ready := s.ready(ctx) == nil
@@ -59,7 +60,8 @@ func (s *server) poll(ctx context.Context) {
 	}
 }
 
-// watchFiles ends the node as a failed disk does once its files are gone: its next start would lack what it acknowledges.
+// watchFiles stops the node, as a disk failure would, if its files are deleted or replaced. Otherwise the node would
+// go on acknowledging entries that its next start cannot find.
 func (s *server) watchFiles(ctx context.Context, files *datadir.Watch) {
 	defer files.Close()
 	for backoff.Sleep(ctx, beat.Next(time.Second)) {
@@ -73,7 +75,7 @@ func (s *server) checkFiles(files *datadir.Watch) {
 	}
 }
 
-// sample takes a sample at each multiple of the interval, so that those of all nodes have the same times.
+// sample takes a sample at each multiple of the interval, so that the samples of all nodes have the same times.
 func (s *server) sample(ctx context.Context) {
 	last := s.meters.Reading()
 	for {
@@ -92,8 +94,8 @@ func (s *server) sample(ctx context.Context) {
 	}
 }
 
-// diskReading is a value whose reading blocks while the disk hangs. That is when a scrape is needed most, so it gets
-// the previous value then.
+// diskReading caches a value whose read blocks while the disk hangs. A scrape is needed most at such a time, so get
+// returns the previous value if the read takes too long.
 type diskReading[T any] struct {
 	read func() T // must be safe to call while the node closes
 

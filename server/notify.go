@@ -26,8 +26,8 @@ func (s *server) notify(state string) {
 	}
 }
 
-// notifyReady tells systemd that the node has started, once it serves, even if it is drained. It
-// returns early if ctx or the node ends.
+// notifyReady waits until the node can serve clients, and then tells systemd that it has started. A drained node
+// counts as started. notifyReady returns early if ctx is cancelled or the node stops.
 func (s *server) notifyReady(ctx context.Context) {
 	if s.cfg.NotifySocket == "" {
 		return
@@ -46,8 +46,7 @@ func (s *server) notifyReady(ctx context.Context) {
 	s.notify("READY=1")
 }
 
-// notifyStopping makes systemd wait as long as sessions may need to end, whatever its unit
-// says.
+// notifyStopping asks systemd to wait as long as the sessions may need to end, whatever timeout the unit has.
 func (s *server) notifyStopping() {
 	s.notify(fmt.Sprintf("STOPPING=1\nEXTEND_TIMEOUT_USEC=%d", (s.cfg.Drain + closeTime).Microseconds()))
 }

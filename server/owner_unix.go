@@ -18,7 +18,8 @@ func CheckOwner(dir string) error {
 	if os.Geteuid() != 0 {
 		return nil
 	}
-	// The node has made the database, while the directory itself may be a volume that belongs to anyone.
+	// Check the owner of the database, which the node has created. The directory itself may be a volume with any
+	// owner.
 	owner, err := ownerOf(filepath.Join(dir, "db"))
 	if err != nil || owner == 0 {
 		return nil

@@ -30,7 +30,8 @@ func readPassword(file string) (secret string, err error) {
 	return secret, nil
 }
 
-// passwordIn returns the only line of a file. Editors, and shells of Windows, add what is not part of it.
+// passwordIn returns the only line of a password file. It undoes what editors and Windows shells add, such as a byte
+// order mark or a final line break.
 func passwordIn(text []byte) (string, error) {
 	text, err := io.ReadAll(usertext.NewReader(bytes.NewReader(text)))
 	if err != nil {
@@ -62,8 +63,8 @@ func isVerifier(secret string) bool {
 	return ok
 }
 
-// doubtAbout says why a password is probably not what the operator has meant; "" if nothing is odd. Such a password is
-// still taken as it is, as by PostgreSQL's initdb.
+// doubtAbout returns the reason why a password is probably not what the operator meant, or "" if it looks normal. A
+// doubtful password is still used unchanged, as PostgreSQL's initdb does.
 func doubtAbout(secret string) string {
 	switch {
 	case strings.TrimSpace(secret) != secret:
@@ -74,17 +75,17 @@ func doubtAbout(secret string) string {
 	return ""
 }
 
-// fits reports whether a verifier is secret, or was made from it.
+// fits reports whether verifier equals secret, or was derived from the password secret.
 func fits(verifier, secret string) bool {
 	stored, ok := password.Parse(verifier)
 	return verifier == secret || ok && password.Matches(stored, secret)
 }
 
-// firstPassword gives the role walle the password of --password-file, unless it has ever had one. The flag usually stays in
-// a node's configuration, so a restart would otherwise bring back a password that an operator has replaced and then removed.
-// All nodes may do that at the same time.
+// firstPassword sets the password of the role walle from --password-file, but only if the role has never had a
+// password. The flag usually stays in a node's configuration, so a restart would otherwise bring back a password that
+// an operator has replaced or removed. It is safe for all nodes to do this at the same time.
 type firstPassword struct {
-	secret   string // what the file has
+	secret   string // the password or verifier in the file
 	verifier string
 	reset    bool // replace the role's password, and let it log in again
 	catalog  *catalog.Catalog
@@ -99,7 +100,8 @@ const (
 	passwordRetry   = 5 * time.Second
 )
 
-// openPassword reads --password-file before anything is done, so that a wrong one does not leave an open cluster.
+// openPassword reads --password-file early in the start, so that a bad file cannot leave a new cluster without a
+// password.
 func (s *server) openPassword(context.Context) error {
 	if s.cfg.AdmitLocalWalle {
 		s.log.Warn("any client on loopback can log in as walle without a proof: remove --admit-local-walle when you are done")
@@ -122,7 +124,8 @@ func (s *server) openPassword(context.Context) error {
 	return nil
 }
 
-// setPassword returns once the role has a password, as far as that is possible now. Otherwise it goes on in the background.
+// setPassword waits up to passwordTimeout for the role walle to get its password. If that is not enough, the attempts
+// continue in the background.
 func (s *server) setPassword(ctx context.Context) error {
 	p := s.password
 	if p == nil {

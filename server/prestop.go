@@ -29,11 +29,12 @@ func (s *server) servePreStop(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// A request with a timeout below hookTimeout is only a question. It tells the others of no wish to stop, and takes a
-// turn only if it had to wait. A script can thus ask each node of a cluster that is well, and gets 200 from all.
+// hookTimeout separates a real pre-stop hook from a mere query. A request with a shorter timeout does not tell the
+// other nodes that this node wants to stop, and it takes a turn to stop (see health.TurnTime) only if it had to wait.
+// A script can therefore ask each node of a healthy cluster, and get 200 from all of them.
 const hookTimeout = 2 * health.TurnTime
 
-// awaitTurn reports whether the node may stop.
+// awaitTurn waits up to timeout until the node may stop, and reports whether it may.
 func awaitTurn(ctx context.Context, checker *health.Checker, self replication.NodeID, timeout time.Duration) bool {
 	end := time.Now().Add(timeout)
 	needed := func() bool { return isNeeded(checker.Members(ctx), self) || ctx.Err() != nil }
@@ -46,7 +47,8 @@ func awaitTurn(ctx context.Context, checker *health.Checker, self replication.No
 		return false
 	}
 	for needed() || !checker.Departure.TakeTurn(needed) {
-		pause := time.Second/2 + rand.N(time.Second/2) // two nodes that have kept each other from a turn must not meet again
+		// The pause is random, so that two nodes that blocked each other's turn do not collide again.
+		pause := time.Second/2 + rand.N(time.Second/2)
 		if time.Now().After(end) || !backoff.Sleep(ctx, pause) {
 			return false
 		}
@@ -54,11 +56,12 @@ func awaitTurn(ctx context.Context, checker *health.Checker, self replication.No
 	return true
 }
 
-// isNeeded reports whether the catalog or a stream depends on this node because another member does not work, or is about
-// to stop. A stream whose appends have ended for lack of space may still depend on it for reads, and for the trim that
-// frees the space. If the whole cluster wants to stop, no node waits for another.
+// isNeeded reports whether the catalog or a stream depends on this node, because another member is not working or is
+// about to stop. A stream that refuses appends for lack of space may still need this node for reads, and for the trim
+// that frees space. If all nodes of the cluster want to stop, no node waits for another.
 func isNeeded(members health.Members, self replication.NodeID) bool {
-	// Nothing counts on a slow node, but one late answer must not pass for a majority that is lost already.
+	// A slow node counts as up, so that one late answer does not look like a majority that is already lost. It also
+	// counts as going away, so that no stream relies on it.
 	responds := func(n replication.NodeID) bool { return n == self || members.Responds(n) || members.IsSlow(n) }
 	goes := func(n replication.NodeID) bool { return members.Goes(n) || members.IsSlow(n) }
 	stays := func(n replication.NodeID) bool { return !members.Leaves(n) }
@@ -75,9 +78,9 @@ func isNeeded(members health.Members, self replication.NodeID) bool {
 	return false
 }
 
-// dependsOn reports whether a stream has a majority, has none without a node and those that go, and would have one
-// without the node if all were up. Waiting cannot help a stream that has lost its majority already, or has too few
-// replicas to spare one.
+// dependsOn reports whether a stream's majority depends on node. That is the case if the stream has a majority now,
+// and would lose it without node and the nodes that are about to go. It returns false where waiting cannot help: if
+// the majority is already lost, or if the stream has too few replicas ever to spare one.
 func dependsOn(c replication.Configuration, node replication.NodeID, up, goes func(replication.NodeID) bool) bool {
 	other := func(n replication.NodeID) bool { return n != node }
 	remains := func(n replication.NodeID) bool { return up(n) && other(n) && !goes(n) }

@@ -20,8 +20,8 @@ func serveProfiles(handle func(pattern string, h http.Handler)) {
 	}})
 }
 
-// waits serves a profile of how long goroutines wait for each other. To record that takes time, so it is done only
-// during a request: for its parameter seconds, by default 10.
+// waits serves a profile of how long goroutines wait for each other. Recording it costs processor time, so it is on
+// only during a request. The request's parameter "seconds" gives the duration, which is 10 by default.
 type waits struct {
 	name   string
 	record func(on bool)

@@ -20,7 +20,7 @@ import (
 const (
 	// readyTimeout is half of the default timeout of a probe in Kubernetes.
 	readyTimeout = 500 * time.Millisecond
-	// caughtUpTimeout limits the further questions of caughtUp.
+	// caughtUpTimeout limits how long caughtUp waits for the catalog and for the other replicas.
 	caughtUpTimeout = 3 * time.Second
 )
 
@@ -32,15 +32,15 @@ func (s *server) ready(ctx context.Context) error {
 	return s.checkDrained()
 }
 
-// noCatalogError says that too few of the nodes that keep the catalog work. The node itself may be well.
+// noCatalogError says that too few of the nodes that keep the catalog are working. This node itself may be healthy.
 type noCatalogError struct{ error }
 
-// readyInRegion is ready for a balancer whose clients use the independent streams of this node's region. It also passes
-// without the catalog, if the node can serve those streams.
+// readyInRegion is the readiness check for a load balancer whose clients use the independent streams of this node's
+// region. Unlike ready, it passes while the catalog is unavailable, as long as the node can serve those streams.
 func (s *server) readyInRegion(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout+s.engine.Patience.Pace().Trips(2))
 	defer cancel()
-	region := make(chan health.Region, 1) // asked at once, because a silent catalog uses up the timeout
+	region := make(chan health.Region, 1) // ask in parallel, because an unreachable catalog uses up the whole timeout
 	go func() { region <- s.sql.front.Cluster().Health.AskRegion(ctx, s.store.Identity().NodeID) }()
 	err := s.ready(ctx)
 	if !errors.As(err, new(noCatalogError)) {
@@ -61,10 +61,10 @@ func (s *server) checkDrained() error {
 	return nil
 }
 
-// serves returns nil if this node can serve clients now, else the reason why not. Its certificate must be valid, and
-// its disk must have synced lately. A majority of the replicas of the system stream must answer, and have such
-// disks too. And this node must have read that stream since its start. Before that it may not
-// know a stream that was created while it was down.
+// serves returns nil if this node can serve clients now, and otherwise the reason why not. The node's certificate must
+// be valid, and its disk must have synced recently. A majority of the system stream's replicas must answer, and their
+// disks must sync too. Finally, the node must have caught up with the system stream since it started. Until then it
+// may not know a stream that was created while it was down.
 func (s *server) serves(ctx context.Context) error {
 	if s.certs != nil {
 		if err := s.certs.Current().CheckExpiry(time.Now()); err != nil {
@@ -141,7 +141,7 @@ func (s *server) caughtUp(ctx context.Context) error {
 	if len(lags) == 0 {
 		return nil
 	}
-	// The page is open to everybody, so it shows no name of a stream.
+	// This page needs no authentication, so it must not reveal the name of a stream.
 	first := slices.MinFunc(lags, func(a, b status.Lag) int { return cmp.Compare(a.Stream, b.Stream) })
 	which := fmt.Sprintf("the stream with stream_id %d", first.Stream)
 	if first.Stream == replication.SystemStream {

@@ -37,8 +37,8 @@ func (s *server) run(ctx context.Context) error {
 	return s.close()
 }
 
-// closeAfter closes a node whose start was ended by err or by the end of ctx, which is no
-// error.
+// closeAfter closes a node that err has stopped, and returns err together with any error from closing. If ctx has
+// ended, err is dropped: a requested stop is not an error. After a *FatalError, nothing is closed.
 func (s *server) closeAfter(ctx context.Context, err error) error {
 	if _, ok := errors.AsType[*FatalError](err); ok {
 		return err

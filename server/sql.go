@@ -77,8 +77,8 @@ func (s *server) serveSQL(context.Context) error {
 	return nil
 }
 
-// temp is where queries put what they have no memory for. Such files leave the reserve of the
-// disk alone. The directory may be a link to another disk.
+// temp returns the space for the temporary files of queries that exceed their memory. These files never use the disk's
+// reserve (--min-free). The directory may be a symbolic link to another disk.
 func (s *server) temp() (*tempfile.Space, error) {
 	dir := filepath.Join(s.cfg.Data, "tmp")
 	if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -95,8 +95,7 @@ func (s *server) reaches(id replication.NodeID) bool {
 	return id == s.self.ID || s.net.Connected(id)
 }
 
-// close gives running statements and transactions the time drain to end, and then closes
-// all sessions.
+// close waits up to drain for running statements and transactions to end, and then closes all sessions.
 func (q *sqlServer) close(drain time.Duration) error {
 	if q.front == nil {
 		return q.listener.Close()

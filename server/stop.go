@@ -16,11 +16,11 @@ const stopGrace = 18 * time.Second
 var errStopHangs = errors.New("the node did not stop in time, most likely because its disk hangs or is very slow. " +
 	"Nothing that was acknowledged is lost: the next start replays the journal")
 
-// stopWithin returns the result of run, or errStopHangs if run has not returned within limit after the end of ctx.
-// The caller must then end the process.
+// stopWithin returns the result of run. If run has not returned within limit after ctx has ended, stopWithin returns
+// errStopHangs, and the caller must end the process.
 //
-// A call of the disk cannot be cancelled, and each part of a node waits for its calls before it closes. Giving up is as
-// safe as a crash.
+// A disk operation cannot be cancelled, and each part of a node waits for its operations before it closes. So a hung
+// disk would block the stop for ever. Giving up is as safe as a crash.
 func stopWithin(ctx context.Context, limit time.Duration, log *slog.Logger, run func() error) error {
 	result := make(chan error, 1)
 	go func() { result <- run() }()

@@ -11,17 +11,18 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// maxNamed limits the streams and consumers that have series on one node, since each series takes memory in Prometheus.
+// maxNamed limits how many streams and consumers get their own metric series on one node, since each series takes
+// memory in Prometheus.
 const maxNamed = 1000
 
 // named is a stream or a consumer that has series of its own.
 type named struct {
 	state.Desc
-	stream string // that it reads, if it is a consumer
+	stream string // for a consumer, the name of the stream that it reads
 }
 
-// named lists what has the option metrics, or reads a stream that has it, and has a replica on this node. It counts
-// those beyond maxNamed.
+// named lists the streams and consumers that have a replica on this node and get their own series. That takes the
+// option "metrics", which a consumer also inherits from its stream. omitted counts those beyond maxNamed.
 func (s *server) named() (list []named, omitted int) {
 	snapshot := s.catalog.Snapshot()
 	for d := range snapshot.Logs() {
@@ -54,7 +55,8 @@ func (s *server) streamMetrics() metrics.Collector {
 		values := stored.get()
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
-		_ = cluster.InParallel(context.Background(), len(list), func(i int) { // only that context could fail it
+		// InParallel fails only if its context ends, and this context never does.
+		_ = cluster.InParallel(context.Background(), len(list), func(i int) {
 			d := list[i]
 			switch value, known := values[d.ID]; {
 			case known && d.Consumer != nil:
@@ -94,7 +96,7 @@ func (s *server) collectStream(ctx context.Context, out metrics.Scrape, d state.
 		out.Gauge("walle_stream_tail_entry_id", "Last entry that this node's replica knows to be committed.",
 			float64(h.Commit), "stream", d.Name)
 	}
-	if d.Shared { // its claim belongs to a node, and lapses whenever it is idle
+	if d.Shared { // a node claims a shared stream, and lets the claim lapse while the stream is idle
 		return
 	}
 	report, ok := s.engine.ReportsOf(ctx, d.ID, d.Config, []replication.NodeID{s.self.ID})[s.self.ID]
@@ -110,8 +112,8 @@ func (s *server) collectStream(ctx context.Context, out metrics.Scrape, d state.
 	}
 }
 
-// learnTails asks for the tails of the streams that named consumers read, where this node has no replica of the stream.
-// A scrape needs them for the lag, and must not ask.
+// learnTails periodically fetches the tail of each stream that a named consumer reads, if this node has no replica of
+// the stream. A scrape needs the tails to compute the lag, and must not call other nodes itself.
 func (s *server) learnTails(ctx context.Context) {
 	for ; ctx.Err() == nil; backoff.Sleep(ctx, pollEvery) {
 		snapshot, remote := s.catalog.Snapshot(), make(map[replication.StreamID]replication.Configuration)
@@ -122,8 +124,10 @@ func (s *server) learnTails(ctx context.Context) {
 			}
 		}
 		round, cancel := context.WithTimeout(ctx, pollEvery)
-		for id, config := range remote { // in random order, so one that hangs does not always hold up the same others
-			_, _ = s.engine.Bounds(round, id, config) // the engine remembers them; a failure leaves the last ones
+		// Map order is random, so a stream that hangs does not always delay the same others.
+		for id, config := range remote {
+			// The engine caches the bounds; after a failure it keeps the previous ones.
+			_, _ = s.engine.Bounds(round, id, config)
 		}
 		cancel()
 	}

@@ -16,10 +16,10 @@ import (
 // for their release. Later starts do not, or an old node that was started by mistake would keep the others down. The
 // network refuses such a node.
 
-// metaPeersChecked is an empty record: a start has found no peer that is too old.
+// metaPeersChecked names an empty record. It exists once a start has checked the peers and found none that is too old.
 const metaPeersChecked = "peers-checked"
 
-// checkBeforeConversion is checkFirstStart for a directory that openStore would convert.
+// checkBeforeConversion does the check of checkFirstStart early, if openStore is about to convert the data directory.
 func (s *server) checkBeforeConversion(ctx context.Context) error {
 	if !datadir.NeedsConversion(s.cfg.Data) {
 		return nil
@@ -54,7 +54,8 @@ func (s *server) checkPeerReleases(ctx context.Context, st *store.Store) error {
 	if err != nil || len(peers) == 0 {
 		return err
 	}
-	// This network only dials. The node's own has an incarnation, which a refused start must not announce.
+	// Open a separate network that only dials. The node's real network announces a new incarnation, and a start that
+	// is refused must not do that.
 	book.net, err = grpcnet.Listen(grpcnet.Config{
 		Self: grpcnet.Peer{ID: id.NodeID, Name: id.Name}, Version: s.cfg.Version, Logger: s.log,
 		Certificates: s.certificates(), AcceptInsecure: s.cfg.AcceptInsecure,
@@ -71,7 +72,7 @@ func (s *server) checkPeerReleases(ctx context.Context, st *store.Store) error {
 	if err != nil {
 		return fmt.Errorf("%w. The old program can still open this data directory", err)
 	}
-	return ctx.Err() // the peers may not have been asked
+	return ctx.Err() // if ctx has ended, the peers may not have been asked
 }
 
 // checkRelease returns an error if h is from a node that is too old.

@@ -10,18 +10,19 @@ import (
 	"github.com/walle-log/walle/monitor/metrics"
 )
 
-// backlog is what the metrics say of a consumer with workers.
+// backlog holds the values for the metrics of one consumer with workers.
 type backlog struct {
 	dispatch.Census
 	paused  float64
 	workers int // negative if the dispatcher does not answer
 	labels  []string
-	age     time.Duration // of the oldest waiting entry; negative if it cannot be read
+	age     time.Duration // the age of the oldest waiting entry; negative if it cannot be read
 }
 
 // readBacklogs reads the backlogs of the named consumers that have workers. It leaves out those that fail.
 func (s *server) readBacklogs() (backlogs []backlog) {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second) // for streams without a replica here
+	// The timeout limits the calls for streams that have no replica here.
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	service := s.sql.front.Cluster().Dispatch
 	var logs []state.Desc

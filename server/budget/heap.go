@@ -5,18 +5,20 @@ import (
 	"sync"
 )
 
-// heapLimit is the limit of Go's runtime. The kernel charges the buffers of sockets to the process, and they have no
-// share of their own. So they come out of that of the heap, and garbage is collected sooner while they are full.
+// heapLimit maintains the memory limit of Go's runtime. The kernel charges socket buffers to the process, but they
+// have no share of their own. They are therefore subtracted from the heap's share, so that garbage is collected sooner
+// while the buffers are full.
 type heapLimit struct {
 	mu      sync.Mutex
 	share   int64 // 0 before Enforce
 	sockets int64
 }
 
-// heap belongs to the process, as the runtime does.
+// heap is global, because the runtime's limit applies to the whole process.
 var heap heapLimit
 
-// NoteSockets says that the sockets of a node hold more bytes, or fewer. Any goroutine may call it.
+// NoteSockets records a change in the number of bytes that socket buffers hold. more may be negative. Any goroutine
+// may call it.
 func NoteSockets(more int64) { heap.change(func() { heap.sockets += more }) }
 
 func (h *heapLimit) change(edit func()) {

@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// unknownMemory is taken where the system does not say how much there is.
+// unknownMemory is the memory size that is assumed if the system does not report one.
 const unknownMemory = 4 << 30
 
 // MachineLimit is how many bytes of memory this process may use: the machine's, or as many as
@@ -30,13 +30,14 @@ func groupLimit(root fs.FS) int64 {
 	least := int64(math.MaxInt64)
 	note := func(text string) {
 		var limit int64
-		if _, err := fmt.Sscan(text, &limit); err == nil { // or "max"
+		if _, err := fmt.Sscan(text, &limit); err == nil { // "max" does not parse, and means no limit
 			least = min(least, limit)
 		}
 	}
 	for _, file := range groupFiles(readText(root, "proc/self/cgroup")) {
 		note(readText(root, "sys/fs/cgroup", file))
-		// A container cannot see the groups around it, such as that of its pod. Version 1 tells it their lowest limit.
+		// A container cannot see the control groups around it, such as its pod's. With cgroups version 1, memory.stat
+		// reports their lowest limit.
 		_, inherited, _ := strings.Cut(readText(root, "sys/fs/cgroup", path.Dir(file), "memory.stat"), "hierarchical_memory_limit ")
 		note(inherited)
 	}
@@ -54,8 +55,9 @@ func groupFiles(groups string) []string {
 	return controlFiles(groups, "memory", "memory.limit_in_bytes", "memory.max", "memory.high")
 }
 
-// controlFiles lists the files of a controller in the control group of the process and in all around it, by their names
-// in versions 1 and 2. groups is the text of /proc/self/cgroup. A container sees its own group as the outermost.
+// controlFiles lists the files that may hold a controller's limit, in the process's control group and in all groups
+// around it. version1 and version2 are the files' names in the two versions of cgroups. groups is the content of
+// /proc/self/cgroup. A container sees its own group as the outermost.
 func controlFiles(groups, controller, version1 string, version2 ...string) []string {
 	var files []string
 	for line := range strings.Lines(groups) {
@@ -98,7 +100,7 @@ func meminfo(name string) (kib int64, ok bool) {
 
 // GoLimit returns the limit of Go's runtime, or 0 if it has none.
 func GoLimit() int64 {
-	if limit := debug.SetMemoryLimit(-1); limit != math.MaxInt64 { // which only reads it
+	if limit := debug.SetMemoryLimit(-1); limit != math.MaxInt64 { // -1 only reads the limit
 		return limit
 	}
 	return 0

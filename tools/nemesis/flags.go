@@ -110,15 +110,16 @@ func configure(args []string, out io.Writer) (cfg campaign.Config, err error) {
 	return cfg, err
 }
 
-// useFleet gives the nodes the layout of a fleet. The default reserve would take a far greater part of these small disks
-// than of real ones, and leave no room for any move.
+// useFleet gives the nodes the layout of rig.Fleet. It also lowers --min-free: the default would reserve a far greater
+// part of these small disks than of real ones, and leave no room to move any replica.
 func useFleet(nodes *rig.Config) {
 	nodes.Layout = rig.Fleet()
 	nodes.Spares = len(nodes.Layout) - nodes.Nodes
 	nodes.Flags = append([]string{"--min-free", "8MiB", "--memory", "512MiB"}, nodes.Flags...)
 }
 
-// useIsland gives the nodes the smallest layout in which a region has three nodes, but not the catalog's majority.
+// useIsland gives the nodes the smallest layout in which one region has three nodes, but no majority of the catalog's
+// replicas.
 func useIsland(nodes *rig.Config) {
 	nodes.Layout, nodes.Home = rig.Fleet()[:7], "eu"
 	nodes.Spares = len(nodes.Layout) - nodes.Nodes

@@ -10,6 +10,8 @@
 //
 // If something is wrong, the exit code is 1, and logs, data and history are kept. The seed decides which faults happen
 // in which order, but not the timing of the processes, so two runs of one seed differ.
+//
+// To test it, with real clusters: go test -run . ./tools/nemesis/...
 package main
 
 import (
@@ -68,7 +70,7 @@ func (o options) allWorkloads() map[string]campaign.Workload {
 	}
 }
 
-// A schedule has flags that replace the usual defaults.
+// A schedule is a campaign.Schedule, with flags that replace the usual defaults for it.
 type schedule struct {
 	run      campaign.Schedule
 	defaults string

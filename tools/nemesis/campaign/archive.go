@@ -31,7 +31,8 @@ func killStore(s *Scene) (Strike, error) {
 	return Strike{What: "the store is killed", Heal: func() error { return s.Store.Server.Start(s.Operator.Context) }}, nil
 }
 
-// useArchive gives the cluster the run's archive, unless it has it already, and the streams their local limits.
+// useArchive configures the run's archive in the cluster, and sets the streams' local limits. It does nothing if the
+// run has no archive, or has already configured it.
 func (r *Run) useArchive(ctx context.Context) (err error) {
 	options := "archive_delete_after = '2s'"
 	switch {
@@ -66,8 +67,8 @@ func (s Stream) limit() []string {
 	return []string{fmt.Sprintf("ALTER STREAM %s SET (%s)", s.Name, s.Local)}
 }
 
-// judgeArchive fails unless archiving has survived the faults, and the clients have met the archive. It must precede the
-// workloads' last reads.
+// judgeArchive returns an error unless archiving still works after the faults, and the clients have really read from
+// the archive. It must run before the workloads' final reads, which would otherwise count as such reads.
 func (r *Run) judgeArchive(ctx context.Context) error {
 	const (
 		behind = `SELECT format('%s has entries %s to %s on its nodes', name, first_local_entry_id, tail_entry_id)
@@ -94,8 +95,9 @@ func (r *Run) judgeArchive(ctx context.Context) error {
 	return err
 }
 
-// adoptIfForeign does what walle status asks for. The faults may replace the registered nodes while the others cannot reach
-// the store.
+// adoptIfForeign runs ADOPT ARCHIVE if the cluster no longer owns the archive, as "walle status" advises. That can
+// happen when faults replace the nodes that are registered in the archive while the other nodes cannot reach the
+// store.
 func (r *Run) adoptIfForeign(ctx context.Context, conn *pgx.Conn) error {
 	foreign, err := rig.Texts(ctx, conn, "SELECT location FROM walle.archive WHERE ownership = 'foreign'")
 	if err != nil || len(foreign) == 0 {

@@ -14,7 +14,9 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// These are the only excuses that are measured, and only on a bad day.
+// These are the only excuses for a failed leader that are based on measurements. They apply only on a bad day (see
+// badDays), and compare the leader with the plainLoop on its node. In a lapse, that loop's lease has run out. In a
+// close call, it nearly has.
 const (
 	plainLapse = "a lapse of the plain loop"
 	closeCall  = "a close call of the plain loop"
@@ -23,12 +25,13 @@ const (
 // plainPrefix begins the names of the plain loops' streams.
 const plainPrefix = "plain_"
 
-// comparison remembers on which nodes the leaders were, and where plain loops had trouble. It is safe for concurrent use.
+// comparison records on which nodes the leaders were, and on which nodes the plain loops (see plainLoop) had trouble.
+// It is safe for concurrent use.
 type comparison struct {
 	mu       sync.Mutex
 	leaders  map[string][]nodeEvent // by stream: each arrival of its leader on a node
 	troubles map[string][]nodeEvent // by cause
-	ignored  string                 // a node whose plain loop is no measure
+	ignored  string                 // a node whose plain loop's trouble excuses nothing
 }
 
 type nodeEvent struct {
@@ -76,7 +79,8 @@ func (c *comparison) leadersOn(node string) (n int) {
 	return n
 }
 
-// excuses reports whether, since some time, a node has had both the leader of a stream and a plain loop in trouble.
+// excuses reports whether, since the given time, the stream's leader was on a node whose plain loop had trouble with
+// this cause.
 func (c *comparison) excuses(cause, stream string, since time.Duration) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -91,7 +95,7 @@ func (c *comparison) excuses(cause, stream string, since time.Duration) bool {
 	return false
 }
 
-// locateLeaders looks for the leaders' nodes until ctx ends.
+// locateLeaders keeps recording which node each leader is on, until ctx ends.
 func (r *Run) locateLeaders(ctx context.Context, conn *pgx.Conn) {
 	defer rig.HangUp(conn)
 	for ; ctx.Err() == nil; backoff.Sleep(ctx, r.Lease/5) {
@@ -106,7 +110,8 @@ func (r *Run) locateLeaders(ctx context.Context, conn *pgx.Conn) {
 	}
 }
 
-// plainLoop is the loop of docs/guide/leader.md.
+// plainLoop is a minimal leader that only claims and renews, as in docs/guide/leader.md. It serves as a baseline:
+// where it keeps its lease, the real clients have to keep theirs too.
 type plainLoop struct {
 	run    *Run
 	node   *rig.Node
@@ -123,8 +128,9 @@ func (l *plainLoop) claim(ctx context.Context) (err error) {
 		"CLAIM STREAM "+l.stream+" WITH (renew = 'client')")(ctx, l.conn)
 }
 
-// renew records each lapse and each close call. The other leaders of the node renew at other moments, up to a tenth of
-// the lease earlier, and a renewal behind an append waits for another twentieth. So a lapse is recorded that much early.
+// renew keeps renewing the lease, and records each lapse and each close call. The node's other leaders renew at
+// different moments, up to a tenth of the lease earlier. A renewal that is queued behind an append waits for another
+// twentieth. So a lapse is recorded that much before the loop's own lease runs out.
 func (l *plainLoop) renew(ctx context.Context) {
 	defer rig.HangUp(l.conn)
 	r, timers := l.run, make(map[time.Duration]*time.Timer) // by how early they fire

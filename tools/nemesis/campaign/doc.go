@@ -12,4 +12,10 @@
 //	                              the schedule → all make Progress → Recover
 //
 // The first violation stops the schedule, while the state that explains it is still there.
+//
+// A violation is a broken promise of WALLE. A lane is a group of faults of which only one is in effect at a time. A
+// storm is a period in which all lanes inject faults at once. A planted fault is a bug that a run adds on purpose, to
+// test that its checks notice it.
+//
+// To test it, with real clusters: go test -run . ./tools/nemesis/...
 package campaign

@@ -7,11 +7,13 @@ import (
 	"time"
 )
 
-// A leader has to stay, come and go as the manual promises, unless the run has an excuse. Excuses follow from
-// the faults that were injected, and not from measured delays: a bug that makes the nodes slow would excuse itself.
+// The manual promises that a healthy leader stays, that a free stream gets a leader, and that a hung leader is
+// replaced. Breaking one of these promises is a violation, unless the run has an excuse. Excuses are derived from the
+// injected faults, not from measured delays. Otherwise a bug that makes the nodes slow would excuse itself.
 
 const (
-	// minPromisedLease is the shortest lease that is judged. A busy machine misses a twentieth of a shorter one by itself.
+	// minPromisedLease is the shortest lease for which the promises are checked. With a shorter lease, a busy machine
+	// alone causes delays of more than a twentieth of it.
 	minPromisedLease = 5 * time.Second
 	// aftermath is for how many leases a fault may have an effect after its end.
 	aftermath = 2
@@ -49,7 +51,7 @@ func excuse(faults []Fault) string {
 type faultLog struct {
 	mu     sync.Mutex
 	faults []Fault
-	ended  []time.Duration // of each fault, by Run.Now; forever while it lasts
+	ended  []time.Duration // when each fault ended, by Run.Now; far in the future while it lasts
 }
 
 func (l *faultLog) begin(f Fault, now func() time.Duration) (end func()) {
@@ -75,7 +77,8 @@ func (l *faultLog) since(t time.Duration) (faults []Fault) {
 	return faults
 }
 
-// CommandStopped is LeaderFailed for walle lead, which stops its command a quarter of the lease early on purpose.
+// CommandStopped is like LeaderFailed, for "walle lead". That command stops its child a quarter of the lease early on
+// purpose, so a close call excuses it too.
 func (r *Run) CommandStopped(stream, what string) {
 	if r.comparison.excuses(closeCall, stream, r.Now()-r.Lease) {
 		r.Count("leaders excused by "+closeCall, 1)
@@ -86,8 +89,8 @@ func (r *Run) CommandStopped(stream, what string) {
 
 func isBadDay(f Fault) bool { return strings.HasPrefix(f.Name, "bad-") }
 
-// LeaderFailed reports a leader that has not stayed, come or gone, between a time of Run.Now and the present. That is
-// counted by its cause, and is a violation if it has none.
+// LeaderFailed reports that a promise about leaders was broken, between since (a time of Run.Now) and the present. The
+// failure is counted under its excuse. If it has no excuse, it is a violation.
 func (r *Run) LeaderFailed(stream string, since time.Duration, what string) {
 	faults := r.struck.since(since - aftermath*r.Lease)
 	switch cause := excuse(faults); {

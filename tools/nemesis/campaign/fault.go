@@ -14,10 +14,11 @@ type Fault struct {
 	Name    string
 	Lane    Lane
 	Strike  func(*Scene) (Strike, error)
-	Prepare func(*Scene) error // what has to be done first, and would take long during other faults; may be nil
+	Prepare func(*Scene) error // a first step that would take long during other faults; may be nil
 }
 
-// A Lane has one fault at a time. In a storm, the faults of different lanes overlap. Each Service has its own.
+// A Lane is a group of faults of which only one is in effect at a time. In a storm, the faults of different lanes
+// overlap. Each Service has its own lane.
 type Lane string
 
 // The lanes of the cluster.
@@ -34,11 +35,11 @@ const (
 // A Strike is a fault in effect.
 type Strike struct {
 	What string
-	Hits []*rig.Server // the recovery of whatever these lead is timed
-	Heal func() error  // is also called if the fault has returned an error; nil if the fault is over already
+	Hits []*rig.Server // the affected servers; the recovery of each Progress that they lead is timed
+	Heal func() error  // ends the fault, even after it returned an error; nil if the fault is already over
 }
 
-// Surely returns a Heal that cannot fail.
+// Surely returns a function for Strike.Heal that calls steps, and cannot fail.
 func Surely(steps ...func()) func() error {
 	return func() error {
 		for _, step := range steps {

@@ -12,10 +12,12 @@ import (
 	"github.com/walle-log/walle/tools/rig/network"
 )
 
-// On a bad day, everything is slower than the manual's promises allow, and nodes pause as well. The measure is then the
-// guide's plain loop, which runs on each node: while that leads on, no other leader on its node may lose its claim.
+// badDays returns the faults named bad-*. On a bad day, everything is slower than the manual's promises allow, and
+// nodes pause as well. A plainLoop on each node then serves as the baseline: while that loop keeps its lease, no other
+// leader on the node may lose its claim.
 //
-// No plain loop survives bad-freeze. Its disks leave time for a move, even before the grace of walle lead, so all leaders have to stay.
+// bad-freeze stops a node for so long that no plain loop survives. But its disks are fast enough for a leader to move
+// to another node, even before "walle lead" stops its command. So all real leaders have to stay.
 
 func (r *Run) badDays() (faults []Fault) {
 	add := func(possible bool, name string, stop func(*Scene, context.Context), slow func(*Scene) Strike) {
@@ -30,8 +32,8 @@ func (r *Run) badDays() (faults []Fault) {
 	return faults
 }
 
-// badSync returns the time of a sync. Consecutive seeds take turns among three ranges: one in which the clients move,
-// one in which only a lucky move would end in time, and a wide one.
+// badSync returns how long a sync takes on a bad day. Consecutive seeds rotate through three ranges. In the first,
+// clients can move to another node in time. In the second, only a lucky move succeeds. The third is wide.
 func (s *Scene) badSync() time.Duration {
 	percent := s.Lease / 100
 	switch s.Seed % 3 {
@@ -76,13 +78,13 @@ func (s *Scene) badDay(slow func(*Scene) Strike, stopNodes func(*Scene, context.
 		defer stop()
 		endPauses()
 		err := strike.Heal()
-		backoff.Sleep(ctx, s.Lease/2) // the plain loops are the measure until the nodes have caught up
+		backoff.Sleep(ctx, s.Lease/2) // keep the plain loops as a baseline until the nodes have caught up
 		return err
 	}}, nil
 }
 
-// pauseNodes stops one node after the other, each for 5 to 25 percent of the lease. Every other pause strikes the node
-// with the most leaders, for long enough that all clients consider a move.
+// pauseNodes pauses one node after another, each for 5 to 25 percent of the lease. Every second pause hits the node
+// with the most leaders, and lasts long enough that all clients consider moving.
 func (s *Scene) pauseNodes(ctx context.Context) {
 	nodes := shuffled(s, s.Cluster.Members())
 	for i := 0; backoff.Sleep(ctx, s.Lease/4+s.UpTo(s.Lease/4)) && ctx.Err() == nil; i++ {

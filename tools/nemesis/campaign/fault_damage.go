@@ -16,8 +16,9 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// damage flips bits in the files of one node's entries, while it runs or is off. Then one stream is read there, so that the
-// node meets some of the damage, and not all. The operator ends the fault: a second damaged disk could have the last copies.
+// damage flips bits in the files that hold one node's entries, while the node runs or is off. Then it reads one stream
+// on that node, so that the node finds some of the damage but not all. The fault ends only when the operator has
+// repaired the node, because a second damaged disk might hold the last copies.
 func damage(s *Scene) (Strike, error) {
 	n := s.someNode()
 	n.Damaged.Store(true)
@@ -41,8 +42,8 @@ func damage(s *Scene) (Strike, error) {
 // errBeyondRepair stands for damage that a node does not repair by itself.
 var errBeyondRepair = errors.New("the node has lost the state of a replica")
 
-// repair follows docs/operations/damage.md: it waits until the node has repaired its entries, or replaces it if it has lost
-// more than those. refusals is that of the node before the damage.
+// repair follows docs/operations/damage.md. It waits until the node has repaired its entries, or replaces the node if
+// it has lost more than entries. refusals is the value of n.Refusals before the damage.
 func (s *Scene) repair(n *rig.Node, refusals int64) error {
 	var lost error
 	err := s.Operator.Insist("verify "+n.Name, func() error {
@@ -71,7 +72,7 @@ func (s *Scene) repair(n *rig.Node, refusals int64) error {
 	return n.Disk.Edit(removeDamaged)
 }
 
-// intact is a step on a node that has it read all its copies from its disk, and fails if one is not complete.
+// intact returns a step that makes a node read all its replicas from disk. The step fails if a replica is incomplete.
 func intact(n *rig.Node) rig.Step {
 	return func(ctx context.Context, conn *pgx.Conn) error {
 		lost, err := rig.Texts(ctx, conn, "SELECT stream || ': ' || damage FROM walle.replicas WHERE node = $1 AND damage IS NOT NULL", n.Name)
@@ -95,7 +96,7 @@ func intact(n *rig.Node) rig.Step {
 		}
 		for _, fault := range faults {
 			switch code := rig.Code(fault); {
-			case fault == nil, code == "42P01": // clerks drop their streams
+			case fault == nil, code == "42P01": // the workload Names drops its streams
 			case code == "XX001", n.Disk.WasFull(): // no bug: the disk is damaged, or a write has failed and the node is ending
 				return errors.New(fault.Error())
 			default:
@@ -130,7 +131,8 @@ func flipBits(data string, r *rand.Rand) (names []string, err error) {
 	return names, nil
 }
 
-// holdsEntries reports whether a table is complete and has keys of entries. The others have what only a new node replaces.
+// holdsEntries reports whether a Pebble table is complete and contains entries. Damage to the other tables can be
+// repaired only by replacing the node.
 func holdsEntries(path string) bool {
 	content, err := os.ReadFile(path)
 	return err == nil && store.IsTableOfEntries(content)
@@ -159,7 +161,7 @@ func flipBit(path string, r *rand.Rand) (int64, error) {
 	return at, errors.Join(err, f.Sync())
 }
 
-// removeDamaged deletes the files that the node has replaced, and keeps for people.
+// removeDamaged deletes the damaged files that the node has set aside for inspection.
 func removeDamaged(data string) error {
 	paths, err := filepath.Glob(filepath.Join(data, "damaged", "*"))
 	for _, path := range paths {

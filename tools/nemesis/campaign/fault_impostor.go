@@ -53,11 +53,12 @@ func (s *Scene) impersonate(n *rig.Node, from *rig.Disk, what string) (Strike, e
 	}}, nil
 }
 
-// refusalPatience is how much longer an impostor is watched if it has not ended yet. On a busy
-// machine it may hardly have started when its fault is over.
+// refusalPatience is how long an impostor is still watched after its fault is over, if it has not exited yet. On a
+// busy machine it may barely have started by then.
 const refusalPatience = 10 * time.Second
 
-// watchImpostor tries to be served by an impostor until unwatch, which reports if it was.
+// watchImpostor keeps sending requests to an impostor until unwatch is called. unwatch returns an error if the
+// impostor has served any of them.
 func (s *Scene) watchImpostor(n *rig.Node, who string) (unwatch func() error) {
 	ctx, cancel := context.WithCancel(s.Operator.Context)
 	name, refusals := Pick(s, s.streams).Name, n.Refusals.Load()
@@ -104,11 +105,11 @@ func (s *Scene) probe(n *rig.Node, sql string) func(context.Context) error {
 type snapshot struct {
 	of   *rig.Node
 	disk *rig.Disk
-	how  string // it was taken
+	how  string // how it was taken, for messages
 }
 
-// takeSnapshot copies the disk of a node, and returns when all other nodes can tell that the copy
-// is old. Nothing is promised of a copy that they cannot tell from its original.
+// takeSnapshot copies the disk of a node, and waits until all other nodes can tell that the copy is outdated. WALLE
+// promises nothing about a copy that the other nodes cannot tell from its original.
 func takeSnapshot(s *Scene) error {
 	n := s.someNode()
 	to, err := s.Site.NewDisk("snapshot", 0)
@@ -137,8 +138,8 @@ func takeSnapshot(s *Scene) error {
 // rememberAfter is more than a node takes to store what it has seen of another one.
 const rememberAfter = 3 * time.Second
 
-// awaitRemembered waits until every node has had an answer from n, and the time to store that.
-// walle.nodes.alive would not do: it may stand for a connection to a process that has ended.
+// awaitRemembered waits until every node has had an answer from n, and has had time to store what it saw. Checking
+// walle.nodes.alive would not be enough: it may still show a connection to a process that has ended.
 func (o *Operator) awaitRemembered(n *rig.Node) error {
 	what := "all nodes hear from " + n.Name
 	heard := rig.NoRows(fmt.Sprintf("SELECT name || ' does not answer' FROM walle.nodes WHERE name = '%s' AND free_bytes IS NULL", n.Name))
@@ -151,7 +152,8 @@ func (o *Operator) awaitRemembered(n *rig.Node) error {
 	return o.Everywhere(what, heard) // a node that was killed meanwhile may have forgotten it
 }
 
-// advance makes a node acknowledge an entry. Clients may not do so: it may have no replicas.
+// advance makes a node acknowledge an entry. The workloads may never cause that, because the node may have no
+// replicas.
 func (o *Operator) advance(n *rig.Node) error {
 	return o.Anywhere("append on "+n.Name, rig.Exec(
 		fmt.Sprintf("CREATE STREAM IF NOT EXISTS advance WITH (members = '{%s}', lease = '2s')", n),

@@ -26,7 +26,8 @@ func (r *Run) drop(link network.Link) (lift func()) {
 	return r.Site.Network.Impose(&network.Rule{Link: link, Loss: 1})
 }
 
-// linkFaults are those of the links between one server and the nodes. The clients still reach that server.
+// linkFaults returns the faults of the links between one server and the nodes. The clients can still reach that
+// server.
 func (g group) linkFaults(lane Lane) []Fault {
 	if g.run.Site.Network == nil {
 		return nil

@@ -16,13 +16,13 @@ import (
 // The faults of this file move replicas. Most do not wait for the copies, so the next fault, which
 // may be a lost disk, strikes while they are incomplete.
 
-// changeMembers moves a stream to any nodes. Later it may take that back, or leave the choice
-// of nodes to the cluster again.
+// changeMembers moves a stream to random nodes. When the fault ends, it may cancel the move, or let the cluster choose
+// the members again.
 func changeMembers(s *Scene) (Strike, error) {
 	var target Stream
 	var sql string
 	err := s.Operator.Anywhere("change members", func(ctx context.Context, conn *pgx.Conn) error {
-		target = Pick(s, s.streams) // the last one may be moving already
+		target = Pick(s, s.streams) // choose anew in each try, because the previous stream may already be moving
 		sql = fmt.Sprintf("ALTER STREAM %s SET (%s)", target.Name, membersOption(shuffled(s, s.Cluster.Nodes)[:target.Replicas]))
 		return rig.Exec(sql)(ctx, conn)
 	})
@@ -34,7 +34,7 @@ func changeMembers(s *Scene) (Strike, error) {
 		if then == "" {
 			return nil
 		}
-		// It is refused if a change is under way, or is over.
+		// The statement is refused if a change is under way, or is already over. Both are fine here.
 		return s.Operator.Anywhere(then, rig.Exec("ALTER STREAM "+target.Name+" "+then).Ignoring("55006", "55000"))
 	}}, nil
 }
@@ -54,7 +54,7 @@ func addReplica(s *Scene) (Strike, error) {
 	}}, s.Operator.Execute(more)
 }
 
-// drainInVain begins to drain a node, and takes that back.
+// drainInVain begins to drain a node, and cancels the drain when the fault ends.
 func drainInVain(s *Scene) (Strike, error) {
 	return s.drain(func(n *rig.Node) error { return s.Operator.Execute("ALTER NODE " + n.Name + " CANCEL") })
 }
@@ -93,7 +93,7 @@ func decommission(s *Scene) (Strike, error) {
 	})
 }
 
-// drain begins to drain a node. The fault ends with then.
+// drain begins to drain a node. When the fault ends, it calls then with that node.
 func (s *Scene) drain(then func(*rig.Node) error) (Strike, error) {
 	n := s.someNode()
 	sql := "ALTER NODE " + n.Name + " DRAIN"
@@ -119,7 +119,7 @@ func wipe(s *Scene) (Strike, error) {
 	}, n.Disk.Restore(nil)
 }
 
-// replace follows "Replace a dead node" of docs/operations/nodes.md. The node is off until up.
+// replace follows "Replace a dead node" in docs/operations/nodes.md. The node stays down until replace calls up.
 func (s *Scene) replace(n *rig.Node, up func()) error {
 	safe := func(ctx context.Context, conn *pgx.Conn) error {
 		lines, err := rig.Texts(ctx, conn, "EXPLAIN DROP NODE "+n.Name+" FORCE")
@@ -134,14 +134,15 @@ func (s *Scene) replace(n *rig.Node, up func()) error {
 	return s.rejoin(n, up)
 }
 
-// rejoin starts a new node with the name and addresses of a dropped one, which is off until up.
-// It returns when the documented check says that all copies are complete.
+// rejoin starts a new node with the name and addresses of a dropped one. The machine stays down until rejoin calls up.
+// rejoin returns when the documented check says that all copies are complete.
 func (s *Scene) rejoin(n *rig.Node, up func()) error {
 	began := time.Now()
 	if err := n.Disk.Restore(nil); err != nil {
 		return err
 	}
-	n.Joins, n.Advertises = s.Rand.IntN(2) == 0, s.Rand.IntN(2) == 0 && s.Site.Network != nil // any of these flags must do
+	// Every combination of these flags must work.
+	n.Joins, n.Advertises = s.Rand.IntN(2) == 0, s.Rand.IntN(2) == 0 && s.Site.Network != nil
 	s.Cluster.Introduce(n)
 	n.Outcast.Store(false)
 	up()

@@ -8,19 +8,19 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// meet comes before a move, so that each node knows the address of one that stays.
+// meet prepares a move of nodes. It waits until each node knows all addresses, so that it can find a node that stays.
 func meet(s *Scene) error { return s.Operator.awaitMet() }
 
 func moveOne(s *Scene) (Strike, error) { return s.move(s.someNode()) }
 
-// moveSeveral moves from two nodes to all of them.
+// moveSeveral moves a random number of nodes, at least two.
 func moveSeveral(s *Scene) (Strike, error) {
 	return s.move(shuffled(s, s.Cluster.Nodes)[:2+s.Rand.IntN(len(s.Cluster.Nodes)-1)]...)
 }
 
-// move kills nodes, and starts them with other addresses for their peers. The flags of nodes that
-// stay are not changed. Those of a node that moves name the present addresses of the others, or
-// still the old ones if a node stays through which it can find them.
+// move kills nodes, and restarts them with new peer addresses. The nodes that stay keep their flags. A moved node's
+// flags list the current addresses of the other nodes. They may also keep the old addresses, if some node stays
+// through which the moved node can find the others.
 func (s *Scene) move(nodes ...*rig.Node) (_ Strike, err error) {
 	killed := s.kill(Servers(nodes...)...)
 	var moves []string
@@ -40,7 +40,7 @@ func (s *Scene) move(nodes ...*rig.Node) (_ Strike, err error) {
 		if err := errors.Join(killed.Heal(), s.Operator.awaitMet()); err != nil || s.Archive == "" || !all {
 			return err
 		}
-		return s.Operator.Execute("ADOPT ARCHIVE") // or no object would be deleted for the rest of the run
+		return s.Operator.Execute("ADOPT ARCHIVE") // otherwise no object would be deleted for the rest of the run
 	}}, err
 }
 

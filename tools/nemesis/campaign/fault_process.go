@@ -12,10 +12,11 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// A group is servers of one kind: the nodes, or those of a Service. The faults of processes and links apply to any.
+// A group is a set of servers of one kind: the nodes, or the servers of a Service. The faults of processes and links
+// apply to any group.
 type group struct {
 	run     *Run
-	prefix  string // of its faults' names
+	prefix  string // the prefix of its faults' names
 	servers func() []*rig.Server
 	ready   func(context.Context, *rig.Server) error // whether a deploy may go on to the next server; may be nil
 }
@@ -28,7 +29,7 @@ func (r *Run) nodeGroup() group {
 	}
 }
 
-// fault returns one that cannot fail, and may use a victim among the group.
+// fault returns a Fault that cannot fail. It calls strike with a victim chosen from the group.
 func (g group) fault(name string, lane Lane, strike func(s *Scene, victim *rig.Server) Strike) Fault {
 	return Fault{Name: g.prefix + name, Lane: lane, Strike: func(s *Scene) (Strike, error) {
 		return strike(s, s.Victim(g.servers())), nil
@@ -67,7 +68,7 @@ func (s *Scene) kill(servers ...*rig.Server) Strike {
 	return Strike{fmt.Sprint("kill -9 ", servers), servers, Surely(func() { s.startInTurn(ups) })}
 }
 
-// noteRestart tells the records that want to know it that no node is running.
+// noteRestart tells the records of streams that no node is running at this moment.
 func (r *Report) noteRestart() {
 	r.mu.Lock()
 	records := r.records

@@ -15,12 +15,12 @@ func (r *Run) recoverable() []Stream {
 	return slices.DeleteFunc(slices.Clone(r.streams), func(s Stream) bool { return !s.Recoverable })
 }
 
-// NotInStorms is the strike of a fault that has to be alone.
+// NotInStorms is the Strike that a fault returns when it does nothing, because it must not overlap with other faults.
 var NotInStorms = Strike{What: "is left out beside other faults"}
 
-// recoverStreams moves streams to two nodes, freezes one of those, and recovers the streams from the other. Two members
-// both have every acknowledged entry, so all checks of the workloads stay valid. The lost node returns without a restart,
-// and so with all that it knew of its claims and of the streams' ends.
+// recoverStreams moves streams to two nodes, freezes one of the two, and recovers the streams from the other. With two
+// members, both have every acknowledged entry, so all checks of the workloads stay valid. The frozen node then
+// continues without a restart, so it still has its outdated claims and stream ends in memory.
 func recoverStreams(s *Scene) (Strike, error) {
 	if !s.Alone {
 		return NotInStorms, nil

@@ -11,9 +11,9 @@ import (
 	"github.com/walle-log/walle/tools/rig/network"
 )
 
-// slowFaults make all nodes slow, also those that restart meanwhile. Their delays are parts of the run's lease. In those
-// named slow-*, a sync and a round trip take up to a twentieth of it. In those named crawl-*, an append takes up to a
-// quarter.
+// slowFaults returns the faults that make all nodes slow, including nodes that restart meanwhile. Their delays are
+// fractions of the run's lease. With the faults slow-*, a sync and a round trip take up to a twentieth of the lease.
+// With crawl-*, an append takes up to a quarter.
 func (r *Run) slowFaults() (faults []Fault) {
 	add := func(possible bool, name string, strike func(*Scene) Strike) {
 		if possible {
@@ -70,7 +70,7 @@ func (s *Scene) delayAllSyncs(delay time.Duration) Strike {
 	})
 }
 
-// delayAllLinks includes the links of the clients.
+// delayAllLinks delays the packets on all links, including those of the clients.
 func (s *Scene) delayAllLinks(delay time.Duration) Strike {
 	rule := &network.Rule{Link: func(int, int) bool { return true }, Delay: delay}
 	return Strike{fmt.Sprint("all links have delays of up to ", delay), Servers(s.Cluster.Nodes...), Surely(s.Site.Network.Impose(rule))}

@@ -19,11 +19,11 @@ type Operator struct {
 	run     *Run
 }
 
-// Operator returns one that gives up when ctx ends.
+// Operator returns an Operator that gives up when ctx ends.
 func (r *Run) Operator(ctx context.Context) *Operator { return &Operator{ctx, r} }
 
-// answerPatience is how long the operator waits for an answer. It is longer than any fault lasts:
-// a statement that was given up in a paused node would take effect after later ones.
+// answerPatience is how long the operator waits for an answer. It is longer than any fault lasts. If the operator gave
+// up on a statement in a paused node, that statement could take effect after later ones.
 const answerPatience = time.Minute
 
 // Insist repeats try until it succeeds. It gives up after the run's Patience, at rig.ErrWrong, or at a bug.
@@ -54,8 +54,8 @@ func (o *Operator) on(n *rig.Node, steps ...rig.Step) error {
 	return nil
 }
 
-// Anywhere repeats steps until they succeed on some node. Its choices are not those of the seed, since their number
-// depends on timing.
+// Anywhere repeats steps on random nodes until they succeed. It does not use the seed's random numbers, because the
+// number of tries depends on timing.
 func (o *Operator) Anywhere(what string, steps ...rig.Step) error {
 	return o.Insist(what, func() error {
 		nodes := slices.DeleteFunc(o.run.Cluster.Near(), func(n *rig.Node) bool { return n.Outcast.Load() })
@@ -81,8 +81,8 @@ func (o *Operator) Everywhere(what string, steps ...rig.Step) error {
 // Execute repeats a statement until it succeeds on some node.
 func (o *Operator) Execute(sql string) error { return o.Anywhere("execute", rig.Exec(sql)) }
 
-// drop drops a node as soon as the steps before succeed, and the cluster allows it. The node may be gone already, if an
-// earlier try had no answer.
+// drop drops a node as soon as the steps in before succeed and the cluster allows it. It is no error if the node is
+// already gone, since an earlier try may have succeeded without an answer.
 func (o *Operator) drop(n *rig.Node, how string, before ...rig.Step) error {
 	return o.Anywhere("drop "+n.Name, rig.Steps(append(before, rig.Exec("DROP NODE "+n.Name+how))...).Ignoring("42704"))
 }

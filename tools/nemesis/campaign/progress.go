@@ -18,8 +18,8 @@ const RecoveryLimit = time.Minute
 
 // Progress follows something that has to work again after each fault, such as the appends to a stream.
 type Progress struct {
-	Limit  time.Duration              // for that; change it only in Prepare
-	Leader atomic.Pointer[rig.Server] // serves it at present, so faults aim there; may be nil
+	Limit  time.Duration              // the time allowed for a recovery; change it only in Prepare
+	Leader atomic.Pointer[rig.Server] // the server that currently serves it, at which faults aim; may be nil
 
 	name   string
 	report *Report
@@ -69,7 +69,8 @@ func (p *Progress) state() (successes int, latest time.Duration) {
 	return p.successes, p.latest
 }
 
-// awaitProgress waits until everything that is tracked has had so many more successes, the last with a new request.
+// awaitProgress waits until each tracked Progress has had the given number of further successes. The last one must
+// come from a request that was sent after the call.
 func (r *Run) awaitProgress(ctx context.Context, more int) error {
 	var group errgroup.Group
 	since := r.Now()

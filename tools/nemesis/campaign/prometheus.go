@@ -26,7 +26,7 @@ type prometheus struct {
 	site *rig.Site
 }
 
-// startPrometheus starts one without a past, and returns once all nodes have been scraped.
+// startPrometheus starts a Prometheus with an empty database, and returns once it has scraped all nodes.
 func startPrometheus(ctx context.Context, r *Run, rules []byte) (*prometheus, error) {
 	config, data, nodes := r.Site.Path("prometheus.yml"), r.Site.Path("tsdb"), r.Cluster.Members()
 	err := errors.Join(os.RemoveAll(data), os.WriteFile(config, configuration(nodes), 0o600),

@@ -41,7 +41,7 @@ func (r *Report) Say(format string, args ...any) {
 	fmt.Fprintf(r.out, "%7.1f  %s\n", r.Now().Seconds(), fmt.Sprintf(format, args...))
 }
 
-// Count adds to a counter, and returns its new value.
+// Count adds n to a counter, and returns its new value.
 func (r *Report) Count(what string, n int) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -9,7 +9,8 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// A Scene is the run as one lane of faults sees it. Only one goroutine uses it.
+// A Scene is a Run together with the state of one lane of faults, such as its random numbers. Only one goroutine uses
+// it.
 type Scene struct {
 	*Run
 	Operator *Operator
@@ -42,7 +43,7 @@ func (s *Scene) UpTo(most time.Duration) time.Duration {
 // Wait waits for d, or until the run is stopped.
 func (s *Scene) Wait(d time.Duration) { backoff.Sleep(s.Operator.Context, d) }
 
-// Leader returns one of the servers that leads some Progress, or else any of them.
+// Leader returns a server in among that is the Leader of some Progress, or a random one if there is none.
 func (s *Scene) Leader(among []*rig.Server) *rig.Server {
 	other := Pick(s, among)
 	for _, p := range shuffled(s, s.tracked) {
@@ -53,7 +54,7 @@ func (s *Scene) Leader(among []*rig.Server) *rig.Server {
 	return other
 }
 
-// Victim returns any of the servers, but mostly a leader.
+// Victim returns a random server in among, with a preference for leaders.
 func (s *Scene) Victim(among []*rig.Server) *rig.Server {
 	return Pick(s, []*rig.Server{s.Leader(among), Pick(s, among)})
 }

@@ -29,7 +29,7 @@ func Listed(ctx context.Context, s *Scene) error {
 	return nil
 }
 
-// Mixed strikes with each fault alone, in random order, and then has some storms. It repeats that for the Duration.
+// Mixed injects each fault alone, in random order, and then runs some storms. It repeats that for Config.Duration.
 func Mixed(ctx context.Context, s *Scene) error {
 	s.Alone = true // the lanes of a storm have their own scenes
 	ctx, cancel := context.WithTimeout(ctx, s.Duration)
@@ -55,8 +55,8 @@ func Storms(ctx context.Context, s *Scene) error {
 	return nil
 }
 
-// storm lets each lane inject faults independently. It begins when the first fault of each lane is prepared. The
-// operator completes its last procedure after the others have stopped.
+// storm lets each lane inject faults independently, for stormTime. It begins once the first fault of each lane is
+// prepared. The operator completes its last procedure after the other lanes have stopped.
 func (s *Scene) storm(ctx context.Context) {
 	byLane := map[Lane][]Fault{}
 	for _, f := range s.faults {
@@ -83,7 +83,8 @@ func (s *Scene) storm(ctx context.Context) {
 	s.calm(ctx)
 }
 
-// meanwhile strikes with one fault after the other until stop, while the operator is busy with a schedule's procedure.
+// meanwhile injects one fault after another in the background, until stop is called. It leaves out the operator's
+// faults, because the operator is busy with the schedule's own procedure.
 func (s *Scene) meanwhile(ctx context.Context) (stop func()) {
 	faults := slices.DeleteFunc(slices.Clone(s.faults), func(f Fault) bool { return f.Lane == Operations })
 	ctx, cancel := context.WithCancel(ctx)
@@ -115,7 +116,8 @@ func (s *Scene) prepared(ctx context.Context, f Fault) Fault {
 	return f
 }
 
-// inject strikes, waits, and heals. The recovery is timed under a label. When ctx ends, the fault ends at once.
+// inject starts a fault, waits, and heals it. The time to recover is recorded under label. If ctx ends, the fault ends
+// at once.
 func (s *Scene) inject(ctx context.Context, f Fault, label string, lasts time.Duration) {
 	if ctx.Err() != nil || s.Failed() {
 		return

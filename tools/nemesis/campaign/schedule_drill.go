@@ -15,11 +15,11 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// A diagnosis is how a fault must show to an operator.
+// A diagnosis describes what an operator must see during a fault.
 type diagnosis struct {
-	alert        string   // that names it; "" if none may fire
+	alert        string   // the alert that must fire; "" if none may
 	says         string   // a part of what walle status prints, with NODE for the victim
-	exit         int      // of walle status
+	exit         int      // the exit code of walle status
 	consequences []string // other alerts that may fire too
 }
 
@@ -39,16 +39,17 @@ var diagnoses = map[string]diagnosis{
 }
 
 const (
-	// downtime is how long each node of a deploy is away: 45 s to the rules.
+	// downtime is how long each node is away during a deploy. The accelerated rules see it as 45 s.
 	downtime = 45 * time.Second / speed
-	// quietTime is how long no alert may fire after a deploy: the delay of the rules about copies and disks.
+	// quietTime is how long after a deploy no alert may fire. It covers the delay of the rules about copies and disks.
 	quietTime = 6 * time.Minute / speed
-	// settleTime is how long a fault may take to show as what it is: a hung disk is a slow one at first.
+	// settleTime is how long a fault may take to be diagnosed correctly. For example, a hung disk looks slow at first.
 	settleTime = 10 * time.Second
 )
 
-// Drill returns a schedule in which each fault that has a diagnosis strikes alone, and lasts until a real Prometheus with
-// the rules of a file and walle status have named it. Its planted fault is a rule with the wrong name.
+// Drill returns a schedule that tests the alerts. It injects each fault that has a diagnosis, one at a time. The fault
+// lasts until both "walle status" and a real Prometheus with the rules in file have identified it. The schedule's
+// planted fault is a rule with the wrong name.
 func Drill(file string) Schedule {
 	return func(ctx context.Context, s *Scene) error {
 		rules, err := os.ReadFile(file)
@@ -131,14 +132,15 @@ func (d diagnosis) checkStatus(ctx context.Context, r *Run, victims []*rig.Serve
 	return nil
 }
 
-// Quiz keeps a secret fault of the drill until the run is stopped, for a person to diagnose. It needs loopback.
+// Quiz injects a random fault of Drill without naming it, and keeps it until the run is stopped, so that a person can
+// diagnose it. It needs a cluster on loopback.
 func Quiz(ctx context.Context, s *Scene) error {
 	faults := slices.DeleteFunc(slices.Clone(s.faults), func(f Fault) bool { return diagnoses[f.Name].alert == "" })
 	if len(faults) == 0 {
 		return errors.New("none of these faults has an alert")
 	}
 	f := Pick(s, faults)
-	f.Name = "secret" // in the counts
+	f.Name = "secret" // hides the name in the printed counts
 	return s.during(f, func(st Strike) error {
 		s.Wait(settleTime)
 		s.Say("Something is wrong with this cluster. Ctrl-C tells you what.\n\n"+

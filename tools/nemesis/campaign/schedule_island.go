@@ -38,7 +38,8 @@ func Island(ctx context.Context, s *Scene) error {
 	})
 }
 
-// checkIsland returns an error unless some nodes lack the catalog, and are still ready for their own region.
+// checkIsland returns an error unless each of the nodes fails /readyz, for lack of the catalog, but passes
+// /readyz?regional.
 func checkIsland(ctx context.Context, nodes []*rig.Node) error {
 	for _, n := range nodes {
 		if n.Check(ctx, "/readyz") == nil {

@@ -12,10 +12,10 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// Replace has the operator replace every machine of the cluster, one after the other, while other faults strike. It
-// begins new rounds for the Duration. A new machine has a new name and new addresses, or those of a lost one. At most
-// one machine is lost for good before all copies are complete again. The cluster needs one more vacant machine than
-// it has members.
+// Replace makes the operator replace every machine of the cluster, one after another, while other faults strike. It
+// begins new rounds until Config.Duration is over. A new machine gets a new name and new addresses, or those of a lost
+// machine. After a machine is lost, all copies are completed before the next loss. The cluster needs one more vacant
+// machine than it has members.
 func Replace(ctx context.Context, s *Scene) error {
 	defer s.meanwhile(ctx)()
 	r := &rotation{Scene: s, vacant: slices.DeleteFunc(slices.Clone(s.Cluster.Nodes), (*rig.Node).IsMember)}
@@ -26,7 +26,7 @@ func Replace(ctx context.Context, s *Scene) error {
 	}
 }
 
-// A rotation is the operator's part of that schedule.
+// A rotation is the operator's part of the schedule Replace.
 type rotation struct {
 	*Scene
 	vacant []*rig.Node // the next machines to join
@@ -93,7 +93,8 @@ func (r *rotation) loseAndRejoin(old *rig.Node) error {
 	return r.join(old)
 }
 
-// loseSuccessor loses the new machine while it gets the replicas of the old one, and then takes another.
+// loseSuccessor loses the new machine while it is copying the old machine's replicas, and then uses another new
+// machine.
 func (r *rotation) loseSuccessor(old *rig.Node) error {
 	successor, err := r.joinNext()
 	if err != nil {
@@ -174,7 +175,8 @@ func (r *rotation) checkCatalog() error {
 	return err
 }
 
-// upToDate does steps, and fails after a WARNING: the node has answered from what it knows, which may be old.
+// upToDate returns a step that runs steps, and fails if the node sends a WARNING. A warning means that the node has
+// answered from its own knowledge, which may be outdated.
 func upToDate(steps ...rig.Step) rig.Step {
 	return func(ctx context.Context, conn *pgx.Conn) error {
 		for _, do := range steps {

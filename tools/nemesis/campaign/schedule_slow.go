@@ -2,8 +2,8 @@ package campaign
 
 import "context"
 
-// Slow makes all nodes slow in one way after the other. During each, it strikes once with each of the other faults,
-// unless that would excuse the loss of a claim.
+// Slow makes all nodes slow, in one way after another. During each kind of slowness, it injects each of the other
+// faults once. It skips the combinations that would excuse the loss of a claim.
 func Slow(ctx context.Context, s *Scene) error {
 	for _, slowness := range s.faults {
 		if slowness.Lane != Speed || ctx.Err() != nil {

@@ -9,8 +9,9 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// Upgrade takes the nodes from the program Config.Old to this source tree's, one at a time. They are upgraded and
-// rolled back first, while the version is held. Clients have to make progress after each step.
+// Upgrade upgrades the nodes from the program Config.Old to that of this source tree, one node at a time. First it
+// upgrades all nodes and rolls them back, with the cluster's version capped. Then it upgrades them for good. Clients
+// have to make progress after each step.
 func Upgrade(ctx context.Context, s *Scene) error {
 	type step struct {
 		node    *rig.Node
@@ -27,7 +28,7 @@ func Upgrade(ctx context.Context, s *Scene) error {
 	defer s.meanwhile(ctx)()
 	steps := slices.Concat(up, back, all)
 	for i, step := range steps {
-		// Every second node is killed: each program has to go on with what the other leaves after a crash.
+		// Kill every second node, so that each program also has to recover what the other left after a crash.
 		if err := s.install(step.node, step.program, step.flags, i%2 == 1); err != nil {
 			return err
 		}

@@ -11,19 +11,20 @@ import (
 	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
-// A Service is a workload's own processes, each on a host of its own. It is a violation if one ends by itself.
+// A Service is a set of processes that a workload runs, each on its own host. It is a violation if one of them exits
+// by itself.
 type Service struct {
-	Name      string // also that of its lane; its servers are NAME1 and so on, and its faults NAME-kill and so on
+	Name      string // also names its lane; its servers are NAME1 and so on, and its faults NAME-kill and so on
 	Instances int
 	Command   func(*rig.Server) *exec.Cmd // is called for each start, and must not call the server's methods
 
 	// These may be nil.
 	Install func(*rig.Server) error                  // is called before the first start
-	Data    func(*rig.Server) string                 // a directory that the service survives to lose
+	Data    func(*rig.Server) string                 // returns a directory whose loss the service must survive
 	Ready   func(context.Context, *rig.Server) error // whether a deploy may go on to the next server
 	Excused func(code int) bool                      // see rig.Server
 
-	KeepsOnlyCopy bool // some Data must survive, so the workload adds its own faults that wipe
+	KeepsOnlyCopy bool // one copy of Data must survive, so the workload adds its own faults that wipe it
 
 	Servers []*rig.Server // set by StartService
 }
@@ -40,7 +41,7 @@ func (r *Run) StartService(v *Service) error {
 		server.Excused = v.Excused
 		v.Servers = append(v.Servers, server)
 	}
-	for _, server := range v.Servers { // a command may name all of them
+	for _, server := range v.Servers { // a second loop, because a command may name all servers
 		if v.Install != nil {
 			if err := v.Install(server); err != nil {
 				return err

@@ -12,7 +12,8 @@ import (
 const NoSpace = "refused for lack of space, although no fault has filled a disk"
 
 // DemandSpace makes it a violation if any client is refused for lack of space, unless a fault has filled a disk. The
-// caller vouches that the clients' own entries fit, so only a move can have taken the space. Call it in Prepare.
+// caller guarantees that the clients' own entries fit, so only a move of replicas can have used up the space. Call it
+// in Prepare.
 func (r *Run) DemandSpace() { r.demandsSpace = true }
 
 func (r *Run) checkSpace(what string, err error) {

@@ -21,12 +21,13 @@ type Workload interface {
 	Judge(ctx context.Context) error
 }
 
-// A Recoverer is a workload that has more to wait for after the last fault than its Progress. Its clients still work.
+// A Recoverer is a workload that has to wait for more than its Progress after the last fault. Its clients are still
+// running when Recover is called.
 type Recoverer interface {
 	Recover(ctx context.Context) error
 }
 
-// A Provoker is a workload that begins something delicate just before each fault. Calls may overlap in a storm.
+// A Provoker is a workload that starts a delicate operation just before each fault. In a storm, calls may overlap.
 type Provoker interface {
 	Provoke(ctx context.Context)
 }
@@ -36,7 +37,7 @@ type Record interface {
 	Violations() []string
 }
 
-// A Stream is one that faults may move, verify and archive.
+// A Stream is a workload's stream that faults may move, verify and archive.
 type Stream struct {
 	Name     string
 	Replicas int
@@ -46,7 +47,8 @@ type Stream struct {
 	Recoverable bool // its clients and checks go on after a recovery that loses nothing
 }
 
-// AddStream runs the statements that create a stream, which may be repeated, and makes it known to the faults.
+// AddStream runs the statements that create a stream, and registers the stream for the faults. The statements must be
+// safe to repeat.
 func (r *Run) AddStream(ctx context.Context, s Stream, statements ...string) error {
 	r.streams = append(r.streams, s)
 	if r.Nodes.Home != "" {
@@ -61,15 +63,16 @@ func (r *Run) AddStream(ctx context.Context, s Stream, statements ...string) err
 // AddFaults offers more faults to the schedule.
 func (r *Run) AddFaults(faults ...Fault) { r.faults = append(r.faults, faults...) }
 
-// Watch makes the violations in a record those of the run.
+// Watch adds a record to the run, so that the record's violations count as the run's.
 func (r *Run) Watch(record Record) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.records = append(r.records, record)
 }
 
-// Plant reports whether the caller is to plant its fault, to test its own check. The run then passes only if it finds
-// a violation that contains the symptom. Call it before the schedule ends, and not from Work.
+// Plant reports whether the caller should plant its fault: a deliberate bug that tests the caller's own check. If so,
+// the run passes only if it finds a violation whose text contains symptom. Call Plant before the schedule ends, and
+// not from Work.
 func (r *Run) Plant(symptom string) bool {
 	if r.Mutant {
 		r.symptoms = append(r.symptoms, symptom)
@@ -88,12 +91,12 @@ func (r *Run) Rand(name string) *rand.Rand {
 	return rand.New(rand.NewPCG(r.Seed, history.Digest([]byte(name))))
 }
 
-// Rest pauses a client for so many times the run's Pace, on average. It returns false if ctx has ended.
+// Rest pauses a client for a random time that averages paces times Config.Pace. It returns false if ctx has ended.
 func (r *Run) Rest(ctx context.Context, paces int) bool {
 	return backoff.Sleep(ctx, rand.N(2*time.Duration(paces)*r.Pace)) && ctx.Err() == nil
 }
 
-// Refused counts a client's error. One that means a bug in WALLE is a violation.
+// Refused counts an error that a client got. An error that indicates a bug in WALLE is a violation.
 func (r *Run) Refused(what string, err error) {
 	r.Count("refused "+what+" "+rig.Code(err), 1)
 	r.checkSpace(what, err)

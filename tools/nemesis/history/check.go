@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Check checks the record when the log does not change any more, and everything up to tail has
-// been read from every node.
+// Check checks the record. Call it when the log no longer changes, and all entries up to tail have been read from
+// every node.
 func (s *Stream) Check(tail int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -46,7 +46,7 @@ func (s *Stream) checkTerms() {
 	}
 }
 
-// checkUnique finds payloads that are in the log twice, and returns the entry of each.
+// checkUnique finds payloads that are in the log twice. It returns a map from each payload's digest to its entry id.
 func (s *Stream) checkUnique() map[uint64]int64 {
 	where := make(map[uint64]int64, len(s.entries))
 	for i, e := range s.entries {
@@ -105,8 +105,8 @@ func (s *Stream) checkViews() {
 	}
 }
 
-// checkRestarts finds reads after a restart of all nodes that show less than any client knew
-// before. That includes reads that may be behind at other times.
+// checkRestarts finds reads after a restart of all nodes that show fewer entries than some client knew before the
+// restart. This applies even to reads that are otherwise allowed to be behind.
 func (s *Stream) checkRestarts() {
 	for _, restart := range s.restarts {
 		known := View{}
@@ -145,7 +145,7 @@ func (s *Stream) checkReaders() {
 // its lease.
 func (s *Stream) checkLeases() {
 	leases := slices.SortedFunc(slices.Values(s.leases), func(a, b Lease) int { return cmp.Compare(a.Term, b.Term) })
-	var last Lease // the lease that ends last, of those with smaller terms
+	var last Lease // of the leases with smaller terms, the one that ends last
 	for i, l := range leases {
 		if i > 0 && leases[i-1].Term == l.Term {
 			s.complainLocked("%s and %s have both claimed it at term %d", leases[i-1].Who, l.Who, l.Term)
@@ -167,7 +167,7 @@ type operation struct {
 	first   int64    // for an append
 	tail    int64    // after the operation
 	term    int64    // for an append or a claim
-	hash    uint64   // of the log up to tail, for a claim; as seen, for a read
+	hash    uint64   // for a claim, the hash of the log up to tail; for a read, the hash that it saw
 	digests []uint64 // for an append
 }
 
@@ -184,7 +184,7 @@ const (
 // after its call. If a group was tried twice, the acknowledged try is the one that appended it.
 func (s *Stream) operations(where map[uint64]int64) []operation {
 	var ops []operation
-	by := map[int64]int{} // first entry of an append: its place in ops
+	by := map[int64]int{} // maps the first entry of an append to its index in ops
 	for _, a := range s.attempts {
 		first, ok := where[a.Digests[0]]
 		if !ok || a.Outcome == NotApplied || a.Outcome == Absent {
@@ -240,7 +240,7 @@ func (o operation) rank() int {
 func (s *Stream) checkOrder(ops []operation) {
 	byCall := slices.SortedFunc(slices.Values(ops), func(a, b operation) int { return cmp.Compare(a.Call, b.Call) })
 	byReturn := slices.SortedFunc(slices.Values(ops), func(a, b operation) int { return cmp.Compare(a.Return, b.Return) })
-	over := operation{tail: -1} // the last one in the log, of those that have ended
+	over := operation{tail: -1} // of the operations that have ended, the last one in log order
 	claim := operation{term: math.MinInt64}
 	next := 0
 	for _, op := range byCall {

@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-// ErrLost is the worst violation of Commits.
+// ErrLost is the most serious violation that Commits.Check reports.
 var ErrLost = errors.New("commits are lost")
 
 // Commits is the record of the numbered rows that PostgreSQL has acknowledged, or shown on a standby.

@@ -18,7 +18,7 @@ type Turn struct {
 	Acks []Ack
 }
 
-// An Ack is an ACK of entries that its reader has read, one after the other from Turn.Next on.
+// An Ack is an ACK statement. Its reader has read all entries from Turn.Next up to To.
 type Ack struct {
 	Span
 	To      int64
@@ -52,8 +52,9 @@ func (c *Consumer) complainLocked(format string, args ...any) {
 	c.violations.add("consumer " + c.Name + ": " + fmt.Sprintf(format, args...))
 }
 
-// Check checks the record when all turns have ended. Terms give the order of the turns, so porcupine
-// needs only one at a time, with the claim that follows it; checkTurnOrder covers those further apart.
+// Check checks the record when all turns have ended. The terms determine the order of the turns, so porcupine needs to
+// check only one turn at a time, together with the following claim. checkTurnOrder covers turns that are further
+// apart.
 func (c *Consumer) Check() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -69,7 +70,7 @@ func (c *Consumer) Check() {
 // checkTurnOrder finds claims and acknowledgements that succeeded although they began after a claim
 // with a greater term had ended.
 func (c *Consumer) checkTurnOrder() {
-	later := Turn{Span: Span{Return: Forever}} // the claim that ended first, of those with greater terms
+	later := Turn{Span: Span{Return: Forever}} // of the claims with greater terms, the one that ended first
 	for _, t := range slices.Backward(c.turns) {
 		if t.Call > later.Return {
 			c.complainLocked("%s claimed term %d%s, after %s had term %d", t.Who, t.Term, at(t.Call), later.Who, later.Term)
@@ -85,7 +86,7 @@ func (c *Consumer) checkTurnOrder() {
 	}
 }
 
-// checkHandOver checks where a reader goes on after the one before it.
+// checkHandOver checks that the turn t starts at the position that the previous turn has acknowledged.
 func (c *Consumer) checkHandOver(old, t Turn) {
 	least, most := old.Next-1, old.Next-1
 	for _, a := range old.Acks {

@@ -26,4 +26,6 @@
 // store, and PostgreSQL.
 //
 // All times come from one monotonic clock, and begin at the start of the run.
+//
+// To test it: go test ./tools/nemesis/history
 package history

@@ -34,7 +34,7 @@ type Queue struct {
 
 // Remains is what the cluster shows when it has nothing more to deliver.
 type Remains struct {
-	Keys   []string // of all entries, from entry 1 on; "" is no key
+	Keys   []string // the keys of all entries, from entry 1 on; "" is no key
 	Parked []int64
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// ErrStale is the violation of Registers.
+// ErrStale is the violation that Registers.Check reports.
 var ErrStale = errors.New("a read is stale, or a write is lost")
 
 // An Access is a read that succeeded, or a write. No two writes have the same value.
@@ -21,7 +21,7 @@ type Access struct {
 	Write      bool
 	Key, Value string
 	Outcome    Outcome
-	Host       int // of the instance
+	Host       int // the host of the service's instance that answered
 	Call, done time.Time
 }
 
@@ -105,7 +105,8 @@ func (op Access) String() string {
 	return fmt.Sprintf("%s %s=%q on host %d at %s", verb, op.Key, op.Value, op.Host, op.Call.Format("15:04:05.000"))
 }
 
-// Check returns an error unless the history of each key is linearizable. It draws the first one that is not, in dir.
+// Check returns an error unless the history of each key is linearizable. It writes a diagram of the first history that
+// is not into dir.
 func (h *Registers) Check(dir string) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -124,9 +125,9 @@ func (h *Registers) Check(dir string) error {
 	return nil
 }
 
-// effective returns the operations that need a place in the order. A write with an unknown outcome needs one only
-// if a read has seen it, and then before that read ends. A refused write gets none, so a read of its value is
-// illegal.
+// effective returns the operations that the linearization has to include. A write with an unknown outcome is included
+// only if a read has seen its value, and must then take effect before that read ends. A refused write is left out, so
+// a read of its value is illegal.
 func effective(ops []Access) (events []porcupine.Operation) {
 	firstRead := map[string]time.Time{} // by value
 	for _, op := range slices.Backward(ops) {

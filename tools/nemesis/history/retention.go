@@ -7,22 +7,22 @@ import (
 	"time"
 )
 
-// Retention is the record of a stream that only its retention trims. It checks at once that no entry goes before its time,
-// or while it is held. Any goroutine may call its methods.
+// Retention is the record of a stream that only its retention trims. Its methods check at once that no entry is
+// trimmed too early, or while a consumer holds it. Any goroutine may call them.
 type Retention struct {
 	Name string
 	Age  time.Duration
 	Held bool // it has a consumer with hold, from its first entry on
 
 	mu         sync.Mutex // guards what follows
-	kept       []appended // in order; those that are not known to be trimmed
+	kept       []appended // the entries that are not known to be trimmed, in order
 	first      int64
 	last       int64
 	released   int64 // the highest id that an ACK was sent for
 	violations complaints
 }
 
-// appended is an entry, and when its INSERT was sent. Its appended_at is no earlier.
+// appended is an entry with the time at which its INSERT was sent. The entry's appended_at cannot be earlier.
 type appended struct {
 	id   int64
 	call time.Duration
@@ -41,7 +41,7 @@ func (r *Retention) Appended(id int64, call time.Duration) {
 	r.kept, r.last = append(r.kept, appended{id, call}), id
 }
 
-// Acknowledging records that the holder is about to send an ACK.
+// Acknowledging records that the consumer with hold is about to send an ACK.
 func (r *Retention) Acknowledging(id int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -41,9 +41,9 @@ func (s *Stream) LookedUp(l Lookup) {
 	s.lookups = append(s.lookups, l)
 }
 
-// checkSessions finds appends that have overtaken an earlier one of their session. A session's
-// attempts are recorded in the order in which they were sent. Of a group that was tried several
-// times, only an acknowledged try is known to be the one in the log.
+// checkSessions finds appends that have overtaken an earlier append of their session. A session's attempts are
+// recorded in the order in which they were sent. If a group was tried several times, only an acknowledged try is known
+// to be the one in the log, so the others are skipped.
 func (s *Stream) checkSessions(where map[uint64]int64) {
 	tries := map[uint64]int{}
 	for _, a := range s.attempts {
@@ -137,7 +137,7 @@ func (s *Stream) checkKeys(ops []operation) {
 	for _, key := range slices.Sorted(maps.Keys(byKey)) {
 		if err := linearize(model, byKey[key]); err != nil {
 			s.complainLocked("the %d operations with key %s %v", len(byKey[key]), key, err)
-			return // each further key may take as long
+			return // stop here, because each other key might take as long
 		}
 	}
 }

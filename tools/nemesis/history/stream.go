@@ -40,10 +40,10 @@ func Chain(before uint64, e Entry) uint64 {
 type Outcome int
 
 const (
-	Applied    Outcome = iota // at First, with Term
+	Applied    Outcome = iota // it was appended at First, with Term
 	NotApplied                // not by this attempt
 	Unknown
-	Present // at First, appended by an earlier attempt
+	Present // it is at First, appended by an earlier attempt
 	Absent  // not appended by any attempt so far
 )
 
@@ -53,12 +53,12 @@ type Attempt struct {
 	Who     string
 	Digests []uint64
 	Outcome Outcome
-	First   int64 // where it is, or would be; 0 if a shared stream has not told
+	First   int64 // the id that its first entry has or would have; 0 if a shared stream did not say
 	Term    int64
 
 	// For a shared stream:
 	Session  int64  // tells the sessions of all clients apart
-	Key      string // of all its rows
+	Key      string // the key of all its rows
 	Expected int64  // the version that it gives its first row, or 0
 	Version  int64  // the version that it was told for its first row, or 0
 }
@@ -73,14 +73,16 @@ type View struct {
 	Recent bool   // it must show everything that was acknowledged before Call
 }
 
-// A Lease is a time in which a program may answer from its own memory.
+// A Lease is a period in which a program may answer reads from its own memory.
 type Lease struct {
 	Who         string
 	Term        int64
 	From, Until time.Duration
 }
 
-// Stream is the record of one stream. Many goroutines may use it.
+// Stream is the record of one stream: everything that clients sent to it and were told about it. Clients fill it
+// during a run, and Check then looks for contradictions. The record keeps only a digest of each payload, so that long
+// runs fit in memory. Many goroutines may use it.
 type Stream struct {
 	Name   string
 	Shared bool // it has many writers, and its terms are the sequencer's
@@ -93,13 +95,13 @@ type Stream struct {
 	leases     []Lease
 	tokens     []Token
 	restarts   []time.Duration
-	rows       []Row // of a shared stream with a key; entry_id 1 is the first
+	rows       []Row // the rows of a shared stream with a key; entry_id 1 is the first
 	lookups    []Lookup
 	violations complaints
 }
 
-// Observe records that a client saw an entry. It reports whether all clients that saw this
-// entry saw the same.
+// Observe records that a client saw an entry. It records a violation if another client saw a different entry with this
+// id.
 func (s *Stream) Observe(id int64, e Entry, who string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

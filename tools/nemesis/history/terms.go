@@ -58,8 +58,8 @@ func (s *Stream) checkTokensUnique(tokens []Token) {
 	}
 }
 
-// checkTokensGrow finds a CLAIM whose term is not above every term that was told before it began,
-// and a RENEW whose term is below one that a writer was told. walle.writers may be behind.
+// checkTokensGrow checks that terms grow. A CLAIM must return a term above every term that any client was told before
+// the CLAIM began. A RENEW must not return a term below one that a writer was told. walle.writers may be behind.
 func (s *Stream) checkTokensGrow(tokens []Token) {
 	byCall := slices.SortedFunc(slices.Values(tokens), func(a, b Token) int { return cmp.Compare(a.Call, b.Call) })
 	byReturn := slices.SortedFunc(slices.Values(tokens), func(a, b Token) int { return cmp.Compare(a.Return, b.Return) })

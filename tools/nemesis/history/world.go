@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// A world is one possible meaning of the names at one moment. It never changes: a part makes a
-// new one.
+// A world is one possible mapping from names to streams at one moment. It is immutable: applying a part returns a new
+// world.
 type world map[string]content
 
 // content is what the stream with a certain name holds.
@@ -19,7 +19,7 @@ type content struct {
 	entries []string
 }
 
-// A part of a call is what it does, or sees, at one moment between the call and its return.
+// A part is one atomic step of a call: something that the call does or sees at a single moment before it returns.
 type part struct {
 	call  Call
 	does  func(world) (after world, ok bool) // nil if it only sees something
@@ -92,8 +92,7 @@ func (c Call) rename(w world) (world, bool) {
 	return w.without(c.Name).with(c.To, w[c.Name]), w.has(c.Name) && !w.has(c.To)
 }
 
-// claim ends the claim before it. Appends of that claim that have not been done by now never
-// will be.
+// claim replaces the stream's previous claim. Appends under that claim that have not taken effect yet never will.
 func (c Call) claim(w world) (world, bool) {
 	s := w[c.Name]
 	s.claim, s.claims = c.Claim, append(slices.Clip(s.claims), c.Claim)
@@ -101,7 +100,7 @@ func (c Call) claim(w world) (world, bool) {
 	return w.with(c.Name, s), w.has(c.Name) && c.ID == int64(len(s.entries))
 }
 
-// isClaimed reports whether the name means the claimed stream.
+// isClaimed reports whether the call's name refers to the stream that its session has claimed.
 func (c Call) isClaimed(w world) bool { return w[c.Name].claim == c.Claim }
 
 // append appends to the claimed stream, whatever its name is now.

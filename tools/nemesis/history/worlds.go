@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// tooMany is how many worlds Check follows at a time. There is one for each possible order of
-// the calls that have no answer, or that overlap.
+// tooMany limits how many possible worlds Check tracks at a time. There is one for each possible order of the calls
+// that overlap or have no answer.
 const tooMany = 20_000
 
 // Check checks the record: there must be an order of all calls in which each is done between
@@ -91,9 +91,9 @@ func (s *search) events(calls []Call) []event {
 	return events
 }
 
-// since is the earliest time at which a call may have been done. While a stream is being
-// renamed or dropped, it takes appends under its old name until the statement returns, although
-// other clients may see the change before that.
+// since returns the earliest time at which a call may be ordered. While a stream is being renamed or dropped, it
+// accepts appends under its old name until the statement returns, although other clients may see the change earlier.
+// Such an append is treated as if it had begun with that statement.
 func since(c Call, calls []Call) time.Duration {
 	from := c.Span.Call
 	for _, other := range calls {
@@ -119,14 +119,16 @@ func (s *search) called(part int) {
 	}
 }
 
-// look does the parts that only see something, if this world shows it. They need not wait.
+// look completes the open parts that only observe something, if the world w agrees with them. Completing them early
+// rules out no order.
 func (s *search) look(w world, open []int) possibility {
 	return possibility{w, slices.DeleteFunc(slices.Clone(open), func(i int) bool {
 		return s.parts[i].sees != nil && s.parts[i].sees(w)
 	})}
 }
 
-// returned keeps the worlds in which a part is done, with any other parts done before it.
+// returned handles the return of a part. It keeps only the worlds in which that part is done, possibly after other
+// open parts.
 func (s *search) returned(part int) {
 	found := map[string]possibility{}
 	known := map[string]bool{}

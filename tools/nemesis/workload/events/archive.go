@@ -11,9 +11,9 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// Archive follows a feed through the life of an archive. Its first entries are evicted before the first fault, and so by
-// the old program of an upgrade, if that can. In the end all are evicted and read, the stream is trimmed among those
-// first entries, and a new cluster restores the rest.
+// Archive is a workload that takes a Feed through the whole life of an archive. The feed's first entries are evicted
+// before the first fault. In an upgrade, the old program therefore archives them, if it is able to. In the end, all
+// entries are evicted and read, the stream is trimmed within those first entries, and a new cluster restores the rest.
 type Archive struct{ Feed }
 
 const (

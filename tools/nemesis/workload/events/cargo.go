@@ -17,10 +17,11 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// Cargo fills the disks of a layout with streams before the first fault, so that a repair finds less room than it wants.
-// Then it appends a few bytes to each stream in turn. No client of the run may be refused for lack of space.
+// Cargo is a workload that fills the disks of a layout with streams before the first fault, so that a repair finds
+// less room than it wants. Then it appends a few bytes to each stream in turn. No client of the run may be refused for
+// lack of space.
 type Cargo struct {
-	Percent int64 // of each disk
+	Percent int64 // how much of each disk to fill
 
 	run      *campaign.Run
 	progress *campaign.Progress
@@ -30,7 +31,7 @@ type Cargo struct {
 // A crate is one stream of the cargo.
 type crate struct {
 	name  string
-	large int64 // so many of its first entries have largeEntry bytes
+	large int64 // how many of its first entries have largeEntry bytes
 	tail  int64 // the last entry that is known to be committed
 }
 
@@ -47,7 +48,8 @@ func (c *crate) entry(id int64) []byte {
 	return data
 }
 
-// Prepare loads streams of 1 to 4 % of a disk, each on the emptiest node of every region. Then it lets them move.
+// Prepare loads streams of 1 to 4 % of a disk, each on the emptiest node of every region. Then it lets the cluster
+// choose their members.
 func (w *Cargo) Prepare(ctx context.Context, r *campaign.Run) error {
 	if r.Nodes.Layout == nil || r.Cluster.Medium() == rig.PlainDirectory {
 		return errors.New("the workload cargo needs -layout, and disks of a fixed size, which need root")

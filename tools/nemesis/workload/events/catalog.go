@@ -14,7 +14,7 @@ import (
 type Catalog struct {
 	run      *campaign.Run
 	progress *campaign.Progress
-	exists   map[string]bool // for the names of which the client is sure
+	exists   map[string]bool // whether a stream has a name, for the names of which the client is sure
 }
 
 // Prepare has nothing to create.

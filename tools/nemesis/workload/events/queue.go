@@ -11,11 +11,12 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// IdleQueue has a queue with an entry in each state, which no worker touches during the faults. In the end each must
-// still have its state, its attempts and its error, and a receipt from the start must still count.
+// IdleQueue is a workload with a queue that has one entry in each state, and that no worker touches during the faults.
+// In the end, each entry must still have its state, its attempts and its error, and a receipt from the start must
+// still be valid.
 type IdleQueue struct {
 	run      *campaign.Run
-	receipts []string // of the first attempts of entries 1 to 4; entry 5 is never received
+	receipts []string // the receipts of the first attempts of entries 1 to 4; entry 5 is never received
 }
 
 const (
@@ -87,7 +88,7 @@ func receive(receipts *[]string, want ...int64) rig.Step {
 	}
 }
 
-// answer sends one of the receipts, and fails unless it counts.
+// answer returns a step that sends an ACK or a RETRY with receipt i, and fails unless the receipt is accepted.
 func answer(verb string, receipts *[]string, i int, clauses string) rig.Step {
 	return func(ctx context.Context, conn *pgx.Conn) error {
 		rows, _ := conn.Query(ctx, verb+" CONSUMER idle_workers RECEIPTS $1 "+clauses, (*receipts)[i:i+1])

@@ -15,8 +15,10 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// A Shop takes three steps in turn, each after the one before was acknowledged: it appends order n, appends payment n, and
-// trims all but the last orders. So the bounds of its streams tell whether a report shows a state that has existed.
+// A Shop is a workload that tests consistent reads of several streams. It repeats three steps, each after the previous
+// one was acknowledged: append order n, append payment n, and trim all but the last orders. A report is a transaction
+// that reads both streams. The first and last entries that it finds reveal whether it shows a state that really
+// existed.
 type Shop struct {
 	Shelves int // how many idle streams some reports read between the orders and the payments
 
@@ -114,16 +116,17 @@ func (v sighting) lacks(payment int64) bool {
 	return slices.Max(append([]int64{0}, v.orders...)) < payment || (v.payment >= 0 && v.payment < payment)
 }
 
-// A way is a transaction in which a report reads.
+// A way is one form of transaction in which a report reads the streams.
 type way struct {
 	begin   string
 	queries []string
-	shelves bool // it reads them between its queries
+	shelves bool // it reads the idle streams between its queries
 }
 
 const linearizable = "BEGIN; SET LOCAL read_consistency = 'linearizable'"
 
-// ways lists all that show one state or fail, even on a node without a majority.
+// ways lists the forms of transaction that must either show one consistent state or fail, even on a node without a
+// majority.
 func (s *Shop) ways() []way {
 	const orders = "array(SELECT entry_id FROM shop_orders WHERE data = 'o' ORDER BY entry_id)"
 	const payment = "(SELECT coalesce(max(entry_id), 0) FROM shop_payments)"
@@ -145,7 +148,7 @@ func (s *Shop) ways() []way {
 
 func (s *Shop) report(ctx context.Context, conn *pgx.Conn) error {
 	ways := slices.Repeat(s.ways(), 7)
-	for _, i := range rand.Perm(len(ways)) { // a slow session does not get to the last ones
+	for _, i := range rand.Perm(len(ways)) { // in random order, because a slow session would never reach the last ones
 		way := ways[i]
 		sent, paid := s.run.Now(), s.paid.Load()
 		seen, err := s.look(ctx, conn, way)

@@ -27,7 +27,7 @@ type receiptLoss struct {
 	survivor, frozen, crashed *rig.Node
 }
 
-// receiptsPerEra fill several pages, so that a cursor has to go back to the stream for more.
+// receiptsPerEra is large enough to fill several pages, so that a cursor has to read the stream again for more.
 const receiptsPerEra = 200
 
 const receiptEras = "SELECT string_agg(DISTINCT era, ',' ORDER BY era) FROM shop_receipts"
@@ -113,7 +113,7 @@ func (l receiptLoss) catalogSurvives() rig.Step {
 		l.frozen, l.crashed))
 }
 
-// openReceipts leaves a cursor and a tail just behind the first lost receipt.
+// openReceipts leaves a cursor and a tail open, each positioned just after the first receipt that will be lost.
 var openReceipts = rig.Exec("BEGIN",
 	"DECLARE scan CURSOR FOR SELECT era FROM shop_receipts", fmt.Sprint("MOVE ", receiptsPerEra+1, " IN scan"),
 	"DECLARE follower CURSOR FOR SELECT era FROM tail('shop_receipts', 1)", fmt.Sprint("MOVE ", receiptsPerEra+1, " IN follower"),

@@ -19,12 +19,13 @@ import (
 	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
-// MaxSubscriptions fits the subscriber's settings: each needs two workers and two origins at first.
+// MaxSubscriptions is the most that the subscriber's settings allow. Each subscription needs two workers and two
+// origins at first.
 const MaxSubscriptions = 24
 
-// Subscribe has a PostgreSQL that must get every entry of a feed exactly once, in each of several databases. Each
-// subscription is created just before a fault, so that the fault meets the hand-over between the subscriber's workers.
-// Before the later faults, retention trims all that the slots let it.
+// Subscribe is a workload in which PostgreSQL subscribes to a feed, in each of several databases, and must get every
+// entry exactly once. Each subscription is created just before a fault, so that the fault hits the hand-over between
+// the subscriber's workers. Before the later faults, retention trims everything that the replication slots allow.
 type Subscribe struct {
 	Feed
 	Subscriptions int
@@ -103,7 +104,7 @@ func (w *Subscribe) subscribe(ctx context.Context) error {
 			if exists {
 				return nil
 			}
-			// Each try has a slot of its own, so that a late DROP cannot hit that of the next one.
+			// Each try uses its own slot, so that a late DROP of a failed try cannot remove the next try's slot.
 			slot := fmt.Sprint(name, "_", w.run.Count("tries to subscribe", 1))
 			_, err := conn.Exec(ctx, fmt.Sprintf("CREATE SUBSCRIPTION %s CONNECTION '%s' PUBLICATION %s WITH (binary = %t, slot_name = %s)",
 				name, walle, w.Stream, w.created%2 == 1, slot))

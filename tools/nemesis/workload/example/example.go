@@ -1,5 +1,7 @@
 // Package example runs several instances of a service from examples/, and uses it as a set of registers. It is a violation
 // if an acknowledged write is lost, a read is stale, or a refused write takes effect.
+//
+// To test it, as root: LONG_TESTS=1 go test -run TestPlantedFaults_Slow/kv ./tools/nemesis
 package example
 
 import (
@@ -19,9 +21,9 @@ type Example struct {
 
 	put   func(key, value string) request
 	get   func(key string) request
-	value func(body string) string // from the answer to get; empty if the key has none
+	value func(body string) string // extracts the value from the answer to get; empty if the key has none
 
-	setUp  []request // they may be repeated
+	setUp  []request // requests that prepare the service; they may be repeated
 	chores []request // the leader gets them in turn, one every few seconds
 	check  *request  // every instance must answer it with intact
 
@@ -58,7 +60,7 @@ func (e Example) program() (dir string, flags, streams []string) {
 	if e.partitions == 0 {
 		return "examples/" + e.name, nil, []string{e.name}
 	}
-	for i := range 3 { // more would draw all the faults of streams to this workload
+	for i := range 3 { // only three, or this workload would attract most faults of streams
 		streams = append(streams, e.stream(i))
 	}
 	return "examples/kv", []string{"-stream", e.name, "-partitions", fmt.Sprint(e.partitions)}, streams

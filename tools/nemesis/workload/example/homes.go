@@ -12,8 +12,8 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// Checkpointed returns the key-value store with each partition on two of five instances. Its logs hold only references,
-// so it does not survive the loss of both homes of a partition.
+// Checkpointed returns the key-value store with each partition on two of five instances, the partition's homes. Its
+// logs hold only references to checkpoints, so it does not survive the loss of both homes of a partition.
 func Checkpointed() Example {
 	e := Partitioned()
 	e.name, e.partitions, e.peers = "checkpoints", 10, 5
@@ -51,7 +51,7 @@ func (w *Workload) flushAll(ctx context.Context) error {
 	return nil
 }
 
-// wipeHome loses the disk of one instance, if the service has got over the last loss.
+// wipeHome deletes the data of one instance, if the service has recovered from the previous loss.
 func (w *Workload) wipeHome(s *campaign.Scene) (campaign.Strike, error) {
 	victim := s.Victim(w.service.Servers)
 	if err := rig.Retry(s.Operator.Context, w.timeout, w.flushAll); err != nil {
@@ -61,7 +61,8 @@ func (w *Workload) wipeHome(s *campaign.Scene) (campaign.Strike, error) {
 	return w.service.Wipe(s, victim)
 }
 
-// interruptCheckpoints freezes one home of a partition, so that the other's next checkpoint waits for it. Then it kills both.
+// interruptCheckpoints freezes one home of a partition, so that the other home's next checkpoint has to wait. Then it
+// kills both.
 func (w *Workload) interruptCheckpoints(s *campaign.Scene) (campaign.Strike, error) {
 	homes := w.homes(slices.Index(w.service.Servers, s.Victim(w.service.Servers)))
 	thaw := homes[0].Freeze()

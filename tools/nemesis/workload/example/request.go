@@ -14,7 +14,8 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// send returns the body of a successful answer, and otherwise the reason. Not found is an empty body.
+// send sends a request. It returns the body of a successful answer, or else the reason for the failure. "Not found"
+// counts as a success with an empty body.
 func (w *Workload) send(ctx context.Context, s *rig.Server, r request, timeout time.Duration) (string, history.Outcome) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

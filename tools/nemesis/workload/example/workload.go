@@ -22,8 +22,8 @@ import (
 )
 
 const (
-	auditors = 32 // read all keys at the end
-	hotKeys  = 3  // are overwritten all the time; every other key is written once
+	auditors = 32 // how many goroutines read all keys at the end
+	hotKeys  = 3  // how many keys are overwritten all the time; every other key is written once
 )
 
 // Workload sends requests to an example, and records them. Each client keeps to one instance and ignores redirects, so
@@ -32,10 +32,10 @@ type Workload struct {
 	Example
 	run      *campaign.Run
 	service  campaign.Service
-	progress *campaign.Progress // of writes
+	progress *campaign.Progress // tracks the writes
 	http     *http.Transport
 	history  history.Registers
-	timeout  time.Duration // of a request; it outlasts a freeze, after which stale answers are most likely
+	timeout  time.Duration // the timeout of a request; it outlasts a freeze, after which stale answers are most likely
 	values   atomic.Int64  // written so far; each is unique
 }
 

@@ -51,7 +51,8 @@ func (w *Workload) Judge(ctx context.Context) error {
 	return nil
 }
 
-// check takes the lines of handler.sh. A job may be done twice, so only its first line has to be in order.
+// check compares the jobs with the lines that handler.sh has written. A job may be done twice, so only its first line
+// has to be in order.
 func check(jobs []job, done []string, unfinished int) error {
 	poisoned, previous := 0, map[string]int{} // by customer, the line of its previous job
 	for _, j := range jobs {

@@ -15,7 +15,8 @@ import (
 
 const appenderStream = "led_by_go"
 
-// Appender is a leader of the Go client that keeps appending, so that its renewals queue behind syncs. It has to stay.
+// Appender is a workload with one leader that uses the Go client. It keeps appending, so that its renewals queue
+// behind syncs. It must not lose its claim.
 type Appender struct {
 	run    *campaign.Run
 	client *client.Client
@@ -42,7 +43,7 @@ func newClient(r *campaign.Run, name string) (*client.Client, error) {
 	return c, nil
 }
 
-// Prepare makes it the leader.
+// Prepare claims the stream.
 func (w *Appender) Prepare(ctx context.Context, r *campaign.Run) (err error) {
 	w.run = r
 	if w.client, err = newClient(r, "appender"); err != nil {

@@ -16,8 +16,8 @@ import (
 
 const instances = 2
 
-// Partitions is a service of the Go client, whose instances run in this process. Once its leaders are spread evenly, each
-// has to stay.
+// Partitions is a workload with a partitioned service that uses the Go client. Its instances run in this process. Once
+// the leaders are spread evenly, none of them may lose its claim.
 type Partitions struct {
 	Count int
 

@@ -1,5 +1,8 @@
-// Package leaders holds the real clients to the manual's three promises: a healthy leader stays, a
-// free stream gets one, and a hung one goes. The run decides which failures have a cause: see campaign.Run.LeaderFailed.
+// Package leaders checks the real clients against the manual's three promises: a healthy leader stays, a free stream
+// gets a leader, and a hung leader is replaced. The run decides which failures are excused: see
+// campaign.Run.LeaderFailed.
+//
+// It has no tests. To run it: make nemesis ARGS=slow
 package leaders
 
 import (
@@ -29,7 +32,8 @@ var (
 
 const lookEvery = 100 * time.Millisecond
 
-// Programs has a stream with two candidates for each of walle lead, Python and TypeScript.
+// Programs is a workload with one stream and two candidates for each of three clients: "walle lead", Python and
+// TypeScript.
 type Programs struct {
 	// Packages is where ".ci/run packages" has installed the clients. If it is empty, only walle lead takes part.
 	Packages string
@@ -51,7 +55,7 @@ type candidate struct {
 	file string
 }
 
-// leader returns nil if there is none.
+// leader returns the candidate that leads, or nil if there is none.
 func (e *election) leader() *candidate {
 	for _, c := range e.candidates {
 		if _, err := os.Stat(c.file); err == nil {
@@ -72,7 +76,8 @@ func (w *Programs) Prepare(ctx context.Context, r *campaign.Run) error {
 	for _, client := range clients {
 		e := &election{stream: "led_by_" + client, progress: r.Track("the election by " + client)}
 		create := fmt.Sprintf("CREATE STREAM IF NOT EXISTS %s WITH (lease = '%dms')", e.stream, r.Lease.Milliseconds())
-		fill := "INSERT INTO " + e.stream + " (data) SELECT 'x' FROM generate_series(1, 10000)" // for the trims
+		// The stream gets entries, so that trim has something to remove.
+		fill := "INSERT INTO " + e.stream + " (data) SELECT 'x' FROM generate_series(1, 10000)"
 		err := r.AddStream(ctx, campaign.Stream{Name: e.stream, Replicas: 3},
 			create, "CLAIM STREAM "+e.stream, fill, "RELEASE STREAM "+e.stream)
 		if err != nil {
@@ -81,7 +86,7 @@ func (w *Programs) Prepare(ctx context.Context, r *campaign.Run) error {
 		e.candidates = []*candidate{w.start(client, e.stream, 1), w.start(client, e.stream, 2)}
 		w.elections = append(w.elections, e)
 	}
-	comes := 2*r.Lease + time.Second // twenty steps of crawling nodes, and a second
+	comes := 2*r.Lease + time.Second // the time for a successor to lead: twenty steps of very slow nodes, and a second
 	r.AddFaults(
 		w.succession("leaders-resign", comes, func(c *candidate) func() { return c.Down(syscall.SIGTERM) }),
 		w.succession("leaders-hang", r.Lease+comes, func(c *candidate) func() { return c.Freeze() }))

@@ -26,7 +26,7 @@ type instance struct {
 	name    string
 	service *Workload
 	log     *slog.Logger
-	hosts   bool // it has the partitions, also after a restart
+	hosts   bool // it hosts the partitions, and does so again after a restart
 	process atomic.Pointer[process]
 
 	mu   sync.Mutex
@@ -74,7 +74,7 @@ func (i *instance) start(ctx context.Context) error {
 	return i.addAll()
 }
 
-// kill ends the process without a word to the cluster, and without another write to the disk.
+// kill ends the process without notifying the cluster, and without another write to the disk.
 func (i *instance) kill() {
 	if p := i.process.Load(); p != nil {
 		p.die()
@@ -133,7 +133,8 @@ func (i *instance) read(n int) (c content) {
 	return c
 }
 
-// open loads a partition from the disk. Its checkpoint is the leader's own disk, and its Fetch writes only to memory.
+// open loads a partition from the instance's disk, and returns its client.State. A checkpoint is stored only on the
+// leader's own disk, and Fetch writes only to memory.
 func (i *instance) open(p *process, n int) client.State {
 	memory, stored := &p.memory[n], i.read(n)
 	i.locked(func() { *memory = stored })

@@ -3,6 +3,8 @@
 // It is a violation if no disk has a checkpoint that the log refers to, or if an acknowledged command is lost.
 //
 // The instances run in this process, and their disks are variables.
+//
+// To test it: go test -run TestMoves ./tools/nemesis
 package moves
 
 import (
@@ -35,7 +37,7 @@ type Workload struct {
 	acknowledged [partitions][]string
 }
 
-// A step is one of the manual's.
+// A step is one step of the manual's procedure for moving partitions.
 type step struct {
 	name string
 	take func(ctx context.Context, from, to *instance) error
@@ -102,7 +104,8 @@ func (w *Workload) hostAndOther() (host, other *instance) {
 	return w.instances[1], w.instances[0]
 }
 
-// move takes all steps. After the fatal one it kills the new instance, and often the old one too.
+// move performs all steps. After the step named fatal, it kills and restarts the new instance, and often the old one
+// too.
 func (w *Workload) move(ctx context.Context, fatal string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*rig.Patience)
 	defer cancel()

@@ -17,8 +17,8 @@ import (
 // An act is routine work of a DBA.
 type act func(ctx context.Context, s *campaign.Scene, primary *rig.Server) error
 
-// acts returns the faults that an operator causes. They spare the clients' sessions: a commit whose wait is cancelled may
-// be lost, as with any synchronous standby.
+// acts returns the faults that a DBA's routine work causes. They leave the clients' sessions alone, because a commit
+// whose wait is cancelled may be lost, as with any synchronous standby.
 func (w *Workload) acts() []campaign.Fault {
 	const stays, restarts = false, true
 	return []campaign.Fault{
@@ -34,7 +34,8 @@ func (w *Workload) acts() []campaign.Fault {
 	}
 }
 
-// harmless returns a fault that must succeed and keep the primary, unless other faults strike at the same time.
+// harmless returns a fault that runs an act. The act must succeed without a failover, unless other faults strike at
+// the same time.
 func (w *Workload) harmless(name string, restarts bool, do act) campaign.Fault {
 	return w.service.Fault("act-"+name, func(s *campaign.Scene) (campaign.Strike, error) {
 		if !s.Alone {
@@ -140,8 +141,9 @@ func (w *Workload) maintain(ctx context.Context, s *campaign.Scene, primary *rig
 	return errors.Join(err, w.exec(ctx, "SELECT 1"))
 }
 
-// commitPlainly commits on a directory without its supervisor. That must refuse the directory, and leave the commit there.
-// The operator then gives the commit up.
+// commitPlainly runs plain PostgreSQL on a server's directory, without the supervisor, and commits a transaction. The
+// supervisor must then refuse the directory, and must not destroy that commit. The operator finally discards the
+// commit.
 func (w *Workload) commitPlainly(s *campaign.Scene) (campaign.Strike, error) {
 	ctx, cancel := context.WithTimeout(s.Operator.Context, 3*rig.Patience)
 	defer cancel()

@@ -9,7 +9,7 @@ import (
 	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
-// faults returns those beyond the faults of any service.
+// faults returns the faults that are specific to PostgreSQL. Every Service has further ones.
 func (w *Workload) faults() []campaign.Fault {
 	v := &w.service
 	faults := []campaign.Fault{v.Fault("kill-backend", w.killBackend), v.Fault("pause-server", w.pauseServer), v.Fault("switch", w.switchOver)}
@@ -43,13 +43,13 @@ func (w *Workload) leaveAlone(s *campaign.Scene) (campaign.Strike, error) {
 	return s.Isolate(s.Victim(w.service.Servers), w.service.Servers...), nil
 }
 
-// losePrimary cuts the primary off from the nodes, and deletes its data before it can ship any more. Whatever it has
-// acknowledged too early is then lost. Other faults can take minutes to do the same.
+// losePrimary cuts the primary off from the nodes, and deletes its data before it can send any more WAL. Any commit
+// that it has acknowledged too early is then lost. Other faults can take minutes to expose the same bug.
 func (w *Workload) losePrimary(s *campaign.Scene) (campaign.Strike, error) {
 	primary := s.Leader(w.service.Servers)
 	cut := s.Isolate(primary)
 	s.Wait(s.Lease / 2)
 	st, err := w.service.Wipe(s, primary)
-	s.Wait(2 * s.Lease) // until its claim has ended, so that no late packet counts
+	s.Wait(2 * s.Lease) // wait until its claim has ended, so that no late packet counts
 	return st, errors.Join(err, cut.Heal())
 }

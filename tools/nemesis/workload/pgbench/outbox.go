@@ -18,21 +18,21 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// OutboxMutant appends a batch when only the primary has its commit.
+// OutboxMutant is a planted fault: the relay appends a batch whose commit is not yet durable beyond the primary.
 var OutboxMutant = &rig.Patch{
 	File:  "cmd/walle/outbox/table.go",
 	Edits: map[string]string{"synchronous_commit = on": "synchronous_commit = local"},
 }
 
-// Outbox runs two relays of walle outbox. Clients insert each row into the outbox, and into the table sent, which in the
-// end the stream must equal. Half of them do not wait until their commits are durable, so that failovers undo rows which
-// a relay has seen.
+// Outbox is a workload with two relays of "walle outbox". Clients insert each row both into the outbox and into the
+// table "sent". In the end, the stream must equal that table. Half of the clients do not wait until their commits are
+// durable, so that failovers undo rows which a relay has seen.
 type Outbox struct {
 	Database *Workload // has the servers; it need not be among the run's workloads
 
 	run      *campaign.Run
 	relays   campaign.Service
-	progress *campaign.Progress // of rows that reach the stream
+	progress *campaign.Progress // tracks the rows that reach the stream
 	next     atomic.Int64       // numbers the rows
 	latest   atomic.Int64       // a row whose commit has returned
 	audited  int64              // the last entry that audit has checked
@@ -110,7 +110,7 @@ func (o *Outbox) write(ctx context.Context, s *rig.Server, conn *pgx.Conn, durab
 		}
 		switch rand.N(20) {
 		case 0:
-			_ = tx.Rollback(ctx) // or the next transaction fails
+			_ = tx.Rollback(ctx) // if the rollback fails, so does the next transaction
 			continue
 		case 1:
 			o.run.Rest(ctx, 10)
@@ -127,8 +127,8 @@ func (o *Outbox) write(ctx context.Context, s *rig.Server, conn *pgx.Conn, durab
 	return nil
 }
 
-// audit checks that the rows of new entries are committed, and have left the outbox. If either side does not answer, a
-// later call does that.
+// audit checks that the rows of new entries are committed, and have left the outbox. If WALLE or PostgreSQL does not
+// answer, a later call checks those entries.
 func (o *Outbox) audit(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 	defer cancel()

@@ -1,6 +1,8 @@
 // Package pgbench runs three servers under walle postgres, with the first PostgreSQL in PATH or else Debian's. It is a
 // violation if a server lacks a row that was acknowledged or seen on a standby, has half a transaction, or fails
 // pg_amcheck, or if an operator's routine work causes a failover. It needs Linux. Outbox is a second workload on those servers.
+//
+// To test it, as root: LONG_TESTS=1 go test -run TestPlantedFaults_Slow/pgbench ./tools/nemesis
 package pgbench
 
 import (
@@ -23,19 +25,20 @@ import (
 
 const stream = "shop"
 
-// Mutant confirms WAL when it receives it.
+// Mutant is a planted fault: it confirms WAL on receipt, before the WAL is durable.
 var Mutant = &rig.Patch{
 	File:  "failover/physical/receiver.go",
 	Edits: map[string]string{"r.pieces <- ": "_ = r.Confirm(next); r.pieces <- "},
 }
 
-// Workload runs pgbench on the primary. Beside it, each server has a client of its own, which stays with it when it is
-// deposed. That one inserts numbered rows while the server lets it, and otherwise reads the newest ones.
+// Workload runs pgbench on the primary. In addition, each server has its own client, which stays with the server after
+// it is deposed. That client inserts numbered rows while the server accepts writes, and otherwise reads the newest
+// rows.
 type Workload struct {
 	run      *campaign.Run
 	pg       *pgrig.Rig
 	service  campaign.Service   // the supervisors
-	progress *campaign.Progress // of commits; its Leader is the primary
+	progress *campaign.Progress // tracks the commits; its Leader is the primary
 	next     atomic.Int64
 	commits  history.Commits
 }
@@ -122,7 +125,7 @@ var chores = []string{
 	"VACUUM marks, pgbench_branches",
 }
 
-// Work runs the clients. pgbench has one transaction for each pace.
+// Work runs the clients. pgbench runs one transaction in each Config.Pace.
 func (w *Workload) Work(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -134,7 +137,8 @@ func (w *Workload) Work(ctx context.Context) {
 		})
 	}
 	running.Go(func() {
-		for rate := fmt.Sprint("--rate=", 1/w.run.Pace.Seconds()); w.run.Rest(ctx, 10); { // it ends at each failover
+		// Run pgbench again and again, because it exits at each failover.
+		for rate := fmt.Sprint("--rate=", 1/w.run.Pace.Seconds()); w.run.Rest(ctx, 10); {
 			_ = w.client(ctx, "pgbench", "--no-vacuum", "--client=4", "--time=60", rate, w.primary())
 		}
 	})
@@ -148,7 +152,7 @@ func (w *Workload) removeOldDirectories() {
 	aside, _ := filepath.Glob(w.pg.Path("*.old-*"))
 	for _, dir := range aside {
 		w.run.Count("directories moved aside", 1)
-		_ = os.RemoveAll(dir) // or the next time
+		_ = os.RemoveAll(dir) // after an error, the next call tries again
 	}
 }
 
@@ -190,7 +194,7 @@ func (w *Workload) Recover(ctx context.Context) error {
 
 // Judge checks what each server has.
 func (w *Workload) Judge(ctx context.Context) error {
-	// The lock waits for the clients' last transactions. A server that has row 0 has them too.
+	// The lock waits for the clients' last transactions. So a server that has row 0 also has those transactions.
 	if err := w.exec(ctx, "LOCK marks, pgbench_accounts; INSERT INTO marks VALUES (0) ON CONFLICT DO NOTHING"); err != nil {
 		return fmt.Errorf("no server commits: %w", err)
 	}

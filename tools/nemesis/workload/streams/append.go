@@ -63,9 +63,8 @@ func (p *program) payloads(n int) [][]byte {
 	return group
 }
 
-// append appends a group of n new payloads. If the answer is 08007, it sends the group again at
-// once. If that does not help, the claim may be lost, and the append is settled after the next
-// claim.
+// append appends a group of n new payloads. If the outcome is unknown (SQLSTATE 08007), it sends the group again at
+// once. If that fails too, the claim may be lost, and settle resolves the append after the next claim.
 func (p *program) append(ctx context.Context, conn *pgx.Conn, n int, do form) error {
 	err := p.try(ctx, conn, doubt{p.payloads(n), p.cursor.tail + 1}, do)
 	if rig.Code(err) == "08007" {
@@ -104,7 +103,7 @@ func (p *program) settle(ctx context.Context, conn *pgx.Conn) error {
 	return p.catchUp(ctx, conn)
 }
 
-// sure lets the program answer from its memory again, if no append is in flight.
+// sure lets the program answer reads from its memory again, unless the outcome of an append is unknown.
 func (p *program) sure() {
 	if p.doubt == nil {
 		p.belief.is(p.cursor)
@@ -212,7 +211,7 @@ func (p *program) insertOne() string {
 	return fmt.Sprintf("INSERT INTO %s (data) VALUES ($1) RETURNING entry_id, term", p.stream.Name)
 }
 
-// buffer begins a transaction with a statement for each payload.
+// buffer begins a transaction, and runs one INSERT for each payload in it.
 func (p *program) buffer(ctx context.Context, conn *pgx.Conn, group [][]byte) (pgx.Tx, []place, error) {
 	tx, err := conn.Begin(ctx)
 	if err != nil {
@@ -301,7 +300,7 @@ type answer struct {
 
 var errUnanswered = errors.New("sent, and not answered")
 
-// receive is receiveResult for an append that returns its places.
+// receive calls receiveResult, and decodes the places that the append has returned.
 func receive(pipe *pgconn.Pipeline) (a answer, broken error) {
 	result, broken := receiveResult(pipe)
 	for _, row := range result.Rows {

@@ -12,7 +12,7 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// An attendant is a client of an aging stream.
+// An attendant is a client of the workload Retention. It feeds, watches or consumes a stream whose entries expire.
 type attendant struct {
 	run    run
 	stream *aging
@@ -28,7 +28,7 @@ func (c *attendant) live(ctx context.Context, session func(*attendant, context.C
 		}
 		if err := session(c, ctx, conn); err != nil && ctx.Err() == nil {
 			c.run.Refused("aging", err)
-			if rig.Code(err) == "22023" { // only the holder asks for certain entries
+			if rig.Code(err) == "22023" { // only the reader of the consumer with hold asks for specific entries
 				c.stream.Complain("%v", err)
 			}
 		}
@@ -100,7 +100,8 @@ func (c *attendant) watch(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-// consume claims the holder, and reads and acknowledges. Then it may stay away for longer than the retention.
+// consume claims the consumer with hold, and reads and acknowledges entries. Then it may stay away for longer than the
+// retention.
 func (c *attendant) consume(ctx context.Context, conn *pgx.Conn) (err error) {
 	a := c.stream
 	var next int64

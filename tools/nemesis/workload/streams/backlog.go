@@ -13,11 +13,12 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// backlog keeps the reader of the held stream away while half a reserve of entries is appended, and then fills the disks
-// of that stream into their reserves. When the reader returns, its acknowledgements alone have to free the space.
+// backlog is a fault that tests recovery from full disks. It keeps the consumer's reader away while entries amounting
+// to half of a disk's reserve (--min-free) are appended. Then it fills the disks of the stream's members until they
+// use part of their reserves. When the reader returns, its acknowledgements alone have to free the space.
 func (a *aging) backlog(s *campaign.Scene) (campaign.Strike, error) {
 	reserve, err := s.Operator.Reserve()
-	// A backlog that was evicted before the disks were filled would leave its trim nothing to free.
+	// Turn eviction off. If the backlog were evicted before the disks are filled, its trim would free nothing.
 	if err := errors.Join(err, a.alterIfArchived(s, "RESET (local_retention)")); err != nil {
 		return campaign.Strike{}, err
 	}
@@ -46,7 +47,7 @@ func (a *aging) alterIfArchived(s *campaign.Scene, change string) error {
 	return s.Operator.Execute("ALTER STREAM " + a.Name + " " + change)
 }
 
-// flood has so many bytes appended to the held stream, and returns the nodes that have all of them.
+// flood makes the stream's writer append the given number of bytes, and returns the nodes that have all of them.
 func (a *aging) flood(s *campaign.Scene, bytes int64) (members []*rig.Node, err error) {
 	a.owed.Store(bytes)
 	var complete []string
@@ -65,7 +66,7 @@ func (a *aging) flood(s *campaign.Scene, bytes int64) (members []*rig.Node, err 
 	return slices.DeleteFunc(slices.Clone(s.Cluster.Nodes), func(n *rig.Node) bool { return !slices.Contains(complete, n.Name) }), err
 }
 
-// awaitFreed waits until the held stream is trimmed beyond last, and each of the nodes has had so many bytes free.
+// awaitFreed waits until the stream is trimmed beyond last, and each of the nodes has had at least want bytes free.
 func (a *aging) awaitFreed(s *campaign.Scene, nodes []*rig.Node, last, want int64) error {
 	return s.Operator.Insist("the holder is back, and space is freed", func() error {
 		if first, _ := a.Bounds(); first <= last {

@@ -122,8 +122,8 @@ func (c *competitor) acknowledge(ctx context.Context, conn *pgx.Conn, id int64) 
 	return ack, nil
 }
 
-// refused counts an error. No entry is trimmed, and only those that were read are acknowledged, so no
-// position is out of range.
+// refused counts an error. It records a violation if a position was out of range. That cannot happen legitimately,
+// because no entry is trimmed, and only entries that were read are acknowledged.
 func (c *competitor) refused(what string, err error) {
 	c.run.Refused(what, err)
 	if rig.Code(err) == "22023" {

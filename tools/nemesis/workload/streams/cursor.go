@@ -10,8 +10,8 @@ import (
 	"github.com/walle-log/walle/tools/nemesis/history"
 )
 
-// A cursor is how much of a stream a client has read, entry by entry from the beginning, and
-// the hash of it.
+// A cursor records how far a client has read a stream, entry by entry from the beginning, and the hash of those
+// entries.
 type cursor struct {
 	stream *stream
 	who    string
@@ -67,7 +67,7 @@ func (c *cursor) readOn(ctx context.Context, conn *pgx.Conn) (shown bool, err er
 	return shown, rows.Err()
 }
 
-// measure asks where the stream ends, if it ends before the cursor.
+// measure asks where the stream ends. It is for a node that does not have the cursor's last entry.
 func (c *cursor) measure(ctx context.Context, conn *pgx.Conn, now clock) (history.View, error) {
 	v := history.View{Who: c.who}
 	v.Call = now()
@@ -84,7 +84,8 @@ func (c *cursor) saw(e history.Entry) {
 	c.stream.Observe(c.tail, e, c.who)
 }
 
-// rewind moves the cursor back, but not before trimmed entries.
+// rewind moves the cursor back to the start of the stream. If the stream gets trimmed, it moves the cursor to the end
+// of the known entries instead.
 func (c *cursor) rewind() {
 	if c.stream.trims {
 		c.tail, c.hash = c.stream.Known()

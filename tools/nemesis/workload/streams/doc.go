@@ -8,4 +8,6 @@
 //	Shared      publishers, competitors for a consumer, and the workers of a queue
 //	Retention   attendants of streams whose entries expire; it brings the fault backlog
 //	Names       clerks that create, rename and drop streams
+//
+// To test it: go test -run . ./tools/nemesis/...
 package streams

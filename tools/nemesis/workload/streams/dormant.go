@@ -10,8 +10,8 @@ import (
 	"github.com/walle-log/walle/tools/nemesis/history"
 )
 
-// Dormant has a stream that is filled before the first fault, and never again. So its copies have to move without a
-// writer. It is not archived, so that this takes some seconds.
+// Dormant is a workload with a stream that is filled before the first fault, and never written again. Its replicas
+// therefore have to move without a writer. The stream is not archived, so that a move takes some seconds.
 type Dormant struct{ set }
 
 const (

@@ -10,11 +10,11 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// judge settles the stream, reads it back from every node and every disk, and checks the record.
+// judge ends all appends to the stream, reads it back from every node and every disk, and checks the record.
 func (s *stream) judge(ctx context.Context) error {
 	var tail int64
 	var members []string
-	r, settle := s.run, rig.Exec("CLAIM STREAM "+s.Name+" FORCE") // after that its log does not change any more
+	r, settle := s.run, rig.Exec("CLAIM STREAM "+s.Name+" FORCE") // after this claim, the log no longer changes
 	if s.Shared {
 		settle = s.settleShared()
 	}
@@ -81,7 +81,8 @@ func (s *stream) readBack(n *rig.Node, consistency string, tail int64) rig.Step 
 	}
 }
 
-// verified lets a member read its own copy from its disk, whatever it reports about it.
+// verified returns a step in which a member reads its own copy from disk, instead of relying on the status that it
+// reports.
 func (s *stream) verified(tail int64) rig.Step {
 	query := fmt.Sprintf("SELECT coalesce(max(entry_id), 0), count(*) FILTER (WHERE status <> 'ok') FROM walle.verify('%s')", s.Name)
 	return func(ctx context.Context, conn *pgx.Conn) error {

@@ -12,8 +12,8 @@ import (
 	"github.com/walle-log/walle/tools/nemesis/history"
 )
 
-// Large has a stream whose groups need seconds on a throttled link, which is longer than its lease and the
-// append_timeout of its programs. On average they take a fifth of a link of 10 Mbit/s.
+// Large is a workload with a stream whose groups take seconds to cross a throttled link. That is longer than the
+// stream's lease and its programs' append_timeout. On average, the groups use a fifth of a 10 Mbit/s link.
 type Large struct{ set }
 
 const (
@@ -38,8 +38,8 @@ func (s *stream) patience() time.Duration {
 	return patience
 }
 
-// appendLarge appends a large group of few or many entries, once the previous one has had its time. Until then it keeps
-// the stream short.
+// appendLarge appends a large group of few or many entries, if one is due at the rate largeRate. Otherwise it appends
+// a small entry and trims the stream, to keep it short.
 func (p *program) appendLarge(ctx context.Context, conn *pgx.Conn) error {
 	if p.run.Now() < time.Duration(p.stream.nextLarge.Load()) {
 		backoff.Sleep(ctx, lease/8)

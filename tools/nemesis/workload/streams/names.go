@@ -12,19 +12,19 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// Names has clerks who work on three names until they have done enough for a check, then on three others, and so on. The
-// streams stay, and are read once more at the end.
+// Names is a workload in which clerks work on three names until the record is as large as can be checked, then on
+// three others, and so on. The streams stay, and are read once more at the end.
 type Names struct {
 	run      run
-	progress *campaign.Progress // of changes of the catalog
+	progress *campaign.Progress // tracks the changes of the catalog
 	rounds   []*history.Names
 }
 
-// Limits for the work of clerks on the same names, so that it can be checked in a short time.
+// These limit the work of the clerks on one set of names, so that the record can be checked quickly.
 const (
 	clerks      = 4
 	callsAtMost = 500
-	openAtMost  = 5 // without an answer; each clerk may add one more, and each multiplies the orders
+	openAtMost  = 5 // calls without an answer; each clerk may add one more, and each multiplies the possible orders
 )
 
 // Prepare has nothing to create.

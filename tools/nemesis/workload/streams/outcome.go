@@ -13,7 +13,7 @@ type errNotSent struct{ error }
 
 func (e errNotSent) Unwrap() error { return e.error }
 
-// Results of an INSERT with entry_id that are not the outcome of this try itself.
+// These errors of an INSERT with explicit entry ids concern an earlier try, not the current one.
 var (
 	errThere   = errors.New("an earlier try has appended it")
 	errTrimmed = errors.New("the entries are trimmed, and can't be compared")

@@ -14,9 +14,9 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// A program claims a stream and appends to it, over and over, like an application. The owner of
-// a stream claims it again at once when it has lost it. A rival takes it now and then, and soon
-// releases it.
+// A program is a client that claims a stream and appends to it, over and over, like an application. A stream has two
+// programs. Its owner claims it again as soon as it has lost it. Its rival takes it now and then, and soon releases
+// it.
 type program struct {
 	run    run
 	stream *stream
@@ -25,7 +25,7 @@ type program struct {
 	rand   *rand.Rand
 
 	node   *rig.Node // the last node it was connected to
-	mode   string    // of the next claim
+	mode   string    // the mode of the next claim
 	named  int       // number of payloads so far
 	cursor cursor    // what it knows of the stream
 	belief belief
@@ -135,7 +135,7 @@ func (p *program) takeClaim(ctx context.Context, conn *pgx.Conn, what, sql strin
 	return p.reachable(tail)
 }
 
-// reachable reports a violation if a claim has recovered less than this program knows.
+// reachable records a violation, and returns an error, if a claim has recovered fewer entries than this program knows.
 func (p *program) reachable(tail int64) error {
 	if p.cursor.tail > tail {
 		p.stream.Complain("%s knows %d entries, but its claim recovered %d", p.who, p.cursor.tail, tail)

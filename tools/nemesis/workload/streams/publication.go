@@ -14,7 +14,7 @@ import (
 // A publication is one way to append a group to a shared stream.
 type publication func(context.Context, group) (receipt, error)
 
-// A receipt is what a publisher is told about its append. What it is not told is 0.
+// A receipt is what a publisher is told about its append. Fields that the answer does not include are 0.
 type receipt struct {
 	rows                 int
 	first, term, version int64

@@ -27,10 +27,10 @@ type publisher struct {
 	rand   *rand.Rand
 
 	named    int              // number of payloads so far
-	versions map[string]int64 // the last that it was told, by key
-	doubts   []group          // with an unknown outcome, and safe to repeat
+	versions map[string]int64 // the last version that it was told, by key
+	doubts   []group          // appends with an unknown outcome that are safe to repeat
 
-	// Of the present session:
+	// The following fields belong to the current session.
 	conn     *pgx.Conn
 	session  int64
 	patience time.Duration
@@ -40,8 +40,8 @@ type publisher struct {
 type group struct {
 	payloads [][]byte
 	key      string
-	version  int64 // that it gives its first row, or 0
-	unique   bool  // no other group has the key
+	version  int64 // the version that the client supplies for its first row, or 0
+	unique   bool  // no other group has this key
 	repeated bool
 }
 
@@ -60,7 +60,7 @@ func (p *publisher) live(ctx context.Context) {
 	}
 }
 
-// work is one session. Every second one waits long enough for a new sequencer.
+// work runs one session. Half of the sessions have a timeout that is long enough for a new sequencer to take over.
 func (p *publisher) work(ctx context.Context, node *rig.Node) (err error) {
 	wait := maps.Clone(settings)
 	p.patience = patience
@@ -129,7 +129,8 @@ func (p *publisher) newGroup(n int) (g group) {
 	return g
 }
 
-// maybeGuessVersion gives every second group a version, which may be taken, or leave a hole.
+// maybeGuessVersion gives half of the groups a guessed version. That version may already be taken, or may leave a
+// hole.
 func (p *publisher) maybeGuessVersion(g *group) {
 	if p.stream.keyed && p.rand.IntN(2) == 0 {
 		g.version = p.versions[g.key] + 1 + int64(p.rand.IntN(4))
@@ -225,7 +226,7 @@ func (p *publisher) applied(a *history.Attempt, told receipt) {
 
 var versionDetail = regexp.MustCompile(`The current version is (\d+)\.$`)
 
-// currentVersion returns the version that a conflict tells.
+// currentVersion returns the key's current version from the DETAIL of a version conflict.
 func currentVersion(err error) (version int64, ok bool) {
 	refused, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok {

@@ -22,7 +22,7 @@ type queue struct {
 }
 
 const (
-	workers     = 3 // of each queue
+	workers     = 3 // the number of workers for each queue
 	workTimeout = time.Second
 )
 
@@ -39,7 +39,7 @@ func (q *queue) judge(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-// remains fails while the queue has more to deliver.
+// remains returns what is left in the queue. It returns an error while the queue has more to deliver.
 func (q *queue) remains(ctx context.Context, conn *pgx.Conn) (left history.Remains, err error) {
 	const state = `SELECT in_flight + delayed = 0 AND oldest_waiting_at IS NULL,
 		ARRAY(SELECT entry_id FROM walle.deliveries WHERE consumer = $1 AND state = 'parked')

@@ -36,8 +36,9 @@ func (r *reader) live(ctx context.Context) {
 	}
 }
 
-// rename makes the reader another one if its node has another disk, from which it may get fewer
-// entries than before. The session must be open already: a disk changes only while its node is off.
+// rename gives the reader a new name in the record if its node's disk was replaced, because the new disk may have
+// fewer entries than the reader saw before. The session must already be open: a disk changes only while its node is
+// down.
 func (r *reader) rename() {
 	for i := range r.cursors {
 		r.cursors[i].who = fmt.Sprintf("reader at %s (disk %d)", r.node, 1+r.node.Disk.Restores.Load())

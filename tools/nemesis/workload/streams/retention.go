@@ -20,7 +20,8 @@ type Retention struct {
 	streams []*aging
 }
 
-// An aging stream has a retention, and no client trims it. One program feeds it, and a warden watches where it begins.
+// An aging stream has a retention, and no client trims it. One attendant appends to it, and another watches where it
+// begins.
 type aging struct {
 	*history.Retention
 	holder  string       // its consumer with hold, if it has one
@@ -30,7 +31,7 @@ type aging struct {
 
 func (a *aging) option() string { return fmt.Sprintf("retention = '%dms'", a.Age.Milliseconds()) }
 
-// agingLimit archives a stream with a retention before that trims it.
+// agingLimit is a local limit that archives a stream's entries before its retention trims them.
 const agingLimit = "local_retention = '500ms'"
 
 // Prepare creates the streams, and adds the fault backlog if disks can be filled.

@@ -18,7 +18,7 @@ type run struct{ *campaign.Run }
 // How long clients wait. Every recovery time includes the lease.
 const (
 	lease    = 2 * time.Second
-	patience = 1500 * time.Millisecond // for an answer, before trying another node
+	patience = 1500 * time.Millisecond // how long to wait for an answer before trying another node
 )
 
 // Session settings of the clients. A standby waits in CLAIM without a limit.
@@ -38,7 +38,7 @@ func (r run) open(ctx context.Context, n *rig.Node, settings map[string]string) 
 	return conn, err
 }
 
-// openAt is open for a client that stays with one machine. It waits while that is vacant.
+// openAt is like open, for a client that stays with one machine. It waits while that machine has no node.
 func (r run) openAt(ctx context.Context, n *rig.Node, settings map[string]string) (*pgx.Conn, error) {
 	for !n.IsMember() && backoff.Sleep(ctx, 200*time.Millisecond) {
 	}
@@ -50,7 +50,8 @@ func (r run) anyNode(random *rand.Rand) *rig.Node {
 	return members[random.IntN(len(members))]
 }
 
-// force is the mode of a claim that wants to take its stream. FORCE needs the catalog, which a home region may not reach.
+// force returns the mode for a claim that wants to take its stream over. That is WAIT if the clients stay in a home
+// region, because FORCE needs the catalog, which the region may not reach.
 func (r run) force() string {
 	if r.Nodes.Home != "" {
 		return "WAIT"
@@ -58,7 +59,8 @@ func (r run) force() string {
 	return "FORCE"
 }
 
-// together pauses a client until the next multiple of so many paces. All clients that do so wake at once, and race.
+// together pauses a client until the next multiple of paces times Config.Pace. All clients that use it wake at once,
+// and race with each other.
 func (r run) together(ctx context.Context, paces int) bool {
 	period := time.Duration(paces) * r.Pace
 	return backoff.Sleep(ctx, period-r.Now()%period)

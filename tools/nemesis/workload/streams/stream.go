@@ -16,7 +16,7 @@ import (
 type stream struct {
 	*history.Stream
 	run      run
-	progress *campaign.Progress // of its appends; nil if it is idle
+	progress *campaign.Progress // tracks its appends; nil if it is idle
 	replicas int
 	trims    bool // it is trimmed now and then
 	keyed    bool // it is shared, and has a key
@@ -28,8 +28,8 @@ type stream struct {
 	trimmed   atomic.Int64 // the highest trim that was requested
 }
 
-// The local limits of streams. Beyond local_bytes even the newest entries are evicted, which consumers and workers have
-// yet to read.
+// These are the local limits of streams. With bySize, even the newest entries are evicted, before consumers and
+// workers have read them.
 const (
 	byAge  = "local_retention = '2s'"
 	bySize = "local_bytes = '16kB'"

@@ -29,7 +29,7 @@ type job struct {
 	receipt string
 }
 
-// poisoned entries always fail, so that some are parked.
+// poisoned reports whether the job's entry always fails. Such entries make sure that some jobs are parked.
 func (j *job) poisoned() bool { return j.Entry%997 == 20 }
 
 // live runs until ctx ends.
@@ -141,7 +141,7 @@ func (w *worker) renew(ctx context.Context, jobs []*job) {
 	}
 }
 
-// acknowledge may be repeated after an error.
+// acknowledge sends an ACK for jobs, and records its outcome. It may be called again after an error.
 func (w *worker) acknowledge(ctx context.Context, jobs []*job) error {
 	call := w.run.Now()
 	reasons, err := w.send(ctx, "ACK", jobs)
@@ -151,7 +151,7 @@ func (w *worker) acknowledge(ctx context.Context, jobs []*job) error {
 		}
 		j.Ack.Return = w.run.Now()
 		switch reason := reasons[j.receipt]; {
-		case err != nil, reason == "done": // by an earlier try, or by another worker
+		case err != nil, reason == "done": // an earlier try or another worker may have acknowledged it
 			j.Ack.Outcome = history.Unknown
 		case reason == "":
 			j.Ack.Outcome = history.Applied
@@ -185,7 +185,8 @@ func (w *worker) send(ctx context.Context, verb string, jobs []*job) (map[string
 	return reasons, w.check(verb, err)
 }
 
-// check counts an error, and ends the session after it. All receipts are genuine, and no entry is trimmed.
+// check counts an error, and ends the session after it. SQLSTATE 22023 is a violation, because all receipts are
+// genuine and no entry is trimmed.
 func (w *worker) check(verb string, err error) error {
 	if err == nil {
 		return nil

@@ -1,7 +1,10 @@
-// Package contest is how the measuring tools take turns and report.
+// Package contest compares several programs or systems, called entrants, and prints the results for the measuring
+// tools.
 //
-// The speed of a shared machine changes by more than most changes of the code do. So the entrants run in rounds, each
-// of them first in turn, and only the ratios within a round count.
+// The speed of a shared machine varies by more than most code changes affect it. So the entrants run in rounds, a
+// different one goes first in each round, and only the ratios within a round count.
+//
+// To test it: go test ./tools/contest
 package contest
 
 import (

@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// password is that of the role walle, once a scenario has set it. Until then, the nodes do not ask for it.
+// password is the password of the role walle, once a scenario has set it. Until then, the nodes do not ask for it.
 const password = "correct horse"
 
 // access is how the clients in this process reach the nodes, as the role walle.
@@ -88,7 +88,7 @@ type session struct {
 	conn   *pgx.Conn // nil before the first statement, and after an error
 }
 
-// run gives statements at most roundTimeout.
+// run calls statements with the connection, which it opens if necessary, and with a timeout of roundTimeout.
 func (s *session) run(ctx context.Context, statements func(context.Context, *pgx.Conn) error) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()

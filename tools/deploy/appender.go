@@ -27,9 +27,9 @@ type appender struct {
 
 	mu      sync.Mutex // guards what follows
 	acked   map[int64]int
-	last    time.Time     // of an acknowledgement
-	longest time.Duration // pause between two, since awaitProgress
-	trouble error         // the newest
+	last    time.Time     // the time of the last acknowledgement
+	longest time.Duration // the longest pause between acknowledgements since awaitProgress last returned
+	trouble error         // the most recent error
 }
 
 func startAppender(to access, hosts string) *appender {
@@ -112,7 +112,7 @@ func (a *appender) check(ctx context.Context, host string) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	var entries []string
-	err = await(ctx, func() error { // the node may be the one that the last append did not wait for
+	err = await(ctx, func() error { // retry, because this node may still be catching up with the last append
 		if entries, err = readAll(ctx, cfg); err != nil {
 			return err
 		}

@@ -119,7 +119,8 @@ func (o *operator) awaitWell(ctx context.Context) error {
 		err := await(ctx, func() error { return s.run(ctx, isWell) })
 		s.close()
 		if err == nil {
-			_, err = o.tables.access.metrics(ctx, p) // the referee excuses a pod that it cannot scrape
+			// Make sure that scrapes work, since the referee excuses a pod that it cannot scrape.
+			_, err = o.tables.access.metrics(ctx, p)
 		}
 		if err != nil {
 			return fmt.Errorf("the health on pod %s: %w", p.name, err)
@@ -140,7 +141,8 @@ func (o *operator) createCertificates() (err error) {
 			return err
 		}
 	}
-	for _, name := range []string{"ca.crt", "user.walle.crt", "user.walle.key"} { // for the walle commands
+	// The walle commands read these files as the image's user.
+	for _, name := range []string{"ca.crt", "user.walle.crt", "user.walle.key"} {
 		err = errors.Join(err, os.Chown(filepath.Join(o.certs, name), imageUser, imageUser))
 	}
 	files := map[string]string{"ca.crt": "ca.crt", "tls.crt": "node.walle.crt", "tls.key": "node.walle.key"}
@@ -191,7 +193,8 @@ func (o *operator) awaitTrue(ctx context.Context, query string) error {
 
 var awaitCopies = []string{"status", "--wait"}
 
-// grow also waits for the catalog to get five replicas, as it would have in any real cluster that shrinks again.
+// grow scales the cluster to five nodes. It also waits for the catalog to get five replicas, as the catalog of any
+// real cluster would have before the cluster shrinks again.
 func (o *operator) grow(ctx context.Context) error {
 	if err := o.upgrade(ctx, "replicas=5"); err != nil {
 		return err

@@ -22,7 +22,7 @@ import (
 
 var composeDir = filepath.Join(repository, "deploy", "compose")
 
-// service is a part of what docker-compose says of a service.
+// service holds the fields that this tool needs from docker-compose's description of a service.
 type service struct {
 	Entrypoint, Command []string
 	Tmpfs               []string
@@ -77,7 +77,8 @@ func tryCompose(ctx context.Context, w *world) error {
 	for host, name := range []string{"n1", "n2", "n3"} {
 		nodes = append(nodes, &composedNode{service: services[name], name: name, host: host + 1})
 	}
-	defer func() { _ = down(context.WithoutCancel(ctx), w, nodes...) }() // the verdict is already known
+	// Ignore the error: the verdict is already known.
+	defer func() { _ = down(context.WithoutCancel(ctx), w, nodes...) }()
 	recreate := func(nodes ...*composedNode) func(context.Context) error {
 		return func(ctx context.Context) error { return errors.Join(down(ctx, w, nodes...), up(ctx, w, nodes...)) }
 	}
@@ -131,7 +132,7 @@ func swap(ctx context.Context, w *world, nodes []*composedNode) error {
 	if err := down(ctx, w, nodes[1:]...); err != nil {
 		return err
 	}
-	if _, err := w.readdress(nodes[1].host); err != nil { // it gives its address up
+	if _, err := w.readdress(nodes[1].host); err != nil { // moves n2 away, which frees its address
 		return err
 	}
 	if err := up(ctx, w, nodes[2]); err != nil {
@@ -230,7 +231,7 @@ func scrape(ctx context.Context, w *world, prometheus service) error {
 	}
 	login := url.UserPassword(job.Login.Username, strings.TrimSpace(string(secret)))
 	for _, target := range job.Static[0].Targets {
-		name, port, _ := net.SplitHostPort(target) // a bad one has no address
+		name, port, _ := net.SplitHostPort(target) // an invalid target fails the look-up below
 		addresses, err := w.names.lookUp(ctx, name)
 		if err == nil {
 			err = get(ctx, w, fmt.Sprintf("http://%s@%s:%s/metrics", login, addresses[0], port))

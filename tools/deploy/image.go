@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// image is what the Containerfile says about the processes of its last stage.
+// image holds the settings of the Containerfile's last stage that affect its processes.
 type image struct {
 	user, workdir   string
 	env             []string
@@ -39,7 +39,7 @@ func readImage() (image, error) {
 	return i, err
 }
 
-// commandLine completes a container's command and arguments, either of which may be nil.
+// commandLine combines a container's command and arguments. The image's defaults replace those that are nil.
 func (i image) commandLine(command, args []string) []string {
 	if command == nil && args == nil {
 		args = i.cmd

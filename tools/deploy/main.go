@@ -5,13 +5,16 @@
 //	go run -C tools/deploy . -walle /usr/bin/walle chart
 //	go run -C tools/deploy . -walle /usr/bin/walle compose
 //
-// It runs the commands that they render as processes, each with the image's user and variables, a read-only root, and a
-// network namespace. A name server of its own knows their names. A new process gets the address that another has just
-// given up, and its name points to its old address for a while. Meanwhile a client appends, and in the end every node
-// must have every entry that was acknowledged. Each pod of the chart also takes rows and jobs (tables.go).
+// It runs the commands that those tools render as processes, each with the image's user and variables, a read-only
+// root, and a network namespace. A name server of its own knows their names. A new process gets the address that
+// another has just given up, and its name points to its old address for a while. Meanwhile a client appends, and in
+// the end every node must have every entry that was acknowledged. Each pod of the chart also takes rows and jobs
+// (tables.go).
 //
 // It imitates what a StatefulSet's controller and the kubelet do, and no scheduler, storage driver or proxy. It is a
 // module of its own, so that WALLE does not depend on the types of Kubernetes.
+//
+// To test it: go test -C tools/deploy .
 package main
 
 import (

@@ -60,7 +60,7 @@ func (s *nameServer) set(name, address string, present bool) {
 	}
 }
 
-// setLater is set after staleFor.
+// setLater calls set after a delay of staleFor.
 func (s *nameServer) setLater(name, address string, present bool) {
 	time.AfterFunc(staleFor, func() { s.set(name, address, present) })
 }

@@ -28,13 +28,13 @@ import (
 // pod runs the containers of a pod as the kubelet does.
 type pod struct {
 	world     *world
-	manifests *manifests // at its creation
+	manifests *manifests // as they were when the pod was created
 	name      string
 	ordinal   int
 	address   string
 
 	ready  atomic.Bool
-	exits  atomic.Int32 // of its container, without being told to
+	exits  atomic.Int32 // how often its container has exited by itself
 	delete context.CancelFunc
 	gone   chan struct{}
 }
@@ -102,7 +102,7 @@ func (p *pod) run(ctx context.Context) (err error) {
 	return err
 }
 
-// runContainer returns when the process ends, which it asks for when ctx does.
+// runContainer runs a container until its process exits. When ctx ends, it stops the process with SIGTERM.
 func (p *pod) runContainer(ctx context.Context, spec core.Container) error {
 	c, err := p.container(spec)
 	if err != nil {
@@ -174,7 +174,8 @@ func (p *pod) setReady(ready bool) {
 	p.world.names.set(serviceName(p.manifests.clients)+"."+clusterDomain, p.address, ready)
 }
 
-// watch probes a process until it or ctx ends. Where the kubelet would kill it, it fails: no step gives cause for that.
+// watch runs a container's probes until the process exits or ctx ends. It returns an error where the kubelet would
+// kill the process, because no step of a scenario justifies that.
 func (p *pod) watch(ctx context.Context, spec core.Container, process *launch.Process) error {
 	startup, readiness, liveness := &prober{Probe: spec.StartupProbe}, &prober{Probe: spec.ReadinessProbe},
 		&prober{Probe: spec.LivenessProbe}
@@ -204,7 +205,7 @@ type prober struct {
 	due      time.Time
 	failures int32 // in a row
 	passing  bool
-	verdict  error // once they have reached the threshold
+	verdict  error // the last error, once failures has reached the threshold
 }
 
 func (p *pod) probe(ctx context.Context, spec core.Container, r *prober) {
@@ -235,7 +236,8 @@ func (p *pod) url(spec core.Container, action *core.HTTPGetAction) string {
 	return strings.ToLower(string(action.Scheme)) + "://" + host + action.Path
 }
 
-// get demands status 200. Like the kubelet, it has no certificate and verifies none.
+// get returns an error unless a GET of url has status 200. Like the kubelet, it presents no certificate and verifies
+// none.
 func get(ctx context.Context, w *world, url string) error {
 	_, err := fetch(ctx, w, url, &tls.Config{InsecureSkipVerify: true})
 	return err

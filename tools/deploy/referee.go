@@ -10,11 +10,12 @@ import (
 	"time"
 )
 
-// holdLimit is for how long a pod that is ready and connected to all its peers may refuse or hold a row in a
-// rollout.
+// holdLimit is how long a pod may refuse or delay a row during a rollout, while it is ready and connected to all its
+// peers.
 const holdLimit = 5 * time.Second
 
-// referee measures for how long one pod refuses or holds a row without an excuse.
+// referee measures how long one pod refuses or delays rows without an excuse. It is an excuse that the pod is not
+// ready, or not connected to a peer.
 type referee struct {
 	pod     *pod
 	access  access
@@ -24,10 +25,10 @@ type referee struct {
 	owing map[string]debt // by the session's task
 }
 
-// debt is what a session has been waiting for.
+// debt describes a session's wait for its next success.
 type debt struct {
 	since   time.Time // when its first round after the last success began
-	trouble error     // of the last round, if one has failed
+	trouble error     // the error of the last round, if one has failed
 }
 
 func (r *referee) begin(task string) {
@@ -50,8 +51,8 @@ func (r *referee) end(task string, err error) {
 
 var peerDown = regexp.MustCompile(`(?m)^walle_peer_up\{.*\} 0$`)
 
-// held returns the longest current wait of a session, and what all of them wait for. A pod of the earlier release
-// is always excused: it cannot call a peer whose name is stale.
+// held returns the longest current wait of any session, and a description of each wait. A pod of the earlier release
+// is always excused, because it cannot call a peer whose DNS name is stale.
 func (r *referee) held(ctx context.Context) (longest time.Duration, waits []string) {
 	metrics, err := r.access.metrics(ctx, r.pod)
 	if err != nil || peerDown.MatchString(metrics) || !r.pod.ready.Load() || r.pod.isOld() {

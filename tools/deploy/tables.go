@@ -22,13 +22,16 @@ const (
 	slots = 3
 	// roundPause is the time between two rounds of a session: an INSERT, or a RECEIVE with its ACK.
 	roundPause = 300 * time.Millisecond
-	// roundTimeout ends a round on a pod that is not bound by holdLimit.
+	// roundTimeout limits a round, including on a pod to which holdLimit does not apply.
 	roundTimeout = 15 * time.Second
 )
 
-// tables lets every pod take rows for tables that other pods order, and work them off as jobs. Unlike an append to a
-// stream, that needs the connections beside the lanes. Each new pod creates a table and inserts the first row, so that
-// it is the table's sequencer. The table then replaces the one in the pod's slot.
+// tables is a workload in which every pod inserts rows into tables whose sequencers run on other pods, and processes
+// the rows as jobs. Unlike an append to a stream, this needs the connections for calls as well as those for
+// replication.
+//
+// Each new pod creates a table and inserts the first row, which makes that pod the table's sequencer. The table then
+// replaces the previous one in the pod's slot.
 type tables struct {
 	world   *world
 	access  access
@@ -39,10 +42,10 @@ type tables struct {
 
 	mu       sync.Mutex // guards what follows
 	inUse    [slots]string
-	serial   int64              // of the last table or row
+	serial   int64              // the number given to the last table or row
 	acked    map[string][]int64 // the rows of each table
 	received map[int64]bool     // the rows that have come as jobs
-	longest  time.Duration      // for which a pod has held a row, since report
+	longest  time.Duration      // the longest that a pod has delayed a row, since the last report
 }
 
 func startTables(w *world, a access) *tables {
@@ -56,7 +59,7 @@ func (t *tables) stop() {
 	t.running.Wait()
 }
 
-// use loads a pod from when it is ready until it is gone.
+// use runs the workload on a pod, from when the pod is ready until it is gone.
 func (t *tables) use(p *pod) {
 	ctx, cancel := context.WithCancel(t.ctx)
 	t.running.Go(func() {
@@ -138,7 +141,7 @@ func (t *tables) onTable(
 	return use(ctx, conn, table)
 }
 
-// insert sends each row once, so a table must not have it twice.
+// insert inserts a new row. It never retries, so a table must not contain a row twice.
 func (t *tables) insert(ctx context.Context, conn *pgx.Conn, table string) error {
 	id := t.next()
 	if _, err := conn.Exec(ctx, "INSERT INTO "+table+" VALUES ($1)", id); err != nil {
@@ -203,7 +206,7 @@ func (t *tables) check(ctx context.Context, p *pod) error {
 	total := 0
 	for _, table := range slices.Sorted(maps.Keys(t.acked)) {
 		total += len(t.acked[table])
-		err := await(ctx, func() error { // jobs that a deleted pod has delivered have to time out
+		err := await(ctx, func() error { // retry, because jobs that a deleted pod has delivered have to time out first
 			return s.run(ctx, func(ctx context.Context, conn *pgx.Conn) error { return t.checkTable(ctx, conn, table) })
 		})
 		if err != nil {

@@ -19,7 +19,7 @@ import (
 const (
 	maxHosts   = 5
 	clientHost = 0   // also has the name server
-	imageUser  = 900 // and group
+	imageUser  = 900 // the image's user id, and also its group id
 )
 
 // world is the network, and the directory with all volumes and logs.
@@ -33,7 +33,7 @@ type world struct {
 	running sync.WaitGroup          // goroutines that use the network
 
 	mu    sync.Mutex // guards spare
-	spare int        // the place in the network that was given up last
+	spare int        // the position in the network whose address was freed last
 }
 
 func openWorld(o options, fail context.CancelCauseFunc) (w *world, err error) {
@@ -59,7 +59,7 @@ func (w *world) close() error {
 	return errors.Join(err, w.net.Close())
 }
 
-// readdress gives a host the address that another has had last.
+// readdress moves a host to the address that another host freed last, and returns that address.
 func (w *world) readdress(host int) (string, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -76,7 +76,7 @@ func (w *world) volume(name string) (string, error) {
 
 // container is a process of the image.
 type container struct {
-	name    string // of its host, and of its log
+	name    string // its host name, and the name of its log
 	host    int
 	old     bool // it has the program of the earlier release
 	command []string
@@ -89,9 +89,9 @@ type mount struct {
 	readOnly       bool
 }
 
-// enterImage makes a root of this machine's programs and the mounts, and runs a command in it. It runs in a mount
-// namespace of its own, so its mounts end with the command. Its arguments are triples of a source, a target and a mode,
-// then --, then the command.
+// enterImage is a shell script that builds a root file system from this machine's programs and the container's mounts,
+// and runs a command in it. It runs in its own mount namespace, so the mounts disappear with the command. Its
+// arguments are triples of a source, a target and a mode, then "--", then the command.
 const enterImage = `
 mount -t tmpfs -o mode=755 image "$root"
 cd "$root"
@@ -141,7 +141,7 @@ func (w *world) start(c container) (p *launch.Process, err error) {
 	return p, err
 }
 
-// execute runs a container to its end, and returns its output. No other one may have its name meanwhile.
+// execute runs a container until it exits, and returns its output. No other container may use the same name meanwhile.
 func (w *world) execute(ctx context.Context, c container) (string, error) {
 	if err := os.RemoveAll(w.log(c.name)); err != nil {
 		return "", err

@@ -4,4 +4,6 @@
 //	go test ./tools/disasters -run . -v -args -megabytes 100
 //
 // TestFailover loses only the node of a sequencer, as often as -failovers says, and demands that no session notices.
+//
+// To run all drills: go test ./tools/disasters -run .
 package disasters

@@ -10,6 +10,8 @@
 // path to the failure. The line before the path is
 //
 //	broken: <scope>: <check>: <detail>
+//
+// To test the search itself: go test ./replication/explore
 package main
 
 import (
@@ -98,7 +100,7 @@ func choose(name string) ([]explore.Scope, error) {
 	return chosen, nil
 }
 
-// search exhausts one scope, as far as it can.
+// search explores all states of one scope, as far as the limits allow, and prints the result.
 func search(s explore.Scope, o explore.Options, quiet bool, out io.Writer) (*explore.Result, error) {
 	began := time.Now()
 	if !quiet {
@@ -128,7 +130,7 @@ func standing(p explore.Progress, took time.Duration) string {
 	return fmt.Sprintf("%d states, up to %d actions deep, %v, %.0f states/s", p.Worlds, p.Depth, took.Round(time.Second/10), float64(p.Worlds)/took.Seconds())
 }
 
-// progress prints now and then how far a search is.
+// progress returns a callback that prints the progress of a search every five seconds.
 func progress(began time.Time, out io.Writer) func(explore.Progress) bool {
 	const every = 5 * time.Second
 	var lock = make(chan time.Time, 1)

@@ -9,4 +9,6 @@
 //	LONG_TESTS=1 go test ./tools/footprint -v -run Footprint//large_rows   one dimension
 //
 // WALLE_PROGRAM names another program to test. The peak of a node's memory is known only on Linux.
+//
+// To run the quick sample: go test -run . ./tools/footprint
 package footprint

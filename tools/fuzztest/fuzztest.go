@@ -1,8 +1,10 @@
-// Package fuzztest has go test run a fuzz target on thousands of inputs that are the same in every run.
+// Package fuzztest runs a fuzz target on thousands of inputs that are the same in every run.
 //
 // Go's fuzzer cannot be repeated: its inputs depend on the clock. A commit that passed it once may fail the next
 // time, so CI does not run it. The inputs here are variations of the target's seeds, and depend on nothing else.
 // go test -fuzz works as always, and is the tool for a long search.
+//
+// To test it: go test ./tools/fuzztest
 package fuzztest
 
 import (

@@ -43,7 +43,7 @@ func (m mutator) change(value, other any) any {
 	panic(fmt.Sprintf("fuzztest: no variations of a %T", value))
 }
 
-// edges are bytes at which lengths, signs, encodings and quotes go wrong.
+// edges are the bytes that most often expose bugs in lengths, signs, encodings and quoting.
 const edges = "\x00\x01\x7f\x80\xff\n\r\t '\"\\"
 
 // edit returns a copy of data in which one piece is replaced.
@@ -52,7 +52,7 @@ func (m mutator) edit(data, other []byte) []byte {
 	var piece []byte
 	switch m.IntN(7) {
 	case 0: // the piece is deleted
-	case 1: // so is the end
+	case 1: // everything from the piece on is deleted
 		to = len(data)
 	case 2:
 		piece = slices.Repeat(data[from:to], 2+m.IntN(8))

@@ -1,5 +1,7 @@
-// Package longtest tells tests how much time they may take. By default, go test runs a sample of each campaign, such as
-// its first seeds. With LONG_TESTS=1 in the environment, which make long sets, it runs all of it.
+// Package longtest tells tests how much time they may take. By default, go test runs only a sample of each large test
+// campaign, such as its first seeds. With LONG_TESTS=1 in the environment, campaigns run in full.
+//
+// The package has no tests of its own. To run the full campaigns: make long
 package longtest
 
 import (
@@ -13,7 +15,7 @@ import (
 // Wanted reports whether campaigns run in full. The flag -short overrides the environment.
 func Wanted() bool { return os.Getenv("LONG_TESTS") != "" && !testing.Short() }
 
-// Or returns the size of a campaign.
+// Or returns full if campaigns run in full, and sample otherwise.
 func Or[T any](sample, full T) T {
 	if Wanted() {
 		return full
@@ -21,7 +23,7 @@ func Or[T any](sample, full T) T {
 	return sample
 }
 
-// Only skips a test that repeats others in another setting, unless campaigns run in full.
+// Only skips the test unless campaigns run in full. It is for tests that repeat other tests in a different setting.
 func Only(t testing.TB) {
 	t.Helper()
 	if !Wanted() {

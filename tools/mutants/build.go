@@ -100,8 +100,8 @@ func writeOverlay(dir string, files map[string][]byte) (string, error) {
 	return overlay, os.WriteFile(overlay, text, 0o644)
 }
 
-// build builds the programs that hunt the mutants in dir, and returns them by package. Each has only its own mutants,
-// because a changed package makes Go compile all that depend on it.
+// build builds the hunters' programs in dir, and returns their paths by package. Each program contains only its own
+// mutants, because every changed package makes Go recompile all packages that depend on it.
 func build(root, dir string, chosen []mutant) (programs map[string]string, err error) {
 	byProgram := make(map[string][]mutant)
 	for _, m := range chosen {

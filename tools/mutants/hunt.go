@@ -32,13 +32,14 @@ func (h hunter) String() string {
 	return [...]string{"seeds", "scripts", "stores", "nodes", "worlds", "shared", "senders", "scenes", "readers", "workers"}[h]
 }
 
-// test selects scripted tests. Unlike a seed, a script tells the same story after the simulator has changed.
+// test selects scripted tests. Unlike a seed, a script still produces the same scenario after the simulator has
+// changed.
 type test struct {
-	dir string // of the package
+	dir string // the package's directory
 	run string // as for go test -run; empty means all
 }
 
-// maybeTest returns the tests that have to catch the mutant; ok is false if seeds have to.
+// maybeTest returns the tests that have to catch the mutant. ok is false if the mutant is hunted with seeds instead.
 func (m *mutant) maybeTest() (t test, ok bool) {
 	switch {
 	case m.test != test{}:
@@ -58,8 +59,8 @@ type options struct {
 	root     string            // directory of the module
 	seeds    int               // a mutant survives if it passes this many
 	cores    int               // number of mutants hunted at the same time
-	patience time.Duration     // for one mutant
-	programs map[string]string // of the hunters, by package
+	patience time.Duration     // the time limit for one mutant
+	programs map[string]string // the paths of the hunters' programs, by package
 }
 
 // verdict is the result for one mutant.
@@ -102,7 +103,7 @@ func (o *options) run(m *mutant, active string, first, last int) ([]byte, error)
 	run := exec.Command(binary, "-first", strconv.Itoa(first), "-last", strconv.Itoa(last))
 	if t, ok := m.maybeTest(); ok {
 		run = exec.Command(binary, "-test.failfast", "-test.run="+t.run)
-		if active != "" { // it ends at the first failure, and Go's scheduler may hide a break from one run
+		if active != "" { // repeat, because Go's scheduler may hide a break in one run; the first failure ends it
 			run.Args = append(run.Args, "-test.count=5")
 		}
 		run.Dir = filepath.Join(o.root, t.dir) // where its testdata is
@@ -131,7 +132,8 @@ func (o *options) run(m *mutant, active string, first, last int) ([]byte, error)
 var (
 	failedSeed = regexp.MustCompile(`(?m)^(?: +\S+: )?seed (\d+): (.+)$`)
 	failedTest = regexp.MustCompile(`(?m)^ *--- FAIL: (\S+)`)
-	// overflow ends a test program before it can name the test. In C, it is a segmentation violation.
+	// overflow matches a stack overflow, which ends a test program before it can name the test. In C code, the
+	// overflow shows as a segmentation violation.
 	overflow = regexp.MustCompile(`(?m)^(fatal error: stack overflow|signal arrived during cgo execution)$`)
 )
 
@@ -153,7 +155,7 @@ func (v *verdict) read(out []byte) {
 	found := failedTest.FindAllSubmatch(out, -1)
 	switch {
 	case found != nil:
-		v.killed, v.by = true, string(found[len(found)-1][1]) // of nested tests the innermost
+		v.killed, v.by = true, string(found[len(found)-1][1]) // the innermost of nested tests
 	case overflow.Match(out):
 		v.killed, v.by = true, "a stack overflow in "+v.mutant.test.run
 	default:

@@ -6,6 +6,11 @@
 //	go run ./tools/mutants -sample 3      a sample of those that are always caught soon
 //	go run ./tools/mutants -run lease    those whose name matches
 //	go run ./tools/mutants -in ^engine   those that the tests of these packages have to catch
+//
+// Each break is called a mutant. Its hunter is the simulator or test that has to catch it, and a hunt is one run of
+// that hunter against the mutant.
+//
+// To test that every mutant still applies to the source: go test ./tools/mutants
 package main
 
 import (
@@ -27,8 +32,8 @@ func main() {
 	}
 }
 
-// quickSeeds is how many seeds a quick hunt tries for each mutant: some more than were needed
-// when the mutant was marked as quick.
+// quickSeeds is how many seeds a quick hunt tries for each mutant. That is somewhat more than were needed when the
+// mutants were marked as quick.
 const quickSeeds = 1000
 
 func run(args []string) error {
@@ -102,7 +107,7 @@ func huntAll(chosen []mutant, o options) ([]verdict, error) {
 	if o.programs, err = build(o.root, dir, chosen); err != nil {
 		return nil, err
 	}
-	passes := make(map[test]func() bool) // without a mutant; each test runs once
+	passes := make(map[test]func() bool) // whether a test passes without a mutant; each runs only once
 	for _, m := range chosen {
 		if t, ok := m.maybeTest(); ok {
 			passes[t] = sync.OnceValue(func() bool { return o.passes(&m, 0) })

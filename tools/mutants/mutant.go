@@ -8,13 +8,13 @@ import (
 // mutant is a small change that breaks the protocol on purpose.
 type mutant struct {
 	name   string // what it breaks, in a few words
-	dir    string // of the package; empty means replication
+	dir    string // the package's directory; empty means replication
 	file   string // name of the file in dir
 	old    string // must occur exactly once in file
 	new    string // may differ from old only within the body of one function
 	rests  string // what depends on the line: an invariant of package replication, or another guarantee
 	hunter hunter // the program that has to catch it
-	test   test   // if set, this test has to catch it, and hunter does not count
+	test   test   // if set, this test has to catch the mutant, and hunter is ignored
 	quick  bool   // the first few seeds catch it, so a quick hunt includes it
 }
 

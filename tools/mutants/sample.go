@@ -5,17 +5,19 @@ import (
 	"slices"
 )
 
-// isCertain reports whether every hunt catches the mutant, and soon: it has a script, or the first seeds of the protocol's
-// simulator catch it. With whole nodes or real stores, a seed does not always give the same run.
+// isCertain reports whether the mutant is always caught, and quickly. That is so if it has a scripted test, or if the
+// first seeds of the protocol's simulator catch it. With whole nodes or real stores, a seed does not always give the
+// same run.
 func (m *mutant) isCertain() bool {
 	_, scripted := m.maybeTest()
 	return scripted || m.quick && m.hunter == seeds
 }
 
-// samples is into how many parts the certain mutants are divided.
+// samples is the number of parts into which sampleOf divides the mutants that are always caught.
 const samples = 20
 
-// sampleOf returns part n of the certain mutants. Those of one program stay together, so a part needs few builds.
+// sampleOf returns part n of the mutants that are always caught (see isCertain). The mutants of one program stay
+// together, so that a part needs few builds.
 func sampleOf(all []mutant, n int) (part []mutant) {
 	certain := slices.DeleteFunc(slices.Clone(all), func(m mutant) bool { return !m.isCertain() })
 	slices.SortStableFunc(certain, func(a, b mutant) int {

@@ -15,7 +15,7 @@ import (
 	"github.com/walle-log/walle/tools/contest"
 )
 
-// The roles, and the password of all three.
+// These are the three roles, and the password that they share.
 const superuser, leaderRole, neighbourRole, password = "walle", "payments", "reports", "secret"
 
 // cluster runs on loopback with TLS, because without it all clients act as one role. Clients use its first node.

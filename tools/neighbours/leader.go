@@ -14,7 +14,7 @@ import (
 
 const (
 	appendEvery = 10 * time.Millisecond
-	// reliedOn is the part of the lease of 2 s on which a program may rely, from when it has sent a renewal.
+	// reliedOn is how long a program may rely on its 2 s lease, counted from when it sent the renewal.
 	reliedOn = 1500 * time.Millisecond
 	// warmUp is how long the neighbour runs before appends are timed.
 	warmUp = time.Second
@@ -24,12 +24,12 @@ const (
 
 // outcome is what the leader has seen beside one neighbour.
 type outcome struct {
-	times      []time.Duration // of appends
+	times      []time.Duration // the latencies of its appends
 	lostLeases int
-	rounds     int // that the neighbour has completed
+	rounds     int // how many rounds the neighbour has completed
 }
 
-// percentile is in milliseconds.
+// percentile returns a percentile of the append latencies, in milliseconds.
 func (o outcome) percentile(p int) float64 {
 	return 1000 * slices.Sorted(slices.Values(o.times))[len(o.times)*p/100].Seconds()
 }
@@ -45,8 +45,8 @@ func newLeader(ctx context.Context, c *cluster) (*leader, error) {
 	return &leader{conn: conn}, err
 }
 
-// lead claims the stream, and appends for warmUp and length. A slow append also counts for those that were due meanwhile,
-// or a pause of a second would be only one sample in hundreds.
+// lead claims the stream, and appends for warmUp plus length. A slow append also adds samples for the appends that
+// were due meanwhile. Otherwise a pause of a second would be only one sample among hundreds (coordinated omission).
 func (l *leader) lead(ctx context.Context, length time.Duration) error {
 	if _, err := l.conn.Exec(ctx, claim); err != nil {
 		return err

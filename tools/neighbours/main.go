@@ -5,6 +5,8 @@
 // The leader has a lease of 2 s, renews it itself, and makes 100 small appends a second. Each neighbour runs twice: against
 // the leader's node, and as a control against an unrelated cluster on the same machine. So the comparison leaves out what
 // any load does to the machine's processors and disk. The exit code is 1 if a target is missed.
+//
+// It has no tests. To check that it builds: go test ./tools/neighbours
 package main
 
 import (
@@ -64,7 +66,7 @@ func (o options) run(ctx context.Context) (err error) {
 	return o.compare(ctx, chosen, own, unrelated)
 }
 
-// choose returns the neighbours with some names, or all.
+// choose returns the neighbours with the given names, or all neighbours if there are no names.
 func choose(names []string) (chosen []neighbour, err error) {
 	var known []string
 	for _, n := range neighbours {

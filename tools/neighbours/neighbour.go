@@ -45,7 +45,7 @@ func (n neighbour) target(control float64) float64 {
 	return max(2*control, 25)
 }
 
-// session is one of a neighbour's.
+// session is one of a neighbour's sessions.
 type session struct {
 	*pgx.Conn
 	cluster *cluster
@@ -89,8 +89,8 @@ func appendLarge(ctx context.Context, s session) error {
 	return err
 }
 
-// runBeside runs the neighbour while do runs. It gets a process of its own, or its goroutines would delay the leader's.
-// That process prints a line when it has connected, and its number of rounds when its input ends.
+// runBeside runs the neighbour while do runs. The neighbour gets its own process, so that its goroutines do not delay
+// the leader's. That process prints a line when it has connected, and prints its number of rounds when its input ends.
 func (n neighbour) runBeside(ctx context.Context, c *cluster, do func(context.Context) error) (rounds int, err error) {
 	cmd := exec.CommandContext(ctx, os.Args[0], "-walle", c.Program, "-data", c.Dir, "-as-neighbour-of", c.Nodes[0].SQL, n.name)
 	cmd.Stderr = os.Stderr
@@ -107,7 +107,7 @@ func (n neighbour) runBeside(ctx context.Context, c *cluster, do func(context.Co
 	return rounds, errors.Join(err, scanErr, cmd.Wait())
 }
 
-// run is that process.
+// run is the main function of the neighbour's process (see runBeside).
 func (n neighbour) run(ctx context.Context, c *cluster) error {
 	sessions, err := n.connect(ctx, c)
 	if err != nil {

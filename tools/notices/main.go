@@ -1,10 +1,12 @@
-// Command notices prints the licences of all that is linked into walle besides its own
-// source: of Go, of each module, of packages and source files that have one of their own, of the
-// library that the console embeds, and of PostgreSQL's catalogs. A release has to carry them.
+// Command notices prints the licences of everything that is linked into walle besides its own source. That covers Go,
+// each module, the packages and source files that have their own licence, the library that the console embeds, and
+// PostgreSQL's catalogs. A release has to include them.
 //
 //	go run ./tools/notices >THIRD_PARTY_NOTICES
 //
 // It fails if a module has no licence.
+//
+// To test it: go test ./tools/notices
 package main
 
 import (
@@ -55,12 +57,12 @@ func run(out io.Writer) error {
 	return nil
 }
 
-// module is what go list tells of one.
+// module is a module as "go list" describes it.
 type module struct {
 	Path, Version, Dir string
 	Main               bool
 
-	folders []string // of its linked packages, and above them
+	folders []string // the directories of its linked packages, and their parents
 }
 
 // linked lists the modules with packages in walle, and Go itself.

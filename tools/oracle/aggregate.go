@@ -13,7 +13,7 @@ type aggregateCall struct {
 	name, label string
 	args        []datum.OID
 	result      datum.OID
-	ordered     bool // the order of the input shows in the result
+	ordered     bool // the result depends on the order of the input
 	constant    bool // the last argument is a constant
 }
 

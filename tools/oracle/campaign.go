@@ -24,7 +24,7 @@ type campaign struct {
 	dsn      string
 	listed   listed
 	coverage *coverage
-	corpus   *corpus // of the queries to change, nil to make new ones
+	corpus   *corpus // the queries to mutate; nil to generate new ones
 }
 
 func (c *campaign) run(ctx context.Context) (*findings, error) {
@@ -77,12 +77,12 @@ func (c *campaign) one(ctx context.Context) error {
 	return err
 }
 
-// A worker has a connection of its own.
+// A worker runs cases of a campaign, on its own connections.
 type worker struct {
 	*campaign
 	pg    *postgres
-	node  *postgres // of WALLE; nil if package query answers
-	panel *panel    // answers in a campaign over plans; else nil
+	node  *postgres // a session of WALLE; nil if package query answers in this process
+	panel *panel    // answers the queries in a campaign over plans; otherwise nil
 	found *findings
 }
 
@@ -105,7 +105,7 @@ func (w *worker) try(ctx context.Context, n int64, statement *node) error {
 		w.mutant(n, statement, d)
 		return nil
 	}
-	if w.panel != nil && d.ours.code == "57014" { // each attempt to shrink it would take as long
+	if w.panel != nil && d.ours.code == "57014" { // a timeout: each attempt to shrink it would take as long
 		w.found.add(w.listed, n, statement, d)
 		return nil
 	}
@@ -127,8 +127,8 @@ func (w *worker) try(ctx context.Context, n int64, statement *node) error {
 	return nil
 }
 
-// mutant files the difference of a mutant, which has no parts to look at: two errors are as good
-// as one.
+// mutant records the difference for a mutated query. Such a query has no tree of parts, so the cause of an error
+// cannot be traced. If both sides fail, that counts as agreement, unless WALLE has an internal error or a timeout.
 func (w *worker) mutant(n int64, statement *node, d difference) {
 	if d.theirs.code != "" && d.ours.code != "" && d.ours.code != "XX000" && d.ours.code != "57014" {
 		w.found.ran(true)
@@ -137,7 +137,7 @@ func (w *worker) mutant(n int64, statement *node, d difference) {
 	w.found.add(w.listed, n, statement, d)
 }
 
-// difference kinds
+// These are the special kinds of difference.
 const (
 	same    = ""
 	refused = "refused"
@@ -145,11 +145,12 @@ const (
 	undecided = "undecided"
 )
 
-// decides are the forms that must not evaluate all of their operands.
+// decides holds the forms that must not evaluate all of their operands.
 var decides = map[string]bool{"CASE": true, "CASE of a value": true, "COALESCE": true}
 
-// explain finds out whether a difference is only in which parts are evaluated: one side's error
-// is that of a part, and the other side has it too when the part stands alone.
+// explain finds out whether the two sides differ only in which parts of the statement they evaluate. That is the case
+// if one side's error comes from a part, and the other side has the same error when that part runs alone. explain then
+// changes d.kind.
 func (w *worker) explain(ctx context.Context, statement *node, d *difference) error {
 	if w.panel != nil || d.theirs.code == d.ours.code || d.ours.code == "XX000" || d.ours.code == "57014" {
 		return nil
@@ -168,7 +169,7 @@ func (w *worker) explain(ctx context.Context, statement *node, d *difference) er
 	for _, sql := range slices.Compact(parts) {
 		ours := askLocal(ctx, sql)
 		if d.theirs.code != "" && (ours.code == d.theirs.code || ours.isRefused()) {
-			d.kind = name // or would have, if it were not refused
+			d.kind = name // WALLE has the same error, or refuses the part
 			return nil
 		}
 		if d.ours.code == "" || d.theirs.code == "" && decides[statement.label] {
@@ -190,10 +191,10 @@ func (w *worker) explain(ctx context.Context, statement *node, d *difference) er
 type difference struct {
 	kind         string
 	theirs, ours answer
-	released     bool // theirs is of the previous release, not of PostgreSQL
+	released     bool // theirs comes from the previous release, not from PostgreSQL
 }
 
-// compare asks both sides. What takes PostgreSQL too long is passed over.
+// compare runs a statement on both sides. A statement that takes PostgreSQL too long counts as no difference.
 func (w *worker) compare(ctx context.Context, sql string) (difference, error) {
 	if w.panel != nil {
 		return w.panel.compare(ctx, sql)
@@ -221,7 +222,8 @@ func (d *difference) classify(messages bool) string {
 		return "takes for ever"
 	case b.isRefused() && a.code != "0A000":
 		return refused
-	case a.isTooLarge() && b.code != "": // whatever our limits or another of its errors is called
+	// Any error will do: WALLE's limits have other codes, or it meets another error first.
+	case a.isTooLarge() && b.code != "":
 		return same
 	case a.code != b.code:
 		return fmt.Sprintf("%s instead of %s", orValue(b.code), orValue(a.code))
@@ -245,7 +247,7 @@ func (d *difference) classify(messages bool) string {
 
 var floats = regexp.MustCompile(`-?[0-9]+\.?[0-9]*(e[-+][0-9]+)?`)
 
-// nearly says whether two rows differ only in the last digits of floats.
+// nearly reports whether two rows differ only in the last digits of floats.
 func nearly(a, b string) bool {
 	x, y := floats.FindAllString(a, -1), floats.FindAllString(b, -1)
 	if len(x) != len(y) || floats.ReplaceAllString(a, "") != floats.ReplaceAllString(b, "") {

@@ -8,8 +8,8 @@ import (
 	"github.com/walle-log/walle/query/pgdata"
 )
 
-// functions are the names of the scalar functions that a user may call: what depends on
-// the server, the clock or chance is left out, and so is what only operators use.
+// functions lists the names of the scalar functions that a user may call. It omits functions that depend on the
+// server, the clock or chance, and those that only operators use.
 var functions = strings.Fields(`
 abs acos acosd acosh age array_append array_cat array_dims array_fill array_length array_lower array_ndims array_position
 array_positions array_prepend array_remove array_replace array_to_json array_to_string array_upper ascii asin asind asinh
@@ -30,12 +30,12 @@ bool bpchar date float4 float8 int2 int4 int8 name oid text timestamptz like not
 
 // A producer is a function, an operator or a cast that yields a type.
 type producer struct {
-	label  string // how a difference is named after it
+	label  string // names the differences that it causes
 	args   []datum.OID
 	result datum.OID
-	// write makes the expression of its operands.
+	// write returns the parts of the expression, given its operands.
 	write func(args []*node) []any
-	// variadic operands may be added of the last type.
+	// variadic is true if more operands of the last type may be added.
 	variadic bool
 }
 
@@ -66,7 +66,7 @@ func loadCatalog() *catalog {
 	return c
 }
 
-// add files p, once for each element type that a polymorphic one may have.
+// add adds p to the producers of its result type. A polymorphic producer is added once for each element type.
 func add(to map[datum.OID][]producer, p producer) {
 	elements := []datum.OID{0}
 	if slices.ContainsFunc(append(p.args, p.result), isPolymorphic) {
@@ -87,7 +87,8 @@ func add(to map[datum.OID][]producer, p producer) {
 
 func isPolymorphic(t datum.OID) bool { return bind(t, datum.Int4OID) != t }
 
-// bind puts an element type in the place of a polymorphic one.
+// bind returns the concrete type for the polymorphic type t, given an element type. Other types are returned
+// unchanged.
 func bind(t, elem datum.OID) datum.OID {
 	switch t {
 	case datum.AnyElementOID, datum.AnyCompatibleOID, datum.AnyNonArrayOID, datum.AnyCompatibleNonArrayOID, datum.AnyOID:

@@ -2,7 +2,7 @@ package main
 
 import "github.com/walle-log/walle/query/datum"
 
-// clauses is a query with one of the clauses that the other forms leave out.
+// clauses returns a query with one of the clauses that the other forms leave out.
 func (g *generator) clauses() *node {
 	src := g.source("v")
 	id := src.columns[0].name
@@ -44,10 +44,11 @@ func (g *generator) clauses() *node {
 	})
 }
 
-// lateralOn is what a LEFT JOIN needs; elsewhere it is an error on both sides.
+// lateralOn returns " on true" or nothing, at random. A LEFT JOIN needs it, and with other joins both sides must
+// reject it.
 func (g *generator) lateralOn() *node { return text(pick(g, []string{"", " on true"})) }
 
-// using joins by names.
+// using returns a join with USING.
 func (g *generator) using() *node {
 	left, right := g.source("l"), g.source("r")
 	how := pick(g, []string{" join ", " left join ", " right join ", " full join "})

@@ -2,8 +2,8 @@ package main
 
 import "github.com/walle-log/walle/query/datum"
 
-// correlated is a query with a subquery over rows of its own and of the query around it: as a
-// value, as what a row is compared with, or with an aggregate that belongs to either query.
+// correlated returns a query with a correlated subquery. The subquery is used as a value or in a row comparison, or
+// has an aggregate that belongs to either query.
 func (g *generator) correlated() *node {
 	outer, inner := g.source("v"), g.source("w")
 	id, innerID := outer.columns[0].name, inner.columns[0].name
@@ -39,7 +39,7 @@ func (g *generator) correlated() *node {
 	return queryNode("grouping", "select "+id+" % 2, "+id+" > 1, "+what+", ", agg, " from ", outer.from, " group by "+sets+having)
 }
 
-// exists is a condition over rows of another source.
+// exists returns an EXISTS condition over the rows of another source.
 func (g *generator) exists(id string) *node {
 	src := g.source("e")
 	cond := g.over(src.columns, func() *node { return g.expr(datum.BoolOID, 1) })

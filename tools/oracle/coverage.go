@@ -14,8 +14,8 @@ import (
 	"github.com/walle-log/walle/query/pgdata"
 )
 
-// coverage is the functions that a campaign has called: those in statements whose answers, on
-// which both agree, have a value that is not null.
+// coverage counts the functions that a campaign has called. A call counts only if both sides agree on the statement's
+// answer, and the answer has a value that is not null.
 type coverage struct {
 	mu     sync.Mutex
 	called map[string]int
@@ -39,7 +39,7 @@ func (c *coverage) note(statement *node, a answer) {
 	})
 }
 
-// print lists what a user may call and no statement has.
+// print lists the functions that a user may call, but that no statement has called.
 func (c *coverage) print(w io.Writer) {
 	missing := map[string]bool{}
 	all := 0
@@ -53,11 +53,12 @@ func (c *coverage) print(w io.Writer) {
 
 var ofSession = regexp.MustCompile(`^(has_|current_|inet_|getpg|getdata|version|now|transaction_|statement_|to_reg|reg|col_desc|obj_desc|shobj|format_type)`)
 
-// callable are the names of the functions over types with literals that package query has.
+// callable returns the names of the functions that package query implements, and for whose argument types there are
+// literals.
 func callable() map[string]bool {
 	names := map[string]bool{}
 	data := pgdata.Load()
-	behind := map[uint32]bool{} // an operator
+	behind := map[uint32]bool{} // the functions that implement operators
 	for _, o := range data.Operators {
 		behind[o.Proc] = true
 	}

@@ -5,14 +5,15 @@ import (
 	"strings"
 )
 
-// A draft is a statement as tokens, without its blanks. Its changes keep the brackets balanced, and mostly the grammar
-// too, but no rule of names, types or levels. So they reach what a generator of valid statements never writes.
+// A draft is a statement that is being distorted, as a list of tokens without blanks. Its changes keep the brackets
+// balanced, and mostly keep the grammar, but ignore the rules for names, types and query levels. So they produce
+// statements that a generator of valid SQL never writes.
 type draft struct {
 	*generator
 	tokens []string
 }
 
-// span is the tokens from one index up to, but not including, another.
+// span is a range of tokens, from index from up to but not including index to.
 type span struct{ from, to int }
 
 // clauseWords begin the clauses that can be moved.
@@ -34,7 +35,7 @@ func (g *generator) distorted(sql string) string {
 	return strings.NewReplacer(" . ", ".", ": :", "::", "$ ", "$").Replace(strings.Join(d.tokens, " "))
 }
 
-// at returns "" outside the statement.
+// at returns token i, or "" if i is outside the statement.
 func (d *draft) at(i int) string {
 	if i < 0 || i >= len(d.tokens) {
 		return ""
@@ -71,7 +72,7 @@ func (d *draft) rename() {
 	}
 }
 
-// nameBrackets puts a name in the place of all that some brackets enclose. It prefers those that define a name.
+// nameBrackets replaces the content of a pair of brackets with a name. It prefers brackets that follow AS.
 func (d *draft) nameBrackets() {
 	names, opening := d.names(), d.places(func(i int) bool { return d.tokens[i] == "(" && d.at(i-1) == "as" })
 	if opening == nil || d.chance(25) {
@@ -134,8 +135,8 @@ func (d *draft) endOfCall(name int) int {
 	return end
 }
 
-// nest puts a part into itself, sometimes so often that no doubling of the work would go unnoticed. The part may be the
-// whole statement, as a subquery.
+// nest nests a part of the statement inside itself. Sometimes it does so 40 times, which exposes any work that doubles
+// with each level. The part may be the whole statement, as a subquery.
 func (d *draft) nest() {
 	if d.chance(25) {
 		d.tokens = slices.Concat([]string{"select", "("}, d.tokens, []string{")"})

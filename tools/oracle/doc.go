@@ -45,4 +45,6 @@
 // transactions.go runs them, and judge.go says which answers are valid. nested.go makes queries from the grammar in
 // nested_forms.go, and plans.go runs them over the streams of fixture.go. distort.go makes statements invalid, and
 // survival.go runs those. migrations.go makes and runs transactions with DDL.
+//
+// To test it: go test -run . ./tools/oracle
 package main

@@ -13,12 +13,12 @@ type column struct {
 	t    datum.OID
 }
 
-// A generator makes one statement. It is deterministic in its random source.
+// A generator makes one statement. The same random source always gives the same statement.
 type generator struct {
 	rng     *rand.Rand
 	catalog *catalog
-	columns []column // in scope
-	table   *table   // that queries read; nil if they make their own rows
+	columns []column // the columns that are in scope
+	table   *table   // the table that queries read; nil if they make their own rows
 }
 
 func pick[T any](g *generator, list []T) T { return list[g.rng.IntN(len(list))] }
@@ -73,7 +73,7 @@ func (g *generator) columnOf(t datum.OID) (string, bool) {
 	return pick(g, names), true
 }
 
-// produced calls one of the producers.
+// produced returns a call of one of the producers in list.
 func (g *generator) produced(list []producer, t datum.OID, depth int) *node {
 	if len(list) == 0 {
 		return g.form(t, depth)
@@ -96,7 +96,7 @@ func (g *generator) produced(list []producer, t datum.OID, depth int) *node {
 	return expression(t, p.label, p.write(args)...)
 }
 
-// producerOf chooses a name first, so that a name of many signatures is not all there is.
+// producerOf picks a producer. It chooses a name first, so that names with many signatures do not dominate.
 func (g *generator) producerOf(list []producer) producer {
 	name := func(p producer) string {
 		name, _, _ := strings.Cut(p.label, "(")
@@ -120,7 +120,7 @@ func (g *generator) producerOf(list []producer) producer {
 	return pick(g, same)
 }
 
-// meaningful mostly puts a word that the function knows in the place of a random text.
+// meaningful usually replaces argument i, a random text, with a word that the function understands, such as a format.
 func (g *generator) meaningful(p producer, i int, args []*node) {
 	name, ok := strings.CutPrefix(p.label, "function ")
 	if !ok || p.args[min(i, len(p.args)-1)] != datum.TextOID && p.args[min(i, len(p.args)-1)] != datum.NameOID || !g.chance(85) {
@@ -155,7 +155,7 @@ func (g *generator) meaningful(p producer, i int, args []*node) {
 	}
 }
 
-// form is an expression with a syntax of its own.
+// form returns an expression that has special syntax, such as CASE.
 func (g *generator) form(t datum.OID, depth int) *node {
 	e := func(t datum.OID) *node { return g.expr(t, depth-1) }
 	if own := g.typedForm(t, e); own != nil && g.chance(60) {
@@ -183,7 +183,7 @@ func (g *generator) form(t datum.OID, depth int) *node {
 	return g.modified(t, e)
 }
 
-// modified is a cast with a type modifier.
+// modified returns a cast with a type modifier.
 func (g *generator) modified(t datum.OID, e func(datum.OID) *node) *node {
 	mods := map[datum.OID][]string{
 		datum.NumericOID: {"(5,2)", "(10)", "(3,5)", "(5,-2)"}, datum.VarcharOID: {"(1)", "(3)"}, datum.BPCharOID: {"(1)", "(6)"},
@@ -209,7 +209,7 @@ func (g *generator) modified(t datum.OID, e func(datum.OID) *node) *node {
 	return expression(t, "cast to "+name+mod, "(", e(from), ")::"+name+mod)
 }
 
-// typedForm is a form that only some types have, nil if t has none.
+// typedForm returns an expression with special syntax that only some types have. It returns nil if t has none.
 func (g *generator) typedForm(t datum.OID, e func(datum.OID) *node) *node {
 	switch t {
 	case datum.BoolOID:

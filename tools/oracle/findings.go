@@ -19,7 +19,7 @@ type kind struct {
 	count   int
 	reason  string // why it is listed, empty if it is not
 	example string
-	first   int64 // the case
+	first   int64 // the number of the first case with this kind
 }
 
 // findings is what a campaign has found so far.
@@ -69,7 +69,7 @@ func (f *findings) add(known listed, n int64, small *node, d difference) {
 	if k.example == "" || len(example) < len(k.example) {
 		k.example = example
 	}
-	if k.count == 1 && reason == "" { // who reads it need not wait for the campaign's end
+	if k.count == 1 && reason == "" { // print it at once, so that nobody has to wait for the campaign's end
 		fmt.Fprintf(os.Stderr, "case %d: %s\n%s\n", n, name, example)
 	}
 }
@@ -115,7 +115,8 @@ func (f *findings) print(w io.Writer, refused, known bool) {
 //go:embed listed.tsv
 var listedTSV string
 
-// listed are the differences that have a reason: a pattern over "kind: label TAB statement".
+// listed holds the known differences. Each has a reason, and a pattern that is matched against "kind: label TAB
+// statement".
 type listed []struct {
 	match  *regexp.Regexp
 	reason string

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// fixture is what the queries of a campaign over plans know of one node's streams.
+// fixture holds what the queries of a campaign over plans need to know about one node's streams.
 type fixture struct {
 	moments []string // the appended_at of each INSERT, in their order
 }
@@ -32,7 +32,7 @@ var fixtureStreams = []fixtureStream{
 	{indexedStream, "", 900, 150, 1},
 }
 
-// statements create and fill the stream. Each INSERT gives its rows one time.
+// statements returns the statements that create and fill the stream. All rows of one INSERT get the same appended_at.
 func (s fixtureStream) statements(rng *rand.Rand) []string {
 	list := []string{"create stream " + s.name + " (k int8, x int8)" + s.options}
 	if s.name == indexedStream {
@@ -83,7 +83,7 @@ func readFixture(ctx context.Context, node *postgres) (*fixture, error) {
 	return f, nil
 }
 
-// momentsAs replaces the times of f by those that the same entries have in another node.
+// momentsAs returns a Replacer that turns the times of f into those that the same entries have on another node.
 func (f *fixture) momentsAs(other *fixture) *strings.Replacer {
 	var pairs []string
 	for i, moment := range f.moments {

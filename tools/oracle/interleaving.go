@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// interleaving is the transactions of a few sessions on one shared stream, in the order in which their steps run.
+// interleaving holds the transactions of a few sessions on one shared stream, in the order in which their steps run.
 type interleaving struct {
 	shape shape
 	steps []step
@@ -15,7 +15,7 @@ type interleaving struct {
 // shape is a kind of stream with the columns k and v, and a table that behaves in the same way.
 type shape struct {
 	stream, table string
-	columns, row  string // of an INSERT; row is a format for k and v
+	columns, row  string // the column list of an INSERT, and a format for a row with k and v
 	onConflict    string
 }
 
@@ -28,7 +28,9 @@ var shapes = []shape{
 	{"table RELATION " + furtherKey, furtherKey, "(k, v)", "(%v, %v)", " on conflict do nothing"},
 }
 
-// furtherKey has k in a further key. The steps run one at a time, so a rival waits until the mark of a block expires.
+// furtherKey defines a table with k in a further key, that is, a unique key besides the primary key. The steps run one
+// at a time, so an INSERT that conflicts with an open transaction waits until that transaction's hold on the key
+// expires.
 const furtherKey = "(id serial primary key, k int, v int, part text default 'p', unique (k, part))"
 
 const (
@@ -37,10 +39,10 @@ const (
 	serializable   = "serializable"
 )
 
-// step is one Query. Its text calls the stream RELATION.
+// step is one Query message. In its text, RELATION stands for the stream.
 type step struct {
 	session int
-	level   string // of its transaction
+	level   string // the isolation level of its transaction
 	verb    verb
 	sql     string
 	reads   bool
@@ -62,7 +64,7 @@ const (
 type interleaver struct {
 	*rand.Rand
 	shape shape
-	rows  int // so far; each has another v
+	rows  int // the number of rows so far; each row has a different v
 }
 
 func newInterleaving(seed uint64, n int) interleaving {

@@ -9,32 +9,32 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// judge asks PostgreSQL about each step of an interleaving.
+// judge asks PostgreSQL for the right answer to each step of an interleaving.
 //
 // PostgreSQL cannot simply run the same steps, because it makes an INSERT wait for a key that another transaction has
-// not committed yet. So the judge rebuilds the scene for each step: the rows of the transaction's snapshot, those that
-// others have committed since, and its own. Then PostgreSQL runs the step, and must give the same answer. A snapshot
-// begins with the first read, as if the transaction had begun then.
+// not committed yet. So the judge rebuilds the situation for each step: the rows in the transaction's snapshot, the
+// rows that others have committed since, and the transaction's own rows. Then PostgreSQL runs the step, and must give
+// the same answer as WALLE. A snapshot begins with the first read, as if the transaction had begun then.
 //
-// A step may be refused instead, if another session has committed rows during its transaction. A SERIALIZABLE
-// transaction that commits rows must also get the same answers if it runs alone at that moment.
+// WALLE may refuse a step instead, if another session has committed rows during the transaction. A SERIALIZABLE
+// transaction that commits rows must also get the same answers when it runs alone at the moment of its commit.
 type judge struct {
-	name        string // of the stream and the table
+	name        string // the name of the stream and of the table
 	shape       shape
-	own, others *pgconn.PgConn // to PostgreSQL: for the transaction, and for the commits of all others
-	err         error          // of the connections, or of setting a scene
+	own, others *pgconn.PgConn // connections to PostgreSQL: for the transaction, and for the commits of all others
+	err         error          // an error of the connections, or of rebuilding a situation
 
 	committed []string // rows, in their order
 	refusals  int
 }
 
-// transaction is what the judge knows of a block.
+// transaction is what the judge knows about an open transaction block.
 type transaction struct {
-	began    int  // how many rows were committed by then
+	began    int  // how many rows were committed when it began
 	snapshot int  // how many of them it sees
 	fixed    bool // snapshot does not change any more
 	failed   bool
-	rows     []string // that it has inserted
+	rows     []string // the rows that it has inserted
 	saved    int      // how many of them its savepoint keeps
 	history  []answered
 }
@@ -76,7 +76,8 @@ func (j *judge) checkStatement(ctx context.Context, t *transaction, s step, got 
 	}
 	j.fill(ctx, j.committed[:t.snapshot])
 	j.must(ctx, j.own, "begin isolation level repeatable read; select 1")
-	// A lost race for a key need not show before the commit, but a read must not have the key twice.
+	// If the transaction has lost a race for a key, the error may wait until the commit. But a read must not show the
+	// key twice.
 	want := j.send(ctx, j.own, j.shape.insert(t.rows, !s.reads))
 	if want.code == "" {
 		j.must(ctx, j.others, j.shape.insert(withoutKeys(j.committed[t.snapshot:], t.rows), false))
@@ -114,7 +115,7 @@ func (j *judge) checkCommit(ctx context.Context, t *transaction, s step, got out
 	return expect(got, outcome{results: "COMMIT [] "})
 }
 
-// mayRefuse reports whether got is a refusal for which another session's commit gives a reason, and counts it.
+// mayRefuse reports whether got is a refusal that another session's commit justifies. It counts such refusals.
 func (j *judge) mayRefuse(t *transaction, s step, got outcome) bool {
 	concurrent := j.committed[t.began:]
 	lostKey := j.shape.onConflict != "" && len(withoutKeys(concurrent, t.rows)) < len(concurrent)

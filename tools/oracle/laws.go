@@ -75,8 +75,8 @@ func shuffled(g *generator, list []string) []string {
 	return list
 }
 
-// reordered does not begin with a cross join if the query reads versions. The planner would keep that join, which
-// takes minutes.
+// reordered returns q with its tables and conditions shuffled. If the query reads versions, the new order never begins
+// with a cross join, because the planner would keep that join, which takes minutes.
 func (q lawQuery) reordered(g *generator) lawQuery {
 	q = lawQuery{q.result, shuffled(g, q.tables), shuffled(g, q.conds)}
 	connects := func(cond string) bool {
@@ -88,7 +88,7 @@ func (q lawQuery) reordered(g *generator) lawQuery {
 	return q
 }
 
-// over returns the query's text for the stream with so many indexes.
+// over returns the query's text for the stream that has the given number of indexes.
 func (q lawQuery) over(indexes int) string {
 	stream := fmt.Sprintf("events_%d ", indexes)
 	return "select " + q.result + " from " + stream + strings.Join(q.tables, ", "+stream) + " where " + strings.Join(q.conds, " and ")
@@ -178,7 +178,8 @@ func (m *measured) run(ctx context.Context, node *postgres) error {
 	return err
 }
 
-// fewEntries count as the least that a query reads: an index on ranges cannot tell the entries of one summary apart.
+// fewEntries is the minimum that a query is counted as reading, because an index on ranges cannot tell apart the
+// entries of one summary.
 const fewEntries = 256
 
 func (m measured) beside(other measured) error {

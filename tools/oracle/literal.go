@@ -7,8 +7,8 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// literals are values of each type, as SQL; the edges are among them. The first is the
-// plainest, which shrinking tries.
+// literals holds values of each type as SQL, including the edge cases. The first value is the simplest, which
+// shrinking tries.
 var literals = map[datum.OID][]string{
 	datum.BoolOID:    {"true", "false", "null::bool"},
 	datum.Int2OID:    {"1::int2", "0::int2", "(-1)::int2", "2::int2", "7::int2", "32767::int2", "(-32768)::int2", "null::int2"},
@@ -50,7 +50,7 @@ var literals = map[datum.OID][]string{
 	arrayOf(datum.JSONBOID):       {`array['{"a": 1}'::jsonb]`, "array['1'::jsonb, null, '\"x\"']", "null::jsonb[]"},
 }
 
-// scalarTypes have casts among each other; elementTypes stand for polymorphic ones.
+// The generator casts among all scalarTypes, and substitutes elementTypes for polymorphic types.
 var (
 	scalarTypes = []datum.OID{
 		datum.BoolOID, datum.Int2OID, datum.Int4OID, datum.Int8OID, datum.Float4OID, datum.Float8OID, datum.NumericOID, datum.TextOID,
@@ -75,7 +75,7 @@ func known(t datum.OID) bool { return len(literals[t]) > 0 }
 
 func arrayOf(t datum.OID) datum.OID { return bind(datum.AnyArrayOID, t) }
 
-// Arguments of these functions have words of their own: a random text would only be an error.
+// words holds meaningful text arguments for some functions. A random text would only cause an error.
 var words = map[string][]string{
 	"date_trunc":   {"'day'", "'hour'", "'month'", "'week'", "'quarter'", "'year'", "'decade'", "'century'", "'millennium'", "'second'", "'milliseconds'", "'minute'", "'bogus'"},
 	"date_part":    {"'day'", "'epoch'", "'dow'", "'isodow'", "'doy'", "'week'", "'isoyear'", "'month'", "'quarter'", "'year'", "'decade'", "'century'", "'millennium'", "'microseconds'", "'milliseconds'", "'second'", "'hour'", "'timezone'", "'julian'", "'bogus'"},
@@ -87,7 +87,7 @@ var words = map[string][]string{
 	"format":       {"'%s'", "'%I and %L'", "'%2$s %1$s'", "'%-5s|'", "'%%'", "'%*s'", "'%d'"},
 }
 
-// patterns of to_char, to_date, to_timestamp and to_number, by the type that they format.
+// patterns holds the formats and inputs for to_char, to_date, to_timestamp and to_number, by their use.
 var patterns = map[string][]string{
 	"time": {"'YYYY-MM-DD'", "'YYYY-MM-DD HH24:MI:SS.US'", "'Day, DD Month YYYY'", "'FMDay, FMDDth FMMonth'", "'HH12:MI AM'", "'Dy DD Mon YY'", "'J'", "'DDD IW IYYY ID'", "'Q WW W CC'", "'MS US FF3 SSSS'",
 		"'TZ OF TZH:TZM'", "'\"text\" YYYY'", "'RM rm'", "'Y,YYY BC'", "'DAY MONTH'", "'day month'", "'HH24:MI:SS'", "''", "'IYY IY I D'", "'YYYYMMDD'"},

@@ -44,7 +44,7 @@ func (s stream) create() []string {
 
 func (s stream) relation() relation.Relation {
 	desc := relation.StreamDesc(s.name, s.oid)
-	desc.EntryID, desc.AppendedAt = -1, -1 // a list of rows cannot be bounded
+	desc.EntryID, desc.AppendedAt = -1, -1 // this list of rows cannot be searched by id or time
 	return relation.TableFunc(desc, func(context.Context) ([][]query.Value, error) {
 		start, err := time.Parse("2006-01-02 15:04:05-07", firstEntry)
 		if err != nil {
@@ -96,7 +96,7 @@ func (r resolver) Find(oids []query.OID, names []string) []relation.Relation {
 
 func (resolver) Databases() []string { return []string{"postgres"} }
 
-// session has the settings of the campaign, or others in their place, and nothing else.
+// session is a minimal session for package query. It holds overrides of the campaign's settings, and nothing else.
 type session map[string]string
 
 func (session) User() string        { return "app" }
@@ -104,7 +104,7 @@ func (session) SessionUser() string { return "app" }
 func (session) Database() string    { return "postgres" }
 func (session) BackendPID() int32   { return 1 }
 
-// Unlock has nothing to give back.
+// Unlock does nothing, because this session holds no locks.
 func (session) Unlock(context.Context) error { return nil }
 
 func (s session) Setting(name string) (string, error) {

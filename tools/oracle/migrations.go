@@ -13,9 +13,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// migrations runs random transactions of DDL, rows and savepoints on a node of a program and on PostgreSQL. Each statement
-// must have PostgreSQL's answer, or be refused. The catalogs must be equal after each, and so must the catalogs and rows that
-// another session sees.
+// migrations runs random transactions of DDL, rows and savepoints, both on a node of the program and on PostgreSQL.
+// WALLE must give PostgreSQL's answer to each statement, or refuse it. After each statement the two catalogs must be
+// equal. The catalogs and rows that a second session sees must be equal too.
 func (c *campaign) migrations(ctx context.Context, program string, out io.Writer) error {
 	cluster, err := startNodes(ctx, program, 1)
 	if err != nil {
@@ -96,7 +96,7 @@ func (m *migrator) runQuery(ctx context.Context) error {
 	return err
 }
 
-// runBlock goes on after most errors, as psql does with ON_ERROR_ROLLBACK.
+// runBlock runs a transaction block. It continues after most errors, as psql does with ON_ERROR_ROLLBACK.
 func (m *migrator) runBlock(ctx context.Context) error {
 	_, err := m.run(ctx, "begin; savepoint mark")
 	for n := 2 + m.rng.IntN(14); n > 0 && err == nil; n-- {
@@ -129,7 +129,8 @@ func (m *migrator) try(ctx context.Context, sql string) error {
 	return err
 }
 
-// refusals are the codes with which WALLE may turn down what PostgreSQL does. 42939 is for the former name of a column.
+// refusals are the SQLSTATEs with which WALLE may refuse a statement that PostgreSQL accepts. 42939 is for reusing the
+// former name of a column.
 var refusals = []string{"25001", "0A000", "42939"}
 
 // run sends a Query to both sides, and reports whether it has succeeded.
@@ -153,7 +154,8 @@ func (m *migrator) run(ctx context.Context, sql string) (ok bool, _ error) {
 		return false, err
 	case isRefused:
 		m.refused++
-	case theirs.code != "" && slices.Contains([]string{"22", "23", "2B", "42"}, (ours.code + "00")[:2]): // there may be several reasons
+	// A statement may have several errors, so the codes may differ.
+	case theirs.code != "" && slices.Contains([]string{"22", "23", "2B", "42"}, (ours.code + "00")[:2]):
 		m.failed++
 	case ours.String() != theirs.String():
 		return false, fmt.Errorf("PostgreSQL answers %v", theirs)
@@ -216,7 +218,8 @@ func (t twins) compare(ctx context.Context, queries ...string) error {
 	return nil
 }
 
-// migrationForms have few names, so that they meet. Each capital word stands for a random choice.
+// migrationForms are the templates of statements. They use few names, so that statements often touch the same objects.
+// Each word in capitals stands for a random choice.
 var migrationForms = []string{
 	"create table TABLE (a int, b int)",
 	"create table if not exists TABLE (a int constraint PRIMARY primary key, b int default NUMBER)",

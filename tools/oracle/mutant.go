@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/sqltests"
 )
 
-// A corpus is the queries of scripts, cut into tokens. Exchanging tokens between them reaches
-// what no grammar of ours has.
+// A corpus holds the queries of test scripts, split into tokens. Exchanging tokens between them produces queries that
+// the generator's grammar cannot.
 type corpus struct {
 	queries []corpusQuery
 	strings []string
@@ -27,7 +27,7 @@ type corpusQuery struct {
 
 var (
 	token = regexp.MustCompile(`(?is)^(?:\s+|--[^\n]*|/\*.*?\*/|e'(?:[^'\\]|\\.|'')*'|'(?:[^']|'')*'|"[^"]*"|[0-9][0-9.]*(?:e[-+]?[0-9]+)?|\w+|[-+*/<>=~!@#%^&|?]+|.)`)
-	// unsteady are queries whose answer is not a matter of the text alone.
+	// unsteady matches queries whose answer depends on more than their text.
 	unsteady   = regexp.MustCompile(`(?i)\$\{|\$\d|\b(now|random|current_|clock_|local|pg_|walle|version|inet|session|txid|information_schema|today|yesterday|tomorrow|setseed|statement_)`)
 	isNumber   = regexp.MustCompile(`^[0-9]`)
 	isOperator = regexp.MustCompile(`^[-+*/<>=~!@#%^&|?]+$`)
@@ -110,12 +110,12 @@ func closing(list []string, i int) int {
 	return len(list) - 1
 }
 
-// mutant is a query of the corpus with some of its tokens exchanged.
+// mutant returns a query of the corpus with some of its tokens exchanged.
 func (g *generator) mutant(c *corpus) *node {
 	q := pick(g, c.queries)
 	list := slices.Clone(q.tokens)
 	for range 1 + g.rng.IntN(3) {
-		for range 20 { // until a token is one to exchange
+		for range 20 { // try until a token can be exchanged
 			if g.exchange(c, list) {
 				break
 			}

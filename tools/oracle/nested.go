@@ -6,22 +6,22 @@ import (
 	"strings"
 )
 
-// nesting makes queries of many shapes over few types: subqueries, joins and WITH queries at every place and depth, in
-// which any expression may read any enclosing row. Every relation has the columns entry_id, appended_at, k and x, so all
-// forms fit into each other.
+// nesting generates queries of many shapes over few types. They have subqueries, joins and WITH queries at every place
+// and depth, and any expression may read any enclosing row. Every relation has the columns entry_id, appended_at, k
+// and x, so all forms can be combined.
 //
-// A nesting is the scope of one place in the query. It is passed by value, and its lists are never changed.
+// A nesting value is the scope at one place in the query. It is passed by value, and its slices are never changed.
 type nesting struct {
 	*generator
 	*fixture
 	named     *int     // how many aliases the query has
-	depth     int      // how many more subqueries may be within each other
+	depth     int      // how many more levels of subqueries are allowed
 	relations []string // streams and WITH queries
 	own       []string // the aliases of the nearest FROM
 	outer     []string // those of the enclosing queries
 }
 
-// fill makes a node of a form, in which each word in braces stands for a random part.
+// fill turns a form into a node. It replaces each word in braces with a random part.
 func (s nesting) fill(form string, simpler ...string) *node {
 	n := &node{simpler: simpler, open: true}
 	for {
@@ -100,7 +100,8 @@ func (s nesting) newName(prefix string) string {
 	return fmt.Sprint(prefix, *s.named)
 }
 
-// query makes one of the forms of a word. In them, FROM stands for the clause that the other parts read.
+// query returns a query from one of the forms listed under word. In those forms, FROM stands for a generated FROM
+// clause, whose relations the other parts read.
 func (s nesting) query(word string) *node {
 	n := &node{open: true, simpler: []string{simplest[word] + " from " + s.relations[0]}}
 	if s.depth > 0 && s.chance(35) {
@@ -118,7 +119,8 @@ func (s nesting) query(word string) *node {
 	return n
 }
 
-// with makes WITH queries, each of which is likely to read the previous one, and returns the scope behind them.
+// with generates WITH queries, each of which is likely to read the previous one. It also returns the scope that
+// follows them.
 func (s nesting) with() (*node, nesting) {
 	n := text("with recursive ")
 	for i := range 1 + s.rng.IntN(3) {
@@ -140,7 +142,7 @@ const columnNames = "(entry_id, appended_at, k, x)"
 // from makes the items of FROM, and returns the scope of the other clauses.
 func (s nesting) from() (*node, nesting) {
 	n, s := s.item(false)
-	joined := 0 // where the items begin that ON may read
+	joined := 0 // the index of the first item that ON may read
 	for len(s.own) < 2+s.depth && s.chance(20+8*s.depth) {
 		kind := s.oneOf(", |, | join | join | left join | left join | right join | full join ")
 		var item *node

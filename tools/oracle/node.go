@@ -6,13 +6,13 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// A node is a part of a statement: text with further nodes in between.
+// A node is a part of a statement's syntax tree. It consists of text, with further nodes in between.
 type node struct {
 	parts []any     // string or *node
-	t     datum.OID // of an expression, 0 for what is none
-	label string    // how a difference is named after it
+	t     datum.OID // the type of an expression; 0 if the node is not an expression
+	label string    // names the differences that it causes
 	query bool      // a whole SELECT
-	open  bool      // reads columns of what is around it
+	open  bool      // it reads columns of an enclosing query
 	// simpler are texts that may stand in its place.
 	simpler []string
 }
@@ -69,8 +69,8 @@ func (n *node) replaced(old, with *node) *node {
 	return &out
 }
 
-// closed returns the tree with a value in the place of every column: the plainest of its type, or one
-// of those behind it.
+// closed returns the tree with every column replaced by a literal of its type. behind is the literal's index, where 0
+// is the simplest.
 func (n *node) closed(behind int) *node {
 	if n.label == "column" {
 		list := literals[n.t]

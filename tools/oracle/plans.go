@@ -11,7 +11,7 @@ import (
 
 const withoutSteps = "set enable_simplify = off; set enable_narrowing = off; set enable_join_planning = off"
 
-// variants are the settings under which a query must have the same answer.
+// variants are the settings under all of which a query must have the same answer.
 var variants = []struct{ name, set string }{
 	{"", ""},
 	{" without the planner's steps", withoutSteps},
@@ -21,10 +21,10 @@ var variants = []struct{ name, set string }{
 // panel has the sessions that answer each query of a campaign over plans.
 type panel struct {
 	pg      *postgres
-	ours    []*postgres // for each of variants
+	ours    []*postgres // a session of WALLE for each of variants
 	fixture *fixture
 
-	released                 *postgres // in a node of the previous release, or nil
+	released                 *postgres // a session on a node of the previous release, or nil
 	toReleased, fromReleased *strings.Replacer
 
 	closers []func() error
@@ -151,7 +151,8 @@ func (p *panel) close() (err error) {
 	return err
 }
 
-// compare returns the first difference. What takes PostgreSQL too long is passed over.
+// compare runs a query under all variants, and returns the first difference. It skips a query that takes PostgreSQL
+// too long.
 func (p *panel) compare(ctx context.Context, sql string) (d difference, err error) {
 	if d.theirs, err = p.pg.askBound(ctx, sql); err != nil || d.theirs.code == "57014" {
 		return difference{kind: undecided}, err
@@ -182,15 +183,16 @@ func (p *panel) compare(ctx context.Context, sql string) (d difference, err erro
 	return d, nil
 }
 
-// dependsOnPlan reports whether an answer is an error that not every right plan has: division by zero, a timeout, or
-// trimmed entries. Such an error counts only beside the previous release.
+// dependsOnPlan reports whether an answer is an error that a correct plan may or may not have: division by zero, a
+// timeout, or trimmed entries. Such an error is compared only with the previous release.
 func (a answer) dependsOnPlan() bool { return a.code == "22012" || a.code == "57014" || a.isTrimmed() }
 
 func (a answer) isTrimmed() bool {
 	return a.code == "22023" && strings.Contains(a.text, "trimmed")
 }
 
-// compareReleased finds what the previous release's users would notice, where PostgreSQL has no say.
+// compareReleased finds changes that users of the previous release would notice, in cases that PostgreSQL cannot
+// decide.
 func (p *panel) compareReleased(ctx context.Context, sql string, now difference) (difference, error) {
 	old, err := p.released.askBound(ctx, p.toReleased.Replace(sql))
 	for i, row := range old.rows {
@@ -198,7 +200,7 @@ func (p *panel) compareReleased(ctx context.Context, sql string, now difference)
 	}
 	wasWrong := old.code == "" && now.theirs.code == "" && (&difference{theirs: now.theirs, ours: old}).classify(false) != same
 	d := difference{theirs: old, ours: now.ours, released: true}
-	// Of several streams, a plan may need fewer than the former one did.
+	// If a query reads several trimmed streams, a new plan may need fewer of them than the old plan did.
 	oneStream := strings.Count(sql, "trimmed_") == 1
 	switch {
 	case wasWrong:

@@ -15,7 +15,7 @@ type answer struct {
 	types    []uint32
 	rows     []string
 	code     string // SQLSTATE, empty if there was no error
-	text     string // of the error
+	text     string // the error's message
 	warnings []string
 }
 
@@ -33,17 +33,17 @@ func (a answer) String() string {
 	return strings.Join(append([]string{fmt.Sprintf("%v %s", a.types, rows)}, a.warnings...), "; WARNING: ")
 }
 
-// isRefused says whether it is that something is not built.
+// isRefused reports whether the answer says that a feature is not supported.
 func (a answer) isRefused() bool {
 	return a.code == "0A000" && strings.HasSuffix(a.text, "is not supported")
 }
 
-// isTooLarge says whether it is that PostgreSQL cannot build a value of more than 1 GB.
+// isTooLarge reports whether the answer says that PostgreSQL cannot build a value of more than 1 GB.
 func (a answer) isTooLarge() bool {
 	return a.code == "XX000" && strings.HasPrefix(a.text, "invalid memory alloc request size")
 }
 
-// rowText is a row as an answer holds it.
+// rowText formats a row for answer.rows.
 func rowText(values []*string) string {
 	list := make([]string, len(values))
 	for i, v := range values {
@@ -55,13 +55,13 @@ func rowText(values []*string) string {
 	return strings.Join(list, ", ")
 }
 
-// A postgres answers over one connection.
+// A postgres is one connection to PostgreSQL or to WALLE.
 type postgres struct {
 	conn     *pgconn.PgConn
 	warnings []string // of the present statement
 }
 
-// settings that both sides start with.
+// settings are the settings that both sides start with.
 var settings = [][2]string{
 	{"timezone", "America/New_York"}, {"datestyle", "ISO, MDY"}, {"intervalstyle", "postgres"}, {"bytea_output", "hex"},
 	{"extra_float_digits", "1"},
@@ -134,7 +134,7 @@ func (p *postgres) askTyped(ctx context.Context, sql string, args [][]byte, type
 	return out, err
 }
 
-// rows asks for something beside the campaign. Values are text, nil for null.
+// rows runs a helper query that is not part of the comparison. Values are text, with nil for null.
 func (p *postgres) rows(ctx context.Context, sql string, args ...string) ([][][]byte, error) {
 	res := p.conn.ExecParams(ctx, sql, parameters(args), nil, nil, nil).Read()
 	return res.Rows, res.Err

@@ -50,7 +50,7 @@ func (s *script) run(ctx context.Context, file string) error {
 	return nil
 }
 
-// withoutCommands drops what is for psql: its commands, and the rows of COPY.
+// withoutCommands removes the lines that are meant for psql: its commands, and the rows of COPY.
 func withoutCommands(text string) string {
 	var b strings.Builder
 	rows := false
@@ -100,7 +100,7 @@ func (s *script) statement(ctx context.Context, n int64, sql string) error {
 
 var missing = regexp.MustCompile(`^(?:function|type|operator) "?(\w+).* does not exist$`)
 
-// made says whether an error is for want of a function or type that a script has created.
+// made reports whether an error is about a missing function or type that the script has created in PostgreSQL.
 func (s *script) made(ctx context.Context, a answer) bool {
 	name := missing.FindStringSubmatch(a.text)
 	if name == nil {
@@ -110,7 +110,8 @@ func (s *script) made(ctx context.Context, a answer) bool {
 	return err == nil && len(found) > 0
 }
 
-// lexeme is what may hold a semicolon or stands for itself: comments, strings, names, other text.
+// lexeme matches one token: a comment, a string, a name, or any other character. Semicolons inside the first three do
+// not end a statement.
 var lexeme = regexp.MustCompile(`(?is)^(?:--[^\n]*|/\*.*?\*/|e'(?:[^'\\]|\\.|\'\')*'|'[^']*'|"[^"]*"|\$\w*\$|\w+|.)`)
 
 // split cuts a text into statements, without the comments before them.
@@ -119,7 +120,7 @@ func split(text string) []string {
 	start := 0
 	for at := 0; at < len(text); {
 		token := lexeme.FindString(text[at:])
-		if len(token) > 1 && token[0] == '$' { // to where it stands again
+		if len(token) > 1 && token[0] == '$' { // a dollar quote extends to the next occurrence of its tag
 			if n := strings.Index(text[at+len(token):], token); n >= 0 {
 				token = text[at : at+n+2*len(token)]
 			}
@@ -140,7 +141,7 @@ var firstWord = regexp.MustCompile(`(?i)^\(*\s*(select|with|values|table)\b`)
 
 func isQuery(sql string) bool { return firstWord.MatchString(sql) }
 
-// session has PostgreSQL's settings as they are now.
+// session returns a session with PostgreSQL's current settings.
 func (s *script) session(ctx context.Context) session {
 	own := session{}
 	for _, setting := range settings {
@@ -151,11 +152,11 @@ func (s *script) session(ctx context.Context) session {
 	return own
 }
 
-// tables finds PostgreSQL's tables and reads them whole, once a statement.
+// tables resolves names to PostgreSQL's tables. It reads each table completely, once for each statement.
 type tables struct {
-	ctx   context.Context // of the script: a statement that takes too long must not cost the connection
+	ctx   context.Context // the script's context, so that a statement's timeout does not close the connection
 	pg    *postgres
-	style datum.Style // in which PostgreSQL writes values
+	style datum.Style // the style in which PostgreSQL writes values
 	read  map[string][][]query.Value
 }
 

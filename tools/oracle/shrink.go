@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// shrink looks for a smaller statement with the same kind of difference: a part of it that
-// stands alone, then plain values in the place of its operands.
+// shrink looks for a smaller statement with the same kind of difference. It first tries the parts that can run alone,
+// and then replaces operands with simple values.
 func (w *worker) shrink(ctx context.Context, statement *node, d difference) (*node, error) {
 	tries := 0
 	still := func(candidate *node) (bool, error) {
@@ -30,7 +30,7 @@ func (w *worker) shrink(ctx context.Context, statement *node, d difference) (*no
 	return w.simplify(statement, still)
 }
 
-// part returns a closed part of the statement that still differs, nil if there is none.
+// part returns a part of the statement that can run alone and still shows the difference, or nil if there is none.
 func (w *worker) part(statement *node, still func(*node) (bool, error)) (*node, error) {
 	parts := closedParts(statement)
 	for _, part := range slices.Backward(parts) { // the innermost first
@@ -73,7 +73,7 @@ func (w *worker) simplify(statement *node, still func(*node) (bool, error)) (*no
 	}
 }
 
-// closedParts are the parts of a statement that stand alone, as statements that are shorter.
+// closedParts returns the parts of a statement that can run alone, each as a shorter statement.
 func closedParts(statement *node) []*node {
 	var parts []*node
 	size := len(statement.String())

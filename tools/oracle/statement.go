@@ -87,7 +87,7 @@ func qualified(alias string, columns []column) []column {
 	return out
 }
 
-// over runs make with the columns of sources in scope.
+// over calls make with the given columns in scope.
 func (g *generator) over(columns []column, make func() *node) *node {
 	before := g.columns
 	g.columns = append(before[:len(before):len(before)], columns...)
@@ -102,7 +102,7 @@ func (g *generator) where() *node {
 	return clause(" where ", g.expr(datum.BoolOID, 2))
 }
 
-// plain is SELECT … FROM … WHERE … ORDER BY … LIMIT.
+// plain returns a query of the form SELECT … FROM … WHERE … ORDER BY … LIMIT.
 func (g *generator) plain() *node {
 	src := g.source("v")
 	where := g.where

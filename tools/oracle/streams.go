@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// The statements of one case of a campaign over streams.
+// These are the numbers of statements in one case of a campaign over streams.
 const (
 	changesOfCase = 25
 	queriesOfCase = 21

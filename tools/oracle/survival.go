@@ -21,7 +21,8 @@ import (
 
 const (
 	survivorMiB = 512
-	// After a fault the node is started again, so that one fault does not hide the others.
+	// mostFaults is how many faults end the campaign. Until then, the node is restarted after each fault, so that one
+	// fault does not hide the others.
 	mostFaults  = 50
 	leaderLease = 5 * time.Second
 	// A statement has this statement_timeout, and has to be answered within patience, even on a busy machine.
@@ -44,7 +45,8 @@ type survival struct {
 	accepted map[string]string // the same for each error that only PostgreSQL has
 }
 
-// survive runs that campaign. If the campaign has a PostgreSQL, it also prints what only WALLE accepts.
+// survive runs a survival campaign. If the campaign has a PostgreSQL, it also prints the statements that only WALLE
+// accepts.
 func (c *campaign) survive(ctx context.Context, program string, out io.Writer) (err error) {
 	s := &survival{campaign: c, codes: map[string]int{}, internal: map[string]string{}, accepted: map[string]string{}}
 	if s.node, err = startNodes(ctx, program, 1); err != nil {
@@ -182,7 +184,7 @@ func (s *survival) work(ctx context.Context) error {
 	return nil
 }
 
-// try returns an error if there is no answer. pg may be nil.
+// try runs one statement, and records its answer. It returns an error if there is no answer. pg may be nil.
 func (s *survival) try(ctx context.Context, session, pg *postgres, sql string) error {
 	bounded, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -202,7 +204,8 @@ func (s *survival) try(ctx context.Context, session, pg *postgres, sql string) e
 	if ours.code == "XX000" {
 		keepShortest(s.internal, ours, sql)
 	}
-	if strings.HasPrefix(theirs.code, "42") || theirs.code == "0A000" { // the others depend on which rows are evaluated
+	// Count only these errors. The others depend on which rows are evaluated.
+	if strings.HasPrefix(theirs.code, "42") || theirs.code == "0A000" {
 		keepShortest(s.accepted, theirs, sql)
 	}
 	return nil
@@ -240,7 +243,7 @@ func (s *survival) report(out io.Writer) error {
 
 var highWaterMark = regexp.MustCompile(`VmHWM:\s*(\d+) kB`)
 
-// peakMiB returns 0 on a system that does not tell.
+// peakMiB returns the peak memory of a process, or 0 on a system that does not report it.
 func peakMiB(pid int) int {
 	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	found := highWaterMark.FindSubmatch(status)

@@ -22,7 +22,7 @@ type tableColumn struct {
 	good []string
 }
 
-// modified are the types with modifiers. Each accepts the first literal of its type.
+// modified lists types with modifiers. Each accepts the first literal of its base type.
 var modified = map[datum.OID][]string{
 	datum.VarcharOID:          {"varchar(1)", "varchar(5)"},
 	datum.BPCharOID:           {"char", "char(4)"},
@@ -129,7 +129,8 @@ func (g *generator) insertValues(t *table, i int) change {
 	return ch
 }
 
-// columnValue is mostly of the column's type, and often a literal without one.
+// columnValue returns a value for a column of type t. The value usually has that type, and is often an untyped
+// literal.
 func (g *generator) columnValue(t datum.OID) string {
 	switch roll := g.rng.IntN(100); {
 	case roll < 8:
@@ -153,13 +154,13 @@ func (g *generator) insertQuery(t *table, i int) change {
 		t.name, strings.Join(values, ", "), 1+g.rng.IntN(t.rows))}
 }
 
-// tableQuery makes a query over g.table. None reads whole rows, to which a stream adds its own columns.
+// tableQuery returns a query over g.table. It never reads whole rows, because a stream adds its own columns to them.
 func (g *generator) tableQuery() *node {
 	forms := []func() *node{g.filtered, g.filtered, g.plain, g.plain, g.grouped, g.grouped, g.windowed, g.correlated, g.joined}
 	return pick(g, forms)()
 }
 
-// filtered compares a column with a literal, which a scan does by itself.
+// filtered returns a query that compares a column with a literal. A scan evaluates such a filter itself.
 func (g *generator) filtered() *node {
 	c := pick(g, g.table.columns)
 	operator := pick(g, []string{" = ", " = ", " <> ", " < ", " >= "})

@@ -69,7 +69,8 @@ func (j *judge) run(ctx context.Context, steps []step, sessions []*pgconn.PgConn
 	return transcript, j.err
 }
 
-// consistencyOf returns the read_consistency with which a level sees what other nodes have acknowledged.
+// consistencyOf returns the read_consistency that an isolation level needs in order to see what other nodes have
+// acknowledged.
 func consistencyOf(level string) string {
 	if level == serializable {
 		return "default"
@@ -104,7 +105,7 @@ func (j *judge) send(ctx context.Context, conn *pgconn.PgConn, sql string) (o ou
 	return o
 }
 
-// must is send for a Query that sets the scene.
+// must is like send, for a Query that prepares a situation. It records any error in j.err.
 func (j *judge) must(ctx context.Context, conn *pgconn.PgConn, sql string) {
 	if o := j.send(ctx, conn, sql); o.code != "" {
 		j.err = errors.Join(j.err, fmt.Errorf("%s: %s", sql, o.code))

@@ -32,7 +32,8 @@ func (p *Patch) Apply(root string) ([]byte, error) {
 	return text, nil
 }
 
-// overlay writes the file with which the compiler reads the changed text in place of the original.
+// overlay writes an overlay file for "go build", which makes the compiler read the patched text in place of the
+// original.
 func (p *Patch) overlay(root, file string) error {
 	text, err := p.Apply(root)
 	if err != nil {

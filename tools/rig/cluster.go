@@ -16,15 +16,15 @@ import (
 // Config describes a cluster.
 type Config struct {
 	Program string
-	Flags   []string // of walle start
-	Nodes   int      // found the cluster
-	Spares  int      // join it
-	Vacant  int      // machines stay down until Occupy
+	Flags   []string // more flags for walle start
+	Nodes   int      // how many nodes found the cluster
+	Spares  int      // how many more nodes join it
+	Vacant  int      // how many more machines stay down until Occupy
 	Disk    int64    // the bytes of each node's disk; 0 takes plain directories
 	Layout  []Slot   // has a place for each node, or is nil
 	Home    string   // the region of the layout in which the clients and their streams stay; "" is all
 	Proxy   bool     // clients reach each node through a Proxy
-	Prefix  string   // of the nodes' names, for a second cluster of the site
+	Prefix  string   // goes before the nodes' names, for a second cluster on the site
 }
 
 // A Cluster is a set of nodes, named n1, n2 and so on. A node that is replaced leaves its name to its successor.
@@ -92,7 +92,8 @@ func (c *Cluster) addNode(name string) (*Node, error) {
 	return n, err
 }
 
-// Clone returns an outcast with the name and flags of a node, on another host and disk. It is not started.
+// Clone returns a node with the name and flags of original, on another host and disk. It is marked as an Outcast, and
+// is not started.
 func (c *Cluster) Clone(original *Node, host *Host, disk *Disk) *Node {
 	n := c.newNode(host, original.Name, disk)
 	n.Log, n.seeds, n.Advertises = c.site.Path("clone.log"), original.seeds, original.Advertises
@@ -100,8 +101,8 @@ func (c *Cluster) Clone(original *Node, host *Host, disk *Disk) *Node {
 	return n
 }
 
-// Introduce gives a node that is down the addresses of the others, as an operator would write them now. Later changes
-// of the cluster make them stale, as they do to a file.
+// Introduce puts the current addresses of the other nodes into the flags of a node that is down. Later changes of the
+// cluster make those flags stale, as they would a configuration file.
 func (c *Cluster) Introduce(n *Node) {
 	var founders, others []*launch.Node
 	for i, other := range c.Nodes {
@@ -125,7 +126,7 @@ func (c *Cluster) Members() []*Node { return members(c.Nodes) }
 // Near returns the members that clients use: those of the Home region, if there is one.
 func (c *Cluster) Near() []*Node { return members(c.Machines()) }
 
-// Machines is Near with the vacant machines, which may join later.
+// Machines is like Near, but includes the vacant machines, which may join later.
 func (c *Cluster) Machines() []*Node {
 	far := func(n *Node) bool { return c.Config.Home != "" && n.Location.Region != c.Config.Home }
 	return slices.DeleteFunc(slices.Clone(c.Nodes), far)
@@ -135,7 +136,7 @@ func members(nodes []*Node) []*Node {
 	return slices.DeleteFunc(slices.Clone(nodes), func(n *Node) bool { return !n.IsMember() })
 }
 
-// Medium returns the least that the disks of all nodes can do.
+// Medium returns the least capable Medium among the disks of all nodes.
 func (c *Cluster) Medium() Medium {
 	least := BlockDevice
 	for _, n := range c.Nodes {

@@ -25,7 +25,7 @@ type Disk struct {
 	dir    string
 	empty  int64 // the bytes that were free when it was new
 	Medium Medium
-	device *device // of a BlockDevice
+	device *device // nil unless it is a BlockDevice
 
 	Restores atomic.Int64 // how often its data was replaced
 
@@ -33,7 +33,7 @@ type Disk struct {
 	fills int        // number of faults that keep it full
 	freed time.Time  // when it was last full; zero if never
 
-	// The same for FillUpTo.
+	// Like fills and freed, for FillUpTo.
 	partialFills int
 	partlyFreed  time.Time
 }
@@ -91,7 +91,7 @@ func (d *Disk) Fill() (free func(), err error) {
 		return nil, err
 	}
 	defer f.Close()
-	const block = 1 << 10 // in smaller pieces it would take minutes to fill what the node frees meanwhile
+	const block = 1 << 10 // the smallest piece; with smaller ones, refilling what the node frees would take minutes
 	for piece := int64(64 << 20); piece >= block; {
 		switch err := allocate(f, piece); {
 		case errors.Is(err, syscall.ENOSPC):
@@ -122,8 +122,8 @@ func (d *Disk) removeLocked(filler string) {
 	}
 }
 
-// FillUpTo uses all but so many bytes of the disk until free is called, which is also needed after an error. Unlike Fill,
-// it is no excuse for a node to end.
+// FillUpTo fills the disk until only left bytes are free. Call free to release the space, even after an error. Unlike
+// Fill, FillUpTo does not excuse a node's exit.
 func (d *Disk) FillUpTo(left int64) (free func(), err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -158,7 +158,8 @@ func (d *Disk) PercentUsed() (int64, error) {
 	return 100 - 100*free/max(d.empty, 1), err
 }
 
-// WasFilled reports whether Fill or FillUpTo takes space, or did so recently that a client may only now be told.
+// WasFilled reports whether Fill or FillUpTo is in effect, or ended so recently that a client may still get an error
+// from it.
 func (d *Disk) WasFilled() bool {
 	const recently = 15 * time.Second
 	d.mu.Lock()

@@ -115,7 +115,7 @@ func syncAll(dir string) error {
 
 func unmount(dir string) error { return unix.Unmount(dir, unix.MNT_DETACH) }
 
-// AvailableIn returns the free bytes of a directory's file system.
+// availableIn returns the free bytes of a directory's file system.
 func availableIn(dir string) (int64, error) {
 	var fs unix.Statfs_t
 	err := unix.Statfs(dir, &fs)
@@ -134,8 +134,8 @@ func allocate(f *os.File, n int64) error {
 // marker is the variable that tells this program that it has its own mounts.
 const marker = "RIG_OWNS_MOUNTS"
 
-// OwnMounts starts this program again in its own mount namespace, unless it is in one. So its
-// disks disappear when it ends, in whatever way.
+// OwnMounts restarts this program in its own mount namespace, unless it is already in one. The program's disks then
+// disappear when it ends, however it ends.
 func OwnMounts() error {
 	if os.Geteuid() != 0 || os.Getenv(marker) != "" {
 		return nil

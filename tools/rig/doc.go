@@ -12,4 +12,6 @@
 // The rig does not decide when a fault strikes, or what must survive it: tools/nemesis does. Its lowest layer is
 // internal/launch, which walle bench and package clienttest also need, and which is enough for a test that only starts
 // and kills nodes on loopback.
+//
+// To test it: go test ./tools/rig
 package rig

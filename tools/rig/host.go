@@ -14,14 +14,14 @@ import (
 
 // A Host is one machine of a site.
 type Host struct {
-	Number int // in the network
+	Number int // its number in the network
 	site   *Site
 	ports  *port.Block // nil unless on loopback
 }
 
 const (
 	portsOfHost = 4
-	firstPort   = 7432 // in a network of namespaces
+	firstPort   = 7432 // a host's first port in a network of namespaces
 )
 
 // NewHost returns the host with the next number.

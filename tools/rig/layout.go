@@ -1,7 +1,7 @@
 package rig
 
-// A Location says where a node stands. The names are unique in the whole cluster. Nodes with the same Host still have a
-// network namespace each, so that a fault can also strike only one of them.
+// A Location is a node's region, zone and host. The names are unique in the whole cluster. Nodes with the same Host
+// still have a network namespace each, so that a fault can also strike only one of them.
 type Location struct{ Region, Zone, Host string }
 
 func (l Location) flags() []string {
@@ -14,7 +14,7 @@ func (l Location) flags() []string {
 // A Slot is the place of one node in a layout.
 type Slot struct {
 	Location
-	DiskPercent int64 // of Config.Disk
+	DiskPercent int64 // its disk's size, in percent of Config.Disk
 }
 
 // Fleet returns the layout of twelve nodes with unequal disks, on six hosts in three regions. Each host of eu and us is

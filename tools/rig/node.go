@@ -13,7 +13,7 @@ import (
 	"github.com/walle-log/walle/tools/rig/network"
 )
 
-// The addresses of a node's host.
+// These are the indexes of a node's addresses, for Host.Addr.
 const (
 	sqlPort = iota
 	peerPort
@@ -28,14 +28,14 @@ type Node struct {
 	Disk      *Disk
 	Proxy     *Proxy // may be nil
 
-	// These make its command line. Change them only while you hold the node down.
+	// The following fields make up its command line. Change them only while you hold the node down.
 	Program    string
 	Flags      []string
 	Location   Location
 	Peer       string
 	Advertises bool     // it listens for peers on all addresses of its host, and has --advertise
 	Joins      bool     // Introduce gives it --join, and not --cluster
-	seeds      []string // that flag
+	seeds      []string // the --join or --cluster flag that Introduce has set
 
 	Outcast  atomic.Bool  // the cluster has to refuse it, so it may end with exit code 1
 	Damaged  atomic.Bool  // its files are damaged, so it may end with exit code 1 or 3
@@ -90,7 +90,7 @@ func (n *Node) Move(place int) error {
 	return n.Host.site.Network.Move(n.Host.Number, place)
 }
 
-// Vacate kills a member, and keeps its machine down until Occupy.
+// Vacate kills a member, and keeps its machine down (vacant) until Occupy is called.
 func (n *Node) Vacate() { n.occupy.Store(new(n.Kill())) }
 
 // Occupy starts a node on a vacant machine.

@@ -52,7 +52,8 @@ func CanDelaySyncs() bool {
 	return err == nil && os.Geteuid() == 0
 }
 
-// DelaySyncs makes each sync of the present process take longer, until lift. A killed process may not end before that.
+// DelaySyncs makes each sync of the server's current process take longer, until lift is called. A process that is
+// killed meanwhile may not exit before that.
 func (s *Server) DelaySyncs(ctx context.Context, delay time.Duration) (lift func(), err error) {
 	pid := s.PID()
 	if pid == 0 {

@@ -39,7 +39,8 @@ func (h *Host) newProxy(i int, target string) (*Proxy, error) {
 	return p, nil
 }
 
-// Buffer keeps what clients send until flush. The server then gets it, even if the clients have given up long ago.
+// Buffer holds back what clients send until flush is called. The server then gets it, even if the clients gave up long
+// ago.
 func (p *Proxy) Buffer() (flush func()) {
 	p.holding.Lock()
 	return p.holding.Unlock

@@ -13,8 +13,11 @@ import (
 	"github.com/walle-log/walle/internal/launch"
 )
 
-// A Server is a process and its supervisor, which starts it again whenever it has ended and nothing holds it down. So
-// faults can overlap without knowing of each other. It is safe for concurrent use.
+// A Server is a process with a supervisor. The supervisor restarts the process whenever it has exited and no fault
+// holds it down.
+//
+// Holds are counted, so that faults can overlap without knowing of each other. For example, if two faults kill the
+// same node, the node restarts only when both have ended. A Server is safe for concurrent use.
 type Server struct {
 	Name string
 	Host *Host
@@ -32,7 +35,7 @@ type Server struct {
 	freezes  int             // how many of these keep it frozen
 	signaled bool            // the process was told to end
 	retired  bool
-	unclean  error // how the last process has failed, even if it was told to end
+	unclean  error // the failure of the last process, even if it was told to end
 }
 
 // An Exit is one end of a server's process.
@@ -43,7 +46,7 @@ type Exit struct {
 
 const (
 	restartAfter = 300 * time.Millisecond // if nothing holds the server down
-	panicCode    = 2                      // of a Go program
+	panicCode    = 2                      // the exit code of a Go program that panics
 )
 
 // NewServer returns a server that ends with the site. From Start on, it calls command for each of its processes.
@@ -88,7 +91,8 @@ func (s *Server) launch() (*launch.Process, error) {
 		return nil, nil
 	}
 	cmd := s.command()
-	if out, err := os.OpenFile(s.Log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644); err == nil { // or Start fails too
+	// if this fails, so does launch.Start below.
+	if out, err := os.OpenFile(s.Log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644); err == nil {
 		fmt.Fprintf(out, "rig: %s: %v\n", time.Now().Format(time.StampMilli), cmd)
 		out.Close()
 	}
@@ -142,8 +146,8 @@ func (s *Server) Down(sig syscall.Signal) (up func()) {
 	return func() { s.change(func() { s.holds-- }) }
 }
 
-// AwaitEnd waits until a server that is held down has no process. It returns an error if that has not ended cleanly or
-// by a signal.
+// AwaitEnd waits until the process of a server that is held down has exited. It returns an error unless the process
+// exited cleanly, was ended by a signal, or is excused.
 func (s *Server) AwaitEnd() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -162,7 +166,7 @@ func (s *Server) Kill() (up func()) {
 
 // Crash is Kill for the process and all its descendants.
 func (s *Server) Crash() (up func()) {
-	defer s.Freeze()() // or it would react to the end of its children
+	defer s.Freeze()() // frozen, so that it cannot react to the end of its children
 	family := s.Family()
 	family[min(1, len(family)):].Signal(syscall.SIGKILL)
 	return s.Kill()

@@ -15,7 +15,7 @@ import (
 	"github.com/walle-log/walle/tools/rig/network"
 )
 
-// MaxHosts is the size of network that is enough for any site.
+// MaxHosts is a number of hosts that is enough for any site's network.
 const MaxHosts = 32
 
 // A Site owns a temporary directory, and the hosts and servers in it. Only one goroutine at a time may add to it.
@@ -48,7 +48,8 @@ func Open(parent string, w *network.Network) (_ *Site, err error) {
 	return s, os.Chmod(s.Dir, 0o755) // PostgreSQL may run as another user
 }
 
-// Use calls work with a site on loopback, and closes that. The context ends if a server ends by itself.
+// Use calls work with a site on loopback, and then closes the site. The context is cancelled if a server exits by
+// itself.
 func Use(ctx context.Context, parent string, work func(context.Context, *Site) error) error {
 	s, err := Open(parent, nil)
 	if err != nil {
@@ -71,8 +72,8 @@ func (s *Site) Path(name string) string { return filepath.Join(s.Dir, name) }
 // OnClose adds a function for Close, which calls the last one first.
 func (s *Site) OnClose(f func() error) { s.cleanUps = append(s.cleanUps, f) }
 
-// Close ends all servers, and returns the outcome of the work on the site together with its own errors. It removes the
-// directory only if there are none.
+// Close ends all servers. It returns outcome, the result of the work on the site, joined with its own errors. It keeps
+// the directory if there is an error other than a cancellation, or if Keep is set.
 func (s *Site) Close(outcome error) error {
 	for _, f := range slices.Backward(s.cleanUps) {
 		outcome = errors.Join(outcome, f())

@@ -126,7 +126,7 @@ func Texts(ctx context.Context, conn *pgx.Conn, query string, args ...any) ([]st
 
 const keptWarnings = 1000
 
-// Warnings returns the latest warnings since the last call of it, or of Warned.
+// Warnings returns the latest warnings that the session has received since the last call of Warnings or Warned.
 func Warnings(conn *pgx.Conn) []*pgconn.Notice {
 	data := conn.PgConn().CustomData()
 	defer delete(data, "warnings")

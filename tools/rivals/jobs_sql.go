@@ -55,8 +55,8 @@ func (c *sqlClient) fill(ctx context.Context, log string, entries int, statement
 	return err
 }
 
-// workerOf returns a worker that alternates between two statements. If finish has a parameter, it is the array of
-// take's last column.
+// workerOf returns a worker that alternates between the statements take and finish. If finish has a parameter, it gets
+// the last column of take's rows as an array.
 func (c *sqlClient) workerOf(ctx context.Context, take, finish string) (worker, error) {
 	l, err := c.connect(ctx)
 	if err == nil && finish == commitAndChain {
@@ -69,7 +69,7 @@ func (c *sqlClient) workerOf(ctx context.Context, take, finish string) (worker, 
 		return nil, err
 	}
 	finishing, err := l.pg.Prepare(ctx, "finish", finish, nil)
-	ctx = context.Background() // which pgconn need not watch; the link is closed anyway
+	ctx = context.Background() // spares pgconn from watching a context; the link is closed when the old one ends
 	return func() (int, error) {
 		taken := l.pg.ExecPrepared(ctx, "take", nil, nil, []int16{pgproto3.BinaryFormat}).Read()
 		var receipts [][]byte

@@ -18,6 +18,8 @@
 //	programs  what users do with commands, PostgreSQL's tools and the package for Python
 //	walle, postgresql, nats, valkey
 //	          how each is started and appended to; sql: the client of the first two
+//
+// To test it: go test ./tools/rivals
 package main
 
 import (

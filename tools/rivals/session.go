@@ -50,11 +50,11 @@ func (l link) take(size int) ([]byte, error) {
 	return data, err
 }
 
-// session sends requests to append, which its server acknowledges in order.
+// session sends append requests to one server, which acknowledges them in order.
 type session struct {
 	link
-	inFlight int // requests
-	entries  int // of a request
+	inFlight int // how many requests it keeps in flight
+	entries  int // how many entries each request has
 
 	encode func(dst []byte, data noise) []byte // appends a request
 	await  func() error                        // reads an acknowledgement
@@ -74,8 +74,9 @@ func (s *session) runCalls(end time.Time) (latencies []time.Duration, err error)
 	return latencies, err
 }
 
-// run sends requests until end, but at least one, and returns the latency of each once all are acknowledged. One
-// goroutine both writes and reads. That cannot block, because the acknowledgements of a window fit into a socket's buffer.
+// run sends requests until end, but at least one. When all are acknowledged, it returns the latency of each. One
+// goroutine both writes and reads. That cannot deadlock, because the acknowledgements of all requests in flight fit
+// into a socket's buffer.
 func (s *session) run(end time.Time) (latencies []time.Duration, err error) {
 	if s.call != nil {
 		return s.runCalls(end)

@@ -98,7 +98,7 @@ func (l sqlLink) execute(entry []byte) error {
 	return l.pg.ExecPrepared(context.Background(), statementName, [][]byte{entry}, []int16{pgproto3.BinaryFormat}, nil).Read().Err
 }
 
-// prepare leaves the connection to either execute or the link.
+// prepare prepares the statement. Afterwards the connection is ready both for execute and for direct use of the link.
 func (l sqlLink) prepare(ctx context.Context, statement string) error {
 	if _, err := l.pg.Prepare(ctx, statementName, statement, nil); err != nil {
 		return err

@@ -50,7 +50,7 @@ func (m *measurement) measureConsumers(ctx context.Context) error {
 	return c.err
 }
 
-// consumerSteps does nothing more after its first error.
+// consumerSteps runs the statements of measureConsumers. After its first error, it does nothing more.
 type consumerSteps struct {
 	*measurement
 	ctx   context.Context
@@ -62,7 +62,8 @@ func (c *consumerSteps) each(what string, n int, format string) {
 	c.run(what, n, func(i int) string { return fmt.Sprintf(format, i) })
 }
 
-// run makes n statements, each in the session of its number, and prints what they cost unless what is empty.
+// run executes n statements, spread over the sessions by their numbers. It reports their cost under the title what,
+// unless that is empty.
 func (c *consumerSteps) run(what string, n int, statement func(int) string) {
 	if c.err != nil {
 		return

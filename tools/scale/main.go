@@ -5,6 +5,8 @@
 //
 // All nodes run on this machine, so compare figures of the same machine only. Processor time varies less
 // than elapsed time.
+//
+// It has no tests. To check that it builds: go test ./tools/scale
 package main
 
 import (

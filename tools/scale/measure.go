@@ -18,12 +18,12 @@ type measurement struct {
 	options
 	cluster *rig.Cluster
 	table   contest.Table
-	empty   usage // before the first stream
+	empty   usage // the nodes' usage before the first stream
 }
 
 const (
-	sessions = 16   // that create and drop at the same time
-	batch    = 100  // statements in one Query message of theirs
+	sessions = 16   // how many sessions create and drop at the same time
+	batch    = 100  // how many statements they send in one Query message
 	large    = 1500 // statements of the large Query message
 )
 
@@ -51,7 +51,7 @@ func (m *measurement) drop(ctx context.Context) error {
 	return m.all(ctx, "DROP STREAM", "DROP STREAM s%06d")
 }
 
-// all makes a statement for each stream, in several sessions.
+// all runs a statement once for each stream, spread over several sessions, and reports the rate.
 func (m *measurement) all(ctx context.Context, what, statement string) error {
 	before, began := usageOf(m.cluster), time.Now()
 	group, ctx := errgroup.WithContext(ctx)
@@ -93,7 +93,7 @@ func (m *measurement) memory(context.Context) error {
 	return nil
 }
 
-// one returns the median time of a statement that is made many times, each followed by another one.
+// one runs a statement many times, and returns its median time. After each run it runs undo, which is not timed.
 func (m *measurement) one(ctx context.Context, statement, undo string) (time.Duration, error) {
 	conn, err := connect(ctx, m.cluster.Nodes[1])
 	if err != nil {

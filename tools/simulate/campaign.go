@@ -14,7 +14,7 @@ import (
 
 // campaign runs many seeds, several at a time.
 type campaign struct {
-	options   sim.Options // of every run but its seed
+	options   sim.Options // the options of every run, except for the seed
 	first     uint64
 	end       uint64 // 0 for no end
 	cores     int

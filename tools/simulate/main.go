@@ -10,6 +10,8 @@
 //	go run ./tools/simulate -leaders           all nodes are slow, and leaders must stay, come and go
 //	go run ./tools/simulate -seeds 1..50 -steps 300 -crash-each
 //	                                           each seed again for every write, with a crash there
+//
+// To test the simulator itself: go test ./replication/sim
 package main
 
 import (

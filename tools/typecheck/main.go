@@ -3,6 +3,8 @@
 //	go run ./tools/typecheck darwin/arm64 ./...
 //
 // go vet would need a C compiler for that system, because of the SQL parser.
+//
+// It has no tests. CI runs it with: .ci/run lint
 package main
 
 import (
@@ -53,7 +55,7 @@ func run(args []string) error {
 	return errors.Join(c.errors...)
 }
 
-// listed is a package as go list prints it, after those that it imports.
+// listed is a package as "go list" prints it. Each package is printed after those that it imports.
 type listed struct {
 	ImportPath, Dir, ForTest string
 	GoFiles, CgoFiles        []string
@@ -68,7 +70,8 @@ type checker struct {
 	errors []error
 }
 
-// check reads only the declarations of a dependency, and ignores its errors, which come from the missing C.
+// check checks the types of one package. Of a dependency it reads only the declarations, and ignores the errors, which
+// are caused by the missing C code.
 func (c *checker) check(p listed) {
 	var files []*ast.File
 	for _, name := range slices.Concat(p.GoFiles, p.CgoFiles) {

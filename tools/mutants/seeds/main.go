@@ -1,6 +1,8 @@
 // Command seeds runs seeds of package replication/sim, one after the other. It stops at the
 // first failing seed, and prints the seed and the checker. Command mutants builds it from
 // broken code.
+//
+// To test the simulator itself: go test ./replication/sim
 package main
 
 import (

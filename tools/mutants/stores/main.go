@@ -1,6 +1,8 @@
 // Command stores runs seeds of package replication/sim on real stores, one after the other. It
 // stops at the first failing seed, and prints the seed and the checker. Command mutants builds
 // it from broken code.
+//
+// To test the simulated stores: go test ./engine/store/storesim
 package main
 
 import (

@@ -1,6 +1,8 @@
 // Command worlds exhausts the small scopes of package replication/explore, one after the other.
 // It stops when the protocol breaks a guarantee, and prints the number of the scope and the
 // guarantee. Command mutants builds it from broken code.
+//
+// To test the search itself: go test ./replication/explore
 package main
 
 import (

@@ -8,19 +8,20 @@ import (
 	"strings"
 )
 
-// A wayIn appends rows. It has either statements or run.
+// A wayIn is one method of appending rows, such as COPY or "walle load". Exactly one of statements and run is set.
 type wayIn struct {
 	name       string
 	statements func(t *trip, b batch) []statement
 	run        func(t *trip, b batch)
 
-	fits    func(kind) bool               // nil: every kind
+	fits    func(kind) bool               // the kinds of relation that it supports; nil means all
 	gives   columnChoice                  // which columns its rows have
-	carries func(*columnType) bool        // nil: every type
-	takes   func(*columnType, value) bool // nil: every value
+	carries func(*columnType) bool        // the types that it supports; nil means all
+	takes   func(*columnType, value) bool // the values that it supports; nil means all
 	casts   bool                          // it applies the cuts of casts.go
-	reads   bool                          // its query names a relation, so it cannot follow rows whose date was shown
-	first   bool                          // it needs an empty relation
+	// reads says that its query reads a relation, which is not allowed after RETURNING has shown appended_at.
+	reads bool
+	first bool // it needs an empty relation
 	limits
 }
 
@@ -33,7 +34,7 @@ const (
 	noColumn
 )
 
-// A batch is rows as a way in has to give them.
+// A batch holds rows in the form in which a way in has to supply them.
 type batch struct {
 	columns []*column
 	rows    [][]value
@@ -42,7 +43,7 @@ type batch struct {
 
 func (b batch) slice(from, to int) batch { return batch{b.columns, b.rows[from:to], b.first + from} }
 
-// chunks cuts the batch into parts that the parameters of one statement can hold.
+// chunks splits the batch into parts that are small enough for the parameters of one statement.
 func (b batch) chunks() (parts []batch) {
 	most := 65535 / (len(b.columns) + 1)
 	for from := 0; from < len(b.rows); from += most {
@@ -94,7 +95,8 @@ func (r *relation) chooseColumns(d dice, way *wayIn, all bool) [][]*column {
 	})}
 }
 
-// drawBatch adds new rows to the model, and returns them. The numbers that the counter will draw are null for now.
+// drawBatch adds new rows to the model, and returns them. The values of a counter stay null until learnNumbers reads
+// them.
 func (r *relation) drawBatch(d dice, way *wayIn, columns []*column, s size) batch {
 	b := batch{columns: columns, first: r.rows}
 	for range s.rows {
@@ -135,7 +137,7 @@ func (r *relation) drawCell(d dice, way *wayIn, c *column, rowBytes int) (v cell
 	}
 }
 
-// lengthened returns a text or bytea of more than so many bytes.
+// lengthened returns a text or bytea that is longer than the given number of bytes.
 func lengthened(d dice, t *columnType, n, bytes int) cell {
 	text := strconv.Itoa(n) + strings.Repeat("é"+d.digits(9), bytes/11+1)
 	if t.is("bytea") {

@@ -63,8 +63,8 @@ func (t *columnType) binary(v value) value {
 	return recode[uint32](pgtype.OIDOID, v)
 }
 
-// withoutNoise clears the bits that mean nothing, and in which PostgreSQL differs from Go and WALLE: the payload of a
-// float's NaN, and the scale of an infinite numeric.
+// withoutNoise clears the meaningless bits in which PostgreSQL differs from Go and WALLE: the payload of a float's
+// NaN, and the scale of an infinite numeric.
 var withoutNoise = strings.NewReplacer(
 	"\x7f\xf8\x00\x00\x00\x00\x00\x01", "\x7f\xf8\x00\x00\x00\x00\x00\x00",
 	"\x00\x00\x00\x00\xd0\x00\x00\x20", "\x00\x00\x00\x00\xd0\x00\x00\x00",
@@ -139,7 +139,7 @@ func recode[T any](oid uint32, text value) value {
 	return must(types.Encode(oid, pgtype.BinaryFormatCode, v, nil))
 }
 
-// must is for errors that would be faults of the generator.
+// must panics on an error. It is for errors that would be bugs in the generator.
 func must[T any](v T, err error) T {
 	if err != nil {
 		panic(err)

@@ -11,7 +11,7 @@ type Case struct {
 	Number   int
 	seed     uint64
 	kind     kind
-	allTypes bool // it has a column of each, and every step gives all that it can
+	allTypes bool // it has a column of each type, and every step fills as many columns as it can
 	steps    []step
 	waysOut  []*wayOut
 }
@@ -21,7 +21,7 @@ type step struct {
 	way     *wayIn
 	frame   frame
 	size    size
-	changes int // of the columns, before it
+	changes int // how many changes of columns come before it
 }
 
 func (s step) String() string {
@@ -38,7 +38,7 @@ func (c Case) String() string {
 func (c Case) shape() shape {
 	s := shape{allTypes: c.allTypes}
 	for _, step := range c.steps {
-		lacksTypes := step.way.carries != nil // but it can give the ballast
+		lacksTypes := step.way.carries != nil // such a way can always fill the ballast column
 		s.optional = s.optional || lacksTypes || step.way.gives == oneColumn || step.way.gives == noColumn
 		s.ballast = s.ballast || lacksTypes || step.size.rowBytes > 0
 		s.rows += step.size.rows
@@ -46,11 +46,11 @@ func (c Case) shape() shape {
 	return s
 }
 
-// limits say which cases can use a way.
+// limits says which cases can use a way in or a way out.
 type limits struct {
-	postgres, packages bool // it needs them
-	most               int  // the greatest cost of its rows; 0 is any
-	rarity             int  // it is slow, so random cases take it that many times less often
+	postgres, packages bool // the way needs PostgreSQL, or the client packages
+	most               int  // the greatest size.cost that it supports; 0 is any
+	rarity             int  // for a slow way: random cases use it that many times less often
 }
 
 func (l limits) allow(cfg Config, cost int) bool {

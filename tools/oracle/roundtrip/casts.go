@@ -8,12 +8,13 @@ import (
 // A cut is a cast to a narrower type, which drops a part of a value.
 type cut struct {
 	to   string
-	draw generator // of that type
-	// These follow a drawn text, in the value that is given and in the one that the column then has.
+	draw generator // generates values of that type
+	// given and stored are appended to a generated text, to form the input and the value that the column must then
+	// have.
 	given, stored string
 }
 
-// cuts has one for some types of columns.
+// cuts holds a cut for some column types.
 var cuts = map[string]*cut{
 	"timestamp":   {to: "date", draw: date, given: " 17:45:00", stored: " 00:00:00"},
 	"timestamptz": {to: "date", draw: date, given: " 17:45:00+00", stored: " 00:00:00+00"},
@@ -21,7 +22,8 @@ var cuts = map[string]*cut{
 	"float8":      {to: "int8", draw: numbers(3, 0), given: ".25"},
 }
 
-// cutOf returns nil if the column has no cut. That of a key could make two keys equal.
+// cutOf returns the column's cut, or nil if it has none. A key column has none, because a cut could make two keys
+// equal.
 func (r *relation) cutOf(c *column) *cut {
 	if c == r.keyColumn {
 		return nil
@@ -34,8 +36,8 @@ func (c *cut) cell(d dice, n int) cell {
 	return cell{value(text + c.given), value(text + c.stored)}
 }
 
-// insertCut gives the parameters the types of their columns, so that only their casts keep them from being stored as
-// they are.
+// insertCut inserts parameters with narrowing casts. Each parameter has its column's type, so only the cast keeps it
+// from being stored unchanged.
 func insertCut(t *trip, b batch) []statement {
 	return mapped(b.chunks(), func(b batch) (s statement) {
 		tuples := b.tuples(func(c *column, v value) string {
@@ -52,7 +54,7 @@ func insertCut(t *trip, b batch) []statement {
 	})
 }
 
-// narrowerTypes read the same texts as the types of some columns, and keep less of them.
+// narrowerTypes maps a column type to a type that accepts the same texts, but keeps less of their value.
 var narrowerTypes = map[string]string{
 	"timestamp": "date", "timestamptz": "date", "float8": "float4", "numeric": "float8",
 }

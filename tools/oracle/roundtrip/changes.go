@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// A change alters the model, and returns the action of ALTER that does the same; "" if it does not apply to the column.
+// A change alters the model, and returns the ALTER action that does the same. It returns "" if it does not apply to
+// the column.
 type change func(d dice, r *relation, c *column) string
 
 var changes = []change{addColumn, dropColumn, renameColumn, widenColumn, setDefault, dropDefault, dropNotNull, addCheck}

@@ -63,7 +63,7 @@ func shown(v value) string {
 	return strconv.Quote(string(v[:min(len(v), 200)]))
 }
 
-// origin says where a wrong value belongs, if the model has it.
+// origin says which row and column of the model has a wrong value, if any does.
 func (r *relation) origin(got value) string {
 	for _, c := range r.columns {
 		for i, v := range c.values {
@@ -87,7 +87,8 @@ func (t *trip) expectBytes(got, want []byte) {
 	t.failf("from byte %d on: got %s, want %s", at, shown(got[at:]), shown(want[at:]))
 }
 
-// learnNumbers adds to the model what the counter has drawn for new rows. The numbers must rise from the counter's start.
+// learnNumbers reads the numbers that the counter has assigned to new rows, and adds them to the model. They must rise
+// from the counter's start.
 func (t *trip) learnNumbers() {
 	c, least := t.counterColumn, t.counterForm.first
 	res := t.writer.exec("SELECT %s FROM %s", c.name, t.name)

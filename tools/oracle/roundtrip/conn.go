@@ -11,27 +11,28 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// patience only ends a case that hangs.
+// patience is a generous timeout, which only a case that hangs reaches.
 const patience = 5 * time.Minute
 
 // A statement is SQL with its input.
 type statement struct {
 	sql                       string
 	params                    []value
-	paramTypes                []uint32 // 0, or a missing one, is left to the server
+	paramTypes                []uint32 // the server infers the types that are 0 or missing
 	paramFormat, resultFormat int16
 	copied                    [][]byte // the messages of COPY FROM
 }
 
-// A result is what some statements have returned together.
+// A result is the combined output of some statements.
 type result struct {
 	names  []string
 	binary []bool // of each column; nil if all are text
 	rows   [][]value
-	copied []byte // by COPY TO
+	copied []byte // the output of COPY TO
 }
 
-// A request is messages that are sent without waiting. pgconn itself cannot put COPY into a pipeline.
+// A request is a series of messages that are sent without waiting for answers. It exists because pgconn cannot put
+// COPY into a pipeline.
 type request struct {
 	bytes   []byte
 	answers int    // how many ReadyForQuery it gets
@@ -52,7 +53,7 @@ func (r *request) addBatch(simple bool, list ...statement) {
 		return
 	}
 	for _, s := range list {
-		if s.sql != r.parsed { // otherwise the plan runs again, with whatever it has kept
+		if s.sql != r.parsed { // otherwise reuse the statement, which tests the state that its plan has kept
 			r.parsed = s.sql
 			r.add(&pgproto3.Parse{Query: s.sql, ParameterOIDs: s.paramTypes})
 		}

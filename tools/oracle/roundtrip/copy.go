@@ -25,7 +25,8 @@ var copyWays = []*wayIn{
 	}},
 }
 
-// A copyFormat writes rows exactly as COPY TO must, so it serves both directions.
+// A copyFormat writes rows exactly as COPY TO must. It therefore produces both the input of COPY FROM and the expected
+// output of COPY TO.
 type copyFormat struct {
 	options string
 	write   func(batch) []byte
@@ -48,7 +49,7 @@ func (f copyFormat) statements(t *trip, b batch) []statement {
 	return f.into(t.dice, t.name+" ("+listOf(b.columns)+")", b)
 }
 
-// into cuts the input into messages without regard to rows or characters.
+// into returns a COPY FROM for a batch. It splits the input into messages without regard to rows or characters.
 func (f copyFormat) into(d dice, target string, b batch) []statement {
 	data := f.write(b)
 	length := pick(d, 7+len(data)/100, 8<<10, 100<<10)
@@ -57,7 +58,7 @@ func (f copyFormat) into(d dice, target string, b batch) []statement {
 
 func copyUnlisted(t *trip, b batch) []statement { return anyFormat(t.dice).into(t.dice, t.name, b) }
 
-// copyQuoted quotes even the nulls.
+// copyQuoted returns a COPY FROM in CSV that quotes every value, even the nulls.
 func copyQuoted(t *trip, b batch) []statement {
 	options := fmt.Sprintf(`FORMAT csv, HEADER match, DELIMITER ';', QUOTE '''', ESCAPE '\', NULL 'nil', FORCE_NULL (%s), FORCE_NOT_NULL (%[1]s)`,
 		listOf(b.columns))

@@ -5,10 +5,11 @@
 //	                       ↑                  │
 //	                       └─ change columns ←┘
 //
-// A Case chooses these from a seed. Its rows differ in every value, so a value from another row or column shows. The
-// generator writes values as PostgreSQL prints them, and a model of the relation keeps them: nothing that is expected
-// comes from WALLE or its code, and a test checks the generator against PostgreSQL. The one exception is a counter, which
-// may leave gaps. Its numbers must rise, and then be the same on every way out.
+// A way in is one method of writing rows, and a way out one of reading them. A Case chooses these from a seed. Its
+// rows differ in every value, so a value from another row or column is noticed. The generator writes values as
+// PostgreSQL prints them, and a model of the relation keeps them: nothing that is expected comes from WALLE or its
+// code, and a test checks the generator against PostgreSQL. The one exception is a counter, which may leave gaps. Its
+// numbers must rise, and then be the same on every way out.
 //
 // Each dimension is a list. listed_test.go compares the types, the forms of statements and the sizes with the product.
 //
@@ -19,4 +20,6 @@
 //	ways out   out_sql.go, out_programs.go
 //
 // cases.go combines them, trip.go runs one case, and compare.go judges it. site.go has the servers.
+//
+// To test it: go test ./tools/oracle/roundtrip
 package roundtrip

@@ -15,7 +15,8 @@ func (f frame) String() string {
 	return [frames]string{"alone", "in a block", "in a batch", "in a pipeline"}[f]
 }
 
-// send returns the rows of RETURNING. For a block, it also returns the rows from first on, as it sees them before its commit.
+// send sends statements in this frame, and returns the rows of RETURNING. For a transaction block, it also returns the
+// rows from index first on, as the block sees them before its commit.
 func (f frame) send(t *trip, list []statement, first int) (returned, seen result) {
 	switch f {
 	case alone:

@@ -42,7 +42,7 @@ func loadArray(t *trip, b batch) {
 	load(t, "rows.json", []byte("["+strings.Join(b.objects(), ",\n")+"]\n"))
 }
 
-// fitsArray is false for a json with spaces, which the command takes for the file's indentation.
+// fitsArray is false for a json value with spaces, which "walle load" would take for the file's indentation.
 func fitsArray(t *columnType, v value) bool {
 	return fitsJSON(t, v) && !(t.is("json") && bytes.Contains(v, []byte(" ")))
 }
@@ -104,8 +104,9 @@ func appendRows(t *trip, b batch) {
 	}
 }
 
-// A package follows a table with the rows, and appends what it gets. So the values leave and enter WALLE in the types of
-// its language. The programs are in client/scenarios/testdata.
+// copyInPackage runs a program that uses a client package. The program follows a table that holds the rows, and
+// appends what it reads. So the values leave and enter WALLE in the types of the package's language. The programs are
+// in client/scenarios/testdata.
 func copyInPackage(t *trip, b batch, interpreter, program string) {
 	verb := "lead"
 	if t.shared {

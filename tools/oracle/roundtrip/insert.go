@@ -8,7 +8,8 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// These keep a statement within the limits of a transaction and of tokens, and rows that go one by one within seconds.
+// These limits keep a statement within WALLE's limits for a transaction and for tokens, and keep row-by-row inserts to
+// a few seconds.
 var (
 	oneStatement = limits{most: transactionCost}
 	longText     = limits{most: 300}
@@ -40,7 +41,7 @@ var insertWays = []*wayIn{
 
 type statementsFunc = func(*trip, batch) []statement
 
-// into returns an INSERT up to its rows.
+// into returns the beginning of an INSERT, up to where its rows start.
 func (t *trip) into(columns []*column) string {
 	return fmt.Sprintf("INSERT INTO %s (%s)%s", t.name, listOf(columns), t.overriding(columns))
 }
@@ -76,7 +77,7 @@ func eachRow(statements statementsFunc) statementsFunc {
 	}
 }
 
-// inserting makes the one statement of a batch, with the trip's RETURNING.
+// inserting returns a list with one statement: sql, followed by the trip's RETURNING clause.
 func (t *trip) inserting(sql string, params ...value) []statement {
 	return []statement{{sql: sql + t.returning, params: params}}
 }
@@ -102,7 +103,8 @@ func insertParams(format int16) statementsFunc {
 	}
 }
 
-// insertCasts takes a format for the beginning of the INSERT and its tuples.
+// insertCasts returns a way to insert literals with casts. format gets two arguments: the beginning of the INSERT, and
+// its tuples.
 func insertCasts(format string) statementsFunc {
 	return func(t *trip, b batch) []statement {
 		tuples := b.tuples(func(c *column, v value) string { return literal(v) + "::" + c.typ.sql })

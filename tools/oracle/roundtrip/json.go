@@ -12,7 +12,7 @@ import (
 
 func jsonString(text string) string { return string(must(json.Marshal(text))) }
 
-// fitsJSON reports whether a member of a line of JSON can stand for a value.
+// fitsJSON reports whether a value can be written as a member of a one-line JSON object.
 func fitsJSON(t *columnType, v value) bool {
 	return !t.is("json", "jsonb") || (string(v) != "null" && !bytes.Contains(v, []byte("\n")))
 }
@@ -43,7 +43,8 @@ func (b batch) objects() []string {
 // separator matches the commas and colons of JSON, and passes over its strings.
 var separator = regexp.MustCompile(`"(\\.|[^"\\])*"|[,:]`)
 
-// fromJSON reads a value that a command has written. What it does not understand stays as it is, and fails the comparison.
+// fromJSON decodes a value that a command has written as JSON. A value that it does not understand is returned
+// unchanged, and then fails the comparison.
 func (t *columnType) fromJSON(raw json.RawMessage) value {
 	var text string
 	var elements []json.RawMessage

@@ -8,7 +8,7 @@ type kind struct {
 	bytes   bool // it declares no columns
 	key     keyUse
 	counter counterUse
-	further bool // its unique key has a second column, and any counter is the primary key
+	further bool // its unique key has a second column, and its counter, if any, is the primary key
 }
 
 type counterUse int

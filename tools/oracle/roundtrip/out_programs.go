@@ -124,7 +124,7 @@ func subscribe(t *trip) {
 	t.expectInPostgres(pg)
 }
 
-// undisturbed runs a program that reads the whole catalog, while no other case changes that.
+// undisturbed runs a program that reads the whole catalog, and keeps other cases from changing the catalog meanwhile.
 func (t *trip) undisturbed(program string, args ...string) []byte {
 	t.site.catalog.Lock()
 	defer t.site.catalog.Unlock()
@@ -144,7 +144,7 @@ func dump(t *trip) {
 	t.expectInPostgres(pg)
 }
 
-// restore replaces the relation, so later ways read the restored one.
+// restore backs the relation up, drops it and restores it. Later ways out therefore read the restored relation.
 func restore(t *trip) {
 	dir := t.newDir()
 	t.undisturbed(t.site.Program, "backup", "--dsn", t.reader.dsn, dir)

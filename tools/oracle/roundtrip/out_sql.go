@@ -49,7 +49,8 @@ func scanBackwards(t *trip) {
 	t.expect(res, columns, t.rowsFrom(0))
 }
 
-// selecting takes the format of a query that keeps rows, in memory or in files. Its operands are the columns and the relation.
+// selecting returns a way out that runs a query which buffers rows, in memory or in files. format gets two arguments:
+// the columns and the relation.
 func selecting(format string) func(*trip) {
 	return func(t *trip) {
 		t.reader.exec("SET work_mem = '%s'", pick(t.dice, "64kB", "64MB"))
@@ -95,7 +96,8 @@ func lookUp(t *trip, c *column) {
 	t.expect(res, t.columns, rows)
 }
 
-// lookUpByIndex takes a column whose equal values have equal texts, or else adds one.
+// lookUpByIndex looks rows up through a new index. It needs a column whose equal values have equal texts, and adds
+// columns until there is one.
 func lookUpByIndex(t *trip) {
 	columns := filtered(t.columns, func(c *column) bool { return c.typ.key != noKey && (c != t.ballast || t.bytes) })
 	if columns == nil {

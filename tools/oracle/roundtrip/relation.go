@@ -18,7 +18,7 @@ type relation struct {
 	named   int // how many names its columns have had
 
 	keyColumn, counterColumn *column // nil if there is none
-	secondKeyColumn          *column // of a further key
+	secondKeyColumn          *column // the second column of a unique key with two columns
 	ballast                  *column // its values are lengthened to reach a size in bytes; may be nil
 	counterForm              counterForm
 
@@ -29,19 +29,20 @@ type relation struct {
 type column struct {
 	name   string
 	typ    *columnType
-	values []value // of all rows
+	values []value // its value in each row
 
 	notNull    bool
 	defaultSQL string // "" if it has none
 	byDefault  value
-	unrounded  value   // the default as it was written, if that is a constant and differs from byDefault
-	fixed      bool    // it cannot be dropped, or get another default
-	patternFor *column // it has a pattern that only this column's value in the same row matches; may be nil
+	unrounded  value // the default as it was written, if that is a constant and differs from byDefault
+	fixed      bool  // it cannot be dropped, or get another default
+	// patternFor is the column whose value in the same row is the only match for this column's pattern. It may be nil.
+	patternFor *column
 }
 
-// A shape is what the ways of a case ask of its relation.
+// A shape holds what the ways of a case require of its relation.
 type shape struct {
-	allTypes bool // it has a column of each type, and not of a few
+	allTypes bool // it has a column of each type, instead of a few columns
 	optional bool // rows can leave out any column but the key
 	ballast  bool
 	rows     int
@@ -137,7 +138,8 @@ func (r *relation) constraint() (name, columns string) {
 	return r.name + "_pkey", "(" + r.keyColumn.name + ")"
 }
 
-// drawDefault gives the column a new default. A computed one is volatile, but has a known value.
+// drawDefault gives the column a new random default. A computed default is a volatile expression whose value is still
+// known.
 func (c *column) drawDefault(d dice, computed bool) {
 	if c.typ.is("regrole") { // PostgreSQL refuses such a constant in a default
 		c.defaultSQL = "NULL"
@@ -175,7 +177,8 @@ func (r *relation) declaration(c *column) string {
 	return sql
 }
 
-// create pins the members and has a long lease, so that no move or slow machine interrupts a transaction.
+// create returns the CREATE statement. It fixes the members and sets a long lease, so that neither a move nor a slow
+// machine interrupts a transaction.
 func (r *relation) create(members []string) string {
 	sql := "CREATE " + r.noun() + " " + r.name
 	if !r.bytes {

@@ -11,7 +11,7 @@ type session struct {
 	trip   *trip
 	dsn    string
 	conn   *pgconn.PgConn
-	format int16 // of the results of query
+	format int16 // the format in which query asks for results
 }
 
 func (t *trip) connect(dsn string) *session {

@@ -14,7 +14,7 @@ import (
 	"github.com/walle-log/walle/sqltests/installed"
 )
 
-// Config says what the cases can use. They leave out the ways that need more.
+// Config says what the cases can use. The cases leave out the ways that need anything else.
 type Config struct {
 	Program  string // walle
 	Nodes    int
@@ -28,7 +28,8 @@ type Site struct {
 	dir      string
 	cluster  *sqltests.Cluster
 	postgres *sqltests.Oracle
-	// catalog is held for reading by each change of the catalog, and for writing by programs that such changes would fail.
+	// catalog is read-locked by each change of the catalog, and write-locked by programs that would fail during such a
+	// change.
 	catalog sync.RWMutex
 }
 
@@ -78,7 +79,8 @@ func (s *Site) Close() (err error) {
 	return errors.Join(err, os.RemoveAll(s.dir))
 }
 
-// concurrentCases is more than a small machine has processors, because cases often wait for a sync or a timer.
+// concurrentCases is how many cases run at once. It exceeds a small machine's processors, because cases often wait for
+// a sync or a timer.
 const concurrentCases = 12
 
 // RunAll runs cases until ctx ends, and returns how many have passed. It reports one failure at a time.

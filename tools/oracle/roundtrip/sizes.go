@@ -1,18 +1,19 @@
 package roundtrip
 
-// A size is that of a batch.
+// A size is the size of a batch.
 type size struct {
 	rows     int
-	rowBytes int // the least for each row
+	rowBytes int // the minimum size of each row
 }
 
-// cost is in ordinary rows. The limit of a transaction is 65,536 both by its rows and by its bytes.
+// cost returns the size in units of ordinary rows. In these units, a transaction's limits on rows and on bytes are
+// both 65,536.
 func (s size) cost() int { return s.rows * (1 + s.rowBytes/256) }
 
 // transactionCost is a cost that surely fits into one transaction.
 const transactionCost = 20_000
 
-// A boundary is a constant of the product at which rows are cut into batches, or a buffer is reused.
+// A boundary is a constant in WALLE's code at which rows are split into batches, or a buffer is reused.
 type boundary struct {
 	dir, constant string
 	value         int
@@ -51,12 +52,12 @@ var byteBoundaries = []boundary{
 	{"pgfront/session", "MaxGroupBytes", 16 << 20},
 }
 
-// largeSizes have one row beyond a boundary.
+// largeSizes are the sizes that exceed a boundary by one row.
 var largeSizes = append(
 	mapped(rowBoundaries, func(b boundary) size { return size{rows: b.value + 1} }),
 	mapped(byteBoundaries, func(b boundary) size { return size{rows: 9, rowBytes: b.value / 8} })...)
 
-// anySize draws a larger size less often, so that each takes about the same time in all.
+// anySize returns a random size. It picks larger sizes less often, so that each size takes about the same total time.
 func anySize(d dice) size {
 	if s := pick(d, largeSizes...); d.oneIn(3 + s.cost()/50) {
 		return s

@@ -18,14 +18,14 @@ import (
 type trip struct {
 	*relation
 	dice
-	// protocols choose between the simple and the extended one. Polling throws them any number of times, so they are not the
-	// dice of the rows.
+	// protocols chooses between the simple and the extended protocol. It is separate from the dice for the rows,
+	// because polling uses it an unpredictable number of times.
 	protocols dice
 
 	ctx            context.Context
 	site           *Site
 	writer, reader *session // on any two nodes
-	claimed        bool     // by writer
+	claimed        bool     // writer has claimed the stream
 	returning      string   // the clause for the INSERTs of the current step, or ""
 	doing          string   // the current way
 	log            []string
@@ -117,7 +117,7 @@ func (t *trip) travel(c Case) {
 	}
 }
 
-// take appends the rows of a step, and reads them, so that a failure names the way in that has caused it.
+// take appends the rows of a step, and reads them back at once, so that a failure names the way in that caused it.
 func (t *trip) take(s step, allColumns bool) {
 	t.setClaimed(t.isClaimed() && s.way.run == nil)
 	t.returning = ""
@@ -144,7 +144,7 @@ func (t *trip) take(s step, allColumns bool) {
 	}
 }
 
-// appendRows has the results of frame.send.
+// appendRows appends the rows of a step, and returns the results of frame.send.
 func (t *trip) appendRows(s step, allColumns bool) (returned, seen result) {
 	var list []statement
 	first := t.rows

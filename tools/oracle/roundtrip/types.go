@@ -9,23 +9,23 @@ import (
 type columnType struct {
 	sql  string      // as a column declares it
 	base string      // its name in pg_type; for an array, that of its elements
-	oid  uint32      // of base
+	oid  uint32      // the OID of base
 	elem *columnType // nil unless it is an array
 
 	draw  generator
 	edges []string            // limits and special values
-	loose func(string) string // returns another input that the column turns into a drawn value; may be nil
+	loose func(string) string // returns a different input that the column converts to the given value; may be nil
 	key   keyUse
 
 	wider string              // a type to which the column can be altered, or ""
-	widen func(string) string // what that does to a value; may be nil
+	widen func(string) string // how that change converts a value; may be nil
 }
 
 type keyUse int
 
 const (
 	noKey       keyUse = iota
-	repeatedKey        // the generator has too few values for a unique one
+	repeatedKey        // the type has too few values for a unique key
 	uniqueKey
 )
 
@@ -107,13 +107,13 @@ func typeNamed(sql string) *columnType {
 	return allTypes[slices.IndexFunc(allTypes, func(t *columnType) bool { return t.sql == sql })]
 }
 
-// is reports whether the type is no array, and has one of these names in pg_type.
+// is reports whether the type is not an array, and has one of these names in pg_type.
 func (t *columnType) is(bases ...string) bool { return t.elem == nil && slices.Contains(bases, t.base) }
 
-// anyType prefers the types that are common.
+// anyType returns a random type, with a preference for scalarTypes.
 func anyType(d dice) *columnType { return pick(d, pick(d, scalarTypes, allTypes)...) }
 
-// A cell is what a way in gives for a column, and what the column then has.
+// A cell is the input that a way in supplies for a column, and the value that the column must then have.
 type cell struct{ given, stored value }
 
 func exactly(text string) cell { return cell{value(text), value(text)} }
@@ -127,7 +127,7 @@ func (t *columnType) distinctCell(d dice, n int) cell {
 	return c
 }
 
-// anyCell may also return an edge or null.
+// anyCell is like distinctCell, but may also return an edge case or null.
 func (t *columnType) anyCell(d dice, n int) cell {
 	switch {
 	case d.oneIn(8):

@@ -11,7 +11,7 @@ import (
 // A value is in PostgreSQL's text format, unless its context says binary. nil is null.
 type value = []byte
 
-// dice make all choices of a case.
+// dice is the source of all random choices of a case.
 type dice struct{ *rand.Rand }
 
 func (d dice) oneIn(n int) bool { return d.IntN(n) == 0 }
@@ -61,7 +61,7 @@ func (d dice) digits(count int) string {
 // fraction returns a point and so many digits, or nothing for 0.
 func (d dice) fraction(places int) string { return strings.TrimSuffix("."+d.digits(places), ".") }
 
-// numbers have the row's number, more digits, and a fraction.
+// numbers returns a generator of numbers that consist of the row's number, more random digits, and a fraction.
 func numbers(more, places int) generator {
 	return func(d dice, n int) string {
 		return pick(d, "", "-") + strconv.Itoa(n) + d.digits(more) + d.fraction(places)
@@ -74,10 +74,10 @@ func float4(d dice, n int) string     { return numbers(0, 1)(d, 1+n%99_999) }
 func boolean(d dice, _ int) string    { return pick(d, "t", "f") }
 func letter(_ dice, n int) string     { return string(rune('a' + n%26)) }
 
-// unusedOID names no object, so the reg… types print it as a number.
+// unusedOID returns an OID that names no object, so that the reg… types print it as a number.
 func unusedOID(d dice, n int) string { return fmt.Sprintf("41%06d%s", n, d.digits(2)) }
 
-// words have at most 20 characters, with those that some format has to escape.
+// words returns a text of at most 20 characters, often with a character that some format has to escape.
 func words(d dice, n int) string {
 	awkward := pick(d, "-", "-", " ", "é", "日本", "🙂", "'", `"`, `\`, ",", "|", "\t", "\n", "\r\n", "{}", `\N`, "%s", "$1")
 	return "w" + strconv.Itoa(n) + awkward + d.digits(1+d.IntN(8))
@@ -129,7 +129,7 @@ func document(d dice, n int) string {
 
 func jsonpath(d dice, n int) string { return fmt.Sprintf(`$."k%d"[%d]`, n, d.IntN(100)) }
 
-// withExtraDigit returns a number or a time that its column rounds to text.
+// withExtraDigit adds a digit to a number or a time. The column rounds the result back to text.
 func withExtraDigit(text string) string {
 	number := strings.TrimSuffix(text, "+00")
 	zone := text[len(number):]

@@ -1,5 +1,7 @@
 // Package network connects processes on one machine by a network that can lose, delay and duplicate packets. It needs
 // Linux and root. Its hosts are numbered: host 0 is for the clients, and the others are for nodes.
+//
+// To test it, as root: go test -run TestOneLink ./tools/nemesis
 package network
 
 import "fmt"
@@ -10,5 +12,6 @@ const lastByte = 100
 // HostIP is the address of a host that clients use. It never changes.
 func HostIP(host int) string { return fmt.Sprintf("10.77.0.%d", lastByte+host) }
 
-// PeerIP is a host's second address, which nodes use among each other. Its place is at first the number of the host.
+// PeerIP returns the address that nodes use to reach each other, for a place. A place is a position in that second
+// network. At first it equals the host's number, and Network.Move changes it.
 func PeerIP(place int) string { return fmt.Sprintf("10.77.1.%d", lastByte+place) }

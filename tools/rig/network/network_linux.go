@@ -25,7 +25,7 @@ type Network struct {
 	distance Distance
 
 	mu     sync.RWMutex // guards what follows
-	place  []int        // of each host, in the network of peers
+	place  []int        // each host's place in the network of peers: see PeerIP
 	rules  []*Rule
 	random func() float64
 
@@ -41,7 +41,7 @@ type host struct {
 const (
 	// mtu is large because this process copies each packet.
 	mtu = 9000
-	// farMTU is that of the internet: with distance, a lost packet matters.
+	// farMTU is the MTU of the internet. It is used when nodes are far apart, where the cost of a lost packet matters.
 	farMTU = 1500
 	// onTheWay is how many packets may travel at a time from one host.
 	onTheWay = 1 << 16
@@ -106,7 +106,8 @@ func (w *Network) Places() []int {
 	return slices.Clone(w.place)
 }
 
-// Move gives a host another place. Packets for its old one are lost, until another host gets that.
+// Move gives a host another place, and so another PeerIP. Packets for the old address are lost until another host gets
+// it.
 func (w *Network) Move(host, to int) error {
 	w.mu.Lock()
 	from := w.place[host]
@@ -226,7 +227,7 @@ func (w *Network) forward(from int) {
 // bottleneck is the queue of a router before a link with a rate.
 type bottleneck struct{ empty time.Time }
 
-// maxQueueing is how much a bottleneck holds. It drops further packets.
+// maxQueueing is the longest that a packet may wait in a bottleneck. Further packets are dropped.
 const maxQueueing = 100 * time.Millisecond
 
 // enqueue returns how long a packet takes to pass, unless it is dropped.

@@ -1,5 +1,7 @@
 // Package pgrig runs PostgreSQL's programs and walle postgres for tests and tools. They refuse to run as root, so root
 // runs them as the user nobody.
+//
+// It has no tests of its own. To run tests that use it: go test -run . ./failover/physical ./cmd/walle/postgres
 package pgrig
 
 import (
@@ -18,7 +20,7 @@ import (
 	"github.com/walle-log/walle/sqltests/installed"
 )
 
-// Password is that of the superuser postgres.
+// Password is the password of the superuser postgres.
 const Password = "only-for-tests"
 
 // Rig is a directory that belongs to the user of the servers.
@@ -78,7 +80,8 @@ func (r *Rig) WriteFile(path string, data []byte) error {
 	return errors.Join(os.WriteFile(path, data, 0o700), r.give(path))
 }
 
-// Command returns a command of that user. Unless its path is absolute, the program is one of PostgreSQL's.
+// Command returns a command that runs as the servers' user. Unless its path is absolute, the program is one of
+// PostgreSQL's.
 func (r *Rig) Command(ctx context.Context, program string, args ...string) *exec.Cmd {
 	if !filepath.IsAbs(program) {
 		program = filepath.Join(r.Bin, program)
@@ -89,7 +92,7 @@ func (r *Rig) Command(ctx context.Context, program string, args ...string) *exec
 	return cmd
 }
 
-// Run runs such a command, and returns what it has printed.
+// Run runs the result of Command, and returns what it has printed.
 func (r *Rig) Run(ctx context.Context, program string, args ...string) (string, error) {
 	out, err := r.Command(ctx, program, args...).CombinedOutput()
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// SetSources tells the engine where else the entries of a stream may be.
+// SetSources tells the engine which nodes other than the members may have entries of a stream.
 func (e *Engine) SetSources(id replication.StreamID, s Sources) error {
 	e.mu.Lock()
 	if len(s.All()) == 0 {
@@ -29,8 +29,8 @@ func (e *Engine) sourcesOf(id replication.StreamID) Sources {
 	return e.sources[id]
 }
 
-// readFrom lists the other nodes that a read asks for entries: the members, and then the former ones, which have
-// what new members have yet to fetch.
+// readFrom lists the other nodes that a read asks for entries. The members come first. Former members follow, because
+// they have the entries that new members have yet to fetch.
 func (e *Engine) readFrom(id replication.StreamID, config replication.Configuration) []replication.NodeID {
 	nodes := e.otherMembers(e.newest(id, config))
 	e.responders.latestFirst(nodes)
@@ -42,9 +42,9 @@ func (e *Engine) readFrom(id replication.StreamID, config replication.Configurat
 	return nodes
 }
 
-// localCopy returns the copy on this node that a read may use, and the key under which the storage has it. Mostly that is the
-// replica. What a former member knows to be committed is committed, too; but its copy shows no later entries, and no
-// later trims, so a Local read cannot do with it.
+// localCopy returns the copy on this node that a read may use, and its key in the storage. Usually that is the
+// replica. A former member's copy will do too, since the entries that it knows to be committed really are. But that
+// copy shows no later entries or trims, so a Local read does not use it.
 func (e *Engine) localCopy(req ReadRequest) (p *node.Progress, key replication.StreamID, ok bool) {
 	if req.Aside {
 		c, ok := newestOf(e.node.Aside(req.Stream))
@@ -65,7 +65,7 @@ func (e *Engine) localCopy(req ReadRequest) (p *node.Progress, key replication.S
 	return nil, 0, false
 }
 
-// newestOf returns the greatest of some copies, by Copy.Compare.
+// newestOf returns the newest of the copies, as ordered by Copy.Compare.
 func newestOf(copies []node.Copy) (node.Copy, bool) {
 	if len(copies) == 0 {
 		return node.Copy{}, false
@@ -93,7 +93,7 @@ func (rs *Replicas) Copies(id replication.StreamID, sizes bool) (list []Copy) {
 		d := describe(c)
 		d.Moved = c.Key != id
 		if storage, ok := rs.engine.cfg.Storage.(status.Sized); ok && sizes {
-			d.Bytes, _ = storage.DiskUsage(c.Key) // not known is 0
+			d.Bytes, _ = storage.DiskUsage(c.Key) // an unknown size is shown as 0
 		}
 		list = append(list, d)
 	}

@@ -9,13 +9,13 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// beginningTimeout is how long Beginning waits for a member that has trimmed as much as this node
-// knows of.
+// beginningTimeout is how long Beginning waits for a member that has carried out the latest trim that this node knows
+// of.
 const beginningTimeout = 2 * time.Second
 
-// Beginning returns what a copy of a stream's log needs to know of the past that is gone: the last entry
-// that was trimmed, without Data, and as its Term the greatest one that a claim has had so far. The entry
-// is 0 if nothing was trimmed.
+// Beginning returns the starting point for a copy of a stream's log, such as a backup. The result is the last trimmed
+// entry, without its Data. Its Term is replaced by the greatest term that any claim has had so far. Its ID is 0 if
+// nothing was trimmed.
 func (e *Engine) Beginning(ctx context.Context, id replication.StreamID, config replication.Configuration) (replication.Entry, error) {
 	for {
 		bounds, err := e.Bounds(ctx, id, config)
@@ -51,8 +51,8 @@ func (e *Engine) greatestTerm(ctx context.Context, id replication.StreamID, conf
 	return term
 }
 
-// Before returns the position and the time of the entry before first, which is archived or the first on the members.
-// It fails with KindTrimmed if first has been trimmed.
+// Before returns the position and the time of the entry before first. The entry first must be archived, or be the
+// first entry on the members. Before fails with KindTrimmed if first has been trimmed.
 func (t *Tiers) Before(ctx context.Context, id replication.StreamID, config replication.Configuration, first replication.EntryID) (replication.Entry, error) {
 	base, err := t.localBase(ctx, id, config, first)
 	if err != nil || base.ID < max(first, 1) {
@@ -69,7 +69,8 @@ func (t *Tiers) Before(ctx context.Context, id replication.StreamID, config repl
 	return t.of(id).Before(ctx, id, first)
 }
 
-// localBase returns the last entry that a member has trimmed or evicted, once one begins at or above first.
+// localBase waits until some member's log begins at or above first, and returns the last entry that this member has
+// trimmed or evicted.
 func (t *Tiers) localBase(ctx context.Context, id replication.StreamID, config replication.Configuration, first replication.EntryID) (base replication.Entry, err error) {
 	e := t.engine
 	delay := backoff.Delay{Min: time.Millisecond, Max: 100 * time.Millisecond}

@@ -10,11 +10,12 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// Bounds returns the committed entries of a stream, as known to this node or, if it holds
-// no replica, to a member. They include every append that was acknowledged to a claim on
-// this node: a program that appends, and connects to the same node again, finds its
-// entries. Bounds waits for the replica here, which may be the last to have them, unless its
-// disk is stalled or full.
+// Bounds returns the range of a stream's committed entries, as this node knows it. If this node holds no replica, it
+// asks a member.
+//
+// The bounds include every append that was acknowledged to a claim on this node. So a program that appends, and then
+// connects to the same node again, finds its entries. The local replica may be the last to get those entries. Bounds
+// waits for it, unless its disk is stalled or full.
 func (e *Engine) Bounds(ctx context.Context, id replication.StreamID, config replication.Configuration) (Bounds, error) {
 	last := e.acknowledged(id)
 	if last > 0 {
@@ -43,16 +44,17 @@ func (e *Engine) Latest(ctx context.Context, id replication.StreamID, config rep
 	return end.Bounds, err
 }
 
-// acknowledgedBy returns the counter in which the claims of this node on a stream keep the
-// last entry acknowledged to them.
+// acknowledgedBy returns the counter that holds the last entry of a stream that was acknowledged to any claim of this
+// node.
 func (e *Engine) acknowledgedBy(id replication.StreamID) *atomic.Uint64 {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.acknowledgedByLocked(id)
 }
 
-// Acknowledge makes Bounds include an entry that a claim on another node has committed for a session of this one.
-// recovered is that of the claim's configuration: after a later recovery the entry may be gone.
+// Acknowledge makes Bounds include an entry that a claim on another node has committed for a session of this node.
+// recovered is the Recovered field of that claim's configuration. If the stream was recovered since, the entry may be
+// gone, and Acknowledge does nothing.
 func (e *Engine) Acknowledge(id replication.StreamID, recovered replication.ConfigNumber, entry replication.EntryID) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -79,14 +81,13 @@ func (e *Engine) acknowledged(id replication.StreamID) replication.EntryID {
 	return 0
 }
 
-// raise sets at to id, unless it is higher already.
+// raise sets the counter at to id, unless it is already higher.
 func raise(at *atomic.Uint64, id replication.EntryID) {
 	for have := at.Load(); have < uint64(id) && !at.CompareAndSwap(have, uint64(id)); have = at.Load() {
 	}
 }
 
-// bounds returns what this node, or a member, knows, once that is fresh enough to answer a
-// read.
+// bounds returns the bounds that this node or a member knows, once they are fresh enough to answer a read.
 func (e *Engine) bounds(ctx context.Context, id replication.StreamID, config replication.Configuration) (Bounds, error) {
 	e.beginRead(ctx, id)
 	before, _ := e.Tiers.Local(id)
@@ -101,7 +102,7 @@ func (e *Engine) bounds(ctx context.Context, id replication.StreamID, config rep
 		// is behind and has not heard of the drop would report a shorter stream.
 		b = Bounds{First: max(b.First, there.First), Commit: max(b.Commit, there.Commit)}
 	}
-	if failed == nil && b.First > max(before.First, 1) { // refresh has not known of this trim
+	if failed == nil && b.First > max(before.First, 1) { // a trim has arrived that the first refresh did not know of
 		failed = e.refresh(ctx, id, config)
 		after, _ := e.Tiers.Local(id)
 		b.Commit = max(b.Commit, after.Commit)
@@ -113,7 +114,8 @@ func (e *Engine) bounds(ctx context.Context, id replication.StreamID, config rep
 	return Bounds{First: archived.First, Commit: max(b.Commit, archived.Last.ID)}, err
 }
 
-// beginRead waits for a commit that the writer has delayed because the replica here had no readers.
+// beginRead tells the local replica that it has a reader. If the writer has delayed a commit because the replica had
+// no readers, beginRead waits for that commit.
 func (e *Engine) beginRead(ctx context.Context, id replication.StreamID) {
 	p, hosted := e.node.Progress(id)
 	if !hosted {
@@ -128,9 +130,8 @@ func (e *Engine) beginRead(ctx context.Context, id replication.StreamID) {
 	}
 }
 
-// Known returns what this node knows of a stream's bounds, without asking other nodes. It
-// is for lists of many streams, and may be replication.UnreadDelay behind Bounds.
-// hosted is false if this node holds no replica.
+// Known returns what this node knows of a stream's bounds, without asking other nodes. It is meant for lists of many
+// streams, and may lag behind Bounds by replication.UnreadDelay. hosted is false if this node holds no replica.
 func (e *Engine) Known(id replication.StreamID) (b Bounds, hosted bool) {
 	b, hosted = e.Tiers.Local(id)
 	b.First = e.Tiers.First(id, b.First)
@@ -153,7 +154,8 @@ func (e *Engine) WaitCommit(ctx context.Context, id replication.StreamID, config
 	return e.waitCommit(ctx, id, config, after, func() bool { return false })
 }
 
-// WatchCommit is like WaitCommit, but only watches a replica. It is for a caller that soon asks a majority anyway.
+// WatchCommit is like WaitCommit, but only watches a replica and never asks a majority. It is for a caller that will
+// soon ask a majority anyway.
 func (e *Engine) WatchCommit(ctx context.Context, id replication.StreamID, config replication.Configuration, after replication.EntryID) (replication.EntryID, error) {
 	for {
 		b, err := e.waitReplica(ctx, id, config, after, maxAskInterval)
@@ -166,7 +168,8 @@ func (e *Engine) WatchCommit(ctx context.Context, id replication.StreamID, confi
 	}
 }
 
-// awaitCommitted is waitCommit for an entry that is committed already. It fails if no member that knows this answers.
+// awaitCommitted waits until this node learns of the commit of an entry that is known to be committed. It fails if no
+// member that knows of the commit answers in time. See waitCommit for needless.
 func (e *Engine) awaitCommitted(
 	ctx context.Context, id replication.StreamID, config replication.Configuration, entry replication.EntryID, needless func() bool,
 ) (replication.EntryID, error) {
@@ -191,8 +194,8 @@ func (e *Engine) waitCommit(ctx context.Context, id replication.StreamID, config
 		}
 		e.statuses(ctx, id, config, false, lateAfter)
 	}
-	// A replica that no writer reaches learns nothing, and perhaps only a new claim can find the
-	// commit. So a majority is asked too, at growing intervals.
+	// A replica that no writer reaches learns nothing, and it may take a new claim to find the commit. So also ask a
+	// majority, at growing intervals.
 	delay := backoff.Delay{Min: freshFor, Max: maxAskInterval}
 	for {
 		b, err := e.waitReplica(ctx, id, config, after, delay.Next())
@@ -208,8 +211,8 @@ func (e *Engine) waitCommit(ctx context.Context, id replication.StreamID, config
 	}
 }
 
-// waitReplica waits until the commit of one replica is above after, or until wait has passed. That is the
-// replica on this node, unless there is none or its disk is stalled or full.
+// waitReplica waits until the commit of one replica exceeds after, or until wait has passed. It watches this node's
+// replica. If there is none, or its disk is stalled or full, it asks another member.
 func (e *Engine) waitReplica(ctx context.Context, id replication.StreamID, config replication.Configuration, after replication.EntryID, wait time.Duration) (Bounds, error) {
 	if b, ok := e.Tiers.Local(id); ok && b.Commit > after {
 		return b, nil
@@ -231,7 +234,8 @@ func (e *Engine) waitReplica(ctx context.Context, id replication.StreamID, confi
 	case err != nil && (!hosted || KindOf(err) == KindNoStream):
 		return e.memberBounds(ctx, id, config, after, min(wait, maxBoundsWait))
 	case err == nil && b.Commit <= after && e.node.Stalled():
-		b, _ = e.memberBounds(ctx, id, config, after, freshFor) // if none answers, the disk here may still recover
+		// If no member answers, the local disk may still recover.
+		b, _ = e.memberBounds(ctx, id, config, after, freshFor)
 	}
 	return b, err
 }
@@ -279,8 +283,8 @@ func (e *Engine) localBounds(ctx context.Context, id replication.StreamID, after
 	}
 }
 
-// memberBounds asks the other members for their bounds, one after the other, until one
-// answers. A member whose disk is full counts only if no other does. If the stream moves meanwhile, it asks the new members.
+// memberBounds asks the other members for their bounds, one after another, until one answers. The answer of a member
+// with a full disk counts only if no other member answers. If the members change meanwhile, it asks the new ones.
 func (e *Engine) memberBounds(ctx context.Context, id replication.StreamID, config replication.Configuration, after replication.EntryID, wait time.Duration) (Bounds, error) {
 	config = e.newest(id, config)
 	failed := e.absent("read", id)
@@ -317,7 +321,7 @@ func (e *Engine) memberBounds(ctx context.Context, id replication.StreamID, conf
 		return *full, nil
 	}
 	if p, hosted := e.node.Progress(id); hosted && !p.Gone() && failed.Kind == KindNoStream {
-		return e.localBounds(ctx, id, after, 0) // it has moved to this node
+		return e.localBounds(ctx, id, after, 0) // the stream has moved to this node
 	}
 	if e.hasMoved(ctx, id, config.Number, unknown) {
 		return e.memberBounds(ctx, id, config, after, wait)
@@ -325,8 +329,8 @@ func (e *Engine) memberBounds(ctx context.Context, id replication.StreamID, conf
 	return Bounds{}, failed
 }
 
-// ask sends m to all nodes of config. It returns once a majority has answered, or with all once
-// every node has, or after the question timeout.
+// ask sends m to all nodes of config, and returns once a majority has answered. If all is set, it waits for every
+// node instead. In either case it gives up after the question timeout.
 func (e *Engine) ask(ctx context.Context, id replication.StreamID, config replication.Configuration, m replication.Message, all bool) node.Answers {
 	ctx, cancel := context.WithTimeout(ctx, e.Patience.question())
 	defer cancel()

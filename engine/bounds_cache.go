@@ -24,19 +24,22 @@ import (
 //     no writer is left to tell the new one.
 //   - The writer's node died. Other nodes have its last entries, but did not hear that they
 //     are committed.
-//   - A claim and its appends went through A and B while C was cut off, and the writer is
-//     gone since. No node tells C.
-//   - The link or the disk of C is too slow for the writer. So a commit that moves on C proves nothing.
+//   - A claim and its appends went through nodes A and B while C was cut off, and the writer has gone since. No node
+//     tells C about those entries.
+//   - C's link or disk cannot keep up with the writer. So even a commit that is advancing on C may be far behind.
 //
-// So even a Recent read first asks a majority, as ReadPoint does: after the node's start, after a link
-// to another node came up or went down, and when the last question is older than
-// freshFor. It need not ask while a claim of this node has a valid lease: no other claim can have
-// been served since, and Bounds waits for everything acknowledged to this one. That does not hold
-// for an attempt, whose successor does not wait for the lease.
+// So even a Recent read first asks a majority, as ReadPoint does. It asks after the node's start, after a link to
+// another node came up or went down, and when the last question is older than freshFor.
 //
-// A read also asks after a trim. That may arrive before the news of earlier appends, which may sum up what is gone.
+// The read need not ask while a claim of this node has a valid lease. No other claim can have served since, and
+// Bounds waits for everything that was acknowledged to this claim. A claim with a token (an attempt) gives no such
+// guarantee, because its successor does not wait for the lease.
 //
-// A replica on a full disk gets no new entries, and cannot follow trims of those. There every read asks.
+// A read also asks after a trim. The news of a trim may overtake that of earlier appends, and those appends may hold
+// a summary of the trimmed entries.
+//
+// A replica on a full disk gets no new entries, and cannot follow trims of such entries. On that node every read
+// asks.
 type boundsCache struct {
 	bounds Bounds // the highest values that this node has heard of
 	// trimmed is the highest first entry that is known to be durable on a majority: see Search.confirmTrim.
@@ -44,12 +47,14 @@ type boundsCache struct {
 	// complete is true if, at some moment since the node's start, bounds included everything
 	// that had been acknowledged before that moment.
 	complete bool
-	// until is when a read has to ask again, or earlier if links is closed.
+	// until is when a read has to ask again. It has to ask earlier if links is closed.
 	until    replication.Time
-	links    <-chan struct{}     // closed once a link has changed
-	renewing bool                // renew was started for this value of until
-	first    replication.EntryID // the lowest entry kept, as it was known before the last question that a majority has answered
-	// firstSince is when first got its value, and askedAt when that last question was asked. Both are times of day.
+	links    <-chan struct{} // closed once a link has changed
+	renewing bool            // renew was started for this value of until
+	// first is the lowest entry kept, as this node knew it before the last question that a majority answered.
+	first replication.EntryID
+	// firstSince is when first got its value, and askedAt is when that last question was asked. Both are wall-clock
+	// times in microseconds.
 	firstSince, askedAt int64
 	// unanswered is true if no majority has answered the last question.
 	unanswered bool
@@ -70,8 +75,8 @@ func (c boundsCache) linksChanged() bool {
 const (
 	// freshFor is how long the answer of a majority stays fresh, counted from the question.
 	freshFor = time.Second
-	// renewWithin is the last part of freshFor. A read in that time has the members asked in the background, so that
-	// steady readers never wait for them.
+	// renewWithin is the last part of freshFor. A read during that time starts a question in the background, so that
+	// steady readers never wait for the members.
 	renewWithin = freshFor / 3
 	// retryAfter is how long to wait after no majority has answered, before members are
 	// asked again. A change of links ends the wait.
@@ -83,9 +88,9 @@ const (
 	refreshTimeout = 15 * time.Second
 )
 
-// remember records bounds that a member reported, and returns the highest known so far. A
-// member may be behind what another has reported. Without this, a read that asks it would
-// miss entries that ReadPoint or WaitCommit has promised.
+// remember records bounds that a member has reported, and returns the highest bounds known so far. One member may be
+// behind another. Without this record, a read that asks the slower member would miss entries that ReadPoint or
+// WaitCommit has already promised.
 //
 // It returns false, and records nothing, if the member was asked in a configuration from before a recovery.
 func (e *Engine) remember(id replication.StreamID, asked replication.Configuration, b Bounds) (Bounds, bool) {
@@ -101,8 +106,8 @@ func (e *Engine) remember(id replication.StreamID, asked replication.Configurati
 	return c.bounds, true
 }
 
-// refresh returns once this node knows what is committed. If no majority answers, what it
-// knows is good enough if it was complete once since the node's start.
+// refresh returns once this node knows what is committed. If no majority answers, refresh still succeeds provided
+// that the node's knowledge was complete at some moment since its start.
 func (e *Engine) refresh(ctx context.Context, id replication.StreamID, config replication.Configuration) error {
 	complete, fresh := e.freshness(id, config)
 	if fresh {
@@ -112,8 +117,8 @@ func (e *Engine) refresh(ctx context.Context, id replication.StreamID, config re
 	return err
 }
 
-// askMajority is refresh, however fresh this node's knowledge is. complete is that of freshness. If a majority has
-// answered, point is that of ReadPoint.
+// askMajority is like refresh, but asks even if this node's knowledge is fresh. Pass the first result of freshness as
+// complete. If a majority has answered, point is the result of ReadPoint.
 func (e *Engine) askMajority(
 	ctx context.Context, id replication.StreamID, config replication.Configuration, complete bool,
 ) (point replication.EntryID, answered bool, err error) {
@@ -149,13 +154,14 @@ func (e *Engine) freshness(id replication.StreamID, config replication.Configura
 	defer e.mu.Unlock()
 	c := e.cache[id]
 	changed := c.linksChanged()
-	if alone && c.complete && !changed { // whatever the time is: no other node can know more
+	if alone && c.complete && !changed { // a sole member stays fresh: no other node can know more
 		return true, true
 	}
 	behind := hosted && p.Full() && !c.unanswered
 	claim := e.claims[id]
 	exclusive := claim != nil && claim.attempt.IsZero() && claim.Valid() > 0
-	if exclusive && e.acked[id] != nil { // not after Forget: Bounds waits for nothing then
+	if exclusive && e.acked[id] != nil {
+		// Forget clears acked, and then Bounds no longer waits for the claim's entries.
 		if known.First > c.first {
 			c.first, c.firstSince = known.First, e.cfg.Clock.Wall()
 			e.cache[id] = c
@@ -174,8 +180,8 @@ func (e *Engine) freshness(id replication.StreamID, config replication.Configura
 	return c.complete, fresh
 }
 
-// renew extends knowledge that expires at until, if one question to the members is enough for that. Otherwise the first
-// read after until does the rest.
+// renew extends the freshness that expires at until, if a single question to the members is enough for that.
+// Otherwise the first read after until has to ask.
 func (e *Engine) renew(id replication.StreamID, config replication.Configuration, until replication.Time) {
 	config, asked := e.newest(id, config), e.cfg.Clock.Now()
 	answers := e.statuses(e.closing, id, config, false, freshFor)
@@ -184,15 +190,16 @@ func (e *Engine) renew(id replication.StreamID, config replication.Configuration
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if c := e.cache[id]; c.until == until { // not after markStale, a drop or a recovery
+	if c := e.cache[id]; c.until == until { // unless markStale, a drop or a recovery came in between
 		c.until, c.renewing, c.unanswered = asked.Add(freshFor), false, false
 		c.askedAt = e.wallAt(asked)
 		e.cache[id] = c
 	}
 }
 
-// markFresh records that this node knows what is committed, or as much of it as it can without a majority.
-// first and links were taken before the members were asked, so that a later trim or change of links counts.
+// markFresh records that this node knows what is committed, or knows as much as it can without a majority. The caller
+// must have read first and links before it asked the members, so that a later trim or change of links makes the next
+// read ask again.
 func (e *Engine) markFresh(id replication.StreamID, first replication.EntryID, links <-chan struct{}, until replication.Time, answered bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -224,9 +231,8 @@ func (e *Engine) markStale(id replication.StreamID) {
 	}
 }
 
-// ReadPoint returns an entry id that is at or above everything acknowledged anywhere when
-// the call began, and that this node knows to be committed. So a Read that starts
-// afterwards is linearizable.
+// ReadPoint returns an entry id that is at or above everything that was acknowledged on any node when the call began.
+// This node knows that entry to be committed. So a Read that starts afterwards is linearizable.
 //
 // An acknowledged entry is durable on a majority. So ReadPoint takes the highest entry
 // that a majority may have. When a writer has just died, that entry may be above the
@@ -241,7 +247,7 @@ func (e *Engine) ReadPoint(ctx context.Context, id replication.StreamID, config 
 	for {
 		config = e.newest(id, config)
 		answers := e.statuses(ctx, id, config, all, within)
-		if all && !isMajority(answers, config) { // the short wait proves nothing on a long or busy link
+		if all && !isMajority(answers, config) { // on a slow or busy link, the short wait may not have been enough
 			answers = e.statuses(ctx, id, config, false, e.Patience.question())
 		}
 		enough := isMajority(answers, config)
@@ -265,7 +271,8 @@ func (e *Engine) ReadPoint(ctx context.Context, id replication.StreamID, config 
 				return 0, err
 			}
 		}
-		all, within = true, e.Patience.question()/4 // another answer may show a lower entry
+		// Wait for all members next, since another answer may lower the point.
+		all, within = true, e.Patience.question()/4
 	}
 }
 
@@ -291,7 +298,8 @@ func isMajority(answers map[replication.NodeID]replication.Status, config replic
 	return config.Majority(func(n replication.NodeID) bool { _, ok := answers[n]; return ok })
 }
 
-// maxAcknowledged is question.Tally.Point for the result of statuses.
+// maxAcknowledged returns the highest entry that may have been acknowledged, judging by the members' answers: see
+// question.Tally.Point.
 func maxAcknowledged(answers map[replication.NodeID]replication.Status, config replication.Configuration) replication.EntryID {
 	tally := question.Tally{Config: config}
 	for n, status := range answers {
@@ -321,16 +329,16 @@ func leased(answers map[replication.NodeID]replication.Status) bool {
 	return len(replication.Statuses(slices.Collect(maps.Values(answers))).Reserving()) > 0
 }
 
-// StartTerm lets a term begin on a stream that has no writer, with the newest configuration: it claims the stream and
-// releases it at once. The claim decides which entries are committed.
-// Its lease must outlast a round trip, or it never serves.
+// StartTerm begins a term in the newest configuration on a stream that has no writer. It claims the stream and
+// releases it at once. The claim decides which entries are committed. Its lease must outlast a round trip, or the
+// claim would never complete.
 func (e *Engine) StartTerm(ctx context.Context, id replication.StreamID, config replication.Configuration) error {
 	c, err := e.Claim(ctx, ClaimRequest{
 		Stream: id, Config: config, Mode: NoWait, Lease: e.Patience.question(), Writer: resolver, internal: true,
 	})
 	switch KindOf(err) {
 	case KindHeld, KindFenced:
-		return nil // another claim decides that
+		return nil // another claim will decide what is committed
 	}
 	if err != nil {
 		return err

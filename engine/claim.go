@@ -48,7 +48,7 @@ func (e *Engine) Claim(ctx context.Context, req ClaimRequest) (*Claim, error) {
 	e.claims[req.Stream] = c
 	e.mu.Unlock()
 	e.moveSuperseded(req.Stream)
-	e.MoveClaim(req.Stream) // a change since it began to serve has not found it in claims
+	e.MoveClaim(req.Stream) // a change of members just now would not have found c in claims
 	return c, nil
 }
 
@@ -90,14 +90,17 @@ func (e *Engine) claimHosted(ctx context.Context, req ClaimRequest) (*node.Write
 
 var nodeModes = [...]replication.ClaimMode{Wait: replication.ClaimWait, NoWait: replication.ClaimNoWait, Force: replication.ClaimForce}
 
-// Claim is the right to append to a stream. Any goroutine may call its methods, but only
-// one at a time may call Append if it relies on Next.
+// Claim is the exclusive right to append to a stream. Engine.Claim returns one. The holder appends with Append, and
+// ends the claim with Release. If another program takes the stream, Lost is closed. A Claim wraps a node.Writer, and
+// adds predicted ids, back-pressure and the engine's errors.
 //
-// Append does not wait for earlier appends, yet the id of each is known when it starts:
-// the stream has one writer, so the next id follows from what was sent. Each append
-// carries its predicted id and is refused if it would get another one. So after one
-// refusal all later appends in flight are refused too. Next is set back when the last of
-// them is answered.
+// Any goroutine may call its methods. But if the caller relies on Next, only one goroutine at a time may call Append.
+//
+// Append does not wait for earlier appends, yet the id of each append is known when it starts: the stream has one
+// writer, so the next id follows from what was sent. Each append carries its predicted id, and is refused if it would
+// get another one. For example, if the appends for ids 7, 8 and 9 are in flight and 7 is refused, then 8 and 9 are
+// refused too. Once all three are answered, Next goes back to 7. So no entry is ever stored under an id other than
+// the one that its client was told.
 type Claim struct {
 	engine  *Engine
 	stream  replication.StreamID
@@ -111,16 +114,18 @@ type Claim struct {
 	deleted atomic.Bool
 
 	reads      chan struct{} // see Reads
-	informedIn atomic.Uint64 // the last period of the lease for which ownLease.informed holds
-	informedAt atomic.Int64  // the replication.Time at which the claim, or the last question that a majority answered, began
+	informedIn atomic.Uint64 // the last lease period in which reads could rely on the lease: see ownLease.informed
+	// informedAt is when the claim began, or when the last question that a majority answered began. It holds a
+	// replication.Time.
+	informedAt atomic.Int64
 
 	mu       sync.Mutex // guards what follows
 	next     replication.EntryID
 	at       int64 // AppendedAt of the entry before next
 	inFlight int
 	refused  replication.EntryID // the lowest id refused since inFlight was 0; 0 if there is none
-	why      replication.Cause   // of that refusal
-	answered chan struct{}       // closed when refused goes back to 0; nil while it is
+	why      replication.Cause   // the cause of that refusal
+	answered chan struct{}       // closed when refused goes back to 0; nil while refused is 0
 	took     *latencies          // nil before the first append is applied
 }
 
@@ -128,14 +133,14 @@ type Claim struct {
 // change, or when a claim that failed half-way has left a higher promise on a replica.
 func (c *Claim) Term() replication.Term { return c.writer.Status().Term }
 
-// Known reports whether status.Inspector.Holders, called with elected, has named this claim to every node that began to ask after the last call
-// of ClaimRequest.Elected.
+// Known reports whether every node has been told of this claim that asked for the stream's holders after the last
+// call of ClaimRequest.Elected. It applies to searches of status.Inspector.Holders that include elected claims.
 func (c *Claim) Known() bool { return c.writer.Known() }
 
 // Stream is the stream that is claimed.
 func (c *Claim) Stream() replication.StreamID { return c.stream }
 
-// Attempt is that of the ClaimRequest.
+// Attempt returns the Attempt of the ClaimRequest.
 func (c *Claim) Attempt() replication.Attempt { return c.attempt }
 
 // Tail is the last entry of the stream when the claim became ready.
@@ -156,12 +161,12 @@ func (c *Claim) Stamp() Stamp {
 	return Stamp{c.writer.Status().NextTerm, time.UnixMicro(c.now()).UTC()}
 }
 
-// now is the AppendedAt of a new entry. It never decreases along the stream, even if the
-// clock is set back. Only Stamp and tryStart call it, with mu held.
+// now returns the AppendedAt for a new entry. The value never decreases along the stream, even if the clock is set
+// back. Only Stamp and tryStart call it, with mu held.
 func (c *Claim) now() int64 { return max(c.at, c.engine.cfg.Clock.Wall()) }
 
-// First is that of Engine.Known, with the trims that only the claim has heard of: a full replica cannot follow them.
-// config is the one in which the stream was claimed.
+// First returns the stream's first entry, as Engine.Known does. It includes trims that only the claim has heard of,
+// which a replica on a full disk cannot follow. config is the configuration in which the stream was claimed.
 func (c *Claim) First(config replication.Configuration) replication.EntryID {
 	c.engine.remember(c.stream, config, Bounds{First: c.writer.Status().First})
 	known, _ := c.engine.Known(c.stream)
@@ -179,7 +184,8 @@ func (c *Claim) Valid() time.Duration {
 	return max(0, c.writer.Status().ValidUntil.Sub(c.engine.cfg.Clock.Now()))
 }
 
-// Period numbers the periods in which the lease was valid without a gap, from 0 on; valid is false in a gap.
+// Period returns the number of the current period in which the lease has been valid without interruption, counted
+// from 0. valid is false while the lease has lapsed.
 func (c *Claim) Period() (period uint64, valid bool) {
 	s := c.writer.Status()
 	return s.Period, c.engine.cfg.Clock.Now() < s.ValidUntil
@@ -192,9 +198,9 @@ func (c *Claim) Lost() <-chan struct{} { return c.writer.Lost() }
 // AfterLost runs f in a goroutine of its own once Lost is closed.
 func (c *Claim) AfterLost(f func()) { c.writer.AfterLost(f) }
 
-// Err is the reason why the claim ended; nil while it is held. It is KindFenced with Term
-// and Holder, KindNotClaimed after Release, Drop and node.ErrShed, KindNoStream after the stream was
-// dropped, or KindShuttingDown.
+// Err returns why the claim has ended, or nil while it is held. The kind is KindFenced, with Term and Holder, if
+// another claim has taken the stream. It is KindNotClaimed after Release, Drop or node.ErrShed, KindNoStream if the
+// stream was dropped, and KindShuttingDown if the node is closing.
 func (c *Claim) Err() error {
 	if c.deleted.Load() {
 		return &Error{Op: "append", Stream: c.stream, Kind: KindNoStream, Detail: "It has been dropped."}
@@ -205,7 +211,7 @@ func (c *Claim) Err() error {
 	}
 	out := c.engine.failure("append", c.stream, err)
 	if out.Kind == KindShuttingDown && c.engine.closing.Err() == nil {
-		out.Kind = KindNotClaimed // its holder called Release or Drop, or it was shed
+		out.Kind = KindNotClaimed // the holder called Release or Drop, or the node ended the claim to free memory
 	}
 	if errors.Is(err, node.ErrShed) {
 		out.Detail = "The claim has ended, because the stream had no majority, and the node's memory for such appends was used up."
@@ -318,8 +324,8 @@ func (c *Claim) tryStart(
 	return nil, nil
 }
 
-// account records the reply to the group that was to begin at first. It returns the reply
-// with the cause of the first refusal, where that is the real one.
+// account records the reply to the group that was meant to begin at first. If the group was refused only because an
+// earlier group was, account returns the reply with the cause of that earlier refusal.
 func (c *Claim) account(first replication.EntryID, r replication.Reply, now, took time.Duration) replication.Reply {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -366,10 +372,9 @@ func (c *Claim) result(r replication.Reply) AppendResult {
 	return AppendResult{Err: err}
 }
 
-// AwaitCommit returns once entry id, which is below Next, is committed. It is for an entry
-// whose append ended as KindUnknown: the writer has it in its log and goes on sending it,
-// but the entry is lost if the writer stops before a majority has it. If ctx or the claim
-// ends first, the outcome is still unknown.
+// AwaitCommit returns once entry id, which must be below Next, is committed. Use it for an entry whose append ended
+// with KindUnknown. The writer still has that entry in its log and keeps sending it, but the entry is lost if the
+// writer stops before a majority has it. If ctx or the claim ends first, the outcome is still unknown.
 func (c *Claim) AwaitCommit(ctx context.Context, id replication.EntryID) error {
 	for {
 		changed := c.writer.Changed()
@@ -417,8 +422,8 @@ func (c *Claim) Renew(ctx context.Context) error {
 // StartRenewal is like Renew, but does not wait.
 func (c *Claim) StartRenewal() { c.writer.Renew() }
 
-// Quieten ends the automatic renewal of the lease, as ClaimRequest.Quiet does. Unlike after Drop, the holder can still
-// release it.
+// Quieten ends the automatic renewal of the lease, as ClaimRequest.Quiet does. Unlike Drop, it still lets the holder
+// release the lease.
 func (c *Claim) Quieten() { c.writer.Quieten() }
 
 // Release waits for the appends in flight and gives the lease back, so that the next claim
@@ -434,8 +439,8 @@ func (c *Claim) Release(ctx context.Context) error {
 	return nil
 }
 
-// Abandon ends a claim of which the client has not been told. An attempt keeps its lease, because the program may still
-// rely on that of an earlier one, which a release would end too.
+// Abandon ends a claim that the client was never told about. An attempt does not release its lease, because a release
+// would also end the lease of an earlier attempt, on which the program may still rely.
 func (c *Claim) Abandon(ctx context.Context) {
 	if !c.attempt.IsZero() {
 		c.Drop()
@@ -443,7 +448,7 @@ func (c *Claim) Abandon(ctx context.Context) {
 	}
 	defer c.forget()
 	c.writer.StartRelease()
-	_ = await(ctx, c.Lost()) // the end of ctx is often the reason to abandon the claim, so the release goes on
+	_ = await(ctx, c.Lost()) // the release goes on even if ctx has ended, which is often why it was begun
 }
 
 // Drop ends the claim without telling the members: the lease expires by itself.

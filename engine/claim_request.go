@@ -30,11 +30,12 @@ type ClaimRequest struct {
 	Writer string // the claimant's name, shown to people and to refused claimants
 	// Attempt, if not zero, lets the claim succeed an earlier attempt of its program without waiting for that lease.
 	Attempt replication.Attempt
-	// Listing, if set, has the claim listed among the stream's reigns, which status.Inspector.Reigns returns.
+	// Listing, if set, adds the claim to the stream's list of reigns, which status.Inspector.Reigns returns.
 	Listing *replication.Listing
 	// Place, if set, lets the claim continue the wait of an earlier one that had the same Place.
 	Place *Place
-	// FinishTakeover is for callers with fixed deadlines: see takeovers.
+	// FinishTakeover makes the node finish recovering the tail if the caller gives up during a slow transfer. It is
+	// for callers with fixed deadlines: see takeovers.
 	FinishTakeover bool
 	// Quiet turns off the automatic renewal of the lease. Only appends and Renew renew it,
 	// so a holder that hangs loses the claim.
@@ -42,10 +43,11 @@ type ClaimRequest struct {
 	// Shared says that the appends come from many sessions, so the node lets more of them travel together.
 	// Their reads rely on the lease only after Claim.NoteInformed.
 	Shared bool
-	// Begun, if set, is called with the identity under which replicas will know the claim; again if it starts anew.
+	// Begun, if set, is called with the id by which the replicas will know the claim. It is called again if the claim
+	// starts over.
 	Begun func(replication.ClaimID)
-	// Elected, if set, is called when a majority has promised the stream to this claim: see Claim.Known. That may fail yet,
-	// and be tried again. Elected must not block.
+	// Elected, if set, is called when a majority has promised the stream to this claim: see Claim.Known. The claim
+	// may still fail after that, and try again. Elected must not block.
 	Elected func()
 
 	internal bool // the engine claims the stream for itself

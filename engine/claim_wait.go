@@ -8,13 +8,14 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// timeoutOf returns for how long an append may stand still.
+// timeoutOf returns how long an append may go without progress.
 func (c *Claim) timeoutOf(req AppendRequest) time.Duration {
 	return cmp.Or(req.Timeout, c.engine.cfg.AppendTimeout)
 }
 
-// awaitRoom returns when an append may try again to enter the node's window. It fails after timeout if the claim's own
-// entries stand still. Those of other streams need no such limit: they either advance, or soon cease to count.
+// awaitRoom returns when an append may try again to enter the node's window of entries in flight. It fails after
+// timeout if the claim's own entries are stuck. It needs no timeout for the entries of other streams, which either
+// advance or soon stop counting against the window.
 func (c *Claim) awaitRoom(ctx context.Context, timeout time.Duration) error {
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -28,7 +29,7 @@ func (c *Claim) awaitRoom(ctx context.Context, timeout time.Duration) error {
 	return nil
 }
 
-// wait calls until, whose context also ends when the engine closes.
+// wait calls the function until with a context that also ends when the engine closes.
 func (c *Claim) wait(ctx context.Context, until func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -1,9 +1,27 @@
 // Package engine offers the streams of a cluster by StreamID, as plain requests and results: claim, append, read,
-// trim, host, delete. It does not know stream names (package catalog) or SQL (package pgfront), and of the protocol
-// only what replication/node reports. docs/concepts.md explains the terms.
+// trim, host, delete. It knows neither stream names (package catalog) nor SQL (package pgfront). Of the protocol, it
+// knows only what replication/node reports.
 //
 // A stream is identified by its id and its configuration, which the caller takes from the catalog. The engine keeps no
 // directory of streams, but it remembers the newest configuration of those whose members have changed.
+//
+// # Words
+//
+// Package replication defines the words of the protocol, and docs/concepts.md those that users see. This package adds
+// the following.
+//
+// The bounds of a stream are its first and its last committed entry. A question is a request to the members for their
+// state, which a read sends to find the bounds. A follower is a read that waits for new entries.
+//
+// A recovery continues a stream after a majority of its members was lost for good. The survivors are the replicas
+// that it continues from. A recovery may lose entries, and their ids are then used again. A replica that the recovery
+// has left out is void.
+//
+// A copy is a stream's log on this node, whether or not it is a running replica. A copy that is set aside takes no
+// part in its stream.
+//
+// To evict entries is to delete them from the members while the archive keeps them. Hidden entries are trimmed, but
+// not erased yet, so that reads under way can finish.
 //
 // # Types
 //
@@ -31,7 +49,7 @@
 //
 // # Packages below
 //
-// None of them imports this one, except cut and enginetest.
+// None of these packages imports engine, except cut and enginetest.
 //
 //	store        the disk
 //	packcache    keeps the packs from which a Picker often takes single entries

@@ -7,7 +7,7 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// Ending is what the protocol knows of why a claim has ended.
+// Ending says why a claim has ended, as far as the protocol knows.
 type Ending uint8
 
 const (

@@ -5,10 +5,12 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// When no majority has answered a Fresh read, the next ones fail at once, so that their clients can move on. The node asks
-// in the background instead, for as long as the stream has readers, so that they succeed as soon as a majority is back.
+// When no majority has answered a Fresh read, the next Fresh reads fail at once, so that their clients can move to
+// another node. Meanwhile the node keeps asking in the background, for as long as the stream has readers. So reads
+// succeed again as soon as a majority is back.
 
-// isCutOff reports whether the members are being asked in the background, in vain so far. It counts as a read.
+// isCutOff reports whether the node is asking the members in the background, and no majority has answered yet. The
+// call counts as a read, and so keeps that asking going.
 func (s *Ends) isCutOff(id replication.StreamID) bool {
 	e := s.engine
 	e.mu.Lock()

@@ -10,16 +10,19 @@ import (
 type ownLease struct {
 	replication.Leased        // zero unless the lease is valid
 	claim              *Claim // nil if there is none
-	period             uint64 // of the lease
-	informed           bool   // the claim has begun in this period, or a majority has answered a question in it
-	overdue            bool   // the lease is long, and no majority has answered a question for informedFor
-	first, tail        replication.EntryID
-	at                 replication.Time
+	period             uint64 // the lease's Period
+	// informed says that this node cannot have missed a trim or a catalog change during a lapse of the lease. Either
+	// the claim began in this period, or a majority has answered a question in it.
+	informed    bool
+	overdue     bool // the lease is long, and no majority has answered a question for informedFor
+	first, tail replication.EntryID
+	at          replication.Time
 }
 
-// informedFor is how long reads rely on a majority's answer, if the lease is longer than MaxLeaseWait. A TRIM or a DROP
-// stops waiting for an unreachable writer after MaxLeaseWait, so by then its node must have stopped reading without a
-// question. A quarter is left for clock drift, as in a lease. A renewal does not count: it tells of no change of the catalog.
+// informedFor is how long reads rely on a majority's answer, if the lease is longer than MaxLeaseWait. A TRIM or a
+// DROP stops waiting for an unreachable writer after MaxLeaseWait. By then, the writer's node must have stopped
+// serving reads without asking. A quarter is left for clock drift, as in a lease. A renewal of the lease does not
+// count as an answer, because it says nothing about the catalog.
 const informedFor = MaxLeaseWait / 4 * 3
 
 // leaseOf describes this node's writer. The lease of an attempt does not count: its successor does not wait for it.
@@ -41,8 +44,8 @@ func (s *Ends) leaseOf(id replication.StreamID) ownLease {
 	return l
 }
 
-// suffices reports whether a Fresh read needs no question. Trims and changes of the stream wait for the writer's node
-// only while the lease is valid, so the first read after a gap has to ask.
+// suffices reports whether a Fresh read needs no question. Trims and catalog changes wait for the writer's node only
+// while its lease is valid. So the first read after the lease has lapsed has to ask.
 func (l ownLease) suffices() bool { return l.Ahead && l.informed && !l.overdue }
 
 // noteAnswered records that a majority has answered a question that was asked after l was taken.
@@ -53,11 +56,11 @@ func (l ownLease) noteAnswered() {
 	}
 }
 
-// neverInformed is no period of any lease.
+// neverInformed is a value of Claim.informedIn that matches no period of the lease.
 const neverInformed = math.MaxUint64
 
-// NoteInformed records that this node has looked the stream up afresh since the claim began. Until then it may have
-// missed a change that found no writer to wait for.
+// NoteInformed records that this node has looked up the stream's current definition since the claim began. Until
+// then, the node may have missed a change that was made when there was no writer to wait for.
 func (c *Claim) NoteInformed() { c.informedIn.CompareAndSwap(neverInformed, 0) }
 
 // isCurrent reports whether the stream has not been recovered or dropped since the claim began.
@@ -67,7 +70,7 @@ func (c *Claim) isCurrent() bool {
 	return c.engine.acked[c.stream] == c.acked
 }
 
-// Reads has a value once a read on this node has had a use for the claim's lease.
+// Reads returns a channel that receives a value when a read on this node could use the claim's lease.
 func (c *Claim) Reads() <-chan struct{} { return c.reads }
 
 func (c *Claim) noteRead() {

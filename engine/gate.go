@@ -11,11 +11,13 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// This file is the gate: a node deletes a copy of a stream only here, for one of the reasons of node.Reason.
-// tools/checks fails if another file does. The fourth reason is a trim, which replicas follow only as far as
-// they know the entries to be committed (replication/trim.go). The fifth is that the archive has the entries.
+// This file is the gate: it is the only place where a node deletes a copy of a stream, and tools/checks enforces
+// that. Each deletion has one of the three reasons of node.Reason. Entries are deleted for two more reasons. One is a
+// trim, which a replica follows only as far as it knows the entries to be committed (replication/trim.go). The other
+// is an eviction, after the archive has the entries.
 
-// Evict deletes the entries below req.First from the members, and leaves them in the stream. They must be archived.
+// Evict deletes the entries below req.First from the members. They must be archived, and so remain part of the
+// stream.
 func (t *Tiers) Evict(ctx context.Context, req TrimRequest) error {
 	if a := t.known(req.Stream, 1); req.First > max(a.First, a.Last.ID+1) {
 		return &Error{Op: "evict", Stream: req.Stream, Err: fmt.Errorf("entry %d is not archived", req.First-1)}
@@ -27,7 +29,8 @@ func (t *Tiers) Evict(ctx context.Context, req TrimRequest) error {
 // HostSurvivor is Replicas.Host for a survivor of a recovery. It gives up entries only once they are safe elsewhere.
 func (t *Tiers) HostSurvivor(id replication.StreamID, config replication.Configuration, join Join) error {
 	if join.Alone {
-		if err := t.engine.Replicas.Void(id, config.Recovered-1); err != nil { // the log that RaiseTo begins has that number
+		if err := t.engine.Replicas.Void(id, config.Recovered-1); err != nil {
+			// RaiseTo starts its log with that number.
 			return err
 		}
 	}
@@ -36,8 +39,8 @@ func (t *Tiers) HostSurvivor(id replication.StreamID, config replication.Configu
 
 var errStarting = errors.New("the node is still starting")
 
-// secure makes the entries that a survivor's frozen copy gives up safe elsewhere. They may be the last intact ones, so
-// the copy is kept unless the archive has these very entries now.
+// secure makes sure that no entry is lost when a survivor's frozen copy gives up its archived entries. The copy may
+// have the last intact ones. So it is kept, unless reading the archive now shows that it has the very same entries.
 func (t *Tiers) secure(id replication.StreamID, join Join) error {
 	e, last := t.engine, join.GivenUp
 	c, ok := e.node.Below(id, last)
@@ -93,9 +96,9 @@ func (rs *Replicas) Delete(id replication.StreamID) error {
 	return rs.engine.Upkeep.Do(id, func() error { return rs.eraseDropped(id) })
 }
 
-// eraseDropped deletes all copies of a dropped stream. The caller has the stream's turn.
+// eraseDropped deletes all copies of a dropped stream. The caller holds the stream's lock in Engine.Upkeep.
 func (rs *Replicas) eraseDropped(id replication.StreamID) error {
-	rs.afterMove(id, nil) // an overdue Host may have begun to make room since Delete
+	rs.afterMove(id, nil) // an overdue Host may have started to move a copy since Delete
 	// The replica goes first, because its last writes may set entries aside.
 	if err := rs.erase(id, []node.Copy{{Key: id}}, node.ReasonDropped); err != nil {
 		return err
@@ -107,9 +110,9 @@ func (rs *Replicas) eraseDropped(id replication.StreamID) error {
 	return nil
 }
 
-// Discard deletes the copy of a stream that an operator has named, and reports whether there was one. Of several it
-// deletes only the one that could be read, so that the next can be. config is the stream's; zero if the catalog does
-// not know the stream.
+// Discard deletes a copy of a stream at an operator's request, and reports whether there was one. If there are
+// several copies, it deletes only the newest, which is the one that reads see. The operator can then read the next
+// one. config is the stream's configuration, or zero if the catalog does not know the stream.
 func (rs *Replicas) Discard(id replication.StreamID, config replication.Configuration) (bool, error) {
 	defer rs.engine.Upkeep.Lock(id)()
 	c, ok := newestOf(rs.inactiveCopies(id))
@@ -125,9 +128,10 @@ func (rs *Replicas) Discard(id replication.StreamID, config replication.Configur
 	return true, rs.erase(id, []node.Copy{c}, node.ReasonDiscarded)
 }
 
-// waiveKeeping ends the attempts to keep c, if c is a survivor's frozen copy that secure could not read. It returns the
-// replica that waits for those attempts, or nil. That replica gives up the same entries as if c had been kept, and
-// continues with the others, which the stream may need. The caller has the stream's turn.
+// waiveKeeping stops the attempts to keep c, if c is a survivor's frozen copy that secure could not read. It returns
+// the replica that was waiting for those attempts, or nil. That replica gives up the same entries as if c had been
+// kept, and continues with the remaining entries, which the stream may need. The caller holds the stream's lock in
+// Engine.Upkeep.
 func (rs *Replicas) waiveKeeping(c node.Copy) *hosting {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -141,18 +145,20 @@ func (rs *Replicas) waiveKeeping(c node.Copy) *hosting {
 
 // Successors describes the members that have taken over a stream.
 type Successors struct {
-	Config   replication.Configuration // a term has served in it
-	Point    replication.EntryID       // at or above all that was committed before that
+	Config   replication.Configuration // a configuration in which a term has served
+	Point    replication.EntryID       // at or above every entry committed before that term
 	Replicas int                       // how many members the stream should have, if it has fewer
 }
 
-// DeleteCopied deletes those copies of a stream of which every member holds every entry. It asks the members after the copies
-// were set aside. done is false if it has to be called again, because a member is not complete, does not answer, or
-// has yet to verify its entries. Copies with entries that the stream does not have stay.
+// DeleteCopied deletes this node's spare copies of a stream, once every member holds all their entries. It asks the
+// members only after the copies were set aside. A copy stays if it has entries that the stream lacks.
+//
+// done is false if the caller has to try again later, because a member is incomplete, does not answer, or has yet to
+// verify its entries.
 func (rs *Replicas) DeleteCopied(ctx context.Context, id replication.StreamID, s Successors) (done bool, err error) {
 	copies := rs.spare(id, s.Config)
 	if len(copies) == 0 || s.Config.Old != nil || len(s.Config.Members) < s.Replicas {
-		return true, nil // the next configuration calls again
+		return true, nil // the caller tries again in the next configuration
 	}
 	if !s.Config.Complete(rs.engine.Reports(ctx, id, s.Config), s.Point) {
 		return false, nil
@@ -178,7 +184,7 @@ func (rs *Replicas) DeleteCopied(ctx context.Context, id replication.StreamID, s
 			return nil
 		}
 		if !slices.EqualFunc(rs.spare(id, s.Config), copies, func(a, b node.Copy) bool { return a.Key == b.Key }) {
-			return nil // a void copy has moved, and a replica has its key
+			return nil // a void copy has moved, and a replica now has its old key
 		}
 		defer erased.Store(true)
 		return rs.erase(id, copied, node.ReasonCopied)
@@ -186,33 +192,34 @@ func (rs *Replicas) DeleteCopied(ctx context.Context, id replication.StreamID, s
 	return erased.Load(), err
 }
 
-// spare lists the copies of a stream on this node that can be deleted at all. The damaged replica of a member
-// cannot: the node would forget that it has promised and acknowledged something, and vote with an empty one.
+// spare lists the copies of a stream on this node that may ever be deleted. A member's damaged replica is not among
+// them. The node would forget what it has promised and acknowledged, and would then vote with an empty replica.
 func (rs *Replicas) spare(id replication.StreamID, config replication.Configuration) []node.Copy {
 	member := rs.engine.newest(id, config).Has(rs.engine.cfg.Self)
 	return slices.DeleteFunc(slices.Clone(rs.inactiveCopies(id)), func(c node.Copy) bool { return member && !c.Void })
 }
 
-// membersHold reports whether the log of the members, which are complete, includes that of c. Equal chains at
-// one entry show that for all entries before it.
+// membersHold reports whether the members' log includes the log of c. The members must be complete. It is enough to
+// compare the chains at one entry, since a chain covers all entries before it.
 func (rs *Replicas) membersHold(ctx context.Context, c node.Copy, s Successors) (bool, error) {
-	if c.Damage != nil { // what it has is not known, and only a recovery loses entries
+	if c.Damage != nil { // its contents are unknown, but only a recovery loses entries
 		return s.Config.Recovered == 0, nil
 	}
-	if c.IsKept() { // for its first entries, which neither the members nor the archive may have
+	if c.IsKept() { // it is kept for its first entries, which the members and the archive may lack
 		return false, nil
 	}
 	if c.Log.Tail == nil {
 		return true, nil
 	}
-	// The ids of a tail were committed when it was cut off. Without a recovery since, the members or the archive have
-	// those entries, and any that differ from them were never committed.
+	// A tail holds entries that were in doubt when a replica cut them off. Their ids were already committed then.
+	// Unless the stream was recovered since, the members or the archive have the committed entries, and any entry of
+	// the tail that differs was never committed.
 	if c.IsTail() && c.Log.State.Config.Number >= s.Config.Recovered && c.Log.Tail.ID <= s.Point {
 		err := rs.engine.Tiers.readBack(ctx, c.Stream(), c.Log.State.First, c.Log.Tail.ID, replication.Position{})
 		return err == nil, err
 	}
-	// Beyond its commit, a copy has entries that are committed up to Point, or never will be. But those of a void copy may
-	// have been acknowledged, and lost with a majority.
+	// The entries above a copy's commit need no check: each is either committed at or below Point, or never will be.
+	// A void copy is different. Its entries may have been acknowledged, and then lost with the majority.
 	last := c.Log.Commit
 	if c.Void {
 		last = c.Log.Tail.ID
@@ -228,10 +235,10 @@ func (rs *Replicas) membersHold(ctx context.Context, c node.Copy, s Successors) 
 	}
 	theirs, err := rs.positionOn(ctx, s.Config.Members[0], c.Stream(), own.ID)
 	if KindOf(err) == KindTrimmed {
-		if c.Void { // its entries may be others than those that were trimmed
+		if c.Void { // its entries may differ from those that were trimmed
 			return false, nil
 		}
-		err = rs.engine.Tiers.readBack(ctx, c.Stream(), c.Log.State.First, own.ID, own) // they may be only evicted
+		err = rs.engine.Tiers.readBack(ctx, c.Stream(), c.Log.State.First, own.ID, own) // perhaps only evicted
 		return err == nil, err
 	}
 	return err == nil && theirs == own, err
@@ -255,7 +262,7 @@ func (rs *Replicas) positionOn(ctx context.Context, member replication.NodeID, i
 	return at, FromPeer(err)
 }
 
-// erase deletes copies of a stream. The caller has the stream's turn.
+// erase deletes copies of a stream. The caller holds the stream's lock in Engine.Upkeep.
 func (rs *Replicas) erase(id replication.StreamID, copies []node.Copy, why node.Reason) error {
 	for _, c := range copies {
 		if err := rs.node.Delete(c.Key, why); err != nil {

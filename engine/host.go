@@ -12,14 +12,16 @@ import (
 // Replicas starts, stops and deletes this node's replicas, and keeps the copies that are set aside. Any goroutine may
 // call it.
 //
-// The changes of one stream take turns in Engine.Upkeep. If the disk hangs, they return before they are finished.
+// The changes to one stream run one at a time, in Engine.Upkeep. If the disk hangs, a method returns before its
+// change is finished.
 type Replicas struct {
 	engine *Engine
 	node   *node.Node
-	moves  sync.WaitGroup // of void copies
+	moves  sync.WaitGroup // the goroutines that move copies out of a replica's place
 
 	mu sync.Mutex
-	// vacating has the streams whose copies are making room, with the replica to host afterwards, if any.
+	// vacating holds the streams for which a copy is being moved out of the replica's place. The value is the replica
+	// to host afterwards, or nil.
 	vacating map[replication.StreamID]*hosting
 }
 
@@ -32,8 +34,8 @@ func (rs *Replicas) Hosts(id replication.StreamID) bool {
 	return ok || rs.node.Quarantined(id) != nil
 }
 
-// Host makes this node hold a replica of a stream, with the entries that are stored for it. It is idempotent. If
-// a void copy is in the place of the replica, that is moved first, in the background.
+// Host makes this node hold a replica of a stream, with the entries that are stored for it. It is idempotent. If a
+// void copy occupies the replica's place in the storage, the copy is moved away first, in the background.
 func (rs *Replicas) Host(id replication.StreamID, config replication.Configuration) error {
 	return rs.hostSoon(id, hosting{config: config})
 }
@@ -44,7 +46,7 @@ type hosting struct {
 	join   Join
 }
 
-// hostSoon hosts a replica at once, or in the background if a copy has to make room.
+// hostSoon hosts a replica at once, or in the background if a copy has to be moved away first.
 func (rs *Replicas) hostSoon(id replication.StreamID, want hosting) error {
 	if !rs.engine.Upkeep.IsOverdue(id) && rs.afterMove(id, &want) {
 		return nil
@@ -58,7 +60,7 @@ func (rs *Replicas) hostSoon(id replication.StreamID, want hosting) error {
 	})
 }
 
-// hostOrVacate is hostSoon for a caller that has the stream's turn.
+// hostOrVacate is hostSoon for a caller that holds the stream's lock in Engine.Upkeep.
 func (rs *Replicas) hostOrVacate(id replication.StreamID, want hosting) error {
 	if rs.afterMove(id, &want) {
 		return nil
@@ -93,8 +95,9 @@ func (rs *Replicas) host(id replication.StreamID, want hosting) error {
 	return errors.Join(rs.node.Configure(id, config), rs.node.SetSources(id, rs.engine.sourcesOf(id).All()))
 }
 
-// Leave sets aside this node's replica of a stream that has other members in config. It keeps the claim of a
-// session here. It does nothing if this node knows a newer configuration, in which the replica may count.
+// Leave sets aside this node's replica of a stream, because the node is not a member of config. A claim of a session
+// on this node continues. Leave does nothing if this node knows a newer configuration, of which it may be a member
+// again.
 func (rs *Replicas) Leave(id replication.StreamID, config replication.Configuration) error {
 	return rs.stopReplica(id, rs.node.SetAside, func() bool { return rs.engine.Moved(id) <= config.Number })
 }
@@ -104,8 +107,8 @@ func (rs *Replicas) SetAside(id replication.StreamID) error {
 	return rs.stopReplica(id, rs.node.SetAside, func() bool { return true })
 }
 
-// Freeze sets aside this node's replica of a stream for a recovery. It does not change until the next Host, even if
-// the node restarts. Releases without recoveries of that kind cannot load it.
+// Freeze sets aside this node's replica of a stream for a recovery. The replica does not change until the next Host,
+// even if the node restarts. Older releases of WALLE, which lack this kind of recovery, cannot load a frozen replica.
 func (rs *Replicas) Freeze(id replication.StreamID) error {
 	return rs.stopReplica(id, rs.node.Freeze, func() bool { return true })
 }
@@ -126,18 +129,19 @@ func (rs *Replicas) stopReplica(id replication.StreamID, stop func(replication.S
 	})
 }
 
-// Void sets aside for good this node's replica of a stream that goes on without it from configuration number on.
-// It keeps a replica of a later configuration.
+// Void permanently sets aside this node's replica, because the stream continues without it from the configuration
+// with the given number. A replica that belongs to that configuration or a later one is kept.
 func (rs *Replicas) Void(id replication.StreamID, number replication.ConfigNumber) error {
 	if c, ok := rs.node.InPlace(id); ok && c.Void {
-		return nil // and it may be on the move, which takes long
+		return nil // already void, and perhaps being moved, which takes long
 	}
 	stopped := func() bool { return !rs.node.RunsBefore(id, number) }
 	return rs.stopInTurn(id, stopped, func() error { return rs.node.SetVoid(id, number) })
 }
 
-// stopInTurn runs a change that stops a stream's replica. Its writes may become overdue, but only once the replica has
-// stopped: after a recovery, no read may find entries there that the stream has lost.
+// stopInTurn runs a change that stops a stream's replica. If the disk hangs, it may return before the change's writes
+// are done, but never before the replica has stopped. After a recovery, no read may find entries there that the
+// stream has lost.
 func (rs *Replicas) stopInTurn(id replication.StreamID, stopped func() bool, stop func() error) error {
 	if err := rs.engine.Upkeep.DoAtLeast(id, stop, stopped); err != nil {
 		return rs.engine.failure("leave", id, err)

@@ -12,15 +12,17 @@ const (
 	// the last minute at most.
 	latencyPeriod = 30 * time.Second
 
-	// A bucket is a quarter of a power of two wide, so its middle is within 13% of each of its times. The first one begins
-	// at 2^15 ns, which is 33 µs, and the last one ends after 137 s. Those two also take what lies beyond.
+	// A bucket is a quarter of a power of two wide, so its midpoint is within 13% of every time in it. The first
+	// bucket begins at 2^15 ns, which is 33 µs, and the last one ends at 137 s. Times outside that range count in the
+	// nearest bucket.
 	latencyLeastBits = 15
 	latencyBuckets   = 22 * 4
 )
 
 // latencies counts how long the recent appends of a claim have taken. Its times are those of Engine.uptime.
 type latencies struct {
-	period [2]time.Duration // the number of the period that each histogram covers. Even ones use the first histogram
+	// period is the number of the period that each histogram covers. Even periods use the first histogram.
+	period [2]time.Duration
 	counts [2][latencyBuckets]uint32
 }
 
@@ -36,7 +38,7 @@ func (l *latencies) add(now, took time.Duration) {
 	l.counts[i][min(4*(power-latencyLeastBits)+quarter, latencyBuckets-1)]++
 }
 
-// recent returns zero if there was no append. l may be nil.
+// recent returns the median and the 99th percentile of the recent appends, or zero if there was none. l may be nil.
 func (l *latencies) recent(now time.Duration) (recent status.Latency) {
 	if l == nil {
 		return recent

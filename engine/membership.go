@@ -19,8 +19,9 @@ func (e *Engine) Configure(id replication.StreamID, config replication.Configura
 	return nil
 }
 
-// noteConfig records a configuration if it is the newest. If a recovery lies before it, of which this node may have seen
-// nothing else, the bounds that it knows are void: the stream may give their ids to new entries.
+// noteConfig records a configuration if it is the newest. The configuration may be the first sign that this node gets
+// of a recovery. In that case the node forgets the bounds that it knew, because the stream may give their ids to new
+// entries.
 func (e *Engine) noteConfig(id replication.StreamID, config replication.Configuration) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -93,8 +94,8 @@ func (e *Engine) MoveClaim(id replication.StreamID) {
 	}
 }
 
-// moveSuperseded tells the claims that a newer one has replaced about the newest configuration. Only the members can
-// tell such a claim that it is fenced, and those that it knows may all have left.
+// moveSuperseded passes the newest configuration to the claims that a newer claim has replaced. Only the members can
+// tell such a claim that it is fenced, and all the members that it knows may have left.
 func (e *Engine) moveSuperseded(id replication.StreamID) {
 	e.mu.Lock()
 	claims, config := slices.Clone(e.superseded[id]), e.moved[id]
@@ -126,7 +127,8 @@ func (e *Engine) reports(ctx context.Context, id replication.StreamID, config re
 	return reports
 }
 
-// Forget makes this node ask again which entries of a stream exist. The last ones may be lost.
+// Forget discards what this node has heard about which entries of a stream exist, so that the next read asks again.
+// Call it when the last entries may be lost.
 func (e *Engine) Forget(id replication.StreamID) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

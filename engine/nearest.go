@@ -9,25 +9,27 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A read that needs another node asks the nearest member, because bytes from another region are slow and cost money.
-// But then all reads of this node depend on that one member, which the writer's majority does not need. It may hang, or
-// be any amount behind, for ever. So a member that is preferred for its nearness has to keep up:
+// A read that needs another node asks the nearest member, because traffic from another region is slow and costs
+// money. But then all reads of this node depend on that one member. The writer's majority does not need the member,
+// so it may hang, or stay far behind, for ever. So a member that is preferred for its nearness has to keep up. The
+// table lists how it can fail, the remedy, and the function that applies it:
 //
 //	it does not tell the bounds    the next member is asked too, and the first answer counts     askFirst
 //	it does not send a page        the scan goes on with the next member                         fromFirst
 //	it tells of commits, but late  a majority is asked each second while a read follows          compare
 //
-// A member that has lost in one of the first two ways is passed over for a while: see responders.
+// A member that fails in one of the first two ways is asked last for a while: see responders.
 
 const (
-	// graceTime is how much later than a farther member the nearest one may tell of a commit. The writer tells both at
-	// the same time, so either may be first.
+	// graceTime is how much later than a farther member the nearest member may report a commit. The writer tells both
+	// at the same time, so either may be first.
 	graceTime = 50 * time.Millisecond
 	// pageTimeout is how long a member may keep a scan waiting, if there is another one to ask.
 	pageTimeout = 2 * lateAfter
 )
 
-// boundsQuestion asks for the bounds of a stream, as soon as its commit is above after, or else when wait has passed.
+// boundsQuestion asks a member for the bounds of a stream. The member answers as soon as its commit exceeds after, or
+// else when wait has passed.
 type boundsQuestion struct {
 	engine *Engine
 	stream replication.StreamID
@@ -41,8 +43,8 @@ type boundsAnswer struct {
 	err error
 }
 
-// askFirst asks the first of members. If that one is preferred for its nearness, the second may answer in its place. An
-// error is always that of the first.
+// askFirst asks the first of members. If that member is preferred for its nearness but is slow, the second may answer
+// in its place. An error always comes from the first member.
 func (q boundsQuestion) askFirst(ctx context.Context, members []replication.NodeID) (Bounds, error) {
 	if !q.engine.responders.prefersFirst(members) {
 		return q.engine.askBounds(ctx, members[0], q.stream, q.after, q.wait)
@@ -95,8 +97,9 @@ func (q boundsQuestion) askFirst(ctx context.Context, members []replication.Node
 	}
 }
 
-// headStart returns how long the nearest member has before the next one is asked. A follower with frequent heartbeats
-// interrupts every question before lateAfter, so some time after an interruption one question goes to both at once.
+// headStart returns how long to wait for the nearest member before the next one is asked too. A follower with
+// frequent heartbeats interrupts every question before lateAfter has passed. So some time after an interruption, one
+// question goes to both members at once.
 func (q boundsQuestion) headStart() time.Duration {
 	e := q.engine
 	e.mu.Lock()
@@ -136,9 +139,10 @@ func (q boundsQuestion) compare() {
 	e.renewals.Go(func() { e.statuses(e.closing, q.stream, q.config, false, freshFor) })
 }
 
-// fromFirst is like fromMember, but gives up on a member that holds the scan up, and puts it last. A member that is
-// preferred for its nearness has to send a page within pageTimeout. Any other one only has to send some bytes, since the
-// next link may be just as slow. fromFirst returns nil if the member has failed in any way.
+// fromFirst is like fromMember, but gives up on a member that holds up the scan, and moves it to the end of the list.
+// A member that is preferred for its nearness has to send a whole page within pageTimeout. Any other member only has
+// to send some bytes, since the next link may be just as slow. fromFirst returns nil if the member has failed in any
+// way.
 func (s *scanner) fromFirst(ctx context.Context) *replication.Entry {
 	ctx = progress.WithObserver(ctx, func() { s.receiving.Store(true) })
 	for {
@@ -166,9 +170,9 @@ func (s *scanner) fromFirst(ctx context.Context) *replication.Entry {
 	}
 }
 
-// returnToNearest ends the scan of a member if a nearer one deserves another try. Without that, one hiccup would send a
-// long read to another region for good. A scan that is under way is interrupted only rarely, because the entries on
-// their way are lost.
+// returnToNearest ends the scan of a member if a nearer member deserves another try. Otherwise one hiccup would send
+// a long read to another region for good. It interrupts a running scan only rarely, because the entries in transit
+// are then wasted.
 func (s *scanner) returnToNearest() {
 	m := s.remote
 	underWay := m != nil && m.run.From <= s.cursor() && s.cursor() <= m.run.To

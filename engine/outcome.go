@@ -14,8 +14,8 @@ import (
 
 // This file is the only place that turns errors of the layers below into a Kind.
 
-// kindOfReply returns the kind for the outcome of a group; ok is true if it was applied.
-// An unknown outcome never gets a kind that claims to know.
+// kindOfReply returns the kind for the outcome of a group; ok is true if the group was applied. An unknown outcome
+// always gets KindUnknown, whatever its cause.
 func kindOfReply(r replication.Reply) (kind Kind, ok bool) {
 	switch r.Outcome {
 	case replication.Applied:
@@ -99,7 +99,7 @@ func (e *Engine) failure(op string, id replication.StreamID, err error) *Error {
 	return out
 }
 
-// partFailure is failure for the packages below this one, which have errors of their own.
+// partFailure is like failure, but also translates the errors of the engine's subpackages.
 func (e *Engine) partFailure(op string, id replication.StreamID, err error) error {
 	if invalid, ok := errors.AsType[*restore.InvalidError](err); ok {
 		return &Error{Op: op, Stream: id, Kind: KindInvalid, Entry: invalid.Entry, Err: err, Detail: invalid.Detail}
@@ -123,7 +123,7 @@ func (e *Engine) partFailure(op string, id replication.StreamID, err error) erro
 	return e.failure(op, id, err)
 }
 
-// partEnded is ended for the packages below this one.
+// partEnded is ended with the signature that the engine's subpackages need.
 func (e *Engine) partEnded(ctx context.Context, op string, id replication.StreamID) error {
 	return e.ended(ctx, op, id)
 }

@@ -9,9 +9,8 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// Pages start small, for a reader that wants one entry. They grow to a size at which the
-// cost of opening an iterator is small beside that of reading the entries, and at which they
-// still fit into a processor's cache.
+// Pages start small, for a reader that wants only one entry. They grow until opening an iterator costs little
+// compared with reading the entries, but still fit into a processor's cache.
 const (
 	firstPageBytes = 16 << 10
 	maxPageBytes   = 256 << 10
@@ -22,9 +21,8 @@ const (
 	firstPageEntries = 128
 )
 
-// page is a run of entries copied out of the store. No iterator stays open between two
-// pages: an open one would keep deleted files on the disk, and the store from closing, as
-// long as the reader pauses.
+// page is a run of entries that were copied out of the store. No iterator stays open between two pages. For as long
+// as the reader paused, an open iterator would keep deleted files on the disk, and would keep the store from closing.
 type page struct {
 	store.Batch
 	at    int // index of the next entry to take
@@ -87,8 +85,8 @@ func shorten(run node.ScanRequest, count int) node.ScanRequest {
 	return run
 }
 
-// shelve leaves the memory of a consumed page to the garbage collector, unless that is little. The next fill takes it
-// back if it is still there, and was not made for a large entry.
+// shelve lets the garbage collector free the memory of a consumed page, unless the page is small. The next fill
+// reuses the memory if it has not been collected yet. Memory that was allocated for a large entry is never reused.
 func (p *page) shelve() {
 	switch size := p.Capacity(); {
 	case size > 4*maxPageBytes:
@@ -99,7 +97,7 @@ func (p *page) shelve() {
 	}
 }
 
-// hasRoom reports whether the page may take another entry. Beyond the size of a first page, it needs a loan.
+// hasRoom reports whether the page may take another entry. To grow beyond firstPageBytes, the page needs a Loan.
 func (p *page) hasRoom() bool {
 	size := p.Size()
 	return size < firstPageBytes || (size < p.bytes && p.memory.admitsAhead(2*p.limit))
@@ -129,7 +127,7 @@ func (p *page) receive(ctx context.Context, m *memberScan, run node.ScanRequest)
 	return m.scan.Err()
 }
 
-// fill takes entries of run from it until one is missing or p is full.
+// fill copies the entries of run from the scanner into p, until an entry is missing or p is full.
 func (p *page) fill(it node.Scanner, run node.ScanRequest) {
 	p.bytes = max(firstPageBytes, min(p.bytes*4, p.limit))
 	count := p.count()

@@ -10,8 +10,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Patience says how long to wait for other nodes. Its callers name a timeout that suits nodes of the usual speed, and
-// get more time while the nodes are slow: see replication.Pace. Any goroutine may call it.
+// Patience says how long to wait for other nodes. Its callers give a timeout that suits nodes of the usual speed, and
+// Patience lengthens it while the nodes are slow: see replication.Pace. Any goroutine may call it.
 type Patience struct{ engine *Engine }
 
 // Pace is what this node has measured.
@@ -20,13 +20,14 @@ func (p Patience) Pace() replication.Pace { return p.engine.cfg.Pace() }
 // For returns the time to wait for answers that need no disk.
 func (p Patience) For(timeout time.Duration) time.Duration { return p.Pace().Stretch(timeout) }
 
-// ForWrite returns the time to wait for a write on other nodes. This node's disk stands in for theirs. A write may have
-// to wait for the sync before its own, and syncs vary.
+// ForWrite returns the time to wait for a write on other nodes. It assumes that their disks are as fast as this
+// node's. It allows for four syncs, because a write may have to wait for the sync before its own, and sync times
+// vary.
 func (p Patience) ForWrite(timeout time.Duration) time.Duration {
 	return p.For(timeout) + 4*p.engine.node.SyncTimes().Recent
 }
 
-// slowSync is from when on a disk is named as the cause of a timeout.
+// slowSync is the sync time from which an error names the disk as the cause of a timeout.
 const slowSync = time.Second
 
 // Slowness is a sentence about what is slow, for the DETAIL of an error; "" if nothing is.
@@ -44,7 +45,7 @@ func (p Patience) Slowness() string {
 // question is the time to wait for a member's answer.
 func (p Patience) question() time.Duration { return p.For(p.engine.cfg.QuestionTimeout) }
 
-// WithTimeout returns a context that ends when its work has made no progress For a timeout.
+// WithTimeout returns a context that ends when its work has made no progress for timeout, as lengthened by For.
 func (p Patience) WithTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
 	return p.WithTimeoutCause(ctx, timeout, context.DeadlineExceeded)
 }
@@ -54,19 +55,22 @@ func (p Patience) WithTimeoutCause(ctx context.Context, timeout time.Duration, c
 	return progress.WithLimit(ctx, func() time.Duration { return p.For(timeout) }, cause)
 }
 
-// WithLockTimeout returns the context of a claim whose client wants to wait no longer than timeout for other claims.
-// The claim still gets the time to find out whether there are any, and to finish once its turn has come.
+// WithLockTimeout returns the context for a claim whose client wants to wait no longer than timeout for other claims.
+// However short the timeout, the claim gets enough time to find out whether there are other claims, and to finish
+// once its turn has come.
 func (p Patience) WithLockTimeout(ctx context.Context, timeout time.Duration, cause error) (context.Context, context.CancelFunc) {
 	won := new(atomic.Bool)
 	return progress.WithLimit(context.WithValue(ctx, wonKey{}, won), func() time.Duration {
-		if won.Load() { // it still looks up its name, which may wait for a write of the catalog, and a consumer's position
+		if won.Load() {
+			// The caller still has to look up the stream's name, which may wait for a catalog write, and a consumer's
+			// position.
 			return max(timeout, p.ForWrite(10*replication.UsualTrip))
 		}
 		return max(timeout, p.Pace().Trips(2), min(p.ForWrite(0), firstReport))
 	}, cause)
 }
 
-// firstReport is by when a claim reports that slow disks are storing its term.
+// firstReport is the time within which a claim first reports progress while slow disks store its term.
 const firstReport = 200 * time.Millisecond
 
 type wonKey struct{}

@@ -13,13 +13,13 @@ import (
 )
 
 // Picker reads scattered entries of this node's replica, from the cache of packs or with one iterator of the store.
-// It is a shortcut that knows no errors: it stops before an entry that is large, trimmed, damaged or not here. The
-// caller reads that entry with a Scanner, which asks a member or the archive, reports the damage, or says what is wrong.
-// One goroutine uses it.
+// It is a fast path that never returns an error. It simply stops before an entry that is large, trimmed, damaged or
+// not on this node. The caller reads that entry with a Scanner, which can ask a member or the archive, and reports
+// what is wrong. One goroutine uses a Picker.
 type Picker struct {
 	engine   *Engine
 	req      ReadRequest
-	count    int // the most entries of the next pick
+	count    int // how many entries the next pick may return
 	batch    store.Batch
 	throttle node.Throttle
 }
@@ -35,7 +35,7 @@ func NewPicker(e *Engine, req ReadRequest) Picker {
 	return Picker{engine: e, req: req, count: min(cmp.Or(req.Few, firstPickEntries), firstPickEntries)}
 }
 
-// Pick returns the entries with the first of some ids, perhaps none. The ids must be in the order of the request. The
+// Pick returns the entries for a prefix of ids, which may be empty. The ids must be in the order of the request. The
 // entries are valid until the next call.
 func (p *Picker) Pick(ctx context.Context, ids []replication.EntryID) []replication.Entry {
 	e := p.engine
@@ -48,7 +48,7 @@ func (p *Picker) Pick(ctx context.Context, ids []replication.EntryID) []replicat
 	return p.pickNow(ids, maxPickBytes)
 }
 
-// pickNow is Pick without a wait. It stops once the entries have so many bytes.
+// pickNow is like Pick, but never waits. It stops once the entries reach the given number of bytes.
 func (p *Picker) pickNow(ids []replication.EntryID, bytes int) []replication.Entry {
 	e := p.engine
 	ids = ids[:min(len(ids), p.count)]
@@ -94,7 +94,7 @@ func (p *Picker) addCached(id replication.EntryID, value []byte) bool {
 	return true
 }
 
-// Rest frees the entries of the last pick before a wait, unless they are few.
+// Rest frees the entries of the last pick, unless they take little memory. Call it before a wait.
 func (p *Picker) Rest() {
 	if p.batch.Capacity() > firstPageBytes {
 		p.batch = store.Batch{}
@@ -106,7 +106,8 @@ type pickSource struct {
 	engine  *Engine
 	edition node.Edition
 	run     node.ScanRequest // the committed entries of the pick that the replica holds, up to its first gap
-	// cacheable are the entries that stay as they are in this edition. A replica with gaps soon has another one.
+	// cacheable is the range of entries that cannot change within this edition. It is empty for a replica with gaps,
+	// which will soon have another edition.
 	cacheable Bounds
 
 	scan    node.Scanner        // nil until an entry is not cached

@@ -10,8 +10,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Pin is a stream as a reader has found it. Entries never change, so that is just a history, a first entry and a last
-// one. A read through a pin returns exactly these entries, or fails:
+// Pin is a snapshot of a stream for a reader. Entries never change, so the snapshot is just a first entry, a last
+// entry, and the history that they belong to. A read through a pin returns exactly these entries, or fails:
 //
 //   - After a trim it reads the entries that the trim has only hidden (package grace), or that are still in the archive.
 //     Once they are erased, it fails with KindTrimmed.
@@ -23,8 +23,9 @@ type Pin struct {
 	Config replication.Configuration
 	End
 
-	// Torn says that the bounds may have a trim without the appends before it, which may sum up what is gone. The node has
-	// heard of that trim, but of no majority since. Only reads with a lower bound are right then.
+	// Torn says that the bounds may show a trim but miss the appends before it, which may hold a summary of the
+	// trimmed entries. The node has heard of that trim, but no majority has answered since. Only reads with an
+	// explicit lower bound are correct then.
 	Torn bool
 
 	history *readHistory // nil if it does not matter
@@ -53,14 +54,14 @@ type Pins struct {
 	news    chan struct{} // see Recoveries; Engine.mu guards it
 }
 
-// readHistory is shared by all pins of a stream between two recoveries.
+// readHistory stands for the life of a stream between two recoveries. All pins of that period share it.
 type readHistory struct {
 	ended      atomic.Bool
 	confirming atomic.Bool // see confirmTrim
 
 	// Engine.mu guards these.
-	toldUntil replication.Time          // the members know of the readers until then
-	told      replication.Configuration // which members
+	toldUntil replication.Time          // until when the members need no new announcement
+	told      replication.Configuration // the members that were told
 }
 
 func newPins(c *Config) *Pins {
@@ -71,11 +72,11 @@ func newPins(c *Config) *Pins {
 	return ps
 }
 
-// UseOwners sets the function that tells whose cap on hidden bytes applies to a stream.
+// UseOwners sets the function that returns a stream's owner. Each owner has its own cap on hidden bytes.
 func (ps *Pins) UseOwners(of func(replication.StreamID) uint32) { ps.owner.Store(&of) }
 
-// Begin returns a pin without bounds. The caller then asks for them, and calls Fix. In that order, the pin notices any
-// trim or recovery that the bounds do not show.
+// Begin returns a pin without bounds. The caller then finds the bounds, and passes them to Fix. Because the pin
+// exists first, it notices any trim or recovery that the bounds do not show.
 func (ps *Pins) Begin(id replication.StreamID, config replication.Configuration) *Pin {
 	p := ps.beginHere(id, config)
 	if a := ps.engine.Tiers.of(id); a != nil {
@@ -94,7 +95,8 @@ func (ps *Pins) beginHere(id replication.StreamID, config replication.Configurat
 	return &Pin{Stream: id, Config: config, history: h.(*readHistory)}
 }
 
-// Fix gives a pin its bounds. If they have a trim that no majority has confirmed, the pin begins before that trim.
+// Fix gives a pin its bounds. If the bounds show a trim that no majority has confirmed, the pin begins before that
+// trim. If the trimmed entries are already erased, the pin is Torn instead.
 func (ps *Pins) Fix(p *Pin, end End) {
 	p.End = end
 	if end.Confirmed || end.First <= 1 {
@@ -112,8 +114,9 @@ func (ps *Pins) Fix(p *Pin, end End) {
 	}
 }
 
-// Known tells what earlier questions to a majority prove of a pin, in times of day. The pin has no trim from after trimmed,
-// and all appends and trims that were acknowledged before complete.
+// Known returns what earlier questions to a majority prove about a pin, as two wall-clock times. The pin shows no
+// trim that was made after the time trimmed. It shows all appends and trims that were acknowledged before the time
+// complete.
 func (ps *Pins) Known(p *Pin) (trimmed, complete int64) {
 	e := ps.engine
 	e.mu.Lock()
@@ -124,7 +127,8 @@ func (ps *Pins) Known(p *Pin) (trimmed, complete int64) {
 	} else if p.First > 1 {
 		trimmed = c.firstSince
 	}
-	if now, _ := e.Known(p.Stream); now.Commit <= p.Commit && now.First <= p.First { // or the question is newer than p
+	if now, _ := e.Known(p.Stream); now.Commit <= p.Commit && now.First <= p.First {
+		// Otherwise the question is newer than p.
 		complete = c.askedAt
 	}
 	return trimmed, complete
@@ -149,7 +153,8 @@ func (ps *Pins) ForPeer(id replication.StreamID, from, to replication.EntryID) *
 	return &Pin{Stream: id, End: End{Bounds: Bounds{First: from, Commit: to}}}
 }
 
-// Oldest returns the first hidden entry of a stream on this node, but at most first.
+// Oldest returns the lowest entry of a stream that is still readable on this node: the first hidden entry, or first
+// if that is lower or nothing is hidden.
 func (ps *Pins) Oldest(id replication.StreamID, first replication.EntryID) replication.EntryID {
 	if from, _, ok := ps.grace.MaybeHidden(id); ok {
 		return min(from, first)

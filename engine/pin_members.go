@@ -13,12 +13,13 @@ import (
 )
 
 var (
-	// readingCall tells a member that statements read a stream, so that trims only hide its entries. The answer is true.
+	// readingCall tells a member that statements are reading a stream, so that a trim only hides its entries for now.
+	// The answer is always true.
 	readingCall = rpc.Declare[replication.StreamID, bool]("engine/reading", rpc.Word, rpc.Flag)
 	// firstAtCall asks where a replica began at a recent time of day. The answer is 0 if the member cannot tell.
 	firstAtCall = rpc.Declare[streamAt, replication.EntryID]("engine/first-at", rpc.Fixed, rpc.Word)
-	// leadAtCall asks by how many µs the entries of a replica may have been dated ahead at a recent time of day. The
-	// answer is at least 1.
+	// leadAtCall asks how far the timestamps of a replica's entries may have been ahead of the clock at a recent time
+	// of day, in µs. The answer is at least 1.
 	leadAtCall = rpc.Declare[streamAt, int64]("engine/lead-at", rpc.Fixed, rpc.Word)
 	// expiredCall asks below which entry a stream's retention has trimmed it. The answer is 0 if the member has heard of
 	// no such trim since its start.
@@ -41,8 +42,9 @@ func codeExpiredRequest(c *rpc.Coder, r *expiredRequest) {
 	rpc.Optional(rpc.Word[replication.EntryID])(c, &r.Below)
 }
 
-// announce tells the members now and then that a pinned stream is being read, since the read may turn to any of them. It
-// does not wait: a member that misses the news erases at once, and the read turns to another one.
+// announce tells the members, at intervals, that a pinned stream is being read, since the read may turn to any of
+// them. It does not wait for answers. A member that misses the announcement erases trimmed entries at once, and the
+// read then turns to another member.
 func (ps *Pins) announce(p *Pin) {
 	e, h := ps.engine, p.history
 	e.mu.Lock()
@@ -58,7 +60,8 @@ func (ps *Pins) announce(p *Pin) {
 	}
 }
 
-// call returns the answer of a member, or zero if there is none. here answers for this node.
+// call calls method on node n, and returns the answer, or zero if there is none. If n is this node, it calls the
+// function here instead.
 func (ps *Pins) call[Request, Answer any](ctx context.Context, n replication.NodeID, method rpc.Method[Request, Answer],
 	here func(context.Context, Request) Answer, request Request) Answer {
 	e := ps.engine
@@ -82,11 +85,12 @@ func (ps *Pins) noteRead(id replication.StreamID) {
 	}
 }
 
-// confirmDelay lets the replica show a trim before confirmTrim looks, and limits the questions for frequent trims.
+// confirmDelay gives the replica time to publish a trim before confirmTrim reads its bounds. It also limits the
+// number of questions when trims are frequent.
 const confirmDelay = 50 * time.Millisecond
 
-// confirmTrim asks a majority for the appends before a trim, if the stream has had readers on this node. So they can
-// go on without a majority later: see Pin.Torn.
+// confirmTrim asks a majority for the appends that came before a trim, if the stream has had readers on this node.
+// Those readers can then continue even if the majority is lost later: see Pin.Torn.
 func (ps *Pins) confirmTrim(id replication.StreamID) {
 	found, read := ps.streams.Load(id)
 	if !read {
@@ -104,9 +108,9 @@ func (ps *Pins) confirmTrim(id replication.StreamID) {
 	}
 }
 
-// FirstAt returns where a pinned stream began at a recent time of day, in µs since 1970. The result has every trim that
-// was acknowledged by then, and none that was begun later. ok is false unless a majority of the members can tell, and
-// the result may then lack trims.
+// FirstAt returns the first entry that a pinned stream had at wall, a recent time in µs since 1970. The result
+// reflects every trim that was acknowledged by then, and no trim that began later. ok is false unless a majority of
+// the members can tell, and the result may then miss some trims.
 func (ps *Pins) FirstAt(ctx context.Context, p *Pin, wall int64) (first replication.EntryID, ok bool) {
 	e := ps.engine
 	if p.archive != nil { // replicas cannot tell a trim from an eviction
@@ -120,7 +124,8 @@ func (ps *Pins) FirstAt(ctx context.Context, p *Pin, wall int64) (first replicat
 	return ps.highestAt(ctx, p, firstAtCall, ps.serveFirstAt, wall)
 }
 
-// LeadAt returns by how many µs a pinned stream may have been dated ahead at a recent time of day, as far as its members tell.
+// LeadAt returns how far the timestamps of a pinned stream may have been ahead of the clock at a recent time of day,
+// in µs, according to its members.
 func (ps *Pins) LeadAt(ctx context.Context, p *Pin, wall int64) int64 {
 	lead, _ := ps.highestAt(ctx, p, leadAtCall, ps.serveLeadAt, wall)
 	return lead
@@ -171,8 +176,9 @@ func (ps *Pins) serveFirstAt(_ context.Context, at streamAt) replication.EntryID
 	return ps.grace.FirstAt(at.Stream, at.Wall)
 }
 
-// NoteExpired is called on a member before it trims a stream by its retention. It also tells the other members, without
-// waiting for them, since a restart makes this one forget.
+// NoteExpired records that the entries before below are beyond the stream's retention. A member calls it before it
+// trims them. The record is kept only in memory, so NoteExpired also tells the other members, without waiting for
+// them.
 func (ps *Pins) NoteExpired(id replication.StreamID, config replication.Configuration, below replication.EntryID) {
 	ps.grace.NoteExpired(id, below)
 	e, request := ps.engine, expiredRequest{Stream: id, Below: &below}
@@ -185,8 +191,8 @@ func (ps *Pins) NoteExpired(id replication.StreamID, config replication.Configur
 	}
 }
 
-// IsExpired reports whether a member has found all entries below one to be beyond their retention. Their times and sizes
-// cannot tell, since they may be erased.
+// IsExpired reports whether a member has found all entries before below to be beyond their retention. The entries may
+// be erased already, so their times and sizes cannot be checked.
 func (ps *Pins) IsExpired(ctx context.Context, p *Pin, below replication.EntryID) bool {
 	for _, expired := range ps.callAll(ctx, ps.engine.newest(p.Stream, p.Config), expiredCall, ps.serveExpired, expiredRequest{Stream: p.Stream}) {
 		if expired >= below {

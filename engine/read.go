@@ -30,7 +30,8 @@ func (e *Engine) Read(ctx context.Context, req ReadRequest) (Scanner, error) {
 	return s, nil
 }
 
-// Open returns the bounds for a new read. One that asks for all entries that are kept gets a pin, unless it has one.
+// Open returns the bounds for a new read. If the read starts at the stream's first entry and has no pin yet, Open
+// gives it one.
 func (r *ReadRequest) Open(ctx context.Context, e *Engine) (_ Bounds, err error) {
 	if r.Pin == nil && r.From != 0 {
 		return e.Readable(ctx, *r)
@@ -103,9 +104,10 @@ func (s *scanner) needMembers() {
 	}
 }
 
-// scanner returns the entries low..high, and moves one of the two ends as it goes. Entries
-// come in pages. A page comes from the local store if this node has the entries, else from
-// a scan of another member. For a replica with gaps, both take turns.
+// scanner returns the entries low..high, and moves one of the two ends as it goes. It reads entries a page at a time.
+// A page comes from the local store if this node has the entries, and otherwise from a scan of another member. If the
+// local replica has gaps, the scanner alternates between the two. Evicted entries come from the archive
+// (read_archive.go).
 type scanner struct {
 	engine    *Engine
 	req       ReadRequest
@@ -114,21 +116,21 @@ type scanner struct {
 	commit    replication.EntryID // the highest entry known to be committed
 	begun     bool                // an entry has been returned
 	page      page
-	loaded    atomic.Int64 // bytes from the local store, including those of its parts
+	loaded    atomic.Int64 // bytes read from the local store, including those that its Parts read
 	memory    admission
 	idle      idleWait
 	throttle  node.Throttle
 	remote    *memberScan              // an open scan of members[0], or nil
 	members   []replication.NodeID     // the other members; the first is tried next
-	listed    replication.ConfigNumber // the configuration that members is from
-	waited    time.Duration            // for the next page from members[0], in calls that were interrupted
+	listed    replication.ConfigNumber // the configuration that members was taken from
+	waited    time.Duration            // time spent waiting for the next page from members[0] in interrupted calls
 	receiving atomic.Bool              // bytes of that page have arrived
-	// detour is the end of a run of entries that is read from a member because some turned
-	// out to be missing or damaged here; 0 if there is none.
+	// detour is the end of a run of entries that the scanner reads from another member, because an entry was missing
+	// or damaged here. It is 0 if there is no such run.
 	detour replication.EntryID
 	// evicted is the entry below which the scan reads from the archive.
 	evicted  replication.EntryID
-	archived ArchiveScan  // nil while it does not
+	archived ArchiveScan  // nil unless the scan is reading from the archive
 	pending  *pendingRead // nil unless a read from the archive was interrupted
 	pinned
 	// here is true if other members must not be asked: the scan serves one of them, or the
@@ -256,9 +258,9 @@ func (s *scanner) nextReplicated(ctx context.Context) (*replication.Entry, error
 	}
 }
 
-// bypassesCache reports whether the next entries stay out of the block cache. A scan that has filled the cache would only
-// displace its own beginning, so that a repetition finds nothing there. Followers share the newest blocks, however long
-// they run. Any goroutine may call it.
+// bypassesCache reports whether the next entries should stay out of the block cache. A scan that has filled the cache
+// would only evict its own beginning, so a repeated scan would find nothing there. Followers always use the cache,
+// since they share the newest blocks. Any goroutine may call bypassesCache.
 func (s *scanner) bypassesCache() bool {
 	limit := int64(s.engine.cfg.CachedScanBytes)
 	return s.req.Once || (limit > 0 && !s.req.Follow && s.loaded.Load() >= limit)
@@ -332,13 +334,13 @@ type replicaProgress interface {
 
 // runOn cuts run to the entries that a replica holds.
 func (s *scanner) runOn(p replicaProgress, run node.ScanRequest) (node.ScanRequest, error) {
-	// Read the commit before the gaps: an entry that is committed, and was in a gap then,
-	// either is still in one or has been filled.
+	// Read the commit before the gaps. A committed entry that was in a gap at that moment is then either still in a
+	// gap, or has been filled.
 	commit := p.Commit()
 	if s.req.Local {
 		commit = p.Flush()
 	}
-	first := p.First() // only once: a trim may move it beyond the cursor
+	first := p.First() // read it only once, since a trim may move it beyond the cursor
 	if s.isHidden() {
 		first = max(p.Intact(), s.erasedBelow)
 	}
@@ -388,7 +390,7 @@ func (s *scanner) missing(key replication.StreamID, cause error) error {
 	}
 	loaded, ok, err := s.engine.cfg.Storage.Load(key)
 	switch {
-	case errors.Is(err, node.ErrDamaged): // so is the end of the log, or the state; the other members know of any trim
+	case errors.Is(err, node.ErrDamaged): // the log's end or state is damaged too; the other members know of any trim
 	case err != nil:
 		return err
 	case !ok: // the replica has left this node, and the other members know whether the stream was dropped
@@ -399,7 +401,8 @@ func (s *scanner) missing(key replication.StreamID, cause error) error {
 	if cause == nil {
 		cause = &store.MissingError{Stream: s.req.Stream, Entry: s.cursor()}
 	}
-	if errors.Is(cause, node.ErrDamaged) && !s.req.Local { // a Local read may have read an uncommitted entry that a new writer replaces
+	if errors.Is(cause, node.ErrDamaged) && !s.req.Local {
+		// A Local read may have hit an uncommitted entry that a new writer is replacing.
 		s.engine.node.Damaged(s.req.Stream, s.cursor(), s.cursor())
 	}
 	s.needMembers()
@@ -477,7 +480,8 @@ func (s *scanner) nextRemote(ctx context.Context) (*replication.Entry, error) {
 	switch {
 	case informative(worst.Kind) == 0:
 		worst.Kind, worst.Entry = KindNoQuorum, s.cursor()
-	case worst.Kind == KindNoStream: // one node has no replica. Unless the stream was dropped, the others lack the entry
+	case worst.Kind == KindNoStream:
+		// That node has no replica; unless the stream was dropped, the others lack the entry.
 		worst.Entry = s.cursor()
 	}
 	return nil, worst

@@ -20,7 +20,7 @@ type ArchiveScan interface {
 type ArchiveRun struct {
 	From, To   replication.EntryID
 	Descending bool
-	Only       []replication.EntryID // unless it is nil, only these entries are needed, in this order
+	Only       []replication.EntryID // if not nil, only these entries are needed, in this order
 }
 
 // Start returns the entry that is read first.
@@ -49,7 +49,8 @@ func (s *scanner) next(ctx context.Context) (*replication.Entry, error) {
 	return s.nextKept(ctx)
 }
 
-// nextKept fills the page from the members if they have the entry at the cursor, and otherwise from the archive.
+// nextKept returns the entry at the cursor, which must not be trimmed. It fills the page from the members if they
+// have the entry, and otherwise from the archive.
 func (s *scanner) nextKept(ctx context.Context) (*replication.Entry, error) {
 	if s.cursor() >= s.evicted {
 		s.closeArchived() // a follower may go on for days

@@ -7,19 +7,20 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// Lender admits the memory of a client's reads. The node's own reads have none, and never wait.
+// Lender grants memory to the reads of clients. The node's own reads have no Lender, and never wait for memory.
 type Lender interface {
-	// NewLoans returns two empty loans for a scan: one for large entries, and one for pages beyond the smallest.
+	// NewLoans returns two empty loans for a scan. The first is for large entries, and the second for reading ahead
+	// beyond the smallest page.
 	NewLoans() (large, ahead Loan)
 }
 
 // Loan is memory that a scan may fill. One goroutine at a time calls it.
 type Loan interface {
-	// Try raises the loan to so many bytes, if that needs no wait.
+	// Try raises the loan to the given number of bytes, and reports whether that was possible without waiting.
 	Try(bytes int64) bool
 	// Await raises the loan. If ctx ends first, the next call goes on with the same wait.
 	Await(ctx context.Context, bytes int64) error
-	// Repay ends the loan, or its wait.
+	// Repay gives the memory back, or cancels the wait for it.
 	Repay()
 }
 
@@ -29,14 +30,14 @@ const (
 	EntryCost = 3
 	// remoteBytes is how much of a member's scan may wait in the connection.
 	remoteBytes = 1 << 20
-	// fewRemoteEntries is the least that a scan asks a member for.
+	// fewRemoteEntries is the smallest number of entries that a scan requests from a member.
 	fewRemoteEntries = 16
 )
 
 // LendToPeers sets the lender for the scans that this node serves for others.
 func (e *Engine) LendToPeers(l Lender) { e.peerLender.Store(&l) }
 
-// admission is the memory of one scan. It belongs to the goroutine that fills the page.
+// admission accounts for the memory of one scan. It belongs to the goroutine that fills the page.
 //
 // The size of an entry is not known until the store has found it, and no iterator may stay open during a wait. So a
 // large entry that has to wait is sought twice:
@@ -45,7 +46,7 @@ func (e *Engine) LendToPeers(l Lender) { e.peerLender.Store(&l) }
 type admission struct {
 	lender       Lender // nil admits everything
 	large, ahead Loan   // nil until one is needed: most scans are short
-	wanted       int64  // by the entry that was refused; 0 if there is none
+	wanted       int64  // the memory that the refused entry needs; 0 if none was refused
 	filled       bool   // the page has a large entry
 }
 
@@ -69,7 +70,8 @@ func (a *admission) Admits(bytes int) bool {
 	return true
 }
 
-// admitsAhead reports whether the scan may hold so many bytes of entries that its reader has not come to.
+// admitsAhead reports whether the scan may hold the given number of bytes of entries that its reader has not reached
+// yet.
 func (a *admission) admitsAhead(bytes int) bool {
 	if a.lender == nil {
 		return true
@@ -98,7 +100,7 @@ func (s *scanner) dropConsumed() {
 	case a.lender == nil || s.isReceiving():
 	case s.cursor() > s.commit:
 		if a.large != nil {
-			_ = s.closeRemote() // it has sent all its entries, and keeps a buffer
+			_ = s.closeRemote() // the member has sent all its entries, and the scan still holds a buffer
 		}
 		s.shelvePage()
 		a.repay()
@@ -114,7 +116,7 @@ func (s *scanner) shelvePage() {
 	s.page.shelve()
 }
 
-// awaitMemory waits for the memory of an entry that was refused, and holds nothing meanwhile.
+// awaitMemory waits for the memory that a refused entry needs. The scan gives back all its other memory first.
 func (s *scanner) awaitMemory(ctx context.Context) error {
 	a := &s.memory
 	if !s.isRefused() {
@@ -134,7 +136,8 @@ func (s *scanner) awaitMemory(ctx context.Context) error {
 	return nil
 }
 
-// admitRemote shortens a run to about one page, unless there is memory for all that the member would send ahead.
+// admitRemote shortens a run to about one page, unless there is enough memory for everything that the member would
+// send ahead.
 func (s *scanner) admitRemote(run node.ScanRequest) node.ScanRequest {
 	run.Gate = &s.memory
 	few := max(fewRemoteEntries, len(s.page.Entries))

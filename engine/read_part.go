@@ -6,11 +6,13 @@ import (
 )
 
 const (
-	// partBytes is the intended size of a part. It is more than a page, because a part begins and ends within packs,
-	// whose entries cost more to read. A part whose entries turn out to exceed maxPartBytes is not read.
+	// partBytes is the intended size of a Part. It is larger than a page, because a part begins and ends in the
+	// middle of packs, whose entries then cost more to read. A part whose entries turn out to exceed maxPartBytes is
+	// not read.
 	partBytes    = 2 * maxPageBytes
 	maxPartBytes = 2 * partBytes
-	// minPartEntries keeps large entries out of parts: the size of a few says little about the next ones.
+	// minPartEntries keeps large entries out of parts, since the sizes of a few entries say little about the next
+	// ones.
 	minPartEntries = 16
 )
 
@@ -32,8 +34,8 @@ func (r Range) PartLength() int64 {
 // Appending reports whether this node has stored new entries lately.
 func (e *Engine) Appending() bool { return e.node.Appending() }
 
-// Part reads entries of a Range ahead of its scanner, on any one goroutine at a time. It reads only this node's replica,
-// and leaves all failures to the scanner.
+// Part reads entries of a Range ahead of its scanner, so that several goroutines can share a long scan. One goroutine
+// at a time uses a Part. It reads only this node's replica, and leaves all failures to the scanner.
 type Part struct {
 	scan  scanner  // only for localRun
 	whole *scanner // only for loaded and bypassesCache

@@ -6,8 +6,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// pendingRead is a follower's read from the archive, which goes on while Next is interrupted. A follower interrupts Next
-// for each heartbeat. If the read began anew each time, a slower store would never return its entries, or its error.
+// pendingRead is a follower's read from the archive, which continues while Next is interrupted. A follower interrupts
+// Next for each heartbeat. If the read started over each time, an archive that is slower than the heartbeats would
+// never return its entries, or its error.
 type pendingRead struct {
 	cancel  context.CancelFunc
 	done    chan struct{} // closed once entries or err is set

@@ -14,7 +14,7 @@ type pinned struct {
 	hiddenBelow replication.EntryID // the entries below it have turned out to be trimmed
 	erasedBelow replication.EntryID // this node's replica no longer has those below it
 	inPast      bool                // scanner.archived is a scan of the pin's archive
-	last        replication.Entry   // of the previous page, without its data
+	last        replication.Entry   // the last entry of the previous page, without its data
 }
 
 func (s *scanner) isHidden() bool { return s.cursor() < s.hiddenBelow }
@@ -40,8 +40,8 @@ func (s *scanner) nextPinned(ctx context.Context) (e *replication.Entry, err err
 	return e, nil
 }
 
-// continues reports whether e is in the history of the previous page. A node whose catalog is behind has not heard of a
-// recovery, but may well get entries from its survivor.
+// continues reports whether e continues the chain of the previous page. If not, the stream was recovered in between.
+// A node whose catalog is behind has not heard of the recovery, but may still get entries from a survivor.
 func (s *scanner) continues(e *replication.Entry) bool {
 	before, after := &s.last, e
 	if s.req.Descending {

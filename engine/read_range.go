@@ -2,12 +2,12 @@ package engine
 
 import "github.com/walle-log/walle/replication"
 
-// Range is what a scanner of consecutive entries has yet to return. Ids are dense, so its reader can pass over entries
-// by counting. Only the scanner's goroutine uses it.
+// Range is the run of consecutive entries that a scanner has yet to return. Ids are dense, so the reader can skip
+// entries by counting. Only the scanner's goroutine uses a Range.
 type Range struct{ scan *scanner }
 
-// RangeOf returns the range of a scanner that Read has opened; ok is false for any other, and for one that follows the
-// stream or is Local, and so may have gaps.
+// RangeOf returns the range of a scanner that Read has opened. ok is false for any other scanner. It is also false
+// for a scanner that follows the stream, and for a Local one, which may have gaps.
 func RangeOf(scan Scanner) (_ Range, ok bool) {
 	s, ok := scan.(*scanner)
 	return Range{s}, ok && !s.req.Follow && !s.here

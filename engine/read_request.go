@@ -30,14 +30,15 @@ type ReadRequest struct {
 	// node. It is for recovering the entries of the last surviving replica, which may not
 	// know the latest commit.
 	Local bool
-	// Aside makes a Local read use the copy that is set aside on this node, the newest if there are several. Its entries
-	// may be others than those of the stream.
+	// Aside makes a Local read use the copy that is set aside on this node, or the newest if there are several. Its
+	// entries may differ from the stream's.
 	Aside bool
 	// Once says that nobody is likely to read the entries again soon, as after a backup, so they are not cached.
 	Once bool
-	// Memory admits the pages of a client's read, which then also takes turns. It is nil for the node's own reads.
+	// Memory grants the memory for the pages of a client's read. Such a read also takes turns with other statements
+	// (package turn). Memory is nil for the node's own reads.
 	Memory Lender
-	// Pin takes the place of the stream's bounds at the beginning of the read. It may be nil.
+	// Pin, if not nil, supplies the bounds. Otherwise the read uses the stream's bounds when it begins.
 	Pin *Pin
 }
 

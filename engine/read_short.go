@@ -5,9 +5,9 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// pickFirstPage fills the first page of a read that needs only a few entries, and reports whether it has. Opening an
-// iterator of the store would take most of such a read's time, and a Picker needs none for entries that are read often.
-// run has the entries that this node's replica holds.
+// pickFirstPage tries to fill the first page of a read that needs only a few entries, and reports whether it did.
+// Opening an iterator of the store would take most of such a read's time, and a Picker needs no iterator for entries
+// that are read often. run is the range that this node's replica holds.
 func (s *scanner) pickFirstPage(run node.ScanRequest) bool {
 	p, req := &s.page, &s.req
 	if p.few <= 0 || p.few > firstPickEntries || req.Local || req.Follow || req.Once || req.NoData {

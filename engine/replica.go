@@ -12,7 +12,8 @@ import (
 
 // This file is for packages that keep something of their own beside each replica, such as an index.
 
-// Progress returns how much of a stream the replica on this node holds; ok is false if there is none, or a damaged one.
+// Progress returns how much of a stream the replica on this node holds. ok is false if there is no replica, or if it
+// is damaged.
 func (e *Engine) Progress(id replication.StreamID) (p *node.Progress, ok bool) {
 	return e.node.Progress(id)
 }
@@ -20,8 +21,8 @@ func (e *Engine) Progress(id replication.StreamID) (p *node.Progress, ok bool) {
 // ReadWithin is Read for a caller that has the stream's bounds from Readable, and reads several runs within them.
 func (e *Engine) ReadWithin(req ReadRequest, bounds Bounds) Scanner { return e.newScanner(req, bounds) }
 
-// CallMember calls a method on one of the other members of a stream after the other, until one answers. Each has the
-// question timeout. Like a read, it leaves out members whose replicas are void.
+// CallMember calls a method on the other members of a stream, one after another, until one answers. Each member gets
+// the question timeout. Like a read, CallMember leaves out members whose replicas are void.
 func (e *Engine) CallMember[Answer any](ctx context.Context, id replication.StreamID, config replication.Configuration,
 	call rpc.Prepared[Answer]) (Answer, error) {
 	failed := errors.New("the stream has no other member")

@@ -9,9 +9,12 @@ import (
 // reserver is the Writer of the claims that Reserve makes.
 const reserver = "DROP or RENAME"
 
-// Reserve claims a stream only to keep writers away from it for a moment. The lease is short, in case this node fails.
-// With NoWait it is a node's own claim, which nobody sees as the writer. With Force it is not, because the lease of the
-// fenced writer is only known by the claim that waits for it: see replication.Statuses.FencedLease.
+// Reserve claims a stream only to keep writers away from it for a moment. The lease is short, in case this node
+// fails.
+//
+// With NoWait, the claim is marked as a node's own, so nobody sees it as the writer. With Force it is not marked so,
+// because the fenced writer's lease shows only through the claim that waits for it: see
+// replication.Statuses.FencedLease.
 func (e *Engine) Reserve(
 	ctx context.Context, id replication.StreamID, config replication.Configuration, mode Mode, elected func(),
 ) (*Claim, error) {

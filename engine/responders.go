@@ -9,16 +9,16 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// responders knows which nodes answer reads. A node that hangs or loses power closes no connection, so every read that
-// chose it would wait for seconds. This decides only the order in which nodes are asked.
+// responders tracks which nodes answer reads promptly. A node that hangs or loses power closes no connection, so
+// every read that chose it would wait for seconds. responders decides only the order in which nodes are asked.
 type responders struct {
 	nearness func() replication.Nearness
 
 	mu     sync.Mutex           // guards what follows
-	late   []replication.NodeID // they have kept a read waiting, and have not answered since
-	latest replication.NodeID   // the last one that has told a stream's bounds
-	// passedOver has the nodes that are asked last however near they are, and until when. An answer does not end that,
-	// since a node that is behind, or whose disk is slow, still answers.
+	late   []replication.NodeID // nodes that have kept a read waiting, and have not answered since
+	latest replication.NodeID   // the last node that has reported a stream's bounds
+	// passedOver holds the nodes that are asked last however near they are, each with the time when that ends. An
+	// answer does not end it early, since a node that is behind, or whose disk is slow, still answers.
 	passedOver map[replication.NodeID]time.Time
 }
 
@@ -43,7 +43,7 @@ func (r *responders) heard(n replication.NodeID) {
 	r.late = slices.DeleteFunc(r.late, func(m replication.NodeID) bool { return m == n })
 }
 
-// toldBounds is heard for the answer that precedes a scan.
+// toldBounds is like heard, for a node that has reported a stream's bounds. The scan that follows prefers that node.
 func (r *responders) toldBounds(n replication.NodeID) {
 	r.heard(n)
 	r.mu.Lock()
@@ -67,7 +67,8 @@ func (r *responders) passOver(n replication.NodeID) {
 // PassOver makes reads ask a node last for a while, because the caller has found it silent.
 func (e *Engine) PassOver(n replication.NodeID) { e.responders.passOver(n) }
 
-// rankLocked returns the nearness of a node, or less than that of any node while it is passed over.
+// rankLocked returns the nearness of a node. While the node is passed over, it returns -1, which ranks below all
+// others.
 func (r *responders) rankLocked(n replication.NodeID) int {
 	if until, ok := r.passedOver[n]; ok && time.Now().Before(until) {
 		return -1
@@ -94,7 +95,7 @@ func (r *responders) prefersFirst(nodes []replication.NodeID) bool {
 	})
 }
 
-// hasFallback reports whether nodes has a second one that is not passed over.
+// hasFallback reports whether any node after the first is not passed over.
 func (r *responders) hasFallback(nodes []replication.NodeID) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -108,7 +109,8 @@ func (r *responders) isNearer(n, other replication.NodeID) bool {
 	return r.rankLocked(n) > r.rankLocked(other)
 }
 
-// latestFirst begins nodes with the one that has just told the bounds, unless that is farther away than the first.
+// latestFirst moves the node that last reported bounds to the front of nodes, unless it is late, or farther away than
+// the first.
 func (r *responders) latestFirst(nodes []replication.NodeID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

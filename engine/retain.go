@@ -12,22 +12,21 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Limits finds where limits of age and size cut a stream. It deletes nothing.
+// Limits works out where a stream has to be trimmed to meet its limits of age and size. It deletes nothing itself.
 type Limits struct{ engine *Engine }
 
 // RetainRequest says how much of a stream to keep.
 type RetainRequest struct {
 	Stream replication.StreamID
 	Config replication.Configuration
-	Age    time.Duration // since an entry was appended; 0 is no limit
-	Bytes  int64         // what the entries take on the disk of a replica; 0 is no limit
+	Age    time.Duration // the maximum time since an entry was appended; 0 is no limit
+	Bytes  int64         // the maximum disk space of the entries on one replica; 0 is no limit
 	Exact  bool          // allow no slack
 }
 
-// FirstRetained returns the first entry of a stream that is within the limits; 0 if there is
-// nothing to trim. Groups are kept or trimmed as a whole, and the last one is not trimmed for
-// its size. If this node's replica is beyond a limit, it asks the other members, and returns
-// no more than a majority of them would.
+// FirstRetained returns the first entry of a stream that is within the limits, or 0 if there is nothing to trim.
+// Groups are kept or trimmed as a whole, and the last group is never trimmed for its size. If this node's replica
+// exceeds a limit, FirstRetained asks the other members, and trims no further than a majority of them would.
 func (l Limits) FirstRetained(ctx context.Context, req RetainRequest) (replication.EntryID, error) {
 	p, hosted := l.engine.node.Progress(req.Stream)
 	if !hosted {
@@ -67,9 +66,9 @@ type measured interface {
 	SeekSize(stream replication.StreamID, from, to replication.EntryID, bytes uint64) (replication.EntryID, error)
 }
 
-// firstWithin returns the first entry of all from which on the entries take at most so many
-// bytes, or the first of its group. Sizes are estimates and differ between disks, so it
-// returns no more than a majority of the members do.
+// firstWithin returns the start of the longest suffix of all that fits into req.Bytes, moved back to the start of its
+// group. Sizes are estimates and differ between disks, so the result is no higher than what a majority of the members
+// reports.
 func (l Limits) firstWithin(ctx context.Context, all ReadRequest, req RetainRequest) (replication.EntryID, error) {
 	if req.Bytes == 0 {
 		return all.From, nil
@@ -83,7 +82,7 @@ func (l Limits) firstWithin(ctx context.Context, all ReadRequest, req RetainRequ
 	return l.FirstOfGroup(ctx, all, first)
 }
 
-// FirstOfGroup returns the first entry of the group that has entry first, but at least all.From.
+// FirstOfGroup returns the first entry of the group that contains the entry first, but at least all.From.
 func (l Limits) FirstOfGroup(ctx context.Context, all ReadRequest, first replication.EntryID) (replication.EntryID, error) {
 	if first <= all.From {
 		return all.From, nil
@@ -116,8 +115,8 @@ func (l Limits) serveWithin(_ context.Context, req withinRequest) (replication.E
 	return l.FirstWithinHere(req.Stream, req.Commit, req.Bytes)
 }
 
-// FirstWithinHere returns the first entry from which on this node's replica takes at most so many
-// bytes; 0 if all of it does, or if it cannot tell. A replica with gaps can tell only if that entry lies above them.
+// FirstWithinHere returns the start of the longest suffix of this node's replica that fits into bytes. It returns 0
+// if the whole replica fits, or if it cannot tell. A replica with gaps can tell only if the result lies above them.
 // Entries above commit do not count, because the next writer may drop them.
 func (l Limits) FirstWithinHere(
 	id replication.StreamID, commit replication.EntryID, bytes uint64,
@@ -132,7 +131,8 @@ func (l Limits) FirstWithinHere(
 		from = gaps[len(gaps)-1].Hi + 1
 	}
 	first, err := storage.SeekSize(id, from, max(from, to), bytes)
-	if err != nil || first == from { // the entries before it may be archived, and are not known to be too many
+	if err != nil || first == from {
+		// Everything here fits; earlier entries may be archived, and their size is unknown.
 		return 0, err
 	}
 	return first, nil
@@ -163,7 +163,8 @@ func (l Limits) firstYoung(ctx context.Context, all ReadRequest, req RetainReque
 		return 0, err
 	}
 	young, err = l.engine.FirstSince(ctx, all, min(cutoff, l.OldBefore(ctx, req.Age).UnixMicro()))
-	if lost, ok := errors.AsType[*Error](err); ok && errors.Is(err, ErrAbandoned) { // the range goes once all of it is old
+	if lost, ok := errors.AsType[*Error](err); ok && errors.Is(err, ErrAbandoned) {
+		// A lost range is trimmed once all of it is old.
 		return lost.Entry, nil
 	}
 	return young, err
@@ -178,8 +179,9 @@ func (l Limits) serveWall(_ context.Context, req status.WallRequest) (replicatio
 	return replication.Time(wall), nil
 }
 
-// agreedCutoff returns the date before which entries have reached an age for a majority of the members. So neither one
-// wrong clock can make entries old, nor a member that was down while they were backdated.
+// agreedCutoff returns the timestamp before which entries have reached the given age, according to a majority of the
+// members. So a single member cannot make entries expire, whether its clock is wrong or it was down while the entries
+// were backdated.
 func (l Limits) agreedCutoff(ctx context.Context, config replication.Configuration, age time.Duration) (int64, error) {
 	request := status.WallRequest{AgeMicros: new(age.Microseconds())}
 	wall := agreed(ctx, l.engine, config, status.WallCall, l.serveWall, request)
@@ -189,9 +191,9 @@ func (l Limits) agreedCutoff(ctx context.Context, config replication.Configurati
 	return int64(wall) - age.Microseconds(), nil
 }
 
-// agreed calls a method that answers with a number on all members, and returns the highest number that
-// a majority has reached; 0 if no majority answers. While the members change, it needs both majorities.
-// here answers for this node.
+// agreed calls a method that returns a number on all members. It returns the highest number that a majority has
+// reached, or 0 if no majority answers. While the members change, it needs both majorities. For this node, it calls
+// the function here instead.
 func agreed[Request any, T replication.EntryID | replication.Time](
 	ctx context.Context, e *Engine, config replication.Configuration,
 	method rpc.Method[Request, T], here func(context.Context, Request) (T, error), request Request,

@@ -10,9 +10,9 @@ import (
 // FirstSince returns the first of the entries From..To that was appended at or after wall, in µs since 1970; To+1 if
 // there is none. Both bounds must be set and lie within the stream's.
 //
-// Streams are trimmed by the result, so a result above From has a witness: the entry before it was read like any
-// other, from an intact replica, and is older than wall. Entries that no replica can return are an error if the result
-// depends on their times. Rejected: a search inside the store, which cannot ask another member.
+// Retention trims streams by the result, so a result above From is always verified: the entry before it was read from
+// an intact replica, and is older than wall. If no replica can return an entry whose time affects the result,
+// FirstSince fails. The search does not run inside the store, because the store cannot ask another member.
 func (e *Engine) FirstSince(ctx context.Context, req ReadRequest, wall int64) (replication.EntryID, error) {
 	req, err := e.Tiers.narrow(ctx, req, wall)
 	if err != nil {
@@ -64,7 +64,8 @@ func (ps *Pins) TimeOf(ctx context.Context, p *Pin, id replication.EntryID) (int
 	return ps.engine.appendedAt(ctx, ReadRequest{Stream: p.Stream, Config: p.Config, Pin: p}, id)
 }
 
-// LastUntil returns the last pinned entry above after that was not appended later than wall; after if there is none.
+// LastUntil returns the last pinned entry that was appended at or before wall, among the entries above after. If
+// there is none, it returns after.
 func (ps *Pins) LastUntil(ctx context.Context, p *Pin, after replication.EntryID, wall int64) (replication.EntryID, error) {
 	if after >= p.Commit {
 		return after, nil

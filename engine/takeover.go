@@ -11,15 +11,15 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// takeovers finishes the takeovers that their callers have given up.
+// takeovers finishes taking over a stream from a dead writer, after the claimant has given up.
 //
-// On a slow link, the uncommitted tail of a dead writer can take longer than a program waits for CLAIM. Each retry would
-// start the transfer again, and the stream would never get a writer. So the node claims the stream itself, which commits
-// the tail, and releases it. That claim waits in line like any other.
+// On a slow link, transferring the dead writer's uncommitted tail can take longer than a program waits for CLAIM.
+// Each retry would start the transfer again, and the stream would never get a writer. So the node claims the stream
+// itself, which commits the tail, and then releases it. That claim waits in line like any other.
 type takeovers struct {
 	engine  *Engine
 	streams sync.Map       // StreamID -> chan struct{}, which is closed when finish returns
-	running sync.WaitGroup // they start under Engine.mu
+	running sync.WaitGroup // the goroutines; they are started only with Engine.mu held
 }
 
 const (
@@ -29,7 +29,8 @@ const (
 	takeoverTimeout = time.Minute
 )
 
-// watch precedes a claim. It returns the context for it, and a function to call if that is cancelled.
+// watch is called before a claim. It returns the context for the claim, and a function to call if the claim is
+// cancelled.
 func (t *takeovers) watch(ctx context.Context, req ClaimRequest) (_ context.Context, givenUp func()) {
 	if !req.FinishTakeover {
 		return ctx, func() {}
@@ -50,8 +51,9 @@ func (t *takeovers) watch(ctx context.Context, req ClaimRequest) (_ context.Cont
 	}
 }
 
-// giveWay lets a retry wait for the node's claim. The line is not enough: an attempt passes it while the lease of the
-// one that was given up runs, and leaves another lease.
+// giveWay makes a retried claim wait until the node's own claim has finished. Waiting in line is not enough. A later
+// attempt may pass the line while the lease of the abandoned attempt is running, and would then leave another lease
+// behind.
 func (t *takeovers) giveWay(ctx context.Context, req ClaimRequest) {
 	if done, runs := t.streams.Load(req.Stream); runs && req.Mode == Wait {
 		select {

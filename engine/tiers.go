@@ -8,8 +8,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Tiers joins the two parts of a stream that is archived. The protocol knows only the local part: to a replica, an
-// eviction is a trim. All methods of Engine are about the whole stream, except for Local reads and the state of replicas.
+// Tiers joins the two parts of an archived stream: the old entries in the archive, and the newer ones on the members.
+// The protocol knows only the members' part, so to a replica an eviction is just a trim. All methods of Engine deal
+// with the whole stream, except for Local reads and the state of replicas.
 //
 //	trimmed | First ................ Archived.Last                      in the archive
 //	                        local ......................... Commit      on the members
@@ -21,7 +22,7 @@ type Tiers struct {
 // Archive has the entries that were evicted from the members. Package archive implements it. Its errors are of type
 // *Error.
 type Archive interface {
-	// Resolve returns where a stream begins whose replicas begin with entry local.
+	// Resolve returns where a stream begins, given that its replicas begin with the entry local.
 	Resolve(ctx context.Context, id replication.StreamID, local replication.EntryID) (Archived, error)
 	// Known is like Resolve, but never waits. It may miss the latest trims.
 	Known(id replication.StreamID, local replication.EntryID) Archived
@@ -33,8 +34,8 @@ type Archive interface {
 	FirstSince(ctx context.Context, id replication.StreamID, from replication.EntryID, wall int64) (replication.EntryID, error)
 	// Before returns the position and the time of the entry before an archived one.
 	Before(ctx context.Context, id replication.StreamID, entry replication.EntryID) (replication.Entry, error)
-	// ReadBack returns an error unless the store has an intact object now for each archived entry among first..last,
-	// and these include own if that is one of them.
+	// ReadBack returns an error unless the object store now has an intact object for each archived entry in
+	// first..last. If the position own is among those entries, the archived entry must match it.
 	ReadBack(ctx context.Context, id replication.StreamID, first, last replication.EntryID, own replication.Position) error
 	// Trim carries out a trim of committed entries. It calls replicas to trim the local part.
 	Trim(ctx context.Context, req TrimRequest, replicas func() error) error
@@ -45,9 +46,10 @@ type Archive interface {
 type PastArchive interface {
 	// Archived returns the entries of a stream that were archived then.
 	Archived(id replication.StreamID) Archived
-	// Trimmed returns where a stream began then, and a time of day since which it did. ok is false unless it is archived.
+	// Trimmed returns where a stream began at that moment, and since when it had begun there. ok is false unless the
+	// stream is archived.
 	Trimmed(id replication.StreamID) (first replication.EntryID, since int64, ok bool)
-	// Scan is like that of Archive, but takes no missing object for damage.
+	// Scan is like Archive.Scan, but does not treat a missing object as damage.
 	Scan(id replication.StreamID) ArchiveScan
 }
 
@@ -95,8 +97,8 @@ func (t *Tiers) known(id replication.StreamID, local replication.EntryID) Archiv
 	return Archived{First: local}
 }
 
-// First returns the first entry of a stream whose replicas begin with entry local. Like Engine.Known, it asks no other
-// node.
+// First returns the first entry of a stream, given that its replicas begin with the entry local. Like Engine.Known,
+// it asks no other node.
 func (t *Tiers) First(id replication.StreamID, local replication.EntryID) replication.EntryID {
 	return t.known(id, local).First
 }
@@ -126,7 +128,8 @@ func (t *Tiers) ChainOn(ctx context.Context, n replication.NodeID, id replicatio
 	return at.Chain, err
 }
 
-// Exceeds reports whether the entries From..To take more than so many bytes, here and on a majority of the members.
+// Exceeds reports whether the entries From..To take more than the given number of bytes, both here and on a majority
+// of the members.
 func (t *Tiers) Exceeds(ctx context.Context, run ReadRequest, bytes int64) bool {
 	e := t.engine
 	if first, _ := e.Limits.FirstWithinHere(run.Stream, run.To, uint64(bytes)); first <= run.From {
@@ -136,8 +139,9 @@ func (t *Tiers) Exceeds(ctx context.Context, run ReadRequest, bytes int64) bool 
 	return agreed(ctx, e, e.newest(run.Stream, run.Config), withinCall, e.Limits.serveWithin, request) > run.From
 }
 
-// narrow leaves the archived entries out of a search by time: the entries before the result's From are older than wall,
-// and those after its To are not. It asks the archive only if the answer lies among the evicted entries.
+// narrow removes the evicted entries from the range of a search by time. In the returned request, the entries before
+// From are older than wall, and the entries after To are not. narrow asks the archive only if the answer lies among
+// the evicted entries.
 func (t *Tiers) narrow(ctx context.Context, req ReadRequest, wall int64) (ReadRequest, error) {
 	local, _ := t.Local(req.Stream)
 	archived := t.known(req.Stream, local.First)

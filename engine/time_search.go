@@ -6,15 +6,16 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// timeSearch looks for the first entry that was appended at or after wall. Times never fall along a stream. It guesses
-// by the times that it has seen, since entries often come at an even rate.
+// timeSearch looks for the first entry that was appended at or after wall. Times never decrease along a stream.
+// Entries often arrive at an even rate, so the search interpolates between the times that it has seen.
 type timeSearch struct {
 	from        replication.EntryID
 	wall        int64
 	early, late sighting // the wanted entry is above early, and not above late
-	left        int      // how many guesses a binary search of the rest may need, and some more
-	// The lowest and the highest entry between early and late that could not be read; 0 if there is none. The search
-	// takes all between them for unreadable too: trying each could take hours.
+	left        int      // the remaining guesses: what a binary search may need, plus spareGuesses
+	// holeLow and holeHigh are the lowest and the highest entry between early and late that could not be read, or 0
+	// if there is none. The search assumes that all entries between them are unreadable too, since trying each could
+	// take hours.
 	holeLow, holeHigh replication.EntryID
 }
 
@@ -22,10 +23,11 @@ type timeSearch struct {
 type sighting struct {
 	id   replication.EntryID
 	time int64
-	seen bool // if not, the entry is beside those that are searched, and has no time
+	seen bool // false for an entry just outside the searched range, whose time is unknown
 }
 
-// spareGuesses is how many more guesses there may be than in a binary search, after those of both ends.
+// spareGuesses is how many more guesses than a binary search the search may make, not counting the reads of both
+// ends.
 const spareGuesses = 2
 
 func newTimeSearch(from, to replication.EntryID, wall int64) *timeSearch {
@@ -66,7 +68,7 @@ func (t *timeSearch) interpolate() replication.EntryID {
 	return min(max(id, t.early.id+1), t.late.id-1)
 }
 
-// saw takes the time of the guessed entry.
+// saw records the time of the guessed entry.
 func (t *timeSearch) saw(id replication.EntryID, time int64) {
 	if time < t.wall {
 		t.early = sighting{id, time, true}
@@ -76,13 +78,13 @@ func (t *timeSearch) saw(id replication.EntryID, time int64) {
 	t.leaveHole()
 }
 
-// trimmed takes the news that the entries up to last are gone.
+// trimmed records that the entries up to last are gone.
 func (t *timeSearch) trimmed(last replication.EntryID) {
 	t.early = sighting{id: last}
 	t.leaveHole()
 }
 
-// missed takes the news that the guessed entry cannot be read.
+// missed records that the guessed entry cannot be read.
 func (t *timeSearch) missed(id replication.EntryID) {
 	if t.holeHigh == 0 {
 		t.holeLow = id

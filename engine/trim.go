@@ -10,13 +10,16 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Trim tries again for replicas that have yet to learn that the entries to trim are committed.
+// trimPause and trimTimeout pace the retries of a trim, for replicas that have yet to learn that the entries are
+// committed.
 const trimPause, trimTimeout = 5 * time.Millisecond, 2 * time.Second
 
-// Trim deletes the entries below req.First, which must be committed. It returns the lowest entry kept, once the trim is
-// durable on a majority. Later reads on this node do not find the trimmed entries. After KindUnknown, some replicas may
-// have the trim; if no majority answers at first, none is trimmed. It fails with KindInvalid if the stream was
-// recovered after req.Config: req.First was chosen in a log whose ids may belong to other entries now.
+// Trim deletes the entries below req.First, which must be committed. Once the trim is durable on a majority, Trim
+// returns the lowest entry kept. Later reads on this node do not find the trimmed entries.
+//
+// If no majority answers at the start, no replica is trimmed. After KindUnknown, some replicas may be trimmed. Trim
+// fails with KindInvalid if the stream was recovered after req.Config, because the ids that req.First refers to may
+// belong to other entries now.
 //
 // Trim asks the members even if this node knows the entries to be gone, since it may know that from a single replica.
 func (e *Engine) Trim(ctx context.Context, req TrimRequest) (replication.EntryID, error) {
@@ -56,15 +59,15 @@ func (e *Engine) Trim(ctx context.Context, req TrimRequest) (replication.EntryID
 	return archived.First, err
 }
 
-// askBeforeTrim returns an error unless a majority of the members answers. A replica never takes a trim back, so a trim
-// that is sent to a minority can lie in wait for as long as that minority is away:
+// askBeforeTrim returns an error unless a majority of the members answers. A replica never undoes a trim. So a trim
+// that reaches only a minority can take effect much later, when that minority returns:
 //
 //  1. B and C are down. A trim reaches only A, and fails. Then A goes down too.
 //  2. B and C return with all entries. A consumer is created, whose hold keeps them.
 //  3. A returns, and its trim spreads to B and C.
 //
-// That remains possible if the majority is lost right after its answer. So a hold does not stop a trim that began
-// before it. Closing that gap would need two phases in the replicas.
+// That is still possible if the majority is lost right after it has answered. So a consumer's hold does not stop a
+// trim that began before the hold. Preventing that would need a two-phase trim in the replicas.
 func (e *Engine) askBeforeTrim(ctx context.Context, req TrimRequest) error {
 	for {
 		config := e.newest(req.Stream, req.Config)
@@ -80,7 +83,7 @@ func (e *Engine) askBeforeTrim(ctx context.Context, req TrimRequest) error {
 	}
 }
 
-// explainShortTrim returns the error of a trim that a majority has followed only as far as kept.
+// explainShortTrim returns the error for a trim that a majority has carried out only up to the entry kept.
 func (e *Engine) explainShortTrim(ctx context.Context, req TrimRequest, kept replication.EntryID) error {
 	base := req.First - 1
 	scan := e.ReadWithin(ReadRequest{Stream: req.Stream, Config: req.Config, From: base, To: base}, Bounds{Commit: base})
@@ -113,8 +116,8 @@ func (e *Engine) trimMajority(ctx context.Context, req TrimRequest) (replication
 		return 0, &Error{Op: "trim", Stream: req.Stream, Kind: KindUnknown, Err: errors.New("no majority of the members answers"),
 			Detail: "No majority of the replicas has confirmed the trim.", Hint: "Repeat the statement. A trim can safely be repeated."}
 	}
-	// The first to answer may lack the entries for long, as on a full disk. So the next tries wait for the others too, but
-	// only briefly at first: one may be down.
+	// The members that answer first may lack the entries for a long time, as on a full disk. So the next tries wait
+	// for the other members too. They wait only briefly at first, since a member may be down.
 	within := backoff.Delay{Min: trimPause, Max: trimTimeout / 2}
 	pause := backoff.Delay{Min: trimPause, Max: trimTimeout / 32}
 	for end := time.Now().Add(e.Patience.ForWrite(trimTimeout)); err == nil && first < req.First && time.Now().Before(end); {

@@ -60,9 +60,12 @@ func (s *Ends) decideTrim(ctx context.Context, t Target, first replication.Entry
 	return e.completeTrim(ctx, t, first)
 }
 
-// awaitFirstReader waits while another read on this node confirms a trim of the stream, since that usually serves the
-// caller too. A replica keeps only a few requests for the end of its write, and drops the others. If no read is at work,
-// later ones wait for the caller until it calls done. A read waits only once, so that failures do not add up.
+// awaitFirstReader waits while another read on this node is confirming a trim of the stream, since that usually
+// confirms the caller's trim too. Sending many requests would not help: a replica keeps only a few until its write is
+// done, and drops the others.
+//
+// If no other read is confirming, later reads wait for the caller until it calls done. A read waits only once, so
+// that the delays of failures do not add up.
 func (s *Ends) awaitFirstReader(ctx context.Context, id replication.StreamID) (done func()) {
 	own := make(chan struct{})
 	if other, found := s.confirming.LoadOrStore(id, own); found {
@@ -75,14 +78,16 @@ func (s *Ends) awaitFirstReader(ctx context.Context, id replication.StreamID) (d
 	}
 }
 
-// completeTrim brings a trim of which this node has heard to a majority, or forgets it if no member that answers has it.
+// completeTrim spreads a trim that this node has heard of to a majority. If none of the members that answer has the
+// trim, the node forgets it instead.
 //
-// It deletes only what a replica says, in an answer to this call, to have deleted itself. The node's own knowledge is not
-// enough for that: it may come from a replica that a recovery has made void, whose ids belong to other entries now.
+// completeTrim deletes only entries that some replica, in an answer to this very call, reports as already deleted.
+// The node's own knowledge is not enough. It may come from a replica that a recovery has made void, and whose ids
+// belong to other entries now.
 func (e *Engine) completeTrim(ctx context.Context, t Target, first replication.EntryID) (ok bool, err error) {
 	req := TrimRequest{Stream: t.Stream, Config: t.Config, First: 1}
 	if kept, err := e.trimOnce(ctx, req, false, e.Patience.ForWrite(e.cfg.QuestionTimeout)); err != nil || kept >= first {
-		return err == nil, err // usually a majority has the trim, and this request has only asked for it
+		return err == nil, err // the usual case: a majority has the trim already
 	}
 	req.First = e.furthestTrim(ctx, t, false)
 	if req.First < first {
@@ -98,7 +103,8 @@ func (e *Engine) completeTrim(ctx context.Context, t Target, first replication.E
 	return true, nil
 }
 
-// furthestTrim returns the highest first entry among the answers of a majority, or with all, of every member that answers.
+// furthestTrim returns the highest first entry among the answers of a majority. If all is set, it waits for every
+// member that answers in time.
 func (e *Engine) furthestTrim(ctx context.Context, t Target, all bool) replication.EntryID {
 	first := replication.EntryID(1)
 	for _, s := range e.statuses(ctx, t.Stream, e.newest(t.Stream, t.Config), all, e.Patience.question()) {

@@ -9,10 +9,12 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A copy may be in the place of the replica that a node should have: a void one, or that of a survivor that has to
-// give up archived entries. Making room takes as long as reading the copy, so it happens in the background.
+// The place of a replica in the storage may be occupied by a copy: either a void copy, or a survivor's copy that has
+// to give up archived entries. To vacate the place takes as long as reading the copy, so it happens in the
+// background.
 
-// afterMove reports whether a copy of a stream is making room. If so, it sets the replica to host afterwards; nil is none.
+// afterMove reports whether a copy of a stream is being moved out of the replica's place. If so, it records want as
+// the replica to host afterwards. A nil want means that no replica is wanted.
 func (rs *Replicas) afterMove(id replication.StreamID, want *hosting) (moving bool) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -22,10 +24,12 @@ func (rs *Replicas) afterMove(id replication.StreamID, want *hosting) (moving bo
 	return moving
 }
 
-// moveAgain is the longest pause after a copy could not make room. The first are short, as its stream may need the replica.
+// moveAgain is the longest pause between two attempts to move a copy. The first pauses are short, since the stream
+// may need the replica.
 const moveAgain = 10 * time.Second
 
-// vacate begins to make room for a replica, and hosts it afterwards. The caller has the stream's turn.
+// vacate starts to move a copy out of a replica's place, and hosts the replica afterwards. The caller holds the
+// stream's lock in Engine.Upkeep.
 func (rs *Replicas) vacate(id replication.StreamID, want hosting) {
 	if rs.afterMove(id, &want) {
 		return
@@ -53,7 +57,8 @@ func (rs *Replicas) sizeInPlace(id replication.StreamID) (size uint64) {
 	return size
 }
 
-// tryVacate reports whether the work is over: it has succeeded, or the replica is not wanted any more.
+// tryVacate makes one attempt to move the copy. It returns true if the attempt has succeeded, or if the replica is no
+// longer wanted.
 func (rs *Replicas) tryVacate(id replication.StreamID) (over bool) {
 	var join Join
 	rs.mu.Lock()
@@ -68,7 +73,7 @@ func (rs *Replicas) tryVacate(id replication.StreamID) (over bool) {
 	}
 	rs.mu.Lock()
 	want := rs.vacating[id]
-	if over = want == nil || err == nil && want.join == join; over { // another recovery may have changed it
+	if over = want == nil || err == nil && want.join == join; over { // another recovery may have changed the join
 		delete(rs.vacating, id)
 	}
 	rs.mu.Unlock()

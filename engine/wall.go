@@ -27,7 +27,7 @@ func (e *Engine) compareClock(ctx context.Context) {
 	}
 }
 
-// clockDoubt is how far this node's time of day may be ahead, for all that the other nodes say.
+// clockDoubt returns how far this node's time of day may be ahead, judging by the clocks of the other nodes.
 func (e *Engine) clockDoubt(ctx context.Context) time.Duration {
 	c, ok := e.cfg.Clock.(comparing)
 	if !ok {
@@ -47,8 +47,8 @@ func (e *Engine) Ahead(ctx context.Context, t time.Time) time.Duration {
 	return 0
 }
 
-// TimeOfDay returns the time that an entry would get at now, which time.Now has just returned. They differ
-// if the machine's clock is wrong.
+// TimeOfDay converts now, a fresh result of time.Now, to the time that a new entry would get. The two differ if the
+// machine's clock is wrong.
 func (e *Engine) TimeOfDay(now time.Time) time.Time {
 	if c, ok := e.cfg.Clock.(comparing); ok {
 		return time.UnixMicro(c.Correct(now.UnixMicro()))
@@ -56,8 +56,8 @@ func (e *Engine) TimeOfDay(now time.Time) time.Time {
 	return now
 }
 
-// ExpiryTime is the time by which everything on this node deletes data for their age. It is earlier than TimeOfDay while
-// that is in doubt, and zero after the clocks have jumped.
+// ExpiryTime returns the current time for the purpose of deleting data by age. Everything on this node that deletes
+// by age uses it. It is earlier than TimeOfDay while the clock is in doubt, and zero after the clocks have jumped.
 func (l Limits) ExpiryTime(ctx context.Context) time.Time {
 	c, ok := l.engine.cfg.Clock.(comparing)
 	if !ok {
@@ -67,12 +67,13 @@ func (l Limits) ExpiryTime(ctx context.Context) time.Time {
 	return c.ExpiryTime()
 }
 
-// OldBefore returns the date before which data have surely reached an age. It is usually that long before ExpiryTime.
+// OldBefore returns the timestamp before which data has surely reached the given age. Usually that is ExpiryTime
+// minus age.
 func (l Limits) OldBefore(ctx context.Context, age time.Duration) time.Time {
 	return time.UnixMicro(l.spare(l.ExpiryTime(ctx).Add(-age).UnixMicro()))
 }
 
-// spare is clock.Clock.Spare.
+// spare moves a cutoff back, so that it spares backdated entries: see clock.Clock.Spare.
 func (l Limits) spare(cutoff int64) int64 {
 	if c, ok := l.engine.cfg.Clock.(comparing); ok {
 		return c.Spare(cutoff)
@@ -80,7 +81,7 @@ func (l Limits) spare(cutoff int64) int64 {
 	return cutoff
 }
 
-// ClockSlew tells whether this node is notably ahead, after the clocks were set back.
+// ClockSlew reports whether this node's time is still notably ahead because the clocks were set back.
 func (l Limits) ClockSlew() clock.Slew {
 	if c, ok := l.engine.cfg.Clock.(comparing); ok {
 		return c.Slew()
@@ -96,7 +97,7 @@ func (l Limits) ClockJump() clock.Jump {
 	return clock.Jump{}
 }
 
-// Clocks returns this node's time of day in µs since 1970, and how far those of the nodes are known to differ.
+// Clocks returns this node's time of day in µs since 1970, and how far the nodes' clocks are known to differ.
 func (ps *Pins) Clocks() (wall int64, skew clock.Skew) {
 	c := ps.engine.cfg.Clock
 	if measured, ok := c.(interface{ Skew() clock.Skew }); ok {

@@ -27,8 +27,9 @@ func (r *Replica) writerTimeout() time.Duration {
 	return pollAfter
 }
 
-// summarize tells another replica what was known to be committed here when it asked. Beside a busy writer, the commit
-// rises during every read of its entry, and trims wait for those reads (testdata/gap/summary_beside_writer).
+// summarize answers another replica with a Summary of what was committed here when the request arrived. It keeps to
+// that commit even if a higher one is known by now. Otherwise, beside a busy writer, the commit would rise during
+// every disk read of the committed entry, and trims would wait for those reads (testdata/gap/summary_beside_writer).
 func (r *Replica) summarize(env Envelope, out *Output) {
 	commit := r.commit
 	if justRead := r.marks.known.ID; justRead >= r.state.First {
@@ -61,10 +62,9 @@ func (r *Replica) summary(c mark) Summary {
 // are dropped: they were never committed. If entries are missing, the log jumps over them, and
 // back-fill closes the gap.
 //
-// Writers of terms before m.Term may not know everything that is committed, so the replica
-// stops obeying them (testdata/commit/catch_up). If the log was adopted without the Begin of
-// its term's writer, that writer is not obeyed either: it has to rise first
-// (testdata/commit/catch_up_rise).
+// The writers of terms before m.Term may not know everything that is committed, so the replica stops obeying them
+// (testdata/commit/catch_up). If the replica adopts a term's log from a Summary instead of from Begin, it does not
+// obey that term's writer either. That writer first has to rise to a new term (testdata/commit/catch_up_rise).
 func (r *Replica) catchUp(now Time, env Envelope, m Summary, out *Output) {
 	c := mark{m.Commit, m.CommitAt}
 	// If both histories give c the same term, this log is a prefix of the committed log or

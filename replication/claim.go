@@ -10,7 +10,7 @@ const (
 	claimRetry = 100 * time.Millisecond
 	// heldJitter spreads the probes of claims that wait for the end of the same lease.
 	heldJitter = 5 * time.Millisecond
-	// recoverTimeout is how long a round waits for the next piece of the log's end.
+	// recoverTimeout is how long a round waits for the next piece of the log's tail.
 	recoverTimeout = 2 * time.Second
 	// backOffMin and backOffMax limit the pause after two claims have blocked each other.
 	backOffMin = 10 * time.Millisecond
@@ -33,23 +33,29 @@ func (s step) String() string {
 	return [...]string{"idle", "backing off", "probing", "preparing", "recovering", "beginning"}[s]
 }
 
-// round is one attempt to get a term.
+// round is one attempt of a claim to win a term. It goes through the steps above in order: it probes the members,
+// collects promises, reads the tail of the chosen log, and sends Begin. A round that fails is followed by a pause and
+// a new round with a greater term. Some fields count across rounds, until completeRound resets them.
 type round struct {
-	step    step
-	at      Time // when to continue without further answers
-	asked   Time // when the members were asked for their promises
-	giveUp  Time // preparing: when to try unreadable logs again, or to start over if a replica has refused; later: when to start over
+	step  step
+	at    Time // when to continue without further answers
+	asked Time // when the members were asked for their promises
+	// giveUp is when the current step times out. While preparing, the round then tries unreadable logs again, or
+	// starts over if a replica has refused. In later steps it starts over.
+	giveUp  Time
 	attempt int
 	probes  int  // how often the members were probed
 	seen    Term // the greatest term seen
 	chosen  Promise
-	tail    tailRead // recovering: how far the end of the chosen log is read
+	tail    tailRead // while recovering: the progress of reading the chosen log's tail
 
-	awaitsOwner bool // see Writer.rise
+	awaitsOwner bool // a Quiet writer puts off its rise until its owner's next request: see Writer.rise
 	answered    bool // a majority has answered a Probe
-	prepares    int  // how often the members were asked for a term. Unlike attempt, waitInLine does not reset it
-	workedAt    Time // when a majority last worked for the claim: see storing.go
-	behindNode  int  // ClaimNoWait: how often it has waited for a node's own claim
+	// prepares counts how often the members were asked for a term. Unlike attempt, it is not reset by waitInLine.
+	prepares int
+	workedAt Time // when a majority last made progress on the claim: see storing.go
+	// behindNode counts how often a ClaimNoWait claim has waited for a claim that a node made for its own purposes.
+	behindNode int
 }
 
 // continueRound does the next step of the round when its time has come.
@@ -72,17 +78,18 @@ func (w *Writer) continueRound(now Time, out *Output) {
 	}
 }
 
-// retryAt is when a round repeats the questions that it asks now. Slow nodes are asked less often.
+// retryAt returns when a round should repeat the requests that it sends now. Slow nodes are asked less often.
 func (w *Writer) retryAt(now Time) Time { return now.Add(max(claimRetry, w.pace.Trips(1)/4)) }
 
-// giveUpAt is when a round stops waiting for the answers to those questions.
+// giveUpAt returns when a round should stop waiting for the answers to requests that it sends now.
 func (w *Writer) giveUpAt(now Time) Time { return now.Add(w.pace.Stretch(recoverTimeout)) }
 
 // noWaitRounds is how often a ClaimNoWait claim probes the members before it fails for lack of
 // an answer or of agreement.
 const noWaitRounds = 10
 
-// behindNodeMax is how many rounds a ClaimNoWait claim waits for a node's own claim. They outlast its lease of a second.
+// behindNodeMax is how many rounds a ClaimNoWait claim waits for a claim that a node made for its own purposes.
+// Together these rounds last longer than such a claim's lease, which is one second.
 const behindNodeMax = 12
 
 // probe asks all members for their status. It does not disturb a live writer.
@@ -107,8 +114,9 @@ func (w *Writer) probe(now Time, out *Output) {
 	}
 }
 
-// probed counts the answers to a Probe. The round goes on when a majority is free to promise. The claim waits or
-// fails when so many replicas are held by another claim, or have called one, that no free majority is left.
+// probed counts the answers to a Probe. The round continues once a majority is free to promise. A replica is not free
+// if another claim holds it, or if it has told a waiting claim that its turn has come. When no free majority is
+// possible, the claim waits or fails.
 //
 // One answer is enough if it says that every lease has ended, or if the claim uses force. That answer usually comes
 // from the replica on this node, which saves a round trip. If that replica is behind, the other replicas refuse the
@@ -139,10 +147,11 @@ func (w *Writer) probed(now Time, p *peer, m Status, out *Output) {
 	open := func(p *peer) bool { return !w.heldBy(p.status) && !w.yields(p.status) }
 	switch {
 	case m.Promised == w.round.seen && m.Promised > 0 && (w.expired == m.Promised || w.forcesAtOnce()) && open(p),
-		// The others' answers may be from before a release, and their lines out of date (testdata/turns/continue).
+		// Only the newest answer is checked for a waiting claim with an earlier turn. The other answers may date from
+		// before a release, so their lines may be out of date (testdata/turns/continue).
 		!w.yields(&m) && w.majority(func(p *peer) bool { return p.status != nil && open(p) }):
 		w.prepare(now, out)
-	case w.majority(open): // the missing answers decide
+	case w.majority(open): // a free majority is still possible, so wait for the missing answers
 	case w.cfg.Mode == ClaimWait:
 		w.waitInLine(now, shortest)
 	case w.majority(func(p *peer) bool { return !w.heldBy(p.status) }):
@@ -157,7 +166,8 @@ func leaseRefusal(s *Status) Refused {
 	return Refused{Reason: RefusedLease, Promised: s.Promised, Claim: s.Claim, Holder: s.Holder, Remaining: s.Remaining}
 }
 
-// reserved reports whether a lease or a hold-off runs at a replica with status s, and is not known to be given back.
+// reserved reports whether a lease or a hold-off is running at the replica with status s. A lease that this claim
+// knows to have ended does not count.
 func (w *Writer) reserved(s *Status) bool { return s.Remaining > 0 && s.Promised > w.expired }
 
 // heldBy reports whether this claim has to wait for another claim at a replica with status s.
@@ -166,10 +176,12 @@ func (w *Writer) heldBy(s *Status) bool {
 		!w.passes(s) && !w.cfg.Holder.Succeeds(s.Holder)
 }
 
-// awaitsRival reports whether a claim with force treats a replica as reserved, because the rival that has this
-// replica's promise has reserved another replica. A replica whose disk hangs never begins the rival's term, and so
-// grants no lease. It would seem free, and together with a replica that already has the whole tail it would form a
-// majority that lets this claim interrupt the rival again: see passes.
+// awaitsRival reports whether a claim with force should treat a free replica as reserved. It should if the replica
+// has promised its term to a rival claim that has reserved another replica.
+//
+// A replica whose disk hangs never begins the rival's term, and so grants no lease and seems free. Together with a
+// replica that already has the whole tail, it would form a majority that lets this claim interrupt the rival again:
+// see passes.
 func (w *Writer) awaitsRival(s *Status) bool {
 	return w.cfg.Mode == ClaimForce && slices.ContainsFunc(w.peers, func(other peer) bool {
 		return other.status != nil && other.status.Claim == s.Claim && w.reserved(other.status)
@@ -178,8 +190,9 @@ func (w *Writer) awaitsRival(s *Status) bool {
 
 // passes reports whether this claim may take a replica with status s from another claim.
 //
-// A claim with force that was itself interrupted on a slow link lets the other one finish, and then fences it.
-// Otherwise the two would interrupt each other for ever, if the tail takes longer than their pauses.
+// If a claim with force was itself interrupted on a slow link, it lets the rival finish its claim, and only then
+// fences it. Otherwise the two claims would interrupt each other for ever whenever reading the tail takes longer than
+// their pauses.
 func (w *Writer) passes(s *Status) bool {
 	if w.cfg.Mode == ClaimForce {
 		return w.forcesAtOnce() || s.Last == s.Promised
@@ -189,17 +202,17 @@ func (w *Writer) passes(s *Status) bool {
 
 func (w *Writer) forcesAtOnce() bool { return w.cfg.Mode == ClaimForce && !w.round.tail.slow }
 
-// outranks reports whether this claim may take a replica from the rival that has its promise. If claims have blocked
-// each other, the one with the lowest id goes first, at once: otherwise all would wait, and then collide again. A
-// rival that has a majority is not blocked, however long it takes to read the tail.
+// outranks reports whether this claim may take a replica from the rival that has the replica's promise. If claims
+// have blocked each other, the claim with the lowest id proceeds at once. Otherwise all of them would wait, and then
+// collide again. A rival that has a majority does not count as blocked, however long it takes to read the tail.
 func (w *Writer) outranks(s *Status) bool {
 	blocked, begun := w.round.attempt > 0, s.Last == s.Promised
 	return blocked && !begun && w.cfg.Claim.before(s.Claim) && !w.fencedBy(s.Claim) &&
 		!w.majority(func(p *peer) bool { return p.status != nil && p.status.Claim == s.Claim })
 }
 
-// heldBack ends a round because another claim holds the stream. A node's own claim is about to be released, so a
-// client's ClaimNoWait tries again.
+// heldBack ends a round because another claim holds the stream. A ClaimNoWait claim normally fails then. But a claim
+// that a node made for its own purposes will be released soon, so a client's ClaimNoWait claim waits and tries again.
 func (w *Writer) heldBack(now Time, wait time.Duration, out *Output) {
 	if w.cfg.Mode == ClaimNoWait {
 		if !w.refusal.Holder.IsNode() || w.cfg.Holder.IsNode() || w.round.behindNode == behindNodeMax {
@@ -251,7 +264,7 @@ func (w *Writer) promised(now Time, p *peer, m Promise, out *Output) {
 		return
 	}
 	if w.serving() {
-		m.Reigns = ReignReport{} // only a claim needs it, and the promise is kept for as long as the term
+		m.Reigns = ReignReport{} // only a claim needs the report, and the promise stays in memory for the whole term
 	}
 	p.promise, p.owing = &m, owing{}
 	if m.Base.ID >= w.base.ID {
@@ -282,12 +295,13 @@ func (w *Writer) count(now Time, out *Output) {
 	}
 }
 
-// prepareAgain asks the members that have not answered. If no other majority forms in time, it
-// also counts the logs that could not be read, to try them again.
+// prepareAgain repeats Prepare to the members that have not answered. If no majority forms in time, it also counts
+// the promises of replicas whose logs could not be read, so that those logs are tried again.
 func (w *Writer) prepareAgain(now Time, out *Output) {
 	w.round.at = w.retryAt(now)
 	for i := range w.peers {
-		// Each Prepare holds off other claims. So stop repeating it to a replica whose answers do not arrive.
+		// Each Prepare makes the replica hold off other claims. So stop repeating it to a replica whose answers do
+		// not arrive.
 		if p := &w.peers[i]; p.promise == nil && w.hopes(now, p) {
 			w.sendPrepare(now, p, out)
 		}
@@ -328,9 +342,8 @@ func (w *Writer) startOver(now Time) {
 	}
 }
 
-// markUnread marks the replicas that hold the chosen log: it could not be read from them. Such
-// a replica hangs, or its disk has lost an entry. The next round looks for a majority without
-// them.
+// markUnread marks the replicas that hold the chosen log as unreadable, because the claim could not read the log from
+// them. Such a replica hangs, or its disk has lost an entry. The next round looks for a majority without them.
 func (w *Writer) markUnread() {
 	for i := range w.peers {
 		if p := &w.peers[i]; p.promise != nil && p.promise.Tail == w.round.chosen.Tail {
@@ -339,9 +352,9 @@ func (w *Writer) markUnread() {
 	}
 }
 
-// overtaken reports whether another writer has begun in the meantime. If so, in any majority at
-// least one replica has a log of a greater term than this writer's. To rise over that log would
-// drop entries that the other writer committed.
+// overtaken reports whether another writer has begun a term in the meantime. If so, every majority includes a replica
+// whose log has a greater term than this writer's log. This writer must not rise then, because its Begin would drop
+// entries that the other writer committed.
 func (w *Writer) overtaken() bool {
 	own := w.history[len(w.history)-1].Term
 	for i := range w.peers {
@@ -398,8 +411,8 @@ func (w *Writer) refused(now Time, p *peer, m Refused, out *Output) {
 	p.refused = m.Reason
 	switch lost := !w.majority(func(p *peer) bool { return p.refused == 0 }); {
 	case w.serving() && w.round.step == stepIdle:
-		// Another claim may be getting a majority, or it may have died. Ask the other
-		// replicas at once, and wait before taking this one back.
+		// Another claim may be winning a majority, or it may have died. Ask the other replicas at once, and wait a
+		// while before rising to win this replica back.
 		w.heartbeatUnlessQuiet()
 		w.riseLater(now)
 	case !lost && w.phase == Claiming && w.needsPromises():
@@ -424,7 +437,7 @@ func (w *Writer) needsPromises() bool {
 	return w.round.step == stepPreparing || (w.round.step == stepBeginning && !w.majority(supports))
 }
 
-// fencedBy reports whether a majority has promised its term to claim c.
+// fencedBy reports whether claim c has the promises of so many replicas that this writer cannot form a majority.
 func (w *Writer) fencedBy(c ClaimID) bool {
 	return !c.IsZero() && w.cfg.Config.Blocks(func(n NodeID) bool { return w.peer(n).refusedBy == c })
 }
@@ -432,8 +445,8 @@ func (w *Writer) fencedBy(c ClaimID) bool {
 // opened reports whether the term has begun: its history is fixed, and replicas that promise
 // are sent Begin.
 //
-// After a failed rise the writer has no term: it has given up the old one, and the one it tried
-// may belong to another claim (I1).
+// After a failed rise, the writer has no open term. It has given up the old term, and the term that it tried may
+// belong to another claim (I1).
 func (w *Writer) opened() bool {
 	n := len(w.history)
 	return n > 0 && w.history[n-1].Term == w.term && (w.serving() || w.round.step == stepBeginning)
@@ -471,7 +484,7 @@ func (w *Writer) begin(now Time) {
 	}
 }
 
-// awaitBegin asks why Begin is not answered yet, and starts over when that has lasted long.
+// awaitBegin probes the replicas that have not answered Begin yet, and starts a new round if they take too long.
 func (w *Writer) awaitBegin(now Time, out *Output) {
 	overdue := now >= w.round.giveUp
 	if overdue {
@@ -485,8 +498,8 @@ func (w *Writer) awaitBegin(now Time, out *Output) {
 	switch {
 	case !overdue:
 	case w.phase == Claiming && w.pace.Trips(2) > w.cfg.Lease && w.majority(w.hasStored):
-		// Round trips are so slow that each lease has lapsed before its grant arrives. Going on would only keep away
-		// claims with longer leases.
+		// Round trips are so slow that each lease has expired before its grant arrives. Continuing would only keep
+		// out claims with longer leases.
 		w.refusal = Refused{}
 		w.fail(out)
 	case !w.isStoring(now):
@@ -497,7 +510,7 @@ func (w *Writer) awaitBegin(now Time, out *Output) {
 // completeRound ends a claim or a rise that has succeeded. A claim becomes the writer.
 func (w *Writer) completeRound(now Time) {
 	w.round = round{seen: w.round.seen, at: Never}
-	w.expired = w.term - 1 // not earlier: a rising writer trusts its former lease until now
+	w.expired = w.term - 1 // only now, because a rising writer relies on its previous lease until here
 	if w.phase == Claiming {
 		w.phase = Serving
 		w.committedAt = now
@@ -520,5 +533,5 @@ func (w *Writer) fail(out *Output) {
 	w.phase = Failed
 }
 
-// serving reports whether the writer has served and is not known to be fenced.
+// serving reports whether the claim has completed, and the writer has not ended since. A releasing writer counts.
 func (w *Writer) serving() bool { return w.phase == Serving || w.phase == Releasing }

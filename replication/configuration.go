@@ -22,7 +22,7 @@ type ConfigNumber uint64
 type Configuration struct {
 	Number  ConfigNumber
 	Members []NodeID // sorted, without duplicates, never changed in place
-	Old     []NodeID // likewise: the members before, while they change; else nil
+	Old     []NodeID // the previous members while a change is under way, otherwise nil; kept like Members
 	// Recovered is the number of the first configuration after the last permanent loss of a majority; 0 if there was
 	// none. That configuration shares no majority with its predecessor.
 	Recovered ConfigNumber
@@ -43,18 +43,19 @@ func (c Configuration) Has(n NodeID) bool {
 	return slices.Contains(c.Members, n) || slices.Contains(c.Old, n)
 }
 
-// Majority reports whether the nodes for which is returns true can decide for the stream.
+// Majority reports whether the nodes that satisfy the predicate are a majority of the members. While the members
+// change, they must be a majority of the old members too.
 func (c Configuration) Majority(is func(NodeID) bool) bool {
 	return majority(c.Members, is) && (c.Old == nil || majority(c.Old, is))
 }
 
-// Blocks reports whether the nodes for which is returns true are a majority of the members or of the old members. The
-// remaining nodes then cannot decide anything.
+// Blocks reports whether the nodes that satisfy the predicate are a majority of the members or of the old members.
+// The remaining nodes then cannot decide anything.
 func (c Configuration) Blocks(is func(NodeID) bool) bool {
 	return majority(c.Members, is) || c.Old != nil && majority(c.Old, is)
 }
 
-// Quorum is how many of the members make a majority, for messages to people.
+// Quorum returns how many members make a majority. It is meant for messages to users.
 func (c Configuration) Quorum() int { return len(c.Members)/2 + 1 }
 
 func majority(members []NodeID, is func(NodeID) bool) bool {
@@ -67,8 +68,8 @@ func majority(members []NodeID, is func(NodeID) bool) bool {
 	return n > len(members)/2
 }
 
-// Reached returns the highest value that a majority of c has reached; 0 if there is no such
-// majority. A node for which of returns false has reached nothing.
+// Reached returns the highest value that a majority of c has reached, or 0 if no majority has a value. The function
+// argument returns a node's value, or false if the node has none.
 func Reached[T EntryID | Time](c Configuration, of func(NodeID) (T, bool)) T {
 	value := reachedBy(c.Members, of)
 	if c.Old != nil {

@@ -12,9 +12,8 @@ type Damaged struct{ First, Last EntryID }
 
 func (Damaged) input() {}
 
-// damaged makes a gap of the entries lo..hi, as far as they are committed. The only replica of
-// a stream makes none: it has no member to fetch them from, so a gap would lose them for good,
-// and entries that can't be read now may be readable later.
+// damaged turns the committed entries among lo..hi into a gap. A stream's only replica never does so. It has no
+// member to fetch the entries from, so a gap would lose them for good, although they may become readable again later.
 func (r *Replica) damaged(lo, hi EntryID, out *Output) {
 	g := Gap{Lo: max(lo, r.state.First), Hi: min(hi, r.commit)}
 	known := func(x Gap) bool { return x.Lo <= g.Lo && g.Hi <= x.Hi }

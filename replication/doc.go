@@ -94,4 +94,6 @@
 //
 // Read testdata/claim/fresh, then replica.go, promise.go, log.go, writer.go, claim.go,
 // proposal.go and peer.go.
+//
+// To test it: go test ./replication ./replication/sim ./replication/explore
 package replication

@@ -5,11 +5,11 @@ import (
 	"slices"
 )
 
-// AskEnd asks a node where a stream ends, for a read. No machine takes it: the node answers from what its replica and
-// its writer have published (package engine/question).
+// AskEnd asks a node where a stream ends, on behalf of a read. It is not an input of Replica or Writer. The node
+// answers from the state that they have published (package engine/question).
 type AskEnd struct {
-	Commit  EntryID // what the asking node can read already
-	Catalog EntryID // the version of its catalog
+	Commit  EntryID // the last entry that the asking node can already read
+	Catalog EntryID // the version of the asking node's catalog
 }
 
 // End answers AskEnd.
@@ -21,12 +21,13 @@ type End struct {
 	Last   Term
 	Flush  EntryID
 	Commit EntryID
-	Writer NodeID // of the claim that has the replica's promise; 0 after a release
+	Writer NodeID // the node of the claim that has the replica's promise; 0 after a release
 
 	Lease Leased // zero unless the node's writer has a valid lease
 
 	Catalog EntryID // the version of the node's catalog
-	// Definition is a digest of the stream's name, columns and members, if Catalog is above that of the question.
+	// Definition is a digest of the stream's name, columns and members. It is set only if Catalog is newer than the
+	// version in the AskEnd.
 	Definition uint64
 }
 
@@ -38,8 +39,9 @@ type Leased struct {
 	Ahead bool
 }
 
-// AheadFor is how long after taking an entry a writer is sure to be the first that knows of its commit. Later the
-// replicas may measure the commit themselves. As with a lease, the writer relies on three quarters of their time.
+// AheadFor is how long after accepting an entry a writer can be sure that no replica learns of its commit first.
+// After measureAfter, the replicas may work out the commit themselves. As with a lease, the writer relies on only
+// three quarters of that time, to allow for clock drift.
 const AheadFor = measureAfter / 4 * 3
 
 func (AskEnd) IsRequest() bool  { return true }
@@ -51,7 +53,7 @@ func (m End) String() string {
 
 // Standing is the part of a replica's answer that appends do not change.
 type Standing struct {
-	Config ConfigNumber // of the promised term
+	Config ConfigNumber // the configuration of the promised term
 	Last   Term         // as in Status
 	Writer NodeID       // as in End
 }

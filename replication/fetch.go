@@ -6,16 +6,16 @@ import "slices"
 type fetchServed struct {
 	ref  uint64
 	env  Envelope
-	from EntryID // the lowest entry that may be given
+	from EntryID // the lowest entry that the answer may contain
 }
 
 // maxFetches limits the reads under way for one stream. Further Fetches are dropped, and the
 // sender asks again.
 const maxFetches = 16
 
-// fetch gives entries to others. A claim that recovers may see the whole log; replicas and
-// readers see only what is committed. The answer tells an entry that this log does not hold
-// from one whose fate is unknown here.
+// fetch answers a Fetch. A claim that recovers the tail may see the whole log, whereas replicas and readers see only
+// committed entries. The answer distinguishes entries that this log does not hold (HaveNot) from entries about which
+// this replica cannot say anything (CannotTell).
 func (r *Replica) fetch(now Time, env Envelope, m Fetch, out *Output) {
 	limit := r.commit
 	if m.Term != 0 {

@@ -7,18 +7,20 @@ import "slices"
 // committed. So a replica whose history has become long asks the others how far they are, and at the next Begin forgets the
 // old terms below that entry (testdata/history/forget). Each entry still has its own term.
 //
-// A log that is older than the history belongs to a new member, or to one that has returned. It keeps what it knows to
-// be committed, and fetches the rest (testdata/history/returning). Its other entries are in doubt: they may be
-// acknowledged, and by now the last copy. So its node sets them aside, and they fill gaps where the chain proves them.
+// A new member, or one that returns after a long time, may have a log that ends before the shortened history begins.
+// That replica keeps the entries that it knows to be committed, and fetches the rest (testdata/history/returning).
+// Its other entries are in doubt: they may have been acknowledged, and this may be their last copy by now. So its
+// node sets them aside, and uses them to fill gaps where the chain proves them right.
 //
-// After damage, the storage needs the history to tell a log's entries from older ones that a writer has replaced. It
-// can do without the history if no entry was ever replaced, or if another member has the entries. Neither holds for a
-// sole member of a stream that once had other members. But every claim chooses the sole member's own log, so no entry is
-// replaced after its first term alone has begun. It stores the history of that moment as State.Alone, which does not
-// grow, and may then forget terms like any other replica (testdata/history/sole).
+// After damage, the storage needs the history to distinguish a log's entries from older ones that a writer has
+// replaced. The storage can do without the history if no entry was ever replaced, or if another member has the
+// entries. Neither is true for the sole member of a stream that once had other members. But every claim chooses a
+// sole member's own log, so no entry is replaced once its first term as sole member has begun. The replica stores the
+// history of that moment as State.Alone, which does not grow. It may then forget terms like any other replica
+// (testdata/history/sole).
 
-// KeepTerms lets a Replica forget all but the last N terms of its history, once that has twice as many. Until it gets this
-// input, it forgets only the terms of trimmed entries.
+// KeepTerms lets a Replica forget all but the last N terms of its history, once the history has more than 2N terms.
+// Until a Replica gets this input, it forgets only the terms of trimmed entries.
 type KeepTerms struct{ N int }
 
 func (KeepTerms) input() {}
@@ -26,7 +28,7 @@ func (KeepTerms) input() {}
 // NeverShared reports whether the stream has always had this one member. No writer has then replaced an entry.
 func (c Configuration) NeverShared() bool { return c.Number == 1 && len(c.Members) == 1 }
 
-// Unverifiable returns the lowest entry for which Replaced knows the answer, if the log begins below it; otherwise 0.
+// Unverifiable returns the lowest entry that Replaced can judge. It returns 0 if Replaced can judge the whole log.
 func (s *State) Unverifiable() EntryID {
 	if s.Alone != nil {
 		return s.Alone.Forgotten(s.First)
@@ -34,7 +36,8 @@ func (s *State) Unverifiable() EntryID {
 	return s.History.Forgotten(s.First)
 }
 
-// Replaced reports whether the state shows that e, an entry from First on, is not the one that the log has under its id.
+// Replaced reports whether the state shows that e is an outdated entry, which a later writer has replaced by another
+// entry with the same id. The id must be at least First.
 func (s *State) Replaced(e *Entry) bool {
 	if e.ID >= s.History.Forgotten(s.First) {
 		return e.Term != s.History.TermAt(e.ID)
@@ -54,8 +57,8 @@ func (c Configuration) needsAlone() bool { return len(c.Nodes()) == 1 && !c.Neve
 
 // forgetting is what a replica needs to shorten its history.
 type forgetting struct {
-	keep     KeepTerms  // with an N of 0: all
-	complete []complete // of other members, in the current configuration
+	keep     KeepTerms  // an N of 0 keeps all terms
+	complete []complete // the progress of the other members of the current configuration
 }
 
 // complete says that a member has had all entries up to commit.
@@ -75,9 +78,9 @@ func (f *forgetting) heard(from NodeID, m Status) {
 	}
 }
 
-// noteAlone stores h, the history of a Begin, if that begins the replica's first term as a sole member. A writer that
-// only changes its term may keep entries that the replica has not got, and the next claim would give their ids to other
-// entries. So h counts only if the log has reached its last term (testdata/history/sole_behind).
+// noteAlone stores h, the history of a Begin, as State.Alone if that Begin opens the replica's first term as a sole
+// member. It does so only if the log has reached the last term of h. A rising writer may keep entries that the
+// replica has not received, and the next claim would give their ids to other entries (testdata/history/sole_behind).
 func (r *Replica) noteAlone(h History) {
 	reached := h[len(h)-1].Start <= r.tail.ID+1
 	if reached && r.state.Alone == nil && r.state.Config.needsAlone() {

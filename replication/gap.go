@@ -10,7 +10,7 @@ const (
 	backfillBytes = 1 << 20
 	// backfillAhead is how many chunks may wait for the disk while the next one is asked for.
 	backfillAhead = 2
-	// backfillTimeout is how long one member may take to answer, or to report that its answer is Underway.
+	// backfillTimeout is how long a member may take to answer, unless the transport reports the answer as Underway.
 	backfillTimeout = time.Second
 	// backfillPause is the pause after every member has failed to help.
 	backfillPause = 200 * time.Millisecond
@@ -20,10 +20,9 @@ const (
 // before it is kept: it must fit the log above it (I6). The check uses the chain at the gap's
 // end or, if damage has left that unknown, the entry that follows.
 //
-// A chunk that passes the check shows the chain where the next one must end. So the next one is
-// asked for while the disk still writes. Writes become durable in order, and each write stores
-// the gap that remains after it. If the node crashes between two of them, the lower part of the
-// gap is still a gap.
+// A chunk that passes the check reveals the chain with which the next lower chunk must end. So the replica requests
+// the next chunk while the disk is still writing. Writes become durable in order, and each write stores the gap that
+// remains after it. So if the node crashes between two writes, the unfilled part is still recorded as a gap.
 type backfill struct {
 	asked   *Fetch // the request under way
 	overdue Fetch  // the last request that was not answered in time; a late answer still counts
@@ -34,7 +33,7 @@ type backfill struct {
 	turn    int    // index of the gap to fill; moves on when all members have failed
 	at      Time   // when to continue; while a request is under way, when to give it up
 	above   above  // the entry above the current gap, if the gap's chain is not known
-	ref     uint64 // number of the read of that entry; 0 if none is under way
+	ref     uint64 // ref of the disk read that fetches above; 0 if none is under way
 
 	near    Nearness
 	sources []NodeID // see Sources
@@ -46,7 +45,7 @@ type above struct {
 	id    EntryID
 	sum   Sum
 	chain Chain
-	none  bool // no committed entry there can be read
+	none  bool // the entry is neither readable nor known to be committed
 }
 
 // jump continues the log from to, which is committed, and remembers the skipped entries as a
@@ -132,9 +131,9 @@ func (r *Replica) continueBackfill(now Time, out *Output) {
 	r.answer(Envelope{From: to}, *b.asked, out)
 }
 
-// aboveRead handles the entry above the current gap. If that entry is damaged too, it becomes
-// part of the gap. If it is not known to be committed, the gap ends at the commit. Then no
-// check with an entry above is needed: two committed entries of one id are the same (I2).
+// aboveRead handles the result of reading the entry just above the current gap. If that entry is damaged too, it
+// becomes part of the gap, provided that it is known to be committed. Otherwise the gap ends at the commit, and its
+// entries need no check against an entry above: two committed entries with the same id are the same (I2).
 func (r *Replica) aboveRead(now Time, in ReadDone, out *Output) {
 	b := &r.backfill
 	wanted := b.above.id
@@ -206,7 +205,7 @@ func (r *Replica) fetched(now Time, env Envelope, m Fetched, out *Output) {
 		r.backfillFailed(now)
 	case m.Answer == Have && r.closes(r.state.Gaps[i], m):
 		b.failed, b.overdue = 0, Fetch{}
-		if !expected { // the member that was asked last now has a useless chunk to send first (testdata/gap/late_donor)
+		if !expected { // prefer it: the member asked since would first send a useless chunk (testdata/gap/late_donor)
 			b.next = max(slices.Index(r.donors(), env.From), 0)
 		}
 		b.writing++
@@ -268,8 +267,8 @@ func (r *Replica) closeGap(i int, m Fetched, out *Output) {
 	}
 }
 
-// gapOf returns the index of the gap that ends with an entry, or -1. Its low end does not matter: frequent trims there
-// must not spoil each chunk that is under way.
+// gapOf returns the index of the gap that ends with entry hi, or -1. It ignores the gap's low end, so that frequent
+// trims at that end do not invalidate every chunk that is in flight.
 func (r *Replica) gapOf(hi EntryID) int {
 	return slices.IndexFunc(r.state.Gaps, func(g Gap) bool { return g.Hi == hi })
 }

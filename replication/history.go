@@ -28,8 +28,8 @@ func (h History) TermAt(id EntryID) Term {
 	return 0
 }
 
-// Forgotten returns the first entry that h covers, if that is above first, the lowest entry of the log; otherwise 0.
-// The entry that it returns is committed, and the terms of the entries below it were forgotten: see KeepTerms.
+// Forgotten reports whether h lacks the terms of some entries of a log that begins at first. If so, it returns the
+// first entry that h covers, which is always committed. Otherwise it returns 0. See KeepTerms.
 func (h History) Forgotten(first EntryID) EntryID {
 	if len(h) > 0 && h[0].Start > first {
 		return h[0].Start
@@ -37,9 +37,9 @@ func (h History) Forgotten(first EntryID) EntryID {
 	return 0
 }
 
-// LastTerm is the term of a log that ends at tail: the term of the last segment that the log
-// has reached. A segment that starts at tail+1 counts, because its writer made this log exactly
-// the log that it continues.
+// LastTerm returns the term of a log that ends at tail, which is the term of the last segment that the log has
+// reached. A segment that starts at tail+1 counts although it has no entries yet, because its writer has made this
+// log identical to the log that it continues.
 func (h History) LastTerm(tail EntryID) Term { return h.TermAt(tail + 1) }
 
 // UpTo is the history of a log that ends at tail: without the segments that the log has not
@@ -83,7 +83,7 @@ func Common(a History, aEnd EntryID, b History, bEnd EntryID) EntryID {
 			start = max(start, b[j].Start)
 		}
 		if start == 0 {
-			return end // neither has a segment here: before the first term, or trimmed or forgotten by both
+			return end // neither history covers end: it is 0, or both have trimmed or forgotten it
 		}
 		end = start - 1
 	}

@@ -32,7 +32,7 @@ const (
 //  3. another program leads, while the first still relies on its lease from B
 type Attempt struct {
 	Program [16]byte // a digest of the program's token
-	Role    uint32   // in whose name the program acts
+	Role    uint32   // the role that the program acts as
 	Number  uint64   // from 1. The zero Attempt is that of a claim without a token
 }
 

@@ -11,8 +11,8 @@ type Statuses []Status
 // leasesEnded reports whether the replica knows that all leases up to term s.Promised were given back or have expired.
 func (s Status) leasesEnded() bool { return s.Lease == 0 && !s.Claim.IsZero() }
 
-// Reserving returns the statuses of the replicas that keep the stream for a claim. It leaves out a replica that has
-// missed a release which another replica reports.
+// Reserving returns the statuses of the replicas that reserve the stream for a claim. It leaves out a replica that
+// has missed a release, if another replica reports that release.
 func (all Statuses) Reserving() (list Statuses) {
 	for _, s := range all {
 		released := slices.ContainsFunc(all, func(other Status) bool { return other.leasesEnded() && other.Promised >= s.Promised })

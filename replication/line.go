@@ -26,7 +26,7 @@ const (
 	// absentAfter is how long a waiting claim may be silent before it is passed over, and so the longest delay that
 	// dead claims cause. A claim that is awake probes every claimRetry, however long the answers take.
 	absentAfter = claimRetry * 7 / 4
-	// TicketGrace is how long a program may pause between two claims, and still count as waiting.
+	// TicketGrace is how long a program may pause between two claims without losing its place in the line.
 	TicketGrace = time.Second
 	// lineMax limits a line. Claims with higher tickets enter it as it advances.
 	lineMax = 1024
@@ -35,10 +35,10 @@ const (
 // Ticket is a claim's place among the waiting claims. The zero value is no ticket.
 type Ticket struct {
 	Number uint64 // from 1
-	Nonce  uint64 // of the claim that took it; orders claims that arrived together
+	Nonce  uint64 // the nonce of the claim that took the ticket; it breaks ties
 }
 
-// IsZero reports whether t is no ticket.
+// IsZero reports whether t is the zero value, which stands for no ticket.
 func (t Ticket) IsZero() bool { return t.Number == 0 }
 
 func (t Ticket) compare(u Ticket) int {
@@ -53,8 +53,8 @@ func (t Ticket) String() string { return fmt.Sprintf("%d/%d", t.Number, t.Nonce)
 // LineStatus is what a Status says about the replica's line.
 type LineStatus struct {
 	Next   Ticket // the lowest ticket of a claim that is present; zero if there is none
-	Last   uint64 // the highest number of a ticket that the replica has seen
-	Length int    // includes absent claims
+	Last   uint64 // the highest ticket number that the replica has seen
+	Length int    // the number of claims in the line, including absent ones
 }
 
 // Standby describes a waiting claim.
@@ -68,15 +68,17 @@ type line struct {
 	places []place // in the order of their tickets
 	last   uint64  // see LineStatus
 	called ClaimID // the claim that was last told that the stream is free; zero while the stream is held
-	due    Time    // when callNext has to look again
-	awake  Time    // until then a silent claim may be asleep; Never while the stream is held
+	due    Time    // when callNext has to check the line again
+	// awake is when every live claim should have answered the wake-up call. Until then a silent claim may just be
+	// asleep. It is Never while the stream is held.
+	awake Time
 }
 
 type place struct {
 	ticket   Ticket
 	claim    ClaimID
 	name     string
-	absentAt Time // from then on the claim is passed over, unless it may be asleep
+	absentAt Time // when the claim is skipped for its silence, unless it may still be asleep
 	left     bool // the claim has ended, or has missed its turn
 }
 
@@ -87,7 +89,7 @@ func (p place) forgotten(now Time) bool {
 	return now >= p.absentAt.Add(standbyPause+TicketGrace)
 }
 
-// absentAt is when a claim is passed over.
+// absentAt returns when the claim at p counts as absent, and is skipped.
 func (l *line) absentAt(p place) Time {
 	if p.left {
 		return p.absentAt
@@ -157,7 +159,7 @@ func (r *Replica) probe(now Time, env Envelope, m Probe, out *Output) {
 	r.answer(env, r.status(now), out)
 }
 
-// absentAt is when a claim that is heard or called now is passed over.
+// absentAt returns when a claim that is heard from or called now will count as absent, if it stays silent.
 func (r *Replica) absentAt(now Time) Time { return now.Add(absentAfter + r.pace.Trips(1)) }
 
 // passOver keeps a claim that has ended from delaying other claims. Its place stays in the line for now: its program
@@ -169,7 +171,8 @@ func (r *Replica) passOver(now Time, c ClaimID) {
 		}
 	}
 	if c == r.state.Claim {
-		r.holdOff, r.openPrepare = 0, nil // its answer would begin the hold-off again (testdata/turns/gives_up_unsynced)
+		// Answering the Prepare would restart the hold-off (testdata/turns/gives_up_unsynced).
+		r.holdOff, r.openPrepare = 0, nil
 	}
 }
 

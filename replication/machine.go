@@ -28,9 +28,9 @@ type ReadDone struct {
 	Ref     uint64
 	Err     error    // entry To cannot be read: it is damaged, or the disk fails
 	Bad     EntryID  // with or without Err: an entry that was found damaged; 0 if none
-	Prev    Position // the position before Entries[0], as the log says; zero if not known
+	Prev    Position // the position before Entries[0], according to the log; zero if not known
 	PrevAt  int64    // AppendedAt of Prev, 0 if not known
-	Entries []Entry  // dense, up to Read.To
+	Entries []Entry  // consecutive entries that end at Read.To
 }
 
 // Tick says that time has passed, and that delayed work may be done now.
@@ -39,14 +39,15 @@ type Tick struct{}
 // Propose asks a Writer to append one group. One Reply answers it.
 type Propose struct {
 	Ref      uint64
-	Payloads [][]byte // one entry each, at least one; the machine keeps the slices
-	First    EntryID  // the id that the first entry must get, else nothing is applied; 0 accepts any id
-	Term     Term     // the term that the entries must get, likewise; 0 accepts any term
+	Payloads [][]byte // one payload for each entry, at least one; the machine keeps the slices
+	First    EntryID  // First is the id that the first entry must get, or else the group is refused. 0 accepts any id
+	Term     Term     // Term is the term that the entries must get, or else the group is refused. 0 accepts any term
 	Wall     int64    // wall clock, microseconds since 1970; becomes AppendedAt, unless TailAt is later
 	Deadline Time     // when to answer Unknown, unless entries are Underway; Never to wait for ever
 	TooLarge bool     // the disk of the writer's own node has no room for the group
 
-	// UseReserve takes the group even if the disks of a majority are nearly full. The caller limits such groups.
+	// UseReserve makes the writer accept the group even if the disks of a majority are nearly full. The caller must
+	// limit such groups.
 	UseReserve bool
 }
 
@@ -97,48 +98,59 @@ func (o *Output) Reset() {
 // Write is one atomic change of a replica's durable state: after a crash all of it is there, or
 // nothing. Storage applies the fields in this order.
 type Write struct {
-	Stream   StreamID
-	Seq      uint64  // from 1, without holes for each replica
-	State    *State  // the new state; nil if it does not change
-	Truncate bool    // drop every entry after Above; State is set, too, since it says whether the log can end there
+	Stream StreamID
+	Seq    uint64 // numbers the writes of each replica consecutively, from 1
+	State  *State // the new state; nil if it does not change
+	// Truncate drops every entry after Above. State is then set too, since it records whether the log can end there.
+	Truncate bool
 	Above    EntryID // with Truncate: the last entry to keep
-	InDoubt  EntryID // with Truncate: the owner must keep the dropped entries up to this one in a copy; 0: none
-	Below    EntryID // drop every entry below; 0 drops none
-	Intact   bool    // with Below: the dropped entries are committed and have no gaps, so readers may finish them
-	Entries  []Entry
-	Commit   EntryID // the commit to store; 0 leaves it as it is
-	Lazy     bool    // nothing waits for this write: it needs no sync of its own
+	// InDoubt, with Truncate, asks the owner to keep a copy of the dropped entries up to this id. 0 keeps none.
+	InDoubt EntryID
+	Below   EntryID // drop every entry below; 0 drops none
+	Intact  bool    // with Below: the dropped entries are committed and have no gaps, so readers may finish them
+	Entries []Entry
+	Commit  EntryID // the commit to store; 0 leaves it as it is
+	Lazy    bool    // nothing waits for this write: it needs no sync of its own
 }
 
-// State is what a replica stores besides its entries. It is small, and always written as a
-// whole.
+// State is what a replica stores besides its entries and its commit. It plays the part of Raft's HardState: it
+// records the replica's promise, so that a restarted node neither promises a term twice nor forgets a lease. It also
+// describes the shape of the log: where the log begins, which terms it has, and which entries are missing.
+//
+// State is small and changes rarely, so it is always written as a whole. A Write stores it atomically with the
+// entries that it describes.
 type State struct {
 	Config   Configuration
 	Promised Term
 	Claim    ClaimID       // the claim that Promised was promised to
 	Holder   Holder        // that claim's description of itself
 	Lease    time.Duration // the lease that appends of term Promised renew
-	Wait     time.Duration // the longest lease of earlier terms that may still have run when Promised was promised
-	Released bool          // the lease of Promised was given back
+	// Wait is the length of the longest lease of an earlier term that may still have been running when Promised was
+	// promised. After a restart, the replica waits this long again before it answers the Prepare.
+	Wait     time.Duration
+	Released bool // the lease of Promised was given back
 	History  History
 	First    EntryID  // the lowest entry kept, >= 1
 	Base     Position // the entry before First
 	BaseAt   int64    // Base's AppendedAt
 	Gaps     []Gap    // ascending, disjoint, not adjacent
-	// Frozen says that a recovery has compared this log with others, and that no term was promised since. Config is
-	// from before that recovery, so it does not tell which other replicas are void.
+	// Frozen says that a recovery from the loss of a majority has compared this log with the other survivors, and
+	// that no term was promised since. Config then dates from before the recovery, so it does not show which other
+	// replicas are void (see Replica.isVoid).
 	Frozen bool
-	// Alone is the history with which a sole member began its first term in Config, if the stream has had other members
-	// or configurations; otherwise nil. Its last segment stands for that term and all later ones: see forget.go.
+	// Alone is the history with which a sole member began its first term in Config. It is nil unless the stream has
+	// had other members or configurations before. Its last segment stands for that term and all later ones: see
+	// forget.go.
 	Alone History
-	// Reigns comes with History, and is changed only by the ending of its newest reign: see reign_list.go.
+	// Reigns is adopted together with History. In between, the replica changes it only to record how the newest reign
+	// has ended: see reign_list.go.
 	Reigns Reigns
 }
 
-// Gap is a range of committed entries that a replica does not hold. Back-fill closes it from
-// the high end down, so that each chunk can be checked against the chain of entry Hi. After
-// damage that chain may be unknown. Then entry Hi+1 is stored here, and the check uses it: its
-// chain is made of Hi's chain and its own sum.
+// Gap is a range of committed entries that a replica does not hold. Back-fill closes it from the high end down, so
+// that each chunk can be checked against the chain of entry Hi. After damage, that chain may be unknown. The check
+// then uses entry Hi+1, which the replica does hold: the chain of Hi+1 is computed from the chain of Hi and the sum
+// of Hi+1.
 type Gap struct {
 	Lo, Hi  EntryID // the missing entries, both included
 	LoChain Chain   // chain of entry Lo-1, 0 if not known
@@ -146,8 +158,8 @@ type Gap struct {
 	HiAt    int64   // AppendedAt of entry Hi, 0 if not known
 }
 
-// Read asks for the entries From..To of the replica's own log. The answer has the highest of
-// them that fit into MaxBytes, at least one, without holes up to To.
+// Read asks for the entries From..To of the replica's own log. The answer is a run of consecutive entries that ends
+// at To. It has as many entries as fit into MaxBytes, and at least one.
 type Read struct {
 	Stream   StreamID
 	Ref      uint64
@@ -168,7 +180,7 @@ type Loaded struct {
 
 // Reply answers a Propose.
 type Reply struct {
-	Ref     uint64 // of the Propose
+	Ref     uint64 // the Ref of the Propose
 	Outcome Outcome
 	First   EntryID // Applied: the group's entries First..Last
 	Last    EntryID
@@ -198,9 +210,9 @@ const (
 	CauseClosed         // the writer was closed
 	CauseFull           // too much is in flight
 	CauseHeld           // for a claim: another claim holds the lease
-	CauseMoved          // the next entry has another id than the one asked for
+	CauseMoved          // the next entry's id differs from Propose.First
 	CauseNoSpace        // fewer than a majority have free disk space
-	CauseRisen          // the next entry has another term than the one asked for
+	CauseRisen          // the next entry's term differs from Propose.Term
 	CauseStale          // for a claim: see RefusedStale
 	CauseRole           // for a claim: see RefusedRole
 )

@@ -12,25 +12,28 @@ const (
 	// measureUnreadAfter replaces measureAfter while the replica has no readers. If load has delayed the writers of
 	// hundreds of streams, the questions of all their replicas would add to that load.
 	measureUnreadAfter = 2 * time.Second
-	// measureMax limits the pause between two such questions.
+	// measureMax limits the pause between two such rounds of questions.
 	measureMax = 5 * time.Second
-	// pollAfter is how long the writer may be silent before a replica that knows of no missing
-	// entry asks whether the others have more.
+	// pollAfter is how long the writer may be silent before a replica asks the others whether they have more entries.
+	// It applies to a replica that has no reason to think that it is behind.
 	pollAfter = 5 * time.Second
 	// pollSoon takes the place of pollAfter for a replica that is left behind.
 	pollSoon = 25 * time.Millisecond
-	// pollMax limits the pause between two such questions. pollMaxUnanswered is the limit instead while some members
-	// do not answer or are behind.
+	// pollMax limits the pause between two polls. pollMaxUnanswered replaces it while some members do not answer or
+	// are behind.
 	pollMax           = 10 * time.Minute
 	pollMaxUnanswered = 30 * time.Second
 )
 
-// measure finds the commit without a writer, so that acknowledged entries can be read after
-// their writer died. An entry is committed if a majority holds it durably in logs of one term,
-// and each of these logs has reached the start of that term (durableTerm). Each replica then
-// took the entry from that term's writer before it promised a greater term, so every later
-// claim finds it. The questions change nothing on the other replicas. If an answer shows a
-// higher commit, the replica asks for a Summary. If it shows a lower one, the replica sends its own.
+// measure finds the commit without a writer, so that acknowledged entries can be read after their writer has died.
+// The replica probes the other members, which changes nothing on them.
+//
+// An entry is committed if a majority holds it durably in logs of one term, and each of these logs has reached the
+// start of that term (durableTerm). Each replica then took the entry from that term's writer before it promised a
+// greater term, so every later claim finds the entry.
+//
+// If an answer shows a higher commit, the replica asks that member for a Summary. If an answer shows a lower commit,
+// the replica sends its own Summary.
 type measure struct {
 	at      Time
 	pause   time.Duration
@@ -38,8 +41,8 @@ type measure struct {
 	unsure  bool // this replica or another one may be behind, even if all members have answered
 }
 
-// LinkChanged tells a Replica that a link of its node has come up or gone down. A writer may have been on the other
-// side, so a replica that hears none asks the other members now (testdata/commit/link_returns).
+// LinkChanged tells a Replica that a network link of its node has come up or gone down. A writer may have been at the
+// other end, so a replica that hears from no writer asks the other members at once (testdata/commit/link_returns).
 type LinkChanged struct{}
 
 func (LinkChanged) input() {}
@@ -52,7 +55,7 @@ type measured struct {
 	flush EntryID
 }
 
-// measureDue is when to ask next.
+// measureDue returns when the replica next probes the other members.
 func (r *Replica) measureDue() Time {
 	switch {
 	case r.flush > r.commit && r.unread:
@@ -118,9 +121,9 @@ func (r *Replica) measured(now Time, env Envelope, m Status, out *Output) {
 	}
 }
 
-// offerSummary sends a Summary to a member that is behind, unless a writer may bring that member up to date. The
-// member may have missed a whole claim, and would then not ask for up to pollMax. This replica has heard the claim,
-// so it asks after short pauses, and notices first (testdata/commit/missed_claim).
+// offerSummary sends a Summary to a member that is behind, unless a writer may still bring that member up to date.
+// The member may have missed a whole claim, and would then not ask for as long as pollMax. This replica did take part
+// in the claim, so it polls more often, and notices the difference first (testdata/commit/missed_claim).
 func (r *Replica) offerSummary(now Time, env Envelope, m Status, out *Output) {
 	if m.Commit >= r.commit || m.Tail > m.Commit { // with entries above its commit, a member soon asks by itself
 		return
@@ -148,10 +151,9 @@ func (r *Replica) measuredCommit() EntryID {
 	})
 }
 
-// durableTerm is the term whose writer has made this whole log a prefix of its own, durably; 0
-// if there is none. A log that has not yet reached the start of its last term counts for no
-// term: the next claim may choose another log and drop these entries
-// (testdata/commit/half_recovered).
+// durableTerm returns the term whose writer has durably made this whole log a prefix of its own, or 0 if there is
+// none. A log that has not yet reached the start of its last term counts for no term, because the next claim may
+// choose another log and drop these entries (testdata/commit/half_recovered).
 func (r *Replica) durableTerm() Term {
 	n := len(r.state.History)
 	if n == 0 || !r.beginDurable() || r.state.History[n-1].Start > r.flush+1 {

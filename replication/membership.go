@@ -12,10 +12,11 @@ type Configure struct{ Config Configuration }
 
 func (Configure) input() {}
 
-// configure makes the next round use c, and starts that round now. A releasing writer starts a round only if it is in
-// the middle of a rise, because it then has no term that it could release (testdata/members/release_while_rising).
-// Even then it starts none if it may have a successor, since the round could fence that successor
-// (testdata/members/release_without_lease).
+// configure makes the next round use c, and starts that round now.
+//
+// A releasing writer starts a round only if it is in the middle of a rise, because it then has no term to release
+// (testdata/members/release_while_rising). It never starts a round if it may already have a successor, since the
+// round could fence that successor (testdata/members/release_without_lease).
 func (w *Writer) configure(now Time, c Configuration) {
 	releasing := w.phase == Releasing
 	mayHaveSuccessor := w.mayHaveSuccessor(now) || c.Recovered > w.cfg.Config.Recovered
@@ -49,16 +50,19 @@ func (w *Writer) adoptConfig() {
 	}
 }
 
-// leastTerm is above all terms from before the last loss of a majority, and claims in c ask for terms above it. The
-// lost members may have promised terms that no survivor knows of. Those must not be used again: a term never has two
-// writers, and programs compare terms as fencing tokens. Claims alone never take a stream through 2^32 terms.
+// leastTerm returns a term above all terms from before the last loss of a majority. Claims in c ask only for greater
+// terms.
+//
+// The lost members may have promised terms that no survivor knows of. Those terms must not be used again, because a
+// term never has two writers, and programs compare terms as fencing tokens. Claims alone never use up 2^32 terms.
 func (c Configuration) leastTerm() Term { return Term(c.Recovered) << 32 }
 
 // RecoveredSince reports whether the stream lost a majority between an earlier term and t. Entries that were
 // acknowledged in the earlier term may be gone then.
 func (t Term) RecoveredSince(earlier Term) bool { return t>>32 > earlier>>32 }
 
-// SinceRecovery reports whether t is a term from after the last loss of a majority, or there was none.
+// SinceRecovery reports whether term t dates from after the last loss of a majority. It is true if there was no such
+// loss.
 func (c Configuration) SinceRecovery(t Term) bool { return t >= c.leastTerm() }
 
 // configure makes c the configuration in which this replica promises terms from now on. After the loss of a majority,
@@ -110,17 +114,16 @@ func changesLog(m Message) bool {
 
 // Report is what a replica has said about itself.
 type Report struct {
-	Config ConfigNumber // of the term that it has promised
+	Config ConfigNumber // the configuration of the term that the replica has promised
 	Status Status
 }
 
-// The old members may leave once Served has become true, and after that Copied. They keep their copies until Complete
-// is true as well.
+// The three functions below decide when a change of members is finished. The old members may leave the stream once
+// first Served and then Copied have been true. They keep their copies until Complete is true as well.
 
-// Served reports whether a term has served in c: a majority has begun it, and holds everything
-// that was before it. From then on no claim can succeed in an earlier configuration, and a
-// majority of c.Members knows all that was committed there. Reports may be old, since this stays
-// true.
+// Served reports whether a term has served in c: a majority has begun the term, and holds the whole log before it.
+// From then on, no claim can succeed in an earlier configuration, and a majority of c.Members knows everything that
+// was committed there. The reports may be old, since the result never becomes false again.
 func (c Configuration) Served(reports map[NodeID]Report) bool {
 	for _, n := range c.Nodes() {
 		term := reports[n].Status.Promised
@@ -141,12 +144,12 @@ func (c Configuration) Served(reports map[NodeID]Report) bool {
 // term, or is void. So a new member counts only if it knows the entries to be committed. An old member counts if it
 // may have a copy.
 //
-// committed is the last entry that was committed when Served was true, or a later one, and the reports
-// are newer than that. What is committed afterwards is on a majority of c.Members anyway, since only
-// committed entries are jumped over.
+// committed must be at least the last entry that was committed when Served became true, and the reports must be newer
+// than that moment. Entries that are committed later are on a majority of c.Members anyway, since a replica jumps
+// only over committed entries.
 //
-// If an entry is damaged on every replica, the old members stay. It would be wrong to count the replicas that lack
-// the fewest entries instead: an old member that lacks more for a moment may still have entries that those replicas
+// If an entry is damaged on every replica, the old members stay. It would be wrong to compare instead how many
+// entries each replica lacks: an old member that lacks more entries at the moment may still have some that the others
 // lack.
 func (c Configuration) Copied(reports map[NodeID]Report, committed EntryID) bool {
 	if !c.Majority(func(n NodeID) bool { _, ok := reports[n]; return ok }) {

@@ -12,8 +12,8 @@ type Envelope struct {
 	Config ConfigNumber // the sender's configuration of the stream
 	From   NodeID
 	To     NodeID
-	// Claim is the sender of a request and the receiver of its answer: a writer, or a single
-	// question from node Claim.Node. It is zero when a replica asks for itself.
+	// Claim identifies the sender of a request and the receiver of its answer. That is a writer, or a one-off
+	// question from node Claim.Node. Claim is zero when a replica asks on its own behalf.
 	Claim ClaimID
 	Msg   Message
 }
@@ -26,11 +26,11 @@ type Message interface {
 	fmt.Stringer
 }
 
-// Probe asks a replica for its status. Its fields are for waiting claims (line.go), and a transport may clear them.
-// Without them it changes nothing.
+// Probe asks a replica for its status. Its fields serve waiting claims (line.go), and a transport may clear them. A
+// Probe with empty fields changes nothing on the replica.
 type Probe struct {
 	Ticket  Ticket // takes or keeps a place in the line
-	Name    string // of the claimant
+	Name    string // the claimant's name
 	Leaving bool   // the claim has ended, and needs no answer
 }
 
@@ -43,10 +43,10 @@ type Status struct {
 	Lease     time.Duration // the lease that Promised renews; 0 when all leases up to that term have ended
 	Last      Term          // the term of the log: History.LastTerm
 	Tail      EntryID
-	Flush     EntryID // durable here
-	Commit    EntryID // known to be committed here
+	Flush     EntryID // the last entry that is durable on the replica
+	Commit    EntryID // the last entry that the replica knows to be committed
 	First     EntryID
-	Missing   uint64 // number of entries in its gaps, and of fetched ones that are not durable yet
+	Missing   uint64 // how many entries are in gaps, or are fetched but not yet durable
 	Gaps      int
 	Line      LineStatus // a transport may clear it
 }
@@ -69,9 +69,9 @@ type Promise struct {
 	Tail    Position
 	TailAt  int64 // AppendedAt of Tail
 	Commit  EntryID
-	Base    Position    // of the entry before the lowest kept
+	Base    Position    // the position before the lowest entry kept
 	BaseAt  int64       // AppendedAt of Base
-	Reigns  ReignReport // zero if the replica lists none
+	Reigns  ReignReport // zero if the replica has no list of reigns
 }
 
 // Refused answers a request whose term is too small, or one without force while another claim's
@@ -90,12 +90,13 @@ type Reason uint8
 
 const (
 	RefusedTerm    Reason = iota + 1 // a greater term is promised, or the same one to another claim
-	RefusedLease                     // another's lease still runs
+	RefusedLease                     // another claim's lease is still running
 	RefusedConfig                    // sender and replica have different configurations of the stream
 	RefusedUnknown                   // the node holds no replica of the stream
 	RefusedDamaged                   // the node's replica can't be loaded and takes no part in anything
 	RefusedStale                     // the claim's program has made this attempt already, or a later one
-	RefusedRole                      // another role holds the stream with this token; the claim concludes this itself
+	// Another role holds the stream with this token; set by the claim, never by a replica.
+	RefusedRole
 )
 
 // Begin makes a replica's log a prefix of the writer's: entries that disagree with History are
@@ -138,7 +139,7 @@ type Append struct {
 type Appended struct {
 	Term   Term
 	Flush  EntryID
-	Tail   EntryID // received, but perhaps not durable yet
+	Tail   EntryID // the last entry received, which may not be durable yet
 	Commit EntryID // known to be committed here
 	SentAt Time    // SentAt of the newest message that this answers
 	// Hole says that an Append did not connect to the log: the writer must continue from
@@ -185,8 +186,10 @@ type Summarize struct{}
 // Summary answers Summarize: everything up to Commit was committed in terms up to Term. This
 // stays true for ever.
 type Summary struct {
-	Term     Term
-	History  History  // of the entries up to Commit; if that lacks the term of Commit, the term that begins above it
+	Term Term
+	// History covers the entries up to Commit. If the term of Commit is forgotten, it has the term that begins above
+	// Commit.
+	History  History
 	Commit   Position // its chain is 0 if the entry can't be read
 	CommitAt int64    // AppendedAt of Commit
 	Base     Position // the position before the lowest entry kept

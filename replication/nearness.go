@@ -2,9 +2,9 @@ package replication
 
 import "slices"
 
-// Nearness says how near the other nodes are to this one. A higher value is nearer, and a node without a value is as
-// far away as any. It only decides which node is asked first, so no invariant depends on it. Many machines share one
-// Nearness, and none may change it.
+// Nearness says how near the other nodes are to this one. A higher value is nearer, and a node that is not listed
+// counts as farthest. Nearness only decides which node is asked first, so no invariant depends on it. Many machines
+// share one Nearness, so none of them may change it.
 //
 // As an input, it makes a Replica fill its gaps from the nearest member. A replica turns to the next member when one
 // fails to help, and returns to the nearest with the next Nearness.
@@ -17,8 +17,8 @@ func (near Nearness) Sort(nodes []NodeID) {
 	slices.SortStableFunc(nodes, func(a, b NodeID) int { return near[b] - near[a] })
 }
 
-// setNearness returns to the nearest member, but not while the replica is trying one node after another for a chunk.
-// Otherwise that search might never reach the last node.
+// setNearness makes back-fill start again with the nearest member. It does not do so while the replica is trying one
+// node after another for a chunk, since that search might then never reach the last node.
 func (r *Replica) setNearness(near Nearness) {
 	b := &r.backfill
 	b.near = near

@@ -14,7 +14,7 @@ const (
 	// UnreadDelay limits how long a commit waits if the replica has no readers. It is well below measureAfter, when the
 	// replica would ask the others.
 	UnreadDelay = 100 * time.Millisecond
-	// unreadStep makes the delayed notices of many streams travel together: they leave at multiples of it.
+	// unreadStep batches the delayed notices of many streams: they are sent at multiples of this time.
 	unreadStep = Time(20 * time.Millisecond)
 )
 
@@ -32,9 +32,9 @@ func (r *Replica) readers(in Readers, out *Output) {
 	}
 }
 
-// commitDue is when p must hear of the commit. The replica on the writer's own node hears of it
-// at once, because a session that reads its own writes probably reads there. So does every replica of
-// the system stream: the node that has made a change waits for it, wherever the writer is.
+// commitDue returns when p must be told the commit. The replica on the writer's own node is told at once, because a
+// session that reads its own writes probably reads there. Every replica of the system stream is told at once too,
+// because the node that made a catalog change waits for it, wherever the writer is.
 func (w *Writer) commitDue(p *peer) Time {
 	switch {
 	case p.node == w.cfg.Self || w.cfg.Stream == SystemStream:
@@ -60,7 +60,8 @@ func commitDelay(took time.Duration) time.Duration {
 	return min(2*took, commitDelayMax)
 }
 
-// sendNotice tells p the commit. Without an answer it cannot extend the writer's lease, so the next heartbeat stays due.
+// sendNotice tells p the commit. A notice gets no answer and so cannot extend the writer's lease. The next heartbeat
+// therefore stays due.
 func (w *Writer) sendNotice(now Time, p *peer, out *Output) {
 	m := w.appendTo(now, p)
 	m.Notice, p.commit = !m.Jump, m.Commit

@@ -21,12 +21,12 @@ func PaceOf(trip time.Duration) Pace {
 	return Pace(trip)
 }
 
-// Stretch returns what takes the place of a timeout at this pace.
+// Stretch returns timeout, lengthened in proportion to the pace.
 func (p Pace) Stretch(timeout time.Duration) time.Duration {
 	return max(timeout, time.Duration(float64(timeout)*float64(p)/float64(UsualTrip)))
 }
 
-// Trips returns the time of n round trips on slow nodes, and 0 on others.
+// Trips returns the duration of n round trips at this pace. It is 0 while the nodes are not slow.
 func (p Pace) Trips(n int) time.Duration { return time.Duration(n) * time.Duration(p) }
 
 // SetPace tells the replica the pace for the timeouts that begin from now on.

@@ -14,7 +14,8 @@ const (
 	releaseTimeout = 2 * time.Second
 	// heartbeatMin is the shortest time between heartbeats, unless a very short lease would lapse meanwhile.
 	heartbeatMin = 20 * time.Millisecond
-	// heartbeatTurns is at how many points of their period a node sends heartbeats.
+	// heartbeatTurns is the number of points in the heartbeat period at which a node sends heartbeats: see
+	// WriterConfig.Turn.
 	heartbeatTurns = 16
 )
 
@@ -29,8 +30,9 @@ const (
 type peer struct {
 	node NodeID
 
-	// status is the replica's answer to a claim's Probe, or nil. The next Probe clears it, unless that is sent before
-	// statusEnd. Only slow nodes have a statusEnd, because their answers do not arrive between the same two Probes.
+	// status is the replica's answer to a claim's Probe, or nil. The next Probe clears it, unless that Probe is sent
+	// before statusEnd. statusEnd is set only while the nodes are slow, because the answers of a majority then do not
+	// all arrive between two consecutive Probes.
 	status    *Status
 	statusEnd Time
 	// owing is what Probes have shown while the round waits for this replica's promise or Begin: see storing.go.
@@ -42,9 +44,10 @@ type peer struct {
 	unreadable bool
 	// refused is why the replica takes no part in this term, or 0. While it is set, serve sends the replica nothing.
 	refused Reason
-	// refusedBy is the claim that the replica has promised instead, and refusedFor the term of that promise. The writer
-	// is fenced when a majority of the members names the same claim. During a move, a majority of the old members is
-	// enough too, and while the lease is valid it is required: see keepsOldMembers.
+	// refusedBy is the claim that the replica has promised instead, and refusedFor is the term of that promise. The
+	// writer is fenced when a majority of the members names the same claim. While the members change, a majority of
+	// the old members also fences it. As long as its lease is valid, only the old members can fence it: see
+	// keepsOldMembers.
 	refusedBy  ClaimID
 	refusedFor Term
 	// released says that the replica has answered Release. A releasing writer is closed when a majority has.
@@ -61,22 +64,23 @@ type peer struct {
 	// flushEnd is the window's offset at flush, or an earlier offset if the window has dropped that entry. No Append
 	// with entries starts Limits.Peer bytes or more beyond flushEnd, which limits what a replica that hangs is sent.
 	flushEnd uint64
-	// sent is a point that the replica was sent or told to jump to. It remembers the offset there, so that flushEnd can
-	// rise after the window has dropped the entry. It is replaced only once flush has reached it.
+	// sent is a point that the replica was sent or told to jump to, together with the window's offset there. It lets
+	// flushEnd advance even after the window has dropped the entry. It is replaced only once flush has reached it.
 	sent reach
 	// next is the next entry to send. The entries between flush and next are unacknowledged, and while there are any,
 	// retryAt applies. If next <= window.base.ID, the next Append makes the replica jump.
 	//
 	// Invariant: next <= window.tail()+1. It falls only when the replica reports a hole.
 	next EntryID
-	// commit is the last commit that was sent to the replica, or that ask has left to the next Append. While it is below
-	// Writer.commit, a notice is due at commitDue. That is at once while commit < awaited (see Awaited), and late if the
-	// replica has no readers (unread).
+	// commit is the last commit that was sent to the replica, or that Writer.ask has left for the next Append to
+	// carry. While it is below Writer.commit, a notice is due at commitDue. The notice is due at once while commit <
+	// awaited, because a read is waiting (see Awaited). It is due late if unread is set, which says that the replica
+	// has no readers.
 	commit  EntryID
 	unread  bool
 	awaited EntryID
-	// rewound is when next last fell. A hole that answers an Append from before then is ignored. rewinds counts how
-	// often next has fallen since flush last rose: see futileRewinds.
+	// rewound is when next was last moved back. The writer ignores the report of a hole if it answers an Append from
+	// before then. rewinds counts how often next was moved back since flush last advanced: see futileRewinds.
 	rewound Time
 	rewinds int
 	// rewinding is set when next falls, and cleared when the replica reports that it has all entries below next.
@@ -99,8 +103,8 @@ type peer struct {
 	//
 	// Invariant: leaseFrom never falls, and following implies leaseFrom >= Writer.startAt.
 	leaseFrom Time
-	// silent says that the writer is deaf, and has not heard from the replica for the length of a lease: see onlyAsks.
-	// heardAt is when an answer to a Probe last ended that.
+	// silent says that the writer is deaf (see isDeaf), and has not heard from this replica for the length of a
+	// lease: see onlyAsks. heardAt is when an answer to a Probe last ended such a silence.
 	heardAt Time
 	silent  bool
 	// retryAt is when to repeat an unanswered Prepare or Begin, or to ask about unacknowledged entries. tries counts
@@ -113,7 +117,7 @@ type peer struct {
 	releaseAt Time
 }
 
-// reach is a point of the log with its offset. The window may not hold the point any more.
+// reach is an entry id with its byte offset in the window. The window may have dropped that entry since.
 type reach struct {
 	id  EntryID
 	end uint64
@@ -156,7 +160,7 @@ func (w *Writer) serve(now Time, p *peer, out *Output) {
 	case !p.following:
 		if now >= p.retryAt {
 			p.scheduleRetry(now)
-			if w.round.step == stepBeginning { // only Begin renews the lease during its own sync
+			if w.round.step == stepBeginning { // while Begin is being synced, only a repeated Begin renews the lease
 				p.retryAt = min(p.retryAt, now+w.beat())
 			}
 			w.send(p, w.beginFor(now, p), out)
@@ -171,8 +175,8 @@ func (w *Writer) serve(now Time, p *peer, out *Output) {
 	}
 }
 
-// isDeaf reports whether a majority has not answered for the length of a lease. A writer that can send and does not hear must not
-// renew its lease for ever: no other claim would get the stream.
+// isDeaf reports whether a majority has not answered for the length of a lease. A writer that can send but not
+// receive must not keep renewing its lease, or no other claim would ever get the stream.
 func (w *Writer) isDeaf(now Time) bool {
 	return w.opened() && now > max(w.validUntil.Add(w.cfg.Lease/4), w.startAt.Add(w.cfg.Lease))
 }
@@ -186,7 +190,7 @@ func (w *Writer) onlyAsks(p *peer) bool {
 
 // ask sends p a Probe whenever a heartbeat or a retry would be due.
 func (w *Writer) ask(now Time, p *peer, out *Output) {
-	p.commit = w.commit // an Append will tell it
+	p.commit = w.commit // leave the commit to the next Append
 	if now < w.peerDue(p) {
 		return
 	}
@@ -205,7 +209,7 @@ func (w *Writer) heard(now Time, p *peer) {
 	}
 }
 
-// hopes reports whether a claim or a rise still expects p's promise.
+// hopes reports whether a claim or a rise still expects p's promise to arrive.
 func (w *Writer) hopes(now Time, p *peer) bool {
 	return now < w.giveUpAt(max(w.round.asked, p.owing.heardAt))
 }
@@ -224,8 +228,8 @@ func (w *Writer) releasable(p *peer) bool {
 	return w.phase == Releasing && len(w.queue.waiting) == 0 && !p.released
 }
 
-// await makes id, at offset end, the point that is to become durable next, unless there is one
-// already.
+// await records entry id, which ends at offset end, as the next point that p is expected to make durable. An earlier
+// point that is not durable yet stays in place.
 func (p *peer) await(id EntryID, end uint64) {
 	if p.sent.id <= p.flush {
 		p.sent = reach{id, end}
@@ -333,8 +337,8 @@ func (w *Writer) heartbeatAfter(now Time) Time {
 	return now + beat - (now+offset)%beat
 }
 
-// postponeHeartbeat spares a busy writer its heartbeats: the next one is due a beat after the last message that p has
-// answered. Merely sending entries postpones nothing, because the answer to entries waits for p's disk, whereas a
+// postponeHeartbeat saves a busy writer its heartbeats: the next one is due one beat after the last message that p
+// has answered. Merely sending entries postpones nothing, because the answer to entries waits for p's disk, whereas a
 // heartbeat is answered at once.
 func (w *Writer) postponeHeartbeat(p *peer) {
 	if p.heartbeatAt != 0 { // 0 asks for a heartbeat now, as after Renew
@@ -368,7 +372,8 @@ func (w *Writer) appended(now Time, p *peer, m Appended, out *Output) {
 		p.tries, p.rewinds = 0, 0
 		p.scheduleRetry(now)
 		w.postponeHeartbeat(p)
-		if w.phase == Claiming { // the commit does not rise before all of the tail is put back
+		if w.phase == Claiming {
+			// Count this as progress, since the commit cannot rise until the whole tail is restored.
 			w.moved(now, p)
 		}
 	}
@@ -390,10 +395,9 @@ func (w *Writer) updateNext(now Time, p *peer, m Appended) {
 			p.rewinding = false
 		}
 	case m.Tail+1 < p.next && (m.SentAt > p.rewound || m.SentAt == p.rewound && !p.rewinding):
-		// An Append was lost, and p refuses everything sent after it. Only the first of
-		// these refusals makes the writer go back: the others answer what was sent before
-		// that. Entries that p received before and has not made durable still count toward
-		// its limit.
+		// An Append was lost, and p refuses everything that was sent after it. Only the first of these refusals makes
+		// the writer resend, since the others answer Appends from before the resend. Entries that p has received but
+		// not made durable still count towards its limit.
 		p.next, p.rewound, p.rewinding, p.resent = m.Tail+1, now, true, false
 		p.rewinds++
 		if p.next <= w.window.base.ID {

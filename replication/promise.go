@@ -22,8 +22,8 @@ func (r *Replica) remaining(now Time) time.Duration {
 	return max(0, max(r.leaseEnd, r.holdOff).Sub(now))
 }
 
-// RestartWait is how much longer the replica waits only because of its restart: no writer has renewed the lease since,
-// and it may have expired long before.
+// RestartWait returns how much longer the replica waits merely because it has restarted. No writer has renewed the
+// lease since the restart, so the lease may really have expired long ago.
 func (r *Replica) RestartWait(now Time) time.Duration {
 	if !r.restarted {
 		return 0
@@ -49,7 +49,7 @@ func (r *Replica) obeys(t Term, c ClaimID) bool {
 }
 
 func (r *Replica) prepare(now Time, env Envelope, m Prepare, out *Output) {
-	r.line.remove(func(p place) bool { return p.claim == env.Claim }) // it takes its turn
+	r.line.remove(func(p place) bool { return p.claim == env.Claim }) // the claim takes its turn now
 	switch {
 	case r.obeys(m.Term, env.Claim):
 		if !r.begun() { // a repeated Prepare: the answer was lost, or is still waiting
@@ -90,13 +90,16 @@ func (r *Replica) promise(now Time, env Envelope, m Prepare, out *Output) {
 	}
 }
 
-// raisePromise promises term t to claim c. The answer must still wait for the leases that were granted before. A
-// writer that rises, or a later attempt of the same program, takes over the lease of the last term instead: that
-// lease does not delay the answer, and still keeps other claims away. An attempt with a shorter lease has to wait,
-// because its first grant would cut short the lease on which its program may still rely.
+// raisePromise promises term t to claim c. The answer to the Prepare must still wait for the leases that were granted
+// before.
+//
+// There are two exceptions: a writer that rises, and a later attempt of the same program. They take over the lease of
+// the last term, which then does not delay the answer but still keeps other claims away. An attempt with a shorter
+// lease has to wait all the same, because its first grant would cut short the lease on which its program may still
+// rely.
 func (r *Replica) raisePromise(now Time, t Term, c ClaimID, holder Holder, lease time.Duration) {
 	succeeds := holder.Succeeds(r.state.Holder) && lease >= r.holderLease()
-	var wait time.Duration // what to wait for again after a restart
+	var wait time.Duration // how long to wait again after a restart
 	if now < r.answerAt {
 		wait = r.state.Wait
 	}

@@ -8,11 +8,11 @@ import "time"
 //  1. propose puts the group at the end of the window, or refuses it at once
 //  2. sendEntries sends it to each replica
 //  3. advance counts what they acknowledge, and raises the commit
-//  4. the queue answers each proposal once (I9): Applied when it is
-//     committed, Unknown at its deadline, and what is true when the writer ends
+//  4. the queue answers each proposal once (I9): Applied when it is committed, Unknown at its deadline, and
+//     NotApplied or Unknown if the writer ends first
 //  5. forget drops the entries when every replica has them
 
-// quorumTimeout is how long the entries in flight may stand still before new groups are refused.
+// quorumTimeout is how long the entries in flight may make no progress before the writer refuses new groups.
 const quorumTimeout = 3 * time.Second
 
 type proposal struct {
@@ -50,8 +50,8 @@ func (w *Writer) propose(now Time, in Propose, out *Output) {
 	w.dirty = true
 }
 
-// Stuck reports whether the entries in flight have stood still for so long that the writer refuses new groups, unless
-// they wait only for slow disks.
+// Stuck reports whether the entries in flight have made no progress for quorumTimeout. The writer then refuses new
+// groups, unless the entries are only waiting for slow disks.
 func (w *Writer) Stuck(now Time) bool {
 	return len(w.queue.waiting) > 0 && now > w.Advanced().Add(w.pace.Stretch(quorumTimeout))
 }

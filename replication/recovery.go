@@ -4,19 +4,19 @@ import "slices"
 
 // tailRead is the state of a claim that reads the end of the chosen log.
 type tailRead struct {
-	rest     []Entry // as far as it is read; the next round keeps it if it chooses the same log
-	source   int     // the peer that is asked
+	rest     []Entry // the entries read so far; the next round keeps them if it chooses the same log
+	source   int     // the index of the peer that is being asked
 	denials  int     // how many peers in a row could not give the entries
 	askAt    Time    // when to ask the next peer
-	repeats  int     // how often a peer has not answered in time; each doubles that time
-	timeouts int     // how many rounds have ended without an answer; each doubles the patience of the next
+	repeats  int     // how often a peer has not answered in time; each miss doubles the wait
+	timeouts int     // how many rounds have ended without an answer; each doubles the next timeout
 	slow     bool    // the tail was Underway in the last round that asked for promises
 	heldAt   Time    // when the replicas last heard of this claim
 }
 
-// choose picks the log to continue: the one with the highest last term, and of those the
-// longest. It contains every committed entry (I5). A majority held the entry durably in logs of
-// one term before it promised this term, and any two majorities share a replica.
+// choose picks the log to continue: the log with the highest last term, and among those the longest. That log
+// contains every committed entry (I5). The reason is that a majority held the entry durably in logs of one term
+// before it promised the new term, and any two majorities share a replica.
 func (w *Writer) choose(now Time, out *Output) {
 	var best *Promise
 	commit := w.commit
@@ -49,12 +49,13 @@ func (w *Writer) choose(now Time, out *Output) {
 	w.fetchNearby(now, out)
 }
 
-// awaitPiece gives the round its full time for the next piece of the tail.
+// awaitPiece restarts the round's timeout for the next piece of the tail.
 func (w *Writer) awaitPiece(now Time) {
 	w.round.giveUp = now.Add(w.pace.Stretch(recoverTimeout) << min(w.round.tail.timeouts, 2))
 }
 
-// tailMoved records that a part of the tail has arrived, or is on its way. The tail has a limited size, so this ends.
+// tailMoved records that a part of the tail has arrived, or is on its way, and restarts the timeout. The tail has a
+// limited size, so the round cannot be extended for ever.
 func (w *Writer) tailMoved(now Time) {
 	w.movedAt = now
 	w.awaitPiece(now)
@@ -121,9 +122,8 @@ func (w *Writer) fetchNearby(now Time, out *Output) {
 	w.fetchRest(now, out)
 }
 
-// fetchRest asks for the part of the chosen log above the commit that is not read yet, from its
-// high end down. If all of that part is read but the chain below it is unknown, it asks for the
-// committed entry below, to learn the chain.
+// fetchRest asks for the unread part of the chosen log above the commit, from the high end down. If all of that part
+// is read but the chain below it is unknown, fetchRest asks for the last committed entry, to learn the chain.
 func (w *Writer) fetchRest(now Time, out *Output) {
 	t, want := &w.round.tail, w.window.base.ID
 	w.round.at, t.askAt = now.Add(claimRetry), now.Add(claimRetry<<min(t.repeats, 3)+w.pace.Trips(1))

@@ -8,19 +8,20 @@ import (
 	"time"
 )
 
-// Reign is a period in which one program was the writer of a stream. It begins with a claim, and goes on through the
-// rises of that claim, and through later attempts that take over its running lease. Reigns are for people: nothing in
-// the protocol depends on them. reign_list.go explains how they are kept.
+// Reign is a period in which one program was the writer of a stream. It begins with a claim. It continues when that
+// claim rises to a new term, and when a later attempt of the program takes over the running lease. Reigns are only
+// shown to users: nothing in the protocol depends on them. reign_list.go explains how they are kept.
 type Reign struct {
 	FirstTerm, LastTerm Term
-	Claim               ClaimID // of LastTerm
+	Claim               ClaimID // the claim that won LastTerm
 	Moves               uint64  // how often a later attempt has taken over
-	First               EntryID // of its entries, if it has any. They end where those of the next reign begin
+	First               EntryID // the reign's first entry, if it has any; its entries end where the next reign's begin
 
 	Writer string // the name of the claim's holder
 	Claimant
 
-	// Began and Ended are in microseconds since 1970. Ended is 0 while Ending is, and if no member knows the time.
+	// Began and Ended are in microseconds since 1970. Ended is 0 while the reign is open, and also if no member knows
+	// when it ended.
 	Began, Ended int64
 	Ending       Ending
 }
@@ -33,11 +34,13 @@ type Claimant struct {
 	SharesSession bool
 }
 
-// Ending says why a reign has ended. The numbers are part of the format. If members disagree, the greatest is right:
+// Ending says why a reign has ended. The numbers are part of the stored format. If members disagree, the greatest
+// value wins, for these reasons:
 //
-//   - A writer that has released its lease knows so, whatever else was going on.
-//   - Only a later claim that has begun writes Expired, after it has heard a majority.
-//   - A single member notes Forced. It may have missed the end of the reign, and a successor uses force on such a member.
+//   - Released comes from the writer itself, which knows that it gave its lease back.
+//   - Expired is written only by a later claim that has heard from a majority and has begun its term.
+//   - Forced is noted by a single member. That member may simply have missed the end of the reign, because the next
+//     writer uses force on such a member.
 type Ending uint8
 
 const (
@@ -70,9 +73,9 @@ func (e Ending) String() string {
 type Reigns string
 
 const (
-	// ReignsMax is the most bytes of a list. That is enough for about twenty reigns.
+	// ReignsMax is the maximum size of a list in bytes. That is enough for about twenty reigns.
 	ReignsMax = 2 << 10
-	// reignTextMax is the most bytes of a text in a reign. Longer ones are cut.
+	// reignTextMax is the maximum size of a text in a reign, in bytes. Longer texts are truncated.
 	reignTextMax = 128
 )
 
@@ -124,7 +127,7 @@ func (list Reigns) with(r Reign) Reigns {
 	return Reigns(string(size) + string(body) + string(list.newest(ReignsMax-len(size)-len(body))))
 }
 
-// newest returns as many of the newest reigns as fit into some bytes.
+// newest returns as many of the newest reigns as fit into the given number of bytes.
 func (list Reigns) newest(bytes int) Reigns {
 	if len(list) <= bytes {
 		return list

@@ -6,16 +6,16 @@ import (
 	"time"
 )
 
-// The list of reigns travels like the history. A promise returns it. The claim takes the list of the chosen log, ends
-// the newest reign, adds its own, and sends the result in Begin, whose write is synced anyway. So a complete claim is
-// listed at a majority, and in the list of every later claim, at the cost of no round trip or sync. A replica that adopts
-// the history of a Summary adopts its list too. See testdata/reigns.
+// The list of reigns travels like the history. Each Promise carries the replica's list. The claim takes the list of
+// the chosen log, ends the newest reign, adds its own, and sends the result in Begin, whose write is synced anyway.
+// So a complete claim is listed on a majority and in the list of every later claim, without an extra round trip or
+// sync. A replica that adopts the history of a Summary adopts its list too. See testdata/reigns.
 //
 // The history itself would not do: it drops terms without entries, and trims shorten it.
 //
-// A member notes a release, or a promise to a claim with force, in the write that it makes for that anyway. It cannot note
-// that a lease has expired. Instead it tells how long the writer has been silent, and the next claim, or a reader of the
-// list, works out the rest.
+// A member records a release, or a promise to a claim with force, in the write that it makes for that event anyway.
+// No write happens when a lease expires. Instead the member reports how long the writer has been silent, and the next
+// claim, or a reader of the list, works out when the reign ended.
 //
 // Nodes of earlier releases can neither store nor receive a list. The machines need not know of that: nothing about
 // reigns is written or sent until a claim with Listing.MayBeFirst has begun the list.
@@ -23,8 +23,9 @@ import (
 // Listing asks that a claim be listed among the reigns of its stream.
 type Listing struct {
 	Claimant
-	// MayBeFirst says that all nodes know the formats of reigns. Without it, the claim is listed only if an earlier one
-	// is, which proves the same.
+	// MayBeFirst says that all nodes understand the formats of reigns, so this claim may start the list. Without
+	// MayBeFirst, the claim is listed only if the list already exists, which also proves that all nodes understand
+	// it.
 	MayBeFirst bool
 }
 
@@ -38,8 +39,9 @@ type ReignReport struct {
 	Leased bool
 }
 
-// Reigns returns what the replica knows of the reigns. It leaves out those whose Begin it has stored, but whose first
-// entry its log has not reached. If this log is chosen, their claims were never complete, and other entries take the ids.
+// Reigns returns what the replica knows of the reigns. It leaves out a reign whose Begin the replica has stored, but
+// whose first entry the log has not reached. If this log is chosen, that reign's claim was never complete, and other
+// entries will take its ids.
 func (r *Replica) Reigns(now Time) ReignReport {
 	report := ReignReport{LogTerm: r.state.History.LastTerm(r.tail.ID)}
 	report.List = r.state.Reigns.upTo(report.LogTerm)
@@ -50,7 +52,7 @@ func (r *Replica) Reigns(now Time) ReignReport {
 	return report
 }
 
-// promisedReigns is Reigns for a Promise, which has no report before the list has begun.
+// promisedReigns returns the report for a Promise. The report is empty until a claim has started the list.
 func (r *Replica) promisedReigns(now Time) ReignReport {
 	if r.state.Reigns == "" {
 		return ReignReport{}
@@ -67,11 +69,11 @@ func (r *Replica) noteForce(now Time, claim ClaimID, m Prepare) {
 
 // evidence is what the members know of the end of a reign.
 type evidence struct {
-	ending  Ending        // that one of them has noted; 0 if none has
-	ended   int64         // the time in that note
-	silence time.Duration // the shortest one; 0 if none knows it
-	leased  bool          // its lease runs at a member
-	renewed bool          // and that member has granted it since its last restart
+	ending  Ending        // the ending that a member has recorded; 0 if none has
+	ended   int64         // the time recorded with that ending
+	silence time.Duration // the shortest silence of the writer that a member reports; 0 if none knows it
+	leased  bool          // the reign's lease is still running at some member
+	renewed bool          // that member has also renewed the lease since its last restart
 }
 
 // evidenceOn sums up the reports about r, which is the newest reign.
@@ -93,7 +95,8 @@ func evidenceOn(r Reign, reports []ReignReport) evidence {
 	return e
 }
 
-// end returns r with an ending. Unless a note has the time, that is the time of the writer's last renewal.
+// end returns r with an ending. If no member has recorded when r ended, end uses the time of the writer's last
+// renewal.
 func (e evidence) end(r Reign, wall int64) Reign {
 	r.Ending = cmp.Or(e.ending, EndingExpired)
 	if r.Ended = e.ended; r.Ended == 0 && e.silence > 0 {
@@ -105,8 +108,8 @@ func (e evidence) end(r Reign, wall int64) Reign {
 	return r
 }
 
-// ReignsOf returns the reigns, the newest first, as the reports of a majority show them at the time wall. Only the newest
-// one can be without an ending.
+// ReignsOf returns the reigns, newest first, that the reports of a majority show at the time of day wall. Only the
+// newest reign can be without an ending.
 func ReignsOf(reports []ReignReport, wall int64) []Reign {
 	if len(reports) == 0 {
 		return nil
@@ -142,7 +145,8 @@ func (w *Writer) nextReigns(now Time) Reigns {
 		case last.Claim == w.cfg.Claim && last.LastTerm == chosen.LogTerm: // an earlier round of this claim
 			return older.with(w.continued(last))
 		case listing != nil && e.ending == 0 && e.renewed:
-			// The token alone would not show a move, since a program keeps it from one reign to the next.
+			// A later attempt has taken over a running lease. The token alone would not show that, since a program
+			// keeps its token from one reign to the next.
 			last.Moves++
 			return older.with(w.continued(last))
 		}
@@ -161,7 +165,8 @@ func (w *Writer) continued(r Reign) Reign {
 	return r
 }
 
-// evidenceOn sums up what the promises know of the end of r. If this claim has fenced r, it knows when.
+// evidenceOn sums up what the promises say about the end of r. If this claim has fenced r's writer, it supplies the
+// time.
 func (w *Writer) evidenceOn(now Time, r Reign) evidence {
 	reports := make([]ReignReport, 0, 8)
 	for i := range w.peers {

@@ -16,39 +16,44 @@ import (
 //   - the lease: no other claim gets its promise answered before every lease that this replica
 //     granted has expired (I8)
 //
-// Writes that are not yet synced are in pending; nothing is acknowledged before its sync. One
-// goroutine owns a Replica and calls all its methods.
+// A Replica is passive, like an acceptor in Paxos. It never starts a claim, and only answers the Writer that has its
+// promise. A typical append takes two steps. The owner passes in an Append, and the Replica asks for a Write. When
+// the owner reports that write as Synced, the Replica sends Appended to the writer. Between the two steps the write
+// is in pending, and nothing that depends on it is acknowledged.
+//
+// A Replica acts on its own only to repair its log: it fills gaps (gap.go), and finds the commit when no writer is
+// heard (measure.go). One goroutine owns a Replica and calls all its methods.
 type Replica struct {
 	self   NodeID
 	stream StreamID
-	config Configuration // the newest known; state.Config is that of the promised term
+	config Configuration // the newest known configuration; state.Config is that of the promised term
 
-	state       State    // as last written
+	state       State    // the state as last written, which may not be durable yet
 	tail        Position // end of the log as written; entries above flush are not durable yet
 	tailAt      int64    // AppendedAt of the entry at tail
 	flush       EntryID  // end of the log as far as it is durable
 	heardCommit EntryID  // the highest commit heard of; may be above flush
 	commit      EntryID  // min(heardCommit, flush); never falls
 
-	lastSeq uint64    // of the last write
+	lastSeq uint64    // Seq of the last write
 	synced  uint64    // every write up to this one is durable
 	pending []pending // writes not yet synced, ascending
 
-	leaseEnd  Time // until then the holder of state.Promised may trust its lease
-	granted   Term // no lease was granted for a later term
-	holdOff   Time // until then claims without force keep away from a claim under way
+	leaseEnd  Time // until when the holder of state.Promised may rely on its lease
+	granted   Term // an upper bound on the terms for which a lease was granted
+	holdOff   Time // until when a claim under way is protected from claims without force
 	contested bool // another claim has asked for the same term
-	answerAt  Time // until then leases of earlier terms may run, so no promise is answered
-	awaited   Term // the last of those terms
+	answerAt  Time // answerAt is when all leases of earlier terms have expired. No Prepare is answered before then
+	awaited   Term // the last of those earlier terms
 
-	restarted bool // it has granted no lease since it was restored
+	restarted bool // the replica has granted no lease since it was restored
 
-	promisedSeq uint64    // the write that a promise waits for: its own, or that of a later summary
+	promisedSeq uint64    // the write that a Promise waits for: the promise itself, or a later Summary
 	openPrepare *Envelope // the Prepare that is not yet answered
 	saved       EntryID   // the commit as last written
-	unsaved     int       // bytes of entries written since then
+	unsaved     int       // bytes of entries written since the commit was last written
 	saveAt      Time      // when to write the commit if no other write carries it
-	heardAt     Time      // when the writer was last heard, or may have been before a restart
+	heardAt     Time      // when the writer was last heard from; a restart counts as hearing from it
 	tight       bool      // see Space
 	low         bool      // the disk is nearly full
 	blocked     bool      // see Space
@@ -127,8 +132,9 @@ func RestoreReplica(self NodeID, stream StreamID, l Loaded, now Time) *Replica {
 	}
 	r.restarted = true
 	// The last entries may have arrived a moment before the restart, and reads rely on the writer being the first to
-	// learn of their commit (AheadFor, testdata/commit/quick_restart). That does not apply to the system stream, or
-	// after a release, so then the replica may ask the other members at once.
+	// learn of their commit (AheadFor, testdata/commit/quick_restart). So the replica behaves as if it had just heard
+	// from the writer. The system stream and a released stream need no such wait, so their replicas may ask the other
+	// members at once.
 	r.heardAt = now
 	if stream == SystemStream || r.state.Released && r.begun() {
 		r.heardAt -= Time(measureAfter)
@@ -283,9 +289,9 @@ func (r *Replica) answer(env Envelope, m Message, out *Output) {
 	})
 }
 
-// write gives w to the disk and remembers what to do after its sync. The stored commit goes
-// along when it must not fall behind w, and otherwise only now and then: for a small entry it
-// would cost the disk as much as the entry.
+// write asks the owner to store w, and remembers what to do once w is synced. The commit is stored with every write
+// that changes the state or has no entries. A plain append carries the commit only once every CommitLag bytes,
+// because storing it costs the disk as much as a small entry does.
 func (r *Replica) write(w Write, cause Envelope, out *Output) {
 	r.lastSeq++
 	w.Stream, w.Seq = r.stream, r.lastSeq
@@ -302,8 +308,9 @@ func (r *Replica) write(w Write, cause Envelope, out *Output) {
 	}
 }
 
-// settled is the highest entry that this log shows to be committed. A trimmed entry, the end of a gap and the
-// beginning of a shortened history are committed, even while the write that says so is on its way to the disk.
+// settled returns the highest entry that this log shows to be committed. Besides the commit, three things prove that
+// an entry is committed: it is trimmed, it ends a gap, or a shortened history begins with it. They count even while
+// the write that records them is not durable yet.
 func (r *Replica) settled() EntryID {
 	id := max(r.commit, r.state.Base.ID, r.state.History.Forgotten(r.state.First))
 	if n := len(r.state.Gaps); n > 0 {
@@ -345,8 +352,8 @@ func (r *Replica) sync(now Time, seq uint64, out *Output) {
 	r.raiseCommit(now, r.heardCommit)
 }
 
-// raiseCommit handles the news that entries up to id are committed. Entries that are not
-// durable here have to wait for that.
+// raiseCommit handles the news that the entries up to id are committed. The replica's own commit rises only as far as
+// its log is durable.
 func (r *Replica) raiseCommit(now Time, id EntryID) {
 	r.heardCommit = max(r.heardCommit, id)
 	c := min(r.heardCommit, r.flush)
@@ -385,7 +392,7 @@ func (r *Replica) status(now Time) Status {
 	for _, g := range r.state.Gaps {
 		s.Missing += uint64(g.Hi - g.Lo + 1)
 	}
-	for i := range r.pending { // a former member deletes its copy when nothing is missing here
+	for i := range r.pending { // count these too: a former member deletes its copy once nothing is missing here
 		if m, ok := r.pending[i].cause.Msg.(Fetched); ok {
 			s.Missing += uint64(len(m.Entries))
 		}

@@ -5,11 +5,12 @@ import (
 	"time"
 )
 
-// A serving writer rises to a new term because its members change, or because a minority has promised a greater term to
-// a claim that did not succeed. The log and the terms of its entries stay. The lease is this writer's own, so it need not
-// be waited for, but it cannot be renewed until the new term has begun.
+// To rise means that a serving writer takes a greater term and keeps its log, including the terms of its entries. A
+// writer rises because the members change, or because a minority has promised a greater term to a claim that did not
+// succeed. The running lease is the writer's own, so the writer need not wait for it. But it cannot renew the lease
+// until the new term has begun.
 
-// riseDelay is how long a serving writer leaves a minority to another claim before it takes that minority back.
+// riseDelay is how long a serving writer waits before it rises to win back a minority that another claim has taken.
 const riseDelay = claimHoldOff + 100*time.Millisecond
 
 // skippedTerms is how many terms a contested rise skips. The other claim may have tried further terms since its last
@@ -18,9 +19,10 @@ const skippedTerms = 4
 
 // riseLater waits before rising, so that the other claim can succeed or die.
 //
-// The first rise waits at most an eighth of the lease. It usually follows a split vote, which leaves a bare majority: if
-// a further member fails, the rest of the lease has to last for the rise (testdata/lease/rise_in_time). Later ones take
-// their time, or they could outbid a slow claim with force for ever (testdata/lease/second_rise).
+// The first rise waits at most an eighth of the lease. It usually follows a split vote, which leaves the writer with
+// a bare majority. If one more member fails, the rise has to finish within the rest of the lease
+// (testdata/lease/rise_in_time). Later rises wait longer, or they could outbid a slow claim with force for ever
+// (testdata/lease/second_rise).
 func (w *Writer) riseLater(now Time) {
 	w.round.attempt++
 	delay := riseDelay
@@ -84,15 +86,15 @@ func (w *Writer) renewed(now Time) {
 	}
 }
 
-// mayOverrule reports whether the writer may take p from any other claim: p is joining the stream, and has granted the
-// writer no lease that would keep other claims away.
+// mayOverrule reports whether the writer may take p from any other claim by force. It may if p is joining the stream,
+// because p has not yet granted the writer a lease that would keep other claims away. For example:
 //
 //  1. The stream moves from A, B and C to A, D and E.
 //  2. A standby finds D and E free, and gets their promises. It cannot win, since A, B and C refuse it.
 //  3. The writer needs D or E to rise. If it gave way, or only waited, it would lose its lease (testdata/members/stale_rival).
 //
-// A claim with force still fences the writer, by the old members. A writer that has given its lease back would only
-// delay its successor (testdata/members/release_in_move).
+// A claim with force can still fence the writer through the old members. A writer that has given its lease back
+// overrules nobody, since it would only delay its successor (testdata/members/release_in_move).
 func (w *Writer) mayOverrule(now Time, p *peer) bool {
 	old := w.cfg.Config.Old
 	return w.serving() && !w.mayHaveSuccessor(now) && old != nil && !slices.Contains(old, p.node)

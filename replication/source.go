@@ -2,11 +2,11 @@ package replication
 
 import "slices"
 
-// A copy that is set aside takes no part in its stream: its node has left, or the stream has gone on
-// without it after the loss of a majority. It may still have entries that no member has, so members
-// fill their gaps from it. But it may also have entries that were never committed, or lack trims, or
-// have made trims that the stream has lost. So nothing that it says is believed unless the chain of the
-// asking replica proves it (testdata/members/void_fills_gap).
+// A copy that is set aside is a former replica that takes no part in its stream. Either its node has left the stream,
+// or the stream has continued without it after the loss of a majority. The copy may still have entries that no member
+// has, so members fill their gaps from it. But it may also have entries that were never committed, and its trims may
+// differ from the stream's. So the asking replica accepts only what its own chain proves
+// (testdata/members/void_fills_gap).
 
 // Sources tells a Replica which nodes, beside the members, may have copies that are set aside. The
 // replica's own node may be one of them.
@@ -36,8 +36,8 @@ func (r *Replica) donors() []NodeID {
 	return donors
 }
 
-// ReadFromCopy returns what to read for m from a copy that is set aside, and that holds entry m.To. The storage
-// has the copy under key.
+// ReadFromCopy returns the Read that serves m from a copy that is set aside. The copy must hold entry m.To, and is
+// stored under key.
 func ReadFromCopy(now Time, key StreamID, state State, m Fetch) Read {
 	from := max(m.From, state.First)
 	for _, g := range state.Gaps {
@@ -48,8 +48,8 @@ func ReadFromCopy(now Time, key StreamID, state State, m Fetch) Read {
 	return Read{Stream: key, From: from, To: m.To, MaxBytes: m.MaxBytes, Until: now.Add(backfillTimeout)}
 }
 
-// AnswerFromCopy returns the answer of a copy that is set aside to env, a Fetch, given what was read for it.
-// The answer names no configuration, which tells it from that of a member.
+// AnswerFromCopy returns the answer to the Fetch in env, given what was read from a copy that is set aside. The
+// answer names no configuration, which distinguishes it from a member's answer.
 func AnswerFromCopy(env Envelope, read ReadDone) Envelope {
 	m := env.Msg.(Fetch)
 	a := Fetched{From: m.From, To: m.To, Answer: CannotTell}

@@ -5,12 +5,11 @@ import (
 	"time"
 )
 
-// A replica whose disk is nearly full keeps its promises. It still takes entries that are
-// on their way, and small writes: promises, Begins, trims. It asks for no back-fill, and
-// sets Full in its answers. Writers then send it nothing new. While fewer than a majority
-// have room, they refuse new groups, which are surely not applied (I9). A trim frees space,
-// and then everything continues. If the owner has to append before it can trim, it sets
-// Propose.UseReserve, and that group travels like those that were on their way.
+// A replica whose disk is nearly full keeps its promises. It still accepts entries that are already in flight, and
+// small writes such as promises, Begins and trims. It asks for no back-fill, and sets Full in its answers, so that
+// writers send it nothing new. While fewer than a majority have room, writers refuse new groups, which are then
+// surely not applied (I9). A trim frees space, and everything continues. If the owner has to append before it can
+// trim, it sets Propose.UseReserve, and that group is treated like one that is already in flight.
 //
 // If even the entries on their way do not fit, the replica is blocked, and ignores them. It does not report the hole
 // before it has room, or the writer would send them again and again. It still grants the lease.
@@ -28,7 +27,7 @@ func (Space) input() {}
 // proposal makes the writer ask, since the replica's own report of free space may have been lost.
 const askFullAfter = 100 * time.Millisecond
 
-// space handles a change of the disk's state, and tells the writer that this replica obeys.
+// space handles a change of the disk's free space, and reports it to the current writer.
 func (r *Replica) space(in Space, out *Output) {
 	r.blocked, r.tight = in.Blocked, in.Tight
 	if r.low == in.Low {
@@ -49,17 +48,18 @@ func (r *Replica) lacksRoomFor(g Gap) bool {
 	return r.low || (r.tight && isNew)
 }
 
-// withheld reports whether the writer sends p nothing new because p's disk is nearly full. It
-// still sends what a claim must put back. It cannot send entries below the window at all. When
-// fewer than a majority have room, nothing is withheld: ordinary groups are refused then, and
-// the groups that were taken must come to an end.
+// withheld reports whether the writer sends p no new entries because p's disk is nearly full. The tail that a claim
+// has to restore is still sent. Entries below the window cannot be sent in any case. When fewer than a majority have
+// room, nothing is withheld: ordinary groups are refused then, and the groups that were already accepted must be able
+// to finish.
 func (w *Writer) withheld(p *peer) bool {
 	return p.full && max(p.next, w.window.base.ID+1) >= w.start && !w.noSpace()
 }
 
 const (
-	// silentTries is after how many questions in a row, which take silentAfter, a replica has to answer. After hungTries,
-	// which take just over storeTimeout, it also has to have stored something.
+	// A replica counts as silent if it does not answer after silentTries retries in a row, which take silentAfter. It
+	// counts as hung if it answers, but has stored nothing after hungTries retries, which take just over
+	// storeTimeout.
 	silentTries, hungTries = 5, 9
 	silentAfter            = 1500 * time.Millisecond
 )
@@ -73,7 +73,7 @@ func (p *peer) takesEntries() bool {
 	return !p.full && (p.tries < silentTries || answers && p.tries < hungTries)
 }
 
-// needsOwnDisk reports whether the replicas on other nodes that have room are no majority.
+// needsOwnDisk reports whether a majority with free space is impossible without the replica on the writer's own node.
 func (w *Writer) needsOwnDisk() bool {
 	return !w.majority(func(p *peer) bool { return !p.full && p.node != w.cfg.Self })
 }

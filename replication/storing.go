@@ -11,18 +11,18 @@ import "time"
 //   - the timeouts of the claim's owner begin again (Writer.Moved)
 
 const (
-	// storeTimeout is how long a sync counts as slow. After that the disk counts as hung.
+	// storeTimeout is how long a sync may take before the disk counts as hung instead of merely slow.
 	storeTimeout = 5 * time.Second
 	// futileRounds is how many rounds of a claim may fail before a further one no longer counts as progress.
 	futileRounds = 4
 )
 
-// owing is what a round knows of a replica that owes it an answer.
+// owing is what a round has learned by probing a replica whose Promise, or whose answer to Begin, is outstanding.
 type owing struct {
 	probed      bool
 	heardAt     Time // when the replica last answered a Probe
-	stores      bool // it was storing the round's term then
-	awaitsLease Time // until then it waits for the lease of the writer that this claim has fenced
+	stores      bool // that answer showed that the replica was storing the round's term
+	awaitsLease Time // until when the replica waits for the lease of the writer that this claim fenced
 }
 
 // hasStored reports whether p has done its part of the round's current step.
@@ -43,7 +43,7 @@ func (w *Writer) probeOwing(now Time, out *Output) {
 	}
 }
 
-// heardStoring handles the answer to such a Probe.
+// heardStoring handles the answer to a Probe that probeOwing sent.
 func (w *Writer) heardStoring(now Time, p *peer, m Status) {
 	if !p.owing.probed {
 		return
@@ -63,7 +63,7 @@ func (w *Writer) heardStoring(now Time, p *peer, m Status) {
 	}
 }
 
-// isStoring reports whether the round waits only for disks, and has not done so for long.
+// isStoring reports whether the round is waiting only for disks, and has waited less than storeTimeout.
 func (w *Writer) isStoring(now Time) bool {
 	helps := func(p *peer) bool {
 		if w.hasStored(p) {

@@ -2,8 +2,8 @@ package replication
 
 // This file has the writer's side of attempts: see Attempt. The replica's side is in promise.go.
 
-// weighAttempt compares this claim with the one that a replica has promised. It ends this claim, and returns false,
-// if it must not go on.
+// weighAttempt compares this claim's attempt with that of the claim that has a replica's promise. If this claim is
+// stale, or another role uses the same token, weighAttempt fails the claim and returns false.
 func (w *Writer) weighAttempt(s Status, out *Output) bool {
 	own, other := w.cfg.Holder.Attempt(), s.Holder.Attempt()
 	why := RefusedStale
@@ -21,8 +21,8 @@ func (w *Writer) weighAttempt(s Status, out *Output) bool {
 	return false
 }
 
-// giveWay ends a claim or a writer whose program has made a later attempt. One replica's word is enough. To go on,
-// or to rise, would only disturb the successor.
+// giveWay ends a claim or a writer whose program has made a later attempt. A report from one replica is enough, since
+// continuing or rising would only disturb the successor.
 func (w *Writer) giveWay(m Refused, out *Output) {
 	w.refusal = m
 	w.refusal.Reason = RefusedStale

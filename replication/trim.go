@@ -11,7 +11,7 @@ type trimming struct {
 	wanted  EntryID    // entries below it are to be dropped; 0 at first
 	early   EntryID    // a request that may have overtaken a delayed commit; 0 if there is none
 	asked   EntryID    // the furthest request; its sender knows the entries below it to be committed
-	seq     uint64     // number of the last trim's write
+	seq     uint64     // Seq of the last trim's write
 	waiting []Envelope // Trims to answer when that write is durable
 	retryAt Time       // earliest time to try again, after a failed read
 
@@ -46,9 +46,10 @@ func (r *Replica) trimTo(env Envelope, m Trim, out *Output) {
 	}
 }
 
-// giveUpTrim handles a Trim whose base cannot be read. The replica answers how far it is trimmed, and forgets the
-// request. Otherwise the request would block every trim to a lower entry, and might take effect long after it has failed
-// (testdata/space/trim_behind_damage). If other replicas have followed it, they or the writer ask again.
+// giveUpTrim handles a Trim whose new base entry cannot be read. The replica answers with how far it is trimmed, and
+// forgets the request. Otherwise the request would block every trim to a lower entry, and might take effect long
+// after it has failed (testdata/space/trim_behind_damage). If other replicas have carried out the trim, they or the
+// writer will ask again.
 func (r *Replica) giveUpTrim(now Time, env Envelope, out *Output) {
 	r.trim.wanted, r.trim.early, r.trim.retryAt = 0, 0, now.Add(measureAfter)
 	r.answerTrim(env, out)
@@ -63,8 +64,8 @@ func (t *trimming) confirm(commit EntryID) {
 // maxTrims limits how many Trims wait for one write. The senders of further ones ask again.
 const maxTrims = 16
 
-// answerLater keeps a Trim for trimSynced, unless it is the replica's own. Default reads wait for these answers, and
-// would ask again only after a pause.
+// answerLater keeps a Trim for trimSynced to answer, unless the replica made the request itself. Default reads wait
+// for these answers, and would repeat a dropped request only after a pause.
 func (t *trimming) answerLater(env Envelope) {
 	if !env.Claim.IsZero() && len(t.waiting) < maxTrims {
 		t.waiting = append(t.waiting, env)
@@ -124,7 +125,7 @@ func (r *Replica) continueTrim(now Time, out *Output) {
 	}
 }
 
-// trimAt makes the entry after k the first.
+// trimAt drops all entries up to and including k.
 func (r *Replica) trimAt(k mark, out *Output) {
 	must(k.ID <= r.commit, "I5", "stream %d: trim after %v, commit %d", r.stream, k, r.commit)
 	intact := len(r.state.Gaps) == 0 || r.state.Gaps[0].Lo > k.ID
@@ -144,9 +145,9 @@ func (t *trimming) baseDue() Time {
 	return t.askAt
 }
 
-// askForBase asks the other members where their logs begin, if a trim ends within a gap, where this replica lacks the
-// chain. Back-fill may take hours to get there, or wait for room, and default reads wait until a majority has the trim
-// (testdata/gap/trim_into_gap).
+// askForBase asks the other members for the bases of their logs when a trim ends inside a gap. The trim needs the
+// chain at its new base, which this replica lacks. Back-fill may take hours to get there, or may wait for disk space,
+// and meanwhile default reads wait until a majority has the trim (testdata/gap/trim_into_gap).
 func (r *Replica) askForBase(now Time, out *Output) {
 	switch t := &r.trim; {
 	case !r.splitsGap(min(t.wanted, r.commit+1)):
@@ -158,7 +159,7 @@ func (r *Replica) askForBase(now Time, out *Output) {
 	}
 }
 
-// trimToBase follows another member's trim into a gap, if that was asked for.
+// trimToBase trims up to another member's base, if that base lies inside a gap and a trim that far was requested.
 func (r *Replica) trimToBase(base mark, out *Output) {
 	if first := base.ID + 1; first <= min(r.trim.wanted, r.commit+1) && r.splitsGap(first) && r.marks.ref == 0 {
 		r.trimAt(base, out)

@@ -8,8 +8,9 @@ import (
 // This file has the claim's side of taking turns: see line.go.
 
 const (
-	// ticketShown is how long a claim shows its ticket after the members have last told it to wait. A claim that can
-	// send but not receive would otherwise stay first for ever, and never take its turn (testdata/turns/deaf).
+	// ticketShown is how long a claim keeps sending its ticket after the members last told it to wait. Without this
+	// limit, a claim that can send but not receive would stay first in line for ever, and never take its turn
+	// (testdata/turns/deaf).
 	ticketShown = 500 * time.Millisecond
 	// standbyPause is how often a sleeping claim probes. That keeps its place, and makes up for lost calls.
 	standbyPause = time.Second
@@ -25,7 +26,7 @@ type turn struct {
 	showUntil Time // see ticketShown
 	yields    int  // ClaimNoWait: how often it has yielded
 	probedAt  Time // when it last probed the members
-	shown     bool // those Probes had its ticket
+	shown     bool // the last Probes carried the claim's ticket
 	near      bool // the members have answered its first Probes within claimRetry
 }
 
@@ -47,9 +48,9 @@ func (w *Writer) yields(s *Status) bool {
 		w.cfg.Mode != ClaimForce && w.turn.yields < yieldsMax && !w.holdsAny()
 }
 
-// holdsAny reports whether a replica keeps the stream for this claim, or for an earlier attempt of its program.
-// During a move, the new members are free nevertheless, and call a standby. If this claim yielded to that standby,
-// both would wait for this claim's own lease to expire (testdata/turns/own_lease).
+// holdsAny reports whether a replica reserves the stream for this claim, or for an earlier attempt of its program.
+// While the members change, the new members are free all the same, and call a standby. If this claim yielded to that
+// standby, both would wait for this claim's own lease to expire (testdata/turns/own_lease).
 func (w *Writer) holdsAny() bool {
 	return slices.ContainsFunc(w.peers, func(p peer) bool {
 		s := p.status
@@ -73,16 +74,17 @@ func (w *Writer) waitInLine(now Time, remaining time.Duration) {
 	}
 	switch {
 	case now >= w.turn.showUntil:
-		w.round.at = now // to enter the lines
+		w.round.at = now // probe at once, to enter the replicas' lines
 	case remaining > 0: // in case no replica calls this claim
 		w.round.at = min(w.round.at, now.Add(remaining+w.jitter(heldJitter)))
 	}
 	w.turn.showUntil = now.Add(shownFor)
 }
 
-// maySleep reports whether the claim can leave it to the replicas to tell it of its turn: it is in their lines, and all
-// that have answered follow a writer. A distant claim stays awake, since it could not answer a call within absentAfter.
-// On slow nodes the replicas wait longer, and frequent probes would make them slower still.
+// maySleep reports whether the claim can stop probing often, and rely on the replicas to call it when its turn comes.
+// It can if it is in their lines, and all replicas that have answered follow a writer. A distant claim stays awake,
+// since it could not answer a call within absentAfter. On slow nodes it sleeps all the same: the replicas then wait
+// longer, and frequent probes would slow them down further.
 func (w *Writer) maySleep() bool {
 	unsettled := func(p peer) bool { return p.status != nil && !(w.heldBy(p.status) && p.status.Follows()) }
 	return (w.turn.near || w.pace > 0) && w.turn.shown && !slices.ContainsFunc(w.peers, unsettled)
@@ -110,17 +112,21 @@ func (w *Writer) yieldBriefly(now Time) {
 	w.turn.yields++
 }
 
-// withdraw tells the replicas that a claim ends before it has served. A ClaimWait claim leaves their lines and ends
-// its hold-off. The first claim of a line is also the closest to its timeout, so it may well end in the middle of its
-// turn. A ClaimNoWait claim ends its hold-off only if it has won a term. Otherwise it has lost a contest, and its
-// hold-off keeps the other losers from disturbing the winner. A claim with force never ends its hold-off: see
-// Statuses.FencedLease.
+// withdraw tells the replicas that a claim ends before it has served. What it tells depends on the mode.
+//
+// A ClaimWait claim leaves the lines and ends its hold-off. The first claim of a line is also the closest to its
+// timeout, so it may well end in the middle of its turn.
+//
+// A ClaimNoWait claim ends its hold-off only if it has won a term. Otherwise it has lost a contest, and its hold-off
+// keeps the other losers from disturbing the winner.
+//
+// A claim with force never ends its hold-off: see Statuses.FencedLease.
 //
 // With release, the claim gives back the lease that its last Begin has asked for, even if it is trying another term by
 // now (testdata/turns/leave_in_move). A majority had promised the term of that Begin, so all earlier leases have ended,
 // except those of its program's earlier attempts (I8).
 func (w *Writer) withdraw(release bool, out *Output) {
-	unknown := w.turn.ticket.IsZero() && w.term == 0 // to the replicas
+	unknown := w.turn.ticket.IsZero() && w.term == 0 // no replica knows of this claim yet
 	if w.phase != Claiming || unknown {
 		return
 	}

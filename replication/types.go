@@ -52,7 +52,7 @@ type ClaimID struct {
 // IsZero reports whether c names no claim.
 func (c ClaimID) IsZero() bool { return c == ClaimID{} }
 
-// before orders claims at random, but for all nodes alike.
+// before puts claims in an order that is random, but the same on every node.
 func (c ClaimID) before(other ClaimID) bool {
 	return c.Nonce < other.Nonce || c.Nonce == other.Nonce && c.Node < other.Node
 }

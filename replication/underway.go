@@ -12,8 +12,8 @@ import "time"
 //
 // Underway only postpones timeouts, so no invariant depends on it.
 
-// Underway says that the Appends to Envelope.From, or the Fetched from there, wait for a link that carries bytes.
-// Only a transport makes it.
+// Underway says that entries are still in transit over a slow but working link. They are Appends to Envelope.From, or
+// a Fetched from that node. Only a transport creates this message.
 type Underway struct{}
 
 func (Underway) IsRequest() bool { return false }
@@ -22,7 +22,7 @@ func (Underway) String() string  { return "Underway" }
 const (
 	// underwayFor is how long a Fetch is not repeated after an Underway.
 	underwayFor = 1500 * time.Millisecond
-	// futileRewinds is how often a writer goes back to the same entries before sending them no longer counts as
+	// futileRewinds is how often a writer may resend the same entries before sending them no longer counts as
 	// progress. A replica whose disk hangs drops them each time.
 	futileRewinds = 3
 )
@@ -31,12 +31,12 @@ const (
 // it connects to every log of its term, and may overtake other Appends.
 func (m Append) IsRenewal() bool { return m.Prev.ID == 0 && len(m.Entries) == 0 }
 
-// Advanced is when the writer's entries last moved: the commit rose, a part of the tail was read, or they travelled
-// towards a majority. The first of the appends in flight also sets it.
+// Advanced returns when the writer last made progress: the commit rose, a part of the tail was read, or entries
+// travelled towards a majority. A proposal that finds nothing else in flight also counts.
 func (w *Writer) Advanced() Time { return max(w.committedAt, w.movedAt) }
 
-// Moved is when entries last moved without a commit: a part of the tail was read, or they travelled towards a majority.
-// It also rises while a majority stores the term of a claim.
+// Moved returns when the writer last made progress without a commit: a part of the tail was read, entries travelled
+// towards a majority, or a majority was storing the claim's term.
 func (w *Writer) Moved() Time { return max(w.movedAt, w.round.workedAt) }
 
 // underway handles the notice that entries to or from p are on their way.

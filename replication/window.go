@@ -2,9 +2,9 @@ package replication
 
 import "slices"
 
-// window is the part of a writer's log that is in memory: the entries after base. Base is committed, so a replica
-// that ends below it can jump there. Only while a claim reads the tail is base the highest entry that is still to be
-// read.
+// window is the part of a writer's log that is in memory: the entries after base. The base is committed, so a replica
+// whose log ends below it can jump there. There is one exception: while a claim reads the tail, base is the highest
+// entry that is still to be read.
 type window struct {
 	base    Position
 	baseAt  int64

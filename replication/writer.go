@@ -8,7 +8,7 @@ import (
 type ClaimMode uint8
 
 const (
-	ClaimWait   ClaimMode = iota // let it live, and wait in line until its lease ends
+	ClaimWait   ClaimMode = iota // leave the writer alone, and wait in line until its lease ends
 	ClaimNoWait                  // fail at once
 	ClaimForce                   // fence it at once, then wait until its lease expires
 )
@@ -19,12 +19,14 @@ func (m ClaimMode) String() string { return [...]string{"wait", "nowait", "force
 type Phase uint8
 
 const (
-	Claiming  Phase = iota
-	Serving         // it is the writer
-	Fenced          // another claim has a greater term at a majority, or succeeds this one; final
-	Failed          // a ClaimNoWait claim found the stream held, or no majority; an attempt is stale; or round trips outlast the lease; final
-	Releasing       // it takes no more appends and gives its lease back
-	Closed          // released, or closed by its owner; final
+	Claiming Phase = iota
+	Serving        // the claim is complete, and the writer takes appends
+	Fenced         // another claim has a greater term at a majority, or succeeds this one; final
+	// Failed is final. A ClaimNoWait claim has found the stream held or no majority, or the attempt is stale, or
+	// round trips take longer than the lease.
+	Failed
+	Releasing // it takes no more appends and gives its lease back
+	Closed    // released, or closed by its owner; final
 )
 
 func (p Phase) String() string {
@@ -40,11 +42,12 @@ type WriterConfig struct {
 	Holder Holder  // describes the claimant
 	Mode   ClaimMode
 	Lease  time.Duration
-	Ticket Ticket // of an earlier claim whose wait this one continues; may be zero
+	Ticket Ticket // the ticket of an earlier claim whose wait this claim continues; may be zero
 	// A Quiet writer sends no heartbeats of its own: only appends and Renew keep its lease.
 	Quiet bool
-	// Turn chooses one of a few points in the period of heartbeats. Writers with the same point send together, so that
-	// thousands of idle leases neither wake the nodes one by one, nor delay appends all at once.
+	// Turn selects one of a few points in the heartbeat period. Writers with the same Turn send their heartbeats
+	// together. So thousands of idle leases neither wake the nodes one at a time, nor delay appends by all sending at
+	// once.
 	Turn   uint8
 	Limits Limits
 	// Listing is nil if the claim is not to be listed among the reigns.
@@ -81,10 +84,13 @@ func (l Limits) withDefaults() Limits {
 //   - it commits only what a majority holds durably in logs of its own term (I5)
 //   - every Propose gets one answer, and the answer is true (I9)
 //
-// A claim runs in rounds: probe, prepare, choose, recover, begin. After a round that fails
-// comes another with a greater term. A serving writer runs a round too when the members change, or
-// when a minority of the replicas has promised a greater term to a claim that died. It keeps its log
-// then (see rise).
+// A claim runs in rounds: probe, prepare, choose, recover, begin. A round that fails is followed by another with a
+// greater term. A serving writer also runs a round when the members change, or when a minority of the replicas has
+// promised a greater term to a claim that died. It keeps its log in such a round (see rise).
+//
+// A Writer does the work of both a candidate and a leader in Raft. Unlike a Raft leader, it has no log on disk, so it
+// first has to read the uncommitted tail from the replicas. In return, the writer can run wherever its client
+// connects, and an append takes one round trip from there to a majority.
 type Writer struct {
 	// cfg is fixed, except that adoptConfig replaces Config between rounds, and Quieten sets Quiet.
 	cfg WriterConfig
@@ -108,7 +114,7 @@ type Writer struct {
 	// history is that of the writer's log. Its last segment is that of wonTerm, and new entries belong to that segment,
 	// even while the writer asks for a higher term (I2).
 	history History
-	// reigns is the list that goes with history, and wall is the argument of SetWall.
+	// reigns is the list of reigns that belongs to history. wall is the time of day that SetWall last gave.
 	reigns Reigns
 	wall   int64
 	// window holds the end of the log.
@@ -135,8 +141,9 @@ type Writer struct {
 	committedAt Time
 	// movedAt is when entries last moved without a commit: see underway.go.
 	movedAt Time
-	// storingAt is when a majority last renewed the lease while entries waited for its disks, which did not count as hung
-	// yet. To refuse appends then would send the owner to another node, which takes more syncs (testdata/append/slow_disks).
+	// storingAt is when a majority last renewed the lease while entries were waiting for slow, but not yet hung,
+	// disks. The writer keeps accepting appends in that state. Refusing them would send the owner to another node,
+	// and the new claim would need even more syncs (testdata/append/slow_disks).
 	storingAt Time
 	// hasRisen says that the writer has begun to outbid another claim before: see riseLater.
 	hasRisen bool
@@ -146,8 +153,8 @@ type Writer struct {
 	piggyback   bool
 	// lastAt is the AppendedAt of the tail. No new entry gets an earlier time, whatever the wall clock says.
 	lastAt int64
-	// validUntil is when the writer stops relying on its lease: three quarters of a lease after the leaseFrom that a
-	// majority has reached. It is kept through a rise.
+	// validUntil is when the writer stops relying on its lease. That is three quarters of a lease after the latest
+	// peer.leaseFrom that a majority has reached. A rise does not reset it.
 	//
 	// Invariant: validUntil never falls. While the writer serves, no other program completes a claim before then (I8).
 	validUntil Time
@@ -214,9 +221,8 @@ func (w *Writer) Commit() EntryID { return w.commit }
 // First is the lowest entry that the stream keeps, as far as the writer has heard of trims.
 func (w *Writer) First() EntryID { return w.first }
 
-// ValidUntil is the end of the read lease: until then no other claim can be served, as long as
-// the clock rates of the nodes differ by less than a quarter. It is 0 as soon as the writer
-// begins to give its lease back (I8).
+// ValidUntil returns the end of the read lease. Until then no other claim can complete, provided that the clock rates
+// of the nodes differ by less than a quarter. It returns 0 as soon as the writer begins to give its lease back (I8).
 func (w *Writer) ValidUntil() Time {
 	if w.phase != Serving {
 		return 0
@@ -228,7 +234,7 @@ func (w *Writer) ValidUntil() Time {
 // while a releasing writer still needs a term to give back.
 func (w *Writer) mayHaveSuccessor(now Time) bool { return now >= w.validUntil || w.gaveBack }
 
-// LapsedAt is when the lease has run out, whatever the phase; 0 if it has not.
+// LapsedAt returns when the lease expired, in any phase. It returns 0 if the lease has not expired.
 func (w *Writer) LapsedAt(now Time) Time {
 	if now <= w.validUntil {
 		return 0
@@ -397,7 +403,7 @@ func (w *Writer) receive(now Time, env Envelope, out *Output) {
 	case Released:
 		w.released(p, m, out)
 	case Trimmed:
-		if env.Config >= w.cfg.Config.Recovered { // otherwise these ids may have been issued again
+		if env.Config >= w.cfg.Config.Recovered { // an older trim may name ids that were reused after a recovery
 			w.trimTo(m.First)
 		}
 	}

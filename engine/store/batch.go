@@ -8,28 +8,28 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Batch is entries that were copied out of a scan.
+// Batch holds entries that were copied out of a scan.
 type Batch struct {
 	Entries []replication.Entry
-	data    []byte // of Entries
+	data    []byte // holds the Data of Entries
 }
 
 // entryOverhead is what each entry adds to the size of a batch, beside its data.
 const entryOverhead = 64
 
-// Size is how much memory the batch takes, about.
+// Size returns roughly how much memory the batch uses.
 func (b *Batch) Size() int { return len(b.data) + entryOverhead*len(b.Entries) }
 
 // DataSize is the part of Size that was copied out of the store.
 func (b *Batch) DataSize() int { return len(b.data) }
 
-// Capacity is how much memory the batch keeps after a Reset, about.
+// Capacity returns roughly how much memory the batch keeps after a Reset.
 func (b *Batch) Capacity() int { return cap(b.data) + entryOverhead*cap(b.Entries) }
 
 // Reset drops the entries, and keeps their memory for the next ones.
 func (b *Batch) Reset() { b.Entries, b.data = b.Entries[:0], borrowed.Reuse(b.data) }
 
-// Reserve makes room in an empty batch for so many entries with a total Size of size.
+// Reserve makes room in an empty batch for the given number of entries, whose total Size is size.
 func (b *Batch) Reserve(entries, size int) {
 	if cap(b.Entries) < entries {
 		b.Entries, b.data = make([]replication.Entry, 0, entries), make([]byte, 0, max(0, size-entryOverhead*entries))
@@ -48,10 +48,11 @@ func (b *Batch) next() *replication.Entry {
 	return &b.Entries[len(b.Entries)-1]
 }
 
-// own copies the data of the last entry.
+// own copies the last entry's data into the batch's own memory.
 func (b *Batch) own() {
 	e, start := &b.Entries[len(b.Entries)-1], len(b.data)
-	if b.data == nil && len(e.Data) > 0 { // a short read would spend more on growing than on copying
+	if b.data == nil && len(e.Data) > 0 {
+		// Guess the size, or a short read would spend more on growing than on copying.
 		const mostGuessed = 8 << 10
 		b.data = make([]byte, 0, min(mostGuessed, cap(b.Entries)*len(e.Data)*9/8))
 	}
@@ -61,9 +62,9 @@ func (b *Batch) own() {
 	}
 }
 
-// AddPack appends copies of the entries behind the scan's current one, as long as they are in its pack and b is smaller
-// than size. That takes half of the time that Next takes for them. A pack that the scan reads from end to end is not
-// cut at size.
+// AddPack appends copies of the entries that follow the scan's current entry in the same pack, until b reaches size.
+// That is twice as fast as calling Next for each. If the scan covers the whole pack, AddPack adds all of it, even
+// beyond size.
 func (s *scanner) AddPack(b *Batch, size int) {
 	c, start, end, step := s.cursor, s.cursor.pack.First(), s.cursor.pack.Last, replication.EntryID(1)
 	if s.descending {

@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// blobReader reads values from the blob files of a layout, by itself and not through the database or its cache.
+// blobReader reads values directly from the blob files of a layout, bypassing the database and its cache.
 type blobReader struct {
 	files   *files
 	layout  *layout

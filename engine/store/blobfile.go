@@ -8,8 +8,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// blobFS keeps damaged blob files from Pebble (v2.1.7), which panics if it cannot open one, or meets damage while it
-// rewrites one.
+// blobFS is a file system that shields Pebble from damaged blob files. Pebble (v2.1.7) panics if it cannot open a
+// blob file, or finds damage while it rewrites one.
 type blobFS struct {
 	vfs.FS
 	files      *files

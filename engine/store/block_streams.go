@@ -8,10 +8,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// blockStreams is a property of tables and their blocks: the streams whose keys they have, from
-// the lowest to the highest. Pebble keeps it in the index. So a cursor that comes to the end of
-// its stream does not read a block of the next one, whose entries may be large. Tables of older
-// releases do not have the property; their blocks are read.
+// blockStreams names a property of tables and their blocks: the lowest and the highest stream that has keys there.
+// Pebble keeps the property in the index. So a cursor that reaches the end of its stream does not read a block of the
+// next stream, whose entries may be large. Tables of older releases lack the property, so their blocks are always
+// read.
 const blockStreams = "walle.streams"
 
 // newBlockStreams returns a collector of the property for one table.
@@ -19,14 +19,14 @@ func newBlockStreams() pebble.BlockPropertyCollector {
 	return sstable.NewBlockIntervalCollector(blockStreams, streamOfPoint{}, nil)
 }
 
-// onlyStream returns a filter for the blocks with keys of a stream. The slice has room for one
-// more, which Pebble needs.
+// onlyStream returns a filter for the blocks that have keys of a stream. The slice has capacity for one more filter,
+// as Pebble requires.
 func onlyStream(id replication.StreamID) []pebble.BlockPropertyFilter {
 	return append(make([]pebble.BlockPropertyFilter, 0, 2),
 		sstable.NewBlockIntervalFilter(blockStreams, uint64(id), uint64(id)+1, nil))
 }
 
-// streamOfPoint maps keys to their streams. Records of the node have none, and no cursor.
+// streamOfPoint maps keys to their streams. The node's own records belong to no stream, and no cursor reads them.
 type streamOfPoint struct{}
 
 func (streamOfPoint) MapPointKey(key sstable.InternalKey, _ []byte) (sstable.BlockInterval, error) {

@@ -10,16 +10,16 @@ import "sync/atomic"
 // streams are always cached, because a bulk load is often followed by a scan.
 type cachePolicy struct {
 	hot   *hotStreams
-	large int64 // bytes
+	large int64 // the size from which a flush counts as large, in bytes
 
 	read   atomic.Int64 // bytes of packs from blob files since the last flush began
 	bypass atomic.Bool  // for the current flush
 }
 
-// writesPerRead is how many bytes may be written for each one read, before the cache is not worth filling.
+// writesPerRead is the ratio of bytes written to bytes read above which filling the page cache does not pay.
 const writesPerRead = 32
 
-// flushBegins decides for a flush of so many bytes.
+// flushBegins decides whether a flush of the given size bypasses the page cache.
 func (p *cachePolicy) flushBegins(bytes int64) {
 	unread := p.read.Swap(0)*writesPerRead < bytes
 	p.bypass.Store(unread && bytes >= p.large && !p.hot.exist.Load())

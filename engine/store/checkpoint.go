@@ -17,7 +17,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// checkpointer hands the content of the journal over to Pebble, while appends go on:
+// checkpointer makes checkpoints. A checkpoint moves the content of the journal into Pebble's files, while appends
+// continue:
 //
 //  1. The journal begins a new segment.
 //  2. All open packs are closed. Pebble's memtables now have every change of the earlier segments.
@@ -36,11 +37,12 @@ type checkpointer struct {
 }
 
 const (
-	// startRecord names the node's record with the journal.Start of the last checkpoint: its fields in order. The
-	// name sorts after those of the other records, so that the table which each checkpoint writes does not overlap
+	// startRecord names the node's record that holds the journal.Start of the last checkpoint, field by field. The
+	// name sorts after those of the other records, so that the table that each checkpoint writes does not overlap
 	// their keys.
 	startRecord = "wal"
-	// checkpointEvery limits how long a change is only in the journal, where damage costs the whole node.
+	// checkpointEvery limits how long a change stays only in the journal. Damage there would affect the whole node,
+	// and not just one stream.
 	checkpointEvery = 10 * time.Minute
 	// packsAtOnce is how many packs a checkpoint closes before it lets Apply go on.
 	packsAtOnce = 16
@@ -80,8 +82,9 @@ func (c *checkpointer) stop() {
 	c.runs.Wait()
 }
 
-// setLimit chooses the size of a segment, from a half to seven eighths of a memtable. The replicas of a stream get
-// the same entries. With equal limits they would all flush at the same moment, and delay a majority.
+// setLimit picks the size of a segment pseudo-randomly, between a half and seven eighths of a memtable. The replicas
+// of a stream get the same entries. With equal limits they would all flush at the same moment, and so delay a
+// majority.
 func (c *checkpointer) setLimit(segment uint64) {
 	s := c.journaled.store
 	random, eighth := xxhash.Sum64(fmt.Append(nil, s.Identity().Name, segment)), s.config.MemTableBytes/8
@@ -90,7 +93,8 @@ func (c *checkpointer) setLimit(segment uint64) {
 
 func (c *checkpointer) isFull() bool {
 	limit := c.fullAt.Load()
-	if c.journaled.store.separation.diskLow() { // the files must not grow much, and each small sync takes a page
+	if c.journaled.store.separation.diskLow() {
+		// Keep the journal's files small; each small sync adds a whole page to them.
 		limit /= 8
 	}
 	return c.unsaved() >= limit
@@ -101,7 +105,7 @@ func (c *checkpointer) unsaved() int64 {
 	return max(c.journaled.store.backlog.Load(), c.journaled.writer.Written())
 }
 
-// requestIfFull has a checkpoint made in the background if one is due.
+// requestIfFull starts a checkpoint in the background if one is due.
 func (c *checkpointer) requestIfFull() {
 	if !c.isFull() {
 		return
@@ -126,8 +130,8 @@ func (c *checkpointer) awaitRoom(size int) error {
 	return c.runIf(exceeds)
 }
 
-// runIf makes a checkpoint if one is still due after the previous has ended. Any error stops the store, because a
-// rotation after an unfinished checkpoint would break J4.
+// runIf waits for a running checkpoint, and then makes another if due still returns true. Any error stops the store,
+// because starting a new segment after an unfinished checkpoint would break rule J4 of package journal.
 func (c *checkpointer) runIf(due func() bool) error {
 	c.running.Lock()
 	defer c.running.Unlock()
@@ -155,8 +159,9 @@ func (c *checkpointer) runIf(due func() bool) error {
 	return nil
 }
 
-// wipeIdle makes a step of a wipe (J7). While running is held and the store has not failed, the last checkpoint has
-// succeeded. So saved is durable, and neither the writer nor a replay uses the other file.
+// wipeIdle overwrites the next piece of the journal file that is not in use (rule J7 of package journal). While
+// running is held and the store has not failed, the last checkpoint has succeeded. So saved is durable, and neither
+// the writer nor a replay uses the other file.
 func (c *checkpointer) wipeIdle(w *journal.Wipe) (wiped bool, err error) {
 	c.running.Lock()
 	defer c.running.Unlock()
@@ -194,7 +199,7 @@ func (c *checkpointer) closeAndRelease(streams []replication.StreamID) error {
 	return nil
 }
 
-// save makes the memtables durable, with the start of the next replay.
+// save records where the next replay starts, and flushes the memtables.
 func (c *checkpointer) save(start journal.Start) error {
 	s := c.journaled.store
 	value, err := binary.Append(nil, binary.LittleEndian, start)

@@ -7,7 +7,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// storedCommit returns the value that Pebble has.
+// storedCommit returns the commit value that Pebble has. An open pack may have a newer commit.
 func (s *Store) storedCommit(stream replication.StreamID) (format.CommitValue, error) {
 	v := format.CommitValue{End: format.UnknownEnd}
 	err := s.getOf(stream, format.CommitSpace, func(value []byte) (err error) {
@@ -26,7 +26,8 @@ func (s *Store) commitOf(stream replication.StreamID) (replication.EntryID, erro
 	return v.Commit, err
 }
 
-// setCommit brings the value up to date, after the entries of w have been added.
+// setCommit updates the stream's commit value, which also records where the log ends. The entries of w must have been
+// added already.
 func (f *filling) setCommit(w *replication.Write, last *lastValues) error {
 	old := format.CommitValue{End: format.UnknownEnd}
 	if last.commit != nil {

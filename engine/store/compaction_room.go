@@ -9,34 +9,35 @@ import (
 
 // compactionRoom decides how much of the disk a compaction may fill, and when one that did not fit is tried again.
 //
-// A compaction frees space only when it ends, so on a full disk it has to use the reserve. It leaves at least as much
-// free as it has written, for the log and the memtables, which must find space. So a small one runs on an almost empty
-// reserve, and a large one gives up while half of it is left.
+// A compaction frees space only when it ends, so on a full disk it has to use the reserve. But the journal and the
+// flushes must always find space. So a compaction leaves at least as many bytes free as it has written. A small
+// compaction can therefore run on an almost empty reserve, whereas a large one gives up while half of the reserve is
+// left.
 //
-// Pebble repeats a failed compaction at once and before all others, and it would fail in the same place. So compactions
-// are held until the disk has more space, or more entries have died.
+// Pebble would repeat a failed compaction at once and before all others, and it would fail at the same point. So all
+// compactions are held back until the disk has more space, or more entries are trimmed.
 type compactionRoom struct {
-	reserve   uint64 // 0: nothing watches the disk, so nothing is held
+	reserve   uint64 // if 0, nothing watches the disk, so compactions are never held back
 	log       *slog.Logger
 	scheduler *scheduler
 	owed      atomic.Uint64 // node.Space.Owed of the last check; compactions must leave it free
 
-	mu      sync.Mutex // guards below; taken with Pebble's mutex held
-	running int        // unlike the scheduler's, it includes those that Pebble starts without asking
-	written uint64     // by the running compactions together, or somewhat more
+	mu      sync.Mutex // guards the fields below; taken with Pebble's mutex held
+	running int        // unlike scheduler.running, it includes compactions that Pebble starts without asking
+	written uint64     // bytes written by all running compactions, or somewhat more
 	refused uint64     // their largest write that did not fit
-	need    uint64     // free bytes with which a compaction that has failed may fit; 0 if none waits
-	short   bool       // a compaction has found no room, and none has succeeded since the next release
+	need    uint64     // free bytes at which a failed compaction may fit; 0 if none is waiting
+	short   bool       // a compaction found no room, and none has succeeded after a later release
 	until   time.Time  // the end of the pause after that compaction
 }
 
-// spare returns how many bytes a compaction must leave free when it has written so many.
+// spare returns how many bytes a compaction must leave free once it has written the given number.
 func (r *compactionRoom) spare(written uint64) uint64 {
 	return min(max(written, r.reserve/64), r.reserve/2)
 }
 
-// take reports whether n more bytes of output fit on a disk with so many free bytes, and counts them if so. Bytes that
-// do not fit must not count against a small compaction that runs at the same time.
+// take reports whether n more bytes of output fit, given the disk's free bytes, and counts them if so. Bytes that do
+// not fit are not counted, so that they do not hinder a small compaction that runs at the same time.
 func (r *compactionRoom) take(n, free uint64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -70,7 +71,7 @@ func (r *compactionRoom) ended(err error) {
 	r.running--
 	if r.running == 0 {
 		r.written, r.refused = 0, 0
-	} else { // the count may be that of the other one. It is kept as far as spare depends on it
+	} else { // the bytes may belong to the other compaction, so keep as many as affect spare
 		r.written = min(r.written, r.reserve/2)
 	}
 	if err == nil && r.short && r.need == 0 {
@@ -98,11 +99,11 @@ func (r *compactionRoom) ended(err error) {
 func (r *compactionRoom) yield() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.need = max(r.need, 1) // release may have run before putOff, and need > 0 brings about another retry
+	r.need = max(r.need, 1) // release may have run before putOff; need > 0 ensures another retry
 	r.scheduler.hold(false)
 }
 
-// grown reports whether a compaction that has failed may fit on a disk with so many free bytes.
+// grown reports whether the disk now has enough free bytes for a compaction that has failed.
 func (r *compactionRoom) grown(free uint64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -29,7 +29,7 @@ type compactor struct {
 
 	mu    sync.Mutex
 	spans []pebble.KeyRange // the first one is being compacted
-	later []pebble.KeyRange // these have been put off, and wait for retry
+	later []pebble.KeyRange // spans that were put off for lack of room, until retry is called
 }
 
 func newCompactor(db *pebble.DB, failure *failure, room *compactionRoom) *compactor {
@@ -37,7 +37,8 @@ func newCompactor(db *pebble.DB, failure *failure, room *compactionRoom) *compac
 	return &compactor{db: db, failure: failure, room: room, ctx: ctx, cancel: cancel, hurried: make(chan struct{})}
 }
 
-// add has a span compacted later. The caller must be a user of the store, or the merger.
+// add queues a span for compaction. The caller must be a registered user of the store (see Store.enter), or the
+// merger.
 func (c *compactor) add(span pebble.KeyRange) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -51,13 +52,13 @@ func (c *compactor) add(span pebble.KeyRange) {
 	}
 }
 
-// rush has a small span compacted at once, although larger compactions wait for room. Pebble may start one of those
-// beside it. If that one fails before the span's has begun, the span waits for the next call. The caller must be a user
-// of the store.
+// rush compacts a small span at once, even while larger compactions are waiting for room. Pebble may start one of the
+// larger ones at the same time. If that one fails before the span's compaction has begun, the span waits for the next
+// call of rush. The caller must be a registered user of the store.
 //
-// Pebble starts manual compactions in order, and only after its own. If one of its own has no room, a span that shares
-// its tables never starts, and would block the rush. So if the last rush still waits and Pebble's own compaction is next,
-// all spans are put off.
+// Pebble starts manual compactions in order, and only after its automatic ones. If an automatic compaction has no
+// room, a queued span that shares its tables never starts, and would block the rush. So if the previous rush is still
+// waiting and an automatic compaction is next, rush puts off all queued spans.
 func (c *compactor) rush(span pebble.KeyRange) {
 	if withdraw := c.withdraw.Load(); withdraw != nil && c.rushing.Load() {
 		c.room.scheduler.ifPebbleIsFirst(*withdraw)
@@ -73,8 +74,8 @@ func (c *compactor) rush(span pebble.KeyRange) {
 	})
 }
 
-// hurry ends the pauses that follow a failed compaction, those of the compactor and of the scheduler. It is for a write that
-// waits for a compaction. The pauses grow to a minute, and nothing else would notice that the disk works again.
+// hurry ends the pauses that the compactor and the scheduler make after a failed compaction. A write calls it while
+// it waits for a compaction. The pauses grow to a minute, and nothing else would notice that the disk works again.
 func (c *compactor) hurry() {
 	c.room.scheduler.resume()
 	select {
@@ -96,8 +97,9 @@ func (c *compactor) stop() {
 	c.runs.Wait()
 }
 
-// run compacts until no span is left. A span that fails is tried again after the others, and after a backoff. Each failure
-// makes the scheduler pause all compactions, so without the backoff one damaged span would keep Pebble's own from running.
+// run compacts until no span is left. A span that fails is tried again after the others, and after a backoff. Each
+// failure makes the scheduler pause all compactions. So without the backoff, one damaged span would keep Pebble's
+// automatic compactions from running.
 func (c *compactor) run(span pebble.KeyRange) {
 	delay := backoff.Delay{Min: time.Second, Max: time.Minute}
 	for more := true; more && c.failure.first() == nil; {
@@ -137,8 +139,8 @@ func (c *compactor) compact(span pebble.KeyRange) error {
 	return c.db.Compact(ctx, span.Start, span.End, false)
 }
 
-// putOff sets all spans aside after the first has found no room or was withdrawn, and makes that one the last. The
-// others would mostly fare no better, since they share its tables in level 0.
+// putOff postpones all spans after the first one has found no room or was withdrawn, and moves that span to the end.
+// The other spans would mostly fail too, since they share its tables in level 0.
 func (c *compactor) putOff() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

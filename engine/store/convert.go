@@ -10,8 +10,9 @@ import (
 // beginJournal gives a directory its journal: a new directory, or one of release 0.3 or earlier, which made changes
 // durable in Pebble's own log. Pebble has just replayed that log into tables.
 //
-// The stamp decides whether the log or the journal counts after a crash. When the stamp changes, everything is in
-// tables, and both are empty. Until then Pebble's new log has to exist, or the next start would take it for lost.
+// After a crash, the stamp decides whether Pebble's log or the journal is replayed. At the moment when the stamp
+// changes, all data is in tables, and both the log and the journal are empty. Until then Pebble's new log has to
+// exist, or the next start would consider it lost.
 func (s *Store) beginJournal() error {
 	if err := newJournaled(s).create(); err != nil {
 		return s.failure.fail(fmt.Errorf("begin the journal: %w", err))

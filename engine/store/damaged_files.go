@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 )
 
-// damagedFiles are the files of the database in which damage was found, until the salvager has replaced them.
+// damagedFiles lists the files of the database in which damage was found, until the salvager has replaced them.
 type damagedFiles struct {
 	due   atomic.Bool           // some table is due for replacement
 	found atomic.Uint64         // how many files have been reported
@@ -23,16 +23,16 @@ type damagedFiles struct {
 type damagedFile struct {
 	path     string
 	low      []byte // the lowest key of a table
-	high     []byte // above its highest key
+	high     []byte // a key just above the table's highest key
 	blob     blobID // 0 for a table
 	due      bool
 	failures int
 	rest     int // how many more reports to ignore before the next try
 }
 
-// report records damage, which is reported at every read of the file.
-// news is true for the first report of a file. If a file could not be replaced, report
-// makes it due again at growing intervals: the obstacle may be gone.
+// report records that a file is damaged. Every read of the file reports it again, and news is true only for the first
+// report. If the file could not be replaced, report schedules another try at growing intervals, since the obstacle
+// may be gone.
 func (d *damagedFiles) report(file damagedFile) (news bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

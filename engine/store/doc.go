@@ -2,6 +2,16 @@
 // is a node.Storage. It does not decide what is committed, nor what a replica may
 // write; it keeps what it is given, complete and in order.
 //
+// # Words
+//
+// A pack is a run of consecutive entries of one stream that Pebble stores as one value. The journal is the store's
+// own write-ahead log. A checkpoint flushes everything in the journal to Pebble's files, and the backlog is what has
+// been written since the last checkpoint. To seal the journal is to record in another file how far it is synced.
+//
+// The reserve is the disk space that the store keeps free. The ballast is a file that the store deletes when it needs
+// that file's space. Dead entries are trimmed or dropped, but still on the disk. To salvage a damaged file is to
+// replace it with a copy of what can still be read.
+//
 // # The directory
 //
 //	LOCK      held while a process has the directory open
@@ -10,8 +20,8 @@
 //	db/       Pebble's files; the journal's two; and SYNCED, which says how far the manifest and the journal were synced
 //	damaged/  damaged files of Pebble that were replaced, and files with entries that could not be trusted then
 //
-// The server keeps other directories beside these, which hold nothing that it cannot make again: tmp/ and keys/. After a
-// jump of the clocks it also has the file BACKDATED: see package clock.
+// The server keeps two more directories beside these, tmp/ and keys/. They hold nothing that it cannot rebuild. After
+// a jump of the clocks it also keeps the file BACKDATED: see package clock.
 //
 // Open makes a new directory if there is none: see package datadir. It returns a datadir.Error if the
 // directory is locked, foreign, of a newer format, or has lost its database.
@@ -47,28 +57,26 @@
 //
 // # When the disk fails
 //
-// An error of a write or sync is final. But
-// parts of Pebble try again, wait without end, or end the process by a panic
-// that cannot be recovered. So the store catches a failed change of any file below
-// Pebble, and does not change the disk after it: see failstopFS. Every call and
-// every Pending then returns the first error, Config.OnFatal is called, and Close
-// returns.
+// An error from a write or a sync is final. But some parts of Pebble retry, wait for ever, or end the process with a
+// panic that cannot be recovered. So the store catches a failed change of any file before Pebble sees it, and never
+// changes the disk again: see failstopFS. Every call and every Pending then returns the first error. Config.OnFatal
+// is called, and Close still returns.
 //
 // # When the disk is full
 //
-// The store keeps Config.MinFree bytes of the disk free. CheckSpace, which the node
-// calls often, reports when less is left, and then the node accepts no new entries.
-// Writes under way, and the small writes that must go on, use that reserve. The
-// space of trimmed entries is freed (reclaimer), by compactions that may use the reserve too (compactionRoom). If a write finds no space even so, the
-// disk has failed, unless it is the output of a compaction.
+// The store keeps Config.MinFree bytes of the disk free as a reserve. The node calls CheckSpace often, and accepts no
+// new entries while less than that is free. The reserve is for writes that are already under way, and for the small
+// writes that must continue. The reclaimer frees the space of trimmed entries with compactions, which may use the
+// reserve too (see compactionRoom). If a write finds no space even so, the disk counts as failed. Only the output of
+// a compaction may run out of space without that.
 //
 // # When data are damaged
 //
-// If data can be read, but differ from what was written, the disk has not failed.
-// The read returns a CorruptError with the stream and the entry, and all else goes
-// on. The damaged file is replaced: see salvager. An empty value in the place of a state,
-// a commit or a pack stands for one that was lost: see lostValue. A bad sector is
-// damage too: see sector.FS. Loading all replicas reads a damaged block once: see sector.Mismatches.
+// If data can be read, but differs from what was written, the disk does not count as failed. The read returns a
+// CorruptError that names the stream and the entry, and everything else continues. The damaged file is replaced: see
+// salvager. An empty value in place of a state, a commit or a pack marks a value that was lost: see lostValue. A bad
+// sector counts as damage too: see sector.FS. While all replicas are loaded, each damaged block is read only once:
+// see sector.Mismatches.
 //
 // # Deleted bytes
 //

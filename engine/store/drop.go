@@ -28,8 +28,8 @@ func (f *filling) drop(stream replication.StreamID) error {
 }
 
 // fewPacks is the largest number of packs that are deleted one by one. A range deletion would be less work at first.
-// But Pebble sorts the range deletions of a memtable again for the first read after each new one: dropping a thousand
-// streams would take a million steps.
+// But after each new range deletion, the next read makes Pebble sort all range deletions of the memtable again.
+// Dropping a thousand streams would then take a million steps.
 const fewPacks = 16
 
 // maxRangeDeletions is the number of range deletions at which a memtable is flushed early, to limit that sorting.

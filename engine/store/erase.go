@@ -9,9 +9,8 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// extents holds, for each stream, a range that contains all its stored entries. Nearly all
-// writes add entries above the last one, or delete from the first one on, so the store
-// rarely has to look up what is there.
+// extents holds, for each stream, a range that contains all its stored entries. Nearly all writes either add entries
+// above the last one, or delete a prefix. With the extent in memory, the store rarely has to look up what is stored.
 type extents map[replication.StreamID]extent
 
 // extent means that no entry is stored below low, and none above high.
@@ -101,9 +100,9 @@ func (f *filling) erase(stream replication.StreamID, low, high replication.Entry
 	return nil
 }
 
-// truncate deletes the entries of a stream above w.Above. That entry is then the end of the log.
-// If it was lost with a damaged block, an unreadable entry takes its place. Otherwise the log
-// would end before entries that its replica has acknowledged.
+// truncate deletes the entries of a stream above w.Above, so that the log ends at w.Above. If that entry was lost
+// with a damaged block, truncate stores an unreadable entry in its place. Otherwise the log would end before entries
+// that its replica has acknowledged.
 func (f *filling) truncate(w *replication.Write) error {
 	e, err := f.extentOf(w.Stream)
 	if err != nil || w.Above >= e.high {
@@ -129,8 +128,8 @@ func endsWithout(st *replication.State, id replication.EntryID) bool {
 	return id <= st.Base.ID || slices.ContainsFunc(st.Gaps, func(g replication.Gap) bool { return g.Lo <= id && id <= g.Hi })
 }
 
-// leftovers returns the entries outside low..high of the packs at both ends, as far as they can be
-// read.
+// leftovers returns the entries that must survive the erasure of low..high, although they share a pack with its first
+// or last entry. It skips entries that cannot be read.
 func (f *filling) leftovers(stream replication.StreamID, low, high replication.EntryID) (rest []format.Remainder, err error) {
 	c, err := f.store.newCursor(f.batch, stream, low, format.LastEntryID)
 	if err != nil {
@@ -152,8 +151,8 @@ func (f *filling) leftovers(stream replication.StreamID, low, high replication.E
 	return rest, errors.Join(err, c.close())
 }
 
-// PackStart returns the first entry of the stored pack that has entry id; id if there is none, or it cannot be read. An
-// erasure of the entries below that one does not write a pack again.
+// PackStart returns the first entry of the stored pack that contains entry id. It returns id if there is no such
+// pack, or the pack cannot be read. Erasing the entries below the result splits no pack, and so rewrites nothing.
 func (s *Store) PackStart(stream replication.StreamID, id replication.EntryID) replication.EntryID {
 	if s.enter() != nil {
 		return id

@@ -9,11 +9,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable"
 )
 
-// excise removes a span of keys from the database, and puts those of new tables in its place.
+// excise removes a span of keys from the database, and ingests the given tables in its place.
 //
-// Pebble (v2.1.7) keeps what a table has beside the span, from the first key there to the last. But if that key cannot be read,
-// it takes the rest of the table for empty: one damaged block, and all entries behind it are lost, those of other streams among
-// them. So excise reads these keys before, and returns an error if it cannot.
+// If a table extends beyond the span, Pebble (v2.1.7) keeps the part outside, and reads the key next to the span to
+// find where that part begins. If that key cannot be read, Pebble treats the whole part as empty. One damaged block
+// would then lose all entries behind it, including those of other streams. So excise reads these keys first, and
+// returns an error if it cannot.
 func (f *files) excise(span pebble.KeyRange, tables ...string) error {
 	if err := f.checkBeside(span); err != nil {
 		return err
@@ -22,7 +23,7 @@ func (f *files) excise(span pebble.KeyRange, tables ...string) error {
 	return err
 }
 
-// checkBeside reads the keys next to a span in each table that also has others.
+// checkBeside reads the keys on both sides of a span, in each table that extends beyond the span.
 func (f *files) checkBeside(span pebble.KeyRange) error {
 	l, err := f.layoutOf(span)
 	if err != nil {

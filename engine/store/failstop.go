@@ -11,9 +11,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// failure keeps the first error after which the disk is not changed any more.
+// failure holds the store's first fatal error. Once it is set, the disk is never changed again.
 type failure struct {
-	notify func(error) // called once, with it; may be nil
+	notify func(error) // called once, with the first error; may be nil
 	cause  atomic.Pointer[error]
 }
 
@@ -34,20 +34,19 @@ func (f *failure) first() error {
 	return nil
 }
 
-// failstopFS is the file system below Pebble. After the first failed change it makes no
-// further ones. A kernel that fails an fsync may drop the dirty pages and let the next
-// fsync succeed, so a second try could report success for lost data. From then on the disk
-// stays as it is. Pebble is told that its changes succeed, but they are not made. The
-// Store checks failure before it answers a call, so no caller sees such a success.
+// failstopFS is the file system below Pebble. After the first failed change, it makes no more changes to the disk.
+// The reason is that a kernel that fails an fsync may drop the dirty pages and let the next fsync succeed, so a retry
+// could report success for lost data.
 //
-// Passing the error to Pebble is not enough. Pebble repeats a failed flush or compaction,
-// and Apply waits without end for one that never succeeds. After a failed write of the
-// manifest it expects the process to end. If it cannot close a log file or make the next
-// one, it panics, and then unlocks a mutex that is not locked. That ends the process, past
-// any recover.
+// From then on, failstopFS tells Pebble that its changes succeed, but does not make them. The Store checks failure
+// before it answers a call, so no caller sees such a false success.
 //
-// Reads go on as before. A failed removal of a file has no consequence, nor has a failed
-// preallocation.
+// Passing the error to Pebble would not work. Pebble retries a failed flush or compaction, and Apply waits for ever
+// if the retries never succeed. After a failed write of the manifest, Pebble expects the process to end. If it cannot
+// close a log file or create the next one, it panics, and then unlocks a mutex that is not locked. That ends the
+// process in a way that recover cannot catch.
+//
+// Reads continue as before. A failure to remove a file or to preallocate space does not stop the store.
 //
 // One change may fail without stopping the rest: the output of a compaction that finds no
 // space. No caller depends on it. Pebble removes the file, keeps the tables that it wanted
@@ -227,7 +226,8 @@ func (f failstopFile) SyncTo(length int64) (full bool, err error) {
 	return full, nil
 }
 
-// Preallocate does nothing within the reserve, where a new log would take the space that a flush needs.
+// Preallocate does nothing once less than the reserve is free, since a new log would then take the space that a flush
+// needs.
 func (f failstopFile) Preallocate(offset, length int64) error {
 	usage, err := f.fs.GetDiskUsage(f.fs.PathDir(f.name))
 	if f.fs.failure.first() != nil || err == nil && usage.AvailBytes < f.fs.room.reserve {

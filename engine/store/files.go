@@ -60,9 +60,10 @@ func (f *files) inUse(t *damagedFile) bool {
 	return slices.ContainsFunc(l.tables, func(live table) bool { return live.path == t.path })
 }
 
-// tableBytes is Pebble's estimate of the space of the keys low..high in tables and blob files. It is good for whole
-// tables. Of the others, Pebble counts the blocks of keys, and gives each an equal share of the table's values.
-// tableBytes leaves out the block at high, which may hold only keys of other streams.
+// tableBytes returns Pebble's estimate of the space that the keys low..high take in tables and blob files. The
+// estimate is good for tables that lie wholly in the range. For other tables, Pebble counts the blocks of keys, and
+// gives each block an equal share of the table's values. tableBytes leaves out the block at high, which may hold only
+// keys of other streams.
 func (f *files) tableBytes(low, high []byte) (uint64, error) {
 	if string(low) >= string(high) {
 		return 0, nil

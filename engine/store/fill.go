@@ -110,7 +110,7 @@ func (f *filling) index() error {
 	return plain.Close()
 }
 
-// reusedBatchBytes is the size up to which Pebble uses the memory of a batch again.
+// reusedBatchBytes is the size up to which Pebble reuses the memory of a batch.
 const reusedBatchBytes = 4 << 20
 
 // newBatch returns a batch with room for writes. The size is rounded up, so that the memory also fits later batches.
@@ -119,7 +119,7 @@ func (s *Store) newBatch(writes []replication.Write) *pebble.Batch {
 	if size < reusedBatchBytes {
 		size = 1 << bits.Len(uint(size))
 	} else {
-		size += size / 256 // for the keys of its packs: a batch that is too small doubles
+		size += size / 256 // room for the packs' keys, since a batch that is too small doubles in size
 	}
 	return s.db.NewBatchWithSize(size, pebble.WithInitialSizeBytes(size), pebble.WithMaxRetainedSizeBytes(reusedBatchBytes))
 }

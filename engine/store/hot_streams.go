@@ -11,7 +11,7 @@ import (
 // their own, which a trim frees without a compaction or a rewrite. The other streams share
 // files, since many small ones cost more than they save.
 type hotStreams struct {
-	window  int // bytes of all streams after which counting starts again: the size of a memtable
+	window  int // counting restarts after this many bytes of all streams: the size of a memtable
 	hotAt   int // bytes of one window that make a stream hot
 	counted int
 	bytes   map[replication.StreamID]int
@@ -48,8 +48,8 @@ func (b *hotStreams) written(stream replication.StreamID, bytes int) {
 	b.counted = 0
 }
 
-// tableEnd returns the stream before which a table must end if it begins with entries of
-// from; 0 if there is no limit. Any goroutine may call it.
+// tableEnd returns the stream before which a table must end, if the table begins with entries of the stream from. It
+// returns 0 if there is no limit. Any goroutine may call it.
 func (b *hotStreams) tableEnd(from replication.StreamID) replication.StreamID {
 	streams := *b.streams.Load()
 	i, found := slices.BinarySearch(streams, from)

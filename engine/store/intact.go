@@ -6,7 +6,7 @@ import "sync/atomic"
 // of the time that checking its small entries does, and notices a changed byte just as well. The hash covers all that
 // the check depends on, so nothing has to be forgotten when entries are deleted, replaced or damaged.
 //
-// A hash displaces the one in its slot. The slots are enough for about a gigabyte.
+// A new hash replaces the one in its slot. There are enough slots for about a gigabyte of packs.
 type intactPacks [1 << 16]atomic.Uint64
 
 func (s *intactPacks) slot(hash uint64) *atomic.Uint64 { return &s[hash%uint64(len(s))] }

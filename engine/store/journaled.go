@@ -13,7 +13,8 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// journaled is the path of changes once the store has a journal. The package comment has its rules.
+// journaled is the write path of a store that has a journal. It logs each change, and then applies it to the open
+// packs or to Pebble. The package comment lists its rules.
 type journaled struct {
 	store       *Store
 	dir         journal.Dir
@@ -23,7 +24,7 @@ type journaled struct {
 	checkpoints checkpointer
 	unawaited   int // bytes of changes since the last one with a sync; guarded by Store.writing
 
-	awaited atomic.Uint64 // the end of the last change with a sync
+	awaited atomic.Uint64 // the journal position after the last change that asked for a sync
 
 	sealing sync.Mutex // guards sealed
 	sealed  uint64
@@ -93,7 +94,7 @@ func (j *journaled) collect(w *replication.Write) bool {
 
 // lastStored returns the entry above which a stream's open pack has to begin.
 func (j *journaled) lastStored(stream replication.StreamID) replication.EntryID {
-	if j.store.replaying { // Pebble may have the entries already, and closing the pack replaces them
+	if j.store.replaying { // Pebble may already have the entries; closing the pack then replaces them
 		return 0
 	}
 	if e, known := j.store.extents[stream]; known {
@@ -123,7 +124,7 @@ func (j *journaled) sync(end uint64) error {
 	return j.store.failure.first() // see failstopFS
 }
 
-// SyncTimes is that of journal.Writer, and 0 for a store that is read-only.
+// SyncTimes returns the SyncTimes of the journal.Writer, or zeros for a read-only store.
 func (s *Store) SyncTimes() (last, present time.Duration) {
 	if j := s.journaled.Load(); j != nil {
 		return j.writer.SyncTimes()

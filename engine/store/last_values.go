@@ -9,19 +9,18 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// lastValues are the newest state and commit of one stream, as they are stored. The store
-// keeps them in memory for all replicas that run. If a damaged block has states or commits,
-// they are written again from here: see valueCopier.
+// lastValues holds the newest state and commit of one stream, in their stored encoding. The store keeps them in
+// memory for all running replicas. If a damaged block held states or commits, they are rewritten from here: see
+// valueCopier.
 //
 // nil means that there is no such value, and lostValue that it could not be read. The next state reuses the memory
 // of the last one, so it may be read only while Store.writing is held.
 type lastValues struct{ state, commit []byte }
 
-// lostValue takes the place of a state or a commit that may have been lost with a damaged
-// block. It makes the replica a damaged one, like any value that does not match its checksum.
-// Without it the stream would look as if it had never been here, and its replica would start
-// again without its promises. Drop removes it, and so does the next write of a replica that
-// still runs.
+// lostValue takes the place of a state or a commit that may have been lost with a damaged block. It marks the replica
+// as damaged, like any value that does not match its checksum. Without it, the stream would look as if it had never
+// been stored here, and its replica would start again without its promises. Drop removes a lostValue, and so does the
+// next write of a replica that is still running.
 //
 // lostValue is an invalid value, and not a record of its own, because earlier releases must not trust such a replica
 // either: their decoders refuse any value of less than nine bytes as damaged.

@@ -13,7 +13,7 @@ import (
 
 // layout lists files of the database as they were at one moment. Pebble deletes none of them until close.
 type layout struct {
-	tables  []table // by level, and within a level below 0 by key
+	tables  []table // ordered by level, and by key within each level other than 0
 	mapping blob.FileMapping
 	blobs   func(blobID) (blobFile, bool)
 	pin     *pebble.Iterator
@@ -23,7 +23,7 @@ type layout struct {
 type table struct {
 	pebble.TableInfo
 	level      int
-	virtual    bool // it is only a part of its file
+	virtual    bool // the table is only a part of its file
 	path       string
 	fileSize   uint64
 	blobs      []blobID // the blob files that hold its values
@@ -53,7 +53,7 @@ func (f *files) layoutOf(span pebble.KeyRange) (*layout, error) {
 	if err != nil {
 		return nil, err
 	}
-	if f.db.DebugCurrentVersion() != version { // the iterator may have pinned another one
+	if f.db.DebugCurrentVersion() != version { // the iterator may have pinned another version
 		if err := pin.Close(); err != nil {
 			return nil, err
 		}

@@ -20,21 +20,24 @@ import (
 //	sublevel 1  A────B
 //	sublevel 0  A
 //
-// Pebble sees no reason to compact a staircase, or many low piles side by side, so level0 asks the compactor for that.
+// Pebble sees no reason to compact a staircase, or many low piles of tables side by side. So level0 asks the
+// compactor to do it.
 type level0 struct{ store *Store }
 
 const (
-	// manySublevels is where level0 asks for a compaction. Pebble begins its own well before, if it sees a reason.
+	// manySublevels is the number of sublevels at which level0 asks for a compaction. Pebble starts its own much
+	// earlier, if it sees a reason.
 	manySublevels = 40
-	// maxSublevels is where writes wait for that compaction.
+	// maxSublevels is the number of sublevels at which writes wait for that compaction.
 	maxSublevels = 80
-	// manySmallTables is for the tables of states and commits, of which a flush makes two.
+	// manySmallTables is the number of tables of states and commits at which level0 has them compacted. Each flush
+	// makes two such tables.
 	manySmallTables = 2 * maxSublevels
 	// fewSmallTables replaces manySmallTables on a cramped disk.
 	fewSmallTables = 4
 	// stallPoll is how often a write that waits looks at level 0.
 	stallPoll = 10 * time.Millisecond
-	// stallRetry is how often such a write has failed compactions tried again.
+	// stallRetry is how often a waiting write makes failed compactions try again.
 	stallRetry = 2 * time.Second
 )
 
@@ -64,10 +67,12 @@ func (l level0) admit() {
 	}
 }
 
-// compactIfDeep returns the number of sublevels, and has the highest pile of tables compacted if there are many.
+// compactIfDeep returns the number of sublevels. If there are many, it asks the compactor to compact the highest pile
+// of tables.
 //
-// It names a single key. In level 0, Pebble adds all tables that are connected to that key by overlaps, which is the
-// whole pile. In each lower level it takes only the table with that key, where a wide span would rewrite them all.
+// The request names a single key. In level 0, Pebble adds all tables that are connected to that key by overlaps,
+// which is the whole pile. In each lower level Pebble takes only the table with that key, whereas a wide span would
+// rewrite all of them.
 func (l level0) compactIfDeep() int {
 	sublevels := l.store.db.DebugCurrentVersion().L0SublevelFiles
 	if len(sublevels) < manySublevels || l.store.room.lacking() {
@@ -81,8 +86,9 @@ func (l level0) compactIfDeep() int {
 	return len(sublevels)
 }
 
-// compactIfScattered has the states and commits compacted if they are in many tables. If no flush connects the streams,
-// each one leaves a low pile of tiny tables, and Pebble would collect thousands of those.
+// compactIfScattered asks for a compaction of the states and commits if they are spread over many tables. When
+// consecutive flushes have no stream in common, each flush leaves its own low pile of tiny tables, and Pebble would
+// collect thousands of them.
 func (l level0) compactIfScattered() {
 	span, tables := pebble.KeyRange{Start: []byte{format.StateSpace}, End: []byte{format.EntrySpace}}, 0
 	for _, sublevel := range l.store.db.DebugCurrentVersion().L0SublevelFiles {

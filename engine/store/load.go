@@ -15,10 +15,9 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// Streams lists the streams that have a state here, in ascending order. If some keys of
-// states cannot be read, the list also has the streams that have entries; Load reports
-// what is wrong with each. Load still finds a stream that is missing here because it has
-// no entries either.
+// Streams lists the streams that have a state here, in ascending order. If some keys of states cannot be read, it
+// also lists the streams that have entries, and Load reports what is wrong with each. A stream with an unreadable
+// state and no entries is not listed, but Load still reports its damage.
 func (s *Store) Streams() (ids []replication.StreamID, err error) {
 	if err := s.enter(); err != nil {
 		return nil, err
@@ -52,7 +51,7 @@ func (s *Store) list(space byte, found func(replication.StreamID)) error {
 	for valid := it.First(); valid; {
 		id, ok := format.StreamOfPrefix(it.Key())
 		if space != format.EntrySpace && len(it.Value()) == 0 {
-			lost++ // the stream may have been here or not
+			lost++ // a lostValue: the stream may never have been here
 		} else if ok && (space != format.StateSpace || len(it.Key()) == format.StreamKeySize) {
 			found(id)
 		} else {
@@ -99,14 +98,14 @@ func (s *Store) Load(stream replication.StreamID) (l replication.Loaded, ok bool
 		return l, ok, err
 	}
 	s.loadAll.Do(s.rememberAll)
-	if s.salvager.replacedSince(gone) { // the damage may have been only beside this stream
+	if s.salvager.replacedSince(gone) { // the damage may have affected only neighboring streams
 		return s.load(stream)
 	}
 	return l, ok, err
 }
 
-// rememberAll loads all replicas that can be loaded, if the node is starting. The replacement of a damaged table
-// needs their states and ends in memory: see lastValues.
+// rememberAll loads all replicas that can be loaded, if the node is still starting. Replacing a damaged table needs
+// their states, and the ends of their logs, in memory: see lastValues.
 func (s *Store) rememberAll() {
 	if s.batches.Load() > 0 {
 		return
@@ -177,10 +176,10 @@ func (s *Store) readError(stream replication.StreamID, id replication.EntryID, e
 	return fmt.Errorf("stream %d: %w", stream, err)
 }
 
-// tail returns the last entry of a stream, nil if there is none. If its data are damaged,
-// tail returns it without them, provided that its header follows from the entry before.
-// Without a known end of the log the replica could not take part at all, while a damaged
-// entry can be fetched from other members.
+// tail returns the last entry of a stream, or nil if there is none. If the entry's data is damaged, tail returns the
+// entry without data, provided that its chain follows from the entry before. That is worth doing because a replica
+// that does not know the end of its log cannot take part at all, whereas a damaged entry can be fetched from other
+// members.
 func (s *Store) tail(stream replication.StreamID, st *replication.State, commit replication.EntryID) (tail *replication.Entry, err error) {
 	c, err := s.readCursor(stream, 0, format.LastEntryID)
 	if err != nil {

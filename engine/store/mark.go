@@ -8,20 +8,21 @@ import (
 	"github.com/walle-log/walle/replication/incarnation"
 )
 
-// The mark of a data directory is the number of the journal's next record. Every write raises it, and a restart
-// continues it, so it costs no write of its own. Without a journal it was Pebble's sequence number, from
-// which the records go on counting.
+// The mark of a data directory is a counter that only grows, so other nodes can notice a directory that was restored
+// from an old copy (package incarnation). It is the number of the journal's next record. Every write raises it, and a
+// restart continues it, so it needs no write of its own. Before the journal existed, the mark was Pebble's sequence
+// number, and the record numbers continue from there.
 
-// Mark returns the mark after the newest batch of Apply that is durable, 0 before the first. It has risen
-// when Wait returns. SetMeta does not raise it, or nodes that store each other's marks would never be idle.
+// Mark returns the mark after the newest durable batch of Apply, or 0 before the first. The mark has risen by the
+// time that Wait returns. SetMeta does not raise it, or nodes that store each other's marks would never be idle.
 func (s *Store) Mark() incarnation.Mark { return incarnation.Mark(s.mark.Load()) }
 
 // FoundMark returns the mark at which Open found the directory. It is not below any that Mark has returned
 // before, even after a crash.
 func (s *Store) FoundMark() incarnation.Mark { return s.found }
 
-// nextSeqNum returns the sequence number of db's next write. Pebble shows it only as that of a snapshot,
-// so no other one may be open.
+// nextSeqNum returns the sequence number of db's next write. Pebble reveals it only as the sequence number of the
+// earliest snapshot, so no other snapshot may be open.
 func nextSeqNum(db *pebble.DB) incarnation.Mark {
 	snapshot := db.NewSnapshot()
 	defer snapshot.Close()

@@ -29,14 +29,14 @@ type merger struct {
 	cancel context.CancelFunc
 	runs   sync.WaitGroup
 
-	// remaining is how many small files the last pass has left, such as the last one of each hot stream. They do not
-	// count towards the next pass, which would otherwise follow at once. Only run uses it.
+	// remaining is how many small files the last pass has left, such as the last file of each hot stream. They do not
+	// count towards the next pass, which would otherwise start at once. Only run uses this field.
 	remaining int
 }
 
 const (
-	// A pass begins with minSmallBlobs new small files. It compacts the keys around theirs too, so a large database
-	// waits until it has one small file for each Config.FileBytes.
+	// minSmallBlobs is how many new small files start a pass. A pass also compacts the keys near theirs. So a large
+	// database waits longer, until it has one small file for every Config.FileBytes of its size.
 	minSmallBlobs = 128
 
 	// The limits of a round.
@@ -45,8 +45,8 @@ const (
 
 	// mergePause is the least time between two rounds, and between two looks at the files.
 	mergePause = 5 * time.Second
-	// quietRate is in bytes a second. The merger copies no faster than that on average, and waits while appends are
-	// faster, but not longer than maxMergeDelay for a round.
+	// quietRate is a rate in bytes per second. On average, the merger copies no faster than that. It also waits while
+	// appends are faster than that, but delays a round by at most maxMergeDelay.
 	quietRate     = 1 << 20
 	maxMergeDelay = 10 * time.Minute
 )
@@ -144,7 +144,7 @@ type mergeRound struct {
 	keys   uint64          // bytes to compact, without the tables of a single block
 }
 
-// planRound plans a round for the first of some files.
+// planRound plans a round that covers a prefix of the files in small.
 func (m *merger) planRound(small []blobID) (mergeRound, error) {
 	r := mergeRound{files: make(map[blobID]bool)}
 	l, err := m.store.files.layoutOf(allEntries)

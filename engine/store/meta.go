@@ -14,7 +14,7 @@ import (
 // ownerRecord is the name of the meta record that binds the database to its directory.
 const ownerRecord = "node"
 
-// checkOwner returns an error if the database belongs to another node than the stamp.
+// checkOwner returns an error if the database and the directory's stamp name different nodes.
 func (s *Store) checkOwner() error {
 	want := binary.LittleEndian.AppendUint64(nil, uint64(s.Identity().NodeID))
 	got, ok, err := s.getMeta(ownerRecord)

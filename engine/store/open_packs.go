@@ -10,9 +10,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// openPacks holds the newest entries and the commit of each stream, which are in the journal but not in Pebble yet.
-// Pebble's work is for each key, and with many streams a batch has only one entry of each. So appends are collected
-// here until they fill a pack.
+// openPacks holds the newest entries and the commit of each stream, which are in the journal but not yet in Pebble.
+// Pebble's cost is per key, and with many streams a batch has only one entry for each stream. So appends are
+// collected here until they fill a pack.
 //
 // An open pack lies above all entries that Pebble has of its stream. Any write other than an append closes it first.
 // So Pebble always has a stream as it was at some earlier time, and the code that deletes, reclaims and salvages needs
@@ -31,7 +31,7 @@ func newOpenPacks() *openPacks { return &openPacks{of: make(map[replication.Stre
 type openPack struct {
 	format.Pack
 	commit replication.EntryID // 0 if Pebble has the newest
-	shared bool                // a reader may still use the memory of pack
+	shared bool                // a reader may still be using the pack's memory
 	added  int                 // bytes since the last checkpoint
 }
 
@@ -57,8 +57,8 @@ func (p *openPack) fullAt(stream replication.StreamID) int {
 	return format.PackBytes - int(stream%16)*(format.PackBytes/48)
 }
 
-// add adds an append to the pack of its stream. It reports false if the entries do not continue that pack, or do not
-// fit. A new pack must begin above the entry that stored returns.
+// add adds an append to the open pack of its stream. It returns false if the entries do not continue that pack, or do
+// not fit. A new pack must begin above the last stored entry, which the function stored returns.
 func (o *openPacks) add(w *replication.Write, stored func(replication.StreamID) replication.EntryID) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -146,8 +146,8 @@ func (o *openPacks) commitOf(stream replication.StreamID) replication.EntryID {
 	return 0
 }
 
-// snapshot returns the open pack of a stream if it has entries up to last, and otherwise an empty pack. It calls view
-// at the same moment, to open an iterator of Pebble.
+// snapshot returns the open pack of a stream if that pack begins at or below last, and otherwise an empty pack. It
+// calls view under the same lock, so that the caller can open a Pebble iterator that matches the pack.
 func (o *openPacks) snapshot(stream replication.StreamID, last replication.EntryID, view func()) format.Pack {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -26,16 +26,16 @@ type Config struct {
 
 	CacheBytes    int64  // size of the cache for blocks, which also uses what the memtables leave free; 0 is 64 MiB
 	MemTableBytes uint64 // size of a memtable, which collects writes before they go into a table; 0 is 64 MiB, or less on a small disk
-	// MaxMemTableBytes lowers MemTableBytes to save memory; 0 does not. The ballast keeps its size, since a start may
+	// MaxMemTableBytes, if not 0, lowers MemTableBytes to save memory. The ballast keeps its size, since a start may
 	// have to replay the journal of a process that had more memory.
 	MaxMemTableBytes uint64
 
 	FileBytes uint64 // usual size of a new table or blob file; 0 is 8 MiB
 	OpenFiles int    // maximum number of open tables and blob files; 0 is 4096
 
-	// MinFree is how many bytes of the disk are kept free: with less, Space reports that
-	// there is no room for new entries. 0 is 1 GiB, or less on a small disk, if the file
-	// system can tell its size. A negative value turns this off.
+	// MinFree is how many bytes of the disk are kept free. With less, Space reports that there is no room for new
+	// entries. The default, 0, is 1 GiB, or less on a small disk. A negative value turns the check off. So does the
+	// default if the file system cannot report its size.
 	MinFree int64
 
 	Logger *slog.Logger // nil is silent
@@ -90,7 +90,7 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 		Comparer: comparer(),
 		ReadOnly: c.ReadOnly,
 		Logger:   log,
-		// The journal takes its place. Pebble still replays the log of an old directory: see convert.go.
+		// The journal replaces Pebble's log. Pebble still replays the log of an old directory: see convert.go.
 		DisableWAL: true,
 		// The newest stable format of this release of Pebble. FormatNewest would change by
 		// itself with an update of Pebble. This format's log chunks tell a torn end from
@@ -106,20 +106,20 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 		// During a burst, three memtables may fill while one is flushed, before writes
 		// wait. A flush of 64 MiB takes about a tenth of a second.
 		MemTableStopWritesThreshold: maxMemTables,
-		// With many streams, a compaction rewrites nearly all keys of the next level, however few it brings. So L0
-		// collects 24 flushes, half of this threshold, and the level below it is about as large; its size includes the
-		// values. A larger one would be rewritten more often, and a smaller one would add levels.
+		// With many streams, a compaction rewrites nearly all keys of the next level, however few keys it adds. So L0
+		// collects 24 flushes, which is half of this threshold. The level below it is about as large, counting the
+		// values. A larger level would be rewritten more often, and a smaller one would need more levels.
 		L0CompactionThreshold:     48,
 		L0CompactionFileThreshold: 2000,
 		L0StopWritesThreshold:     math.MaxInt32, // see level0
 		LBaseMaxBytes:             16 * int64(c.MemTableBytes),
 		// Use fewer and larger files: a log is read in long runs.
 		FlushSplitBytes: int64(c.FileBytes),
-		// Run one compaction at a time, so that appends keep a core; run a second one only
-		// if the first falls behind, and they do not compete for the last of the disk.
+		// Run one compaction at a time, so that a core is left for appends. Run a second one only if the first falls
+		// behind, and never while they would compete for the last free space.
 		CompactionConcurrencyRange: func() (int, int) {
 			switch {
-			case log.scheduler.waived.Load(): // Pebble may give the first to a large one, which has no room
+			case log.scheduler.waived.Load(): // Pebble may use the first slot for a large one, which has no room
 				return 2, 2
 			case log.separation.diskLow():
 				return 1, 1
@@ -134,7 +134,8 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 
 		BytesPerSync: 1 << 20,
 	}
-	// When the first compaction has fallen behind: by sublevels of L0, or by bytes, which include the values.
+	// These two thresholds say when the first compaction has fallen behind: in sublevels of L0, and in bytes
+	// including the values.
 	o.Experimental.L0CompactionConcurrency = 40
 	o.Experimental.CompactionDebtConcurrency = 64 << 30
 	o.Experimental.LevelMultiplier = 6
@@ -145,8 +146,8 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 	for i := range o.Levels {
 		// Blocks are large, since scans read whole blocks and point reads are rare.
 		o.Levels[i].BlockSize = blockBytes
-		// A large entry does not join a block of small ones: each read of these would
-		// unpack it too.
+		// Keep a large entry out of a block of small ones, or each read of a small entry would decompress the large
+		// one too.
 		o.Levels[i].BlockSizeThreshold = 1
 		o.Levels[i].IndexBlockSize = 128 << 10
 		// No bloom filters: the store never looks up keys that do not exist.
@@ -168,12 +169,13 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 
 // spanPolicy says where tables end, and which values stay in them.
 //
-// The few small keys that change with every batch have a table apart from the entries.
-// In a shared table they would make it span the whole log, and each compaction would
-// rewrite everything in between. The records of the node have their own table as well,
-// so that damage to the states of some streams does not keep the node from opening.
-// States and commits are apart so that the last key of a table of states tells which
-// streams it can have had: see valueCopier.
+// The few small keys that change with every batch are kept in tables apart from the entries. Otherwise they would
+// make a table span the whole log, and each compaction would rewrite everything in between.
+//
+// The node's records have their own table as well, so that damage to the states of some streams does not keep the
+// node from opening. States and commits are kept apart, so that the last key of a table of states shows which streams
+// it can have held: see valueCopier.
+//
 // Only the values of entries go into blob files. Hot streams have files of their own: see hotStreams.
 func spanPolicy(hot *hotStreams) pebble.SpanPolicyFunc {
 	return func(start []byte) (pebble.SpanPolicy, []byte, error) {
@@ -191,10 +193,9 @@ func spanPolicy(hot *hotStreams) pebble.SpanPolicyFunc {
 	}
 }
 
-// comparer is Pebble's own, except that the index has the last key of each block, and not
-// a shorter one between that key and the next block's first. A pack has the key of its
-// last entry. With a shorter key in the index, half of the seeks for the other entries of
-// a pack would first read the previous block in vain.
+// comparer returns Pebble's default comparer with one change: the index holds the last key of each block, and not a
+// shortened separator. A pack is stored under the key of its last entry. With shortened separators, half of the seeks
+// for the other entries of a pack would first read the previous block in vain.
 func comparer() *pebble.Comparer {
 	c := *pebble.DefaultComparer
 	c.Separator = func(dst, last, next []byte) []byte { return append(dst, last...) }
@@ -241,9 +242,10 @@ const statisticsPause = 100 * time.Millisecond
 
 // backgroundError logs an error of Pebble's own goroutines.
 //
-// After it opens, Pebble (v2.1.7) loads the statistics of all tables, and repeats that at once until it succeeds. So a
-// table that can be neither opened nor replaced would take a processor and flood the log. Only that caller may be
-// paused, because the others hold Pebble's mutex, and only the stack tells them apart.
+// After it opens, Pebble (v2.1.7) loads the statistics of all tables, and retries without a pause until it succeeds.
+// So a table that can be neither opened nor replaced would occupy a processor and flood the log. backgroundError
+// therefore pauses that goroutine. It must not pause other callers, because they hold Pebble's mutex. Only the stack
+// trace tells the callers apart.
 func (l logger) backgroundError(err error) {
 	switch {
 	case bytes.Contains(debug.Stack(), []byte("scanReadStateTableStats")): // the reads of that table report its error

@@ -10,7 +10,7 @@ import (
 
 // pace spreads flushes and compactions over time, since appends need the processors and the disk.
 type pace struct {
-	hurryAt int64 // value of filled from which on a flush does not pause
+	hurryAt int64 // a flush stops pausing once filled reaches this value
 
 	total   atomic.Int64 // bytes applied since the start
 	filled  atomic.Int64 // bytes applied since the last flush began
@@ -26,7 +26,7 @@ const (
 	noPause    = 0
 	shortPause = 1
 	longPause  = 5
-	// firstFlushPause is that of a flush while the next memtable is empty.
+	// firstFlushPause is the pause of a flush while the next memtable is still empty.
 	firstFlushPause = 20
 
 	// minRun is how long the work goes on between two pauses.
@@ -51,8 +51,8 @@ func (p *pace) flushBegins() {
 
 func (p *pace) idle() bool { return time.Since(time.Unix(0, p.applied.Load())) > idleAfter }
 
-// flushPause gets shorter as the next memtable fills. So a flush takes most of the time that it has, at any rate of
-// appends, and still ends before the next checkpoint is due.
+// flushPause returns the pause for a flush. The pause gets shorter as the next memtable fills. So at any rate of
+// appends, a flush spreads over most of the available time, and still ends before the next checkpoint is due.
 func (p *pace) flushPause() int {
 	if p.idle() || p.urgent.Load() {
 		return noPause
@@ -60,7 +60,7 @@ func (p *pace) flushPause() int {
 	return int(firstFlushPause * max(0, p.hurryAt-p.filled.Load()) / p.hurryAt)
 }
 
-// compactionPause is for a compaction that writes the named file.
+// compactionPause returns the pause for a compaction that writes the named file.
 func (p *pace) compactionPause(name string) int {
 	switch {
 	case p.outputs.Load() > 1: // Pebble starts a second compaction if the first has fallen behind

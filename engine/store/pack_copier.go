@@ -10,18 +10,20 @@ import (
 	"github.com/walle-log/walle/engine/store/format"
 )
 
-// packCopier writes packs again as they are, so that they leave their blob files.
+// packCopier writes packs to the memtable again, unchanged, so that their old blob files can be deleted.
 //
-// Appends must not wait for its reads, so it holds Store.writing only to write a few packs. A trim, a truncation or a
-// drop may come between the read and the write, and the copy would then bring deleted entries back. So a pack is
-// written only if its key still refers to the file from which it was read. A newer value is never in the same file.
+// Appends must not wait for the copier's reads, so it holds Store.writing only to write a few packs. A trim, a
+// truncation or a drop may come between the read and the write, and the copy would then bring deleted entries back.
+// So a pack is written only if its key still refers to the file from which it was read. A newer value is never in the
+// same file.
 type packCopier struct {
 	store     *Store
 	read      []readPack // not written yet
 	readBytes uint64     // of their values
 	unflushed uint64     // bytes written since the last flush
 
-	// deleted has the keys that need setAgain. If all keys got that, tableDeletions would list them all for ever.
+	// deleted holds the keys that need setAgain. Using setAgain for all keys would make tableDeletions list all of
+	// them for ever.
 	deleted map[packKey]bool
 }
 
@@ -36,7 +38,7 @@ const (
 	maxCopiedBytes = 64 << 10
 )
 
-// copy copies the packs in a span whose values are in some files, and flushes them.
+// copy copies the packs in span whose values are in the given files, and flushes them.
 func (c *packCopier) copy(ctx context.Context, span pebble.KeyRange, files map[blobID]bool) (err error) {
 	if c.deleted, err = c.store.files.deletionsIn(span); err != nil {
 		return err

@@ -17,7 +17,7 @@ import (
 	"github.com/walle-log/walle/internal/backoff"
 )
 
-// What can keep a purge from its end, although the store works.
+// These errors can keep a purge from finishing, although the store still works.
 var (
 	ErrNoRoom       = errors.New("the disk has too little free space")
 	ErrDamagedFiles = errors.New("damaged files are kept")
@@ -33,8 +33,8 @@ var (
 //  4. Pebble rewrites each blob file that has a value without a key.
 //  5. Pebble deletes the replaced files, once no iterator uses them.
 //
-// Steps 3 to 5 end when the files show their result, whichever compaction has brought it about. No step changes what a
-// reader or a replay finds, so a crash only loses work.
+// Steps 3 to 5 end as soon as the files show the wanted result, no matter which compaction produced it. No step
+// changes what a reader or a replay finds, so a crash only loses work.
 func (s *Store) Purge(ctx context.Context, progress func(step string, bytesLeft uint64)) error {
 	p := &purge{store: s, journaled: s.journaled.Load(), progress: progress}
 	if s.config.ReadOnly {
@@ -61,13 +61,13 @@ type purge struct {
 }
 
 const (
-	// lookPause is how many times longer a purge pauses than its last look at the files has taken.
+	// lookPause is the length of a purge's pause, as a multiple of the time that its last check of the files took.
 	lookPause = 20
 	// removalTimeout is far longer than a compaction takes, or a read keeps its iterator.
 	removalTimeout = 5 * time.Minute
 )
 
-// asUser runs a short part of the purge. Close waits only for that part.
+// asUser runs a short part of the purge as a registered user of the store. Close waits only for that part.
 func (p *purge) asUser(do func() error) error {
 	if err := p.store.enter(); err != nil {
 		return err
@@ -109,7 +109,7 @@ func (p *purge) wipeJournal(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// await looks at the files until a step has no bytes left.
+// await calls look repeatedly with the current files, until look reports that the step has no bytes left.
 func (p *purge) await(ctx context.Context, step string, look func(*layout) (bytesLeft uint64, err error)) error {
 	for delay := (backoff.Delay{Min: time.Millisecond, Max: 500 * time.Millisecond}); ; {
 		began, left := time.Now(), uint64(0)
@@ -163,7 +163,7 @@ func (p *purge) errDamaged() error {
 // compactKeys waits until the keys from before the purge are all in the last level, and no table is only a part of its file.
 func (p *purge) compactKeys(ctx context.Context) error {
 	s := p.store
-	var end pebble.SeqNum // above those keys
+	var end pebble.SeqNum // a sequence number above all keys from before the purge
 	return p.await(ctx, "compacting tables", func(l *layout) (left uint64, err error) {
 		if end == 0 {
 			end = l.lastSeqNum() + 1
@@ -193,8 +193,8 @@ func (p *purge) compactKeys(ctx context.Context) error {
 	})
 }
 
-// rewriteBlobs waits until no blob file has more than its live values. It is not enough that a file has been
-// rewritten: the rewrite may have begun while the dead values still had their keys.
+// rewriteBlobs waits until no blob file holds dead values. It is not enough that a file has been rewritten, because
+// the rewrite may have begun while the dead values still had their keys.
 func (p *purge) rewriteBlobs(ctx context.Context) error {
 	s := p.store
 	s.separation.purging.Store(true)
@@ -261,7 +261,7 @@ func (p *purge) awaitRemovals(ctx context.Context) error {
 // finish makes the removals durable, and looks for the files that only an operator may remove.
 func (p *purge) finish() error {
 	s := p.store
-	s.writing.Lock() // excludes a salvage, so the file can only be left from a crash
+	s.writing.Lock() // no salvage can run now, so the file can only be left over from a crash
 	err := s.files.disk.Remove(s.dir.File(datadir.SalvageName))
 	s.writing.Unlock()
 	if err != nil && !oserror.IsNotExist(err) {

@@ -16,15 +16,18 @@ import (
 const (
 	// muchTrimmed is how many trimmed bytes are worth reclaiming while there is enough space, unless the disk is small.
 	muchTrimmed = 64 << 20
-	// compactionGain is how many times more a compaction must free than it writes, while there is enough space.
+	// compactionGain is how many bytes a compaction must free for each byte that it writes, while there is enough
+	// space.
 	compactionGain = 8
-	// maxCompacted is how many bytes of tables one span of the compactor should have, since other compactions wait for it.
+	// maxCompacted limits the size of the tables in one span of the compactor, since other compactions wait for that
+	// span.
 	maxCompacted = 32 << 20
 	// minCut is the size of the smallest table without blob files that is worth a cut.
 	minCut = 64 << 10
 
-	// restPerMiB is how long reclaim waits after it has had a MiB of tables compacted, which takes about a fiftieth of
-	// that in processor time. Otherwise a pass of retention would have the same tables compacted for every few streams.
+	// restPerMiB is how long reclaim rests for each MiB of tables that it has had compacted. The compaction takes
+	// about a fiftieth of that in processor time. Without the rest, a pass of retention would compact the same tables
+	// again after every few streams.
 	restPerMiB = 10 * time.Second
 	maxRest    = time.Minute
 )
@@ -35,10 +38,11 @@ type reclaimer struct {
 	restUntil time.Time // reclaim waits until then, unless the disk is nearly full; space.mu guards it
 }
 
-// reclaim frees the space of dead entries once so many bytes have died since the last time; with 0, once any have.
+// reclaim frees the space of dead entries, if at least the given number of bytes has died since the last time. If
+// bytes is 0, any dead entry is enough.
 //
-// It cuts out the tables that hold nothing else, which needs no free space and frees their blob files too. The other
-// dead keys share tables with live ones, and have to be compacted.
+// reclaim first cuts out the tables that hold only dead entries. That needs no free space, and frees their blob files
+// too. The other dead keys share tables with live ones, and have to be compacted.
 func (r *reclaimer) reclaim(bytes uint64) {
 	s := r.store
 	for _, d := range s.trims.unmeasured() {
@@ -56,7 +60,7 @@ func (r *reclaimer) reclaim(bytes uint64) {
 	r.cutDead()
 	written := r.compactDead(s.trims.list(), r.entryTables(), urgent)
 	r.warnKept(r.compactParts())
-	s.compactor.retry() // they have less to write now
+	s.compactor.retry() // waiting compactions have less to write now
 	r.restUntil = time.Now().Add(min(maxRest, time.Duration(scale(uint64(restPerMiB), written, 1<<20))))
 }
 
@@ -71,8 +75,8 @@ func (r *reclaimer) entryTables() []table {
 	return l.tables
 }
 
-// findDropped tells Store.trims of the streams that were dropped before the start, and still fill tables of their own.
-// Their keys never change again, so no compaction for new entries would come to them. hosted must be in order.
+// findDropped tells Store.trims about streams that were dropped before the start, and still have tables of their own.
+// Their keys never change again, so no compaction for new entries would ever reach them. hosted must be sorted.
 //
 // A wrong guess loses nothing: cut checks that the entries are deleted, and a compaction keeps those that are not.
 func (r *reclaimer) findDropped(hosted []replication.StreamID) {
@@ -117,9 +121,9 @@ func (r *reclaimer) measure(d deadEntries) {
 	r.warnKept(err)
 }
 
-// compactDead has the dead keys of neighboring streams compacted together, where that frees enough or space is urgent.
-// The streams must be in order. Compactions for new entries drop the remaining keys in passing. It returns the size of
-// the tables that will be compacted.
+// compactDead queues compactions for the dead keys of neighboring streams, where that frees enough space or space is
+// urgently needed. Compactions for new entries will drop the remaining dead keys as a side effect. dead must be
+// sorted by stream. compactDead returns the size of the tables that will be compacted.
 func (r *reclaimer) compactDead(dead []deadEntries, tables []table, urgent bool) uint64 {
 	if len(dead) == 0 {
 		return 0
@@ -161,12 +165,11 @@ func (r *reclaimer) warnKept(err error) {
 	}
 }
 
-// cut deletes, unread, the tables that hold only entries of a stream up to dead. It only frees space: it returns an
-// error unless a batch has deleted all these entries already.
+// cut deletes the tables that hold only entries of a stream up to dead, without reading them. It only frees space,
+// and never changes what readers see: it returns an error unless a batch has already deleted all these entries.
 //
-// No crash can leave a state without the trim and without the entries. The range deletion
-// and the state that was written with it are in the same memtable, or in tables already,
-// and Pebble flushes a memtable that overlaps the range before it cuts.
+// A crash cannot remove the entries but lose the state that records the trim. The range deletion and that state are
+// in the same memtable, or already in tables, and Pebble flushes a memtable that overlaps the range before it cuts.
 func (r *reclaimer) cut(stream replication.StreamID, dead replication.EntryID) error {
 	runs, err := r.tablesWithin(entriesUpTo(stream, dead))
 	if err != nil || len(runs) == 0 {
@@ -194,8 +197,8 @@ func (r *reclaimer) cut(stream replication.StreamID, dead replication.EntryID) e
 
 // tablesWithin returns, for each level, the span of its tables that lie within span and hold entries.
 //
-// A wider cut would take dead keys out of a table that stays, together with their deletion. That table would keep all
-// its blob files, and no compaction would have a reason to come to it.
+// A wider cut would remove dead keys, and their deletion, from a table that stays. That table would keep all its blob
+// files, and Pebble would never have a reason to compact it.
 func (r *reclaimer) tablesWithin(span pebble.KeyRange) (runs []pebble.KeyRange, err error) {
 	l, err := r.store.files.layoutOf(span)
 	if err != nil {
@@ -215,8 +218,8 @@ func (r *reclaimer) tablesWithin(span pebble.KeyRange) (runs []pebble.KeyRange, 
 	return runs, nil
 }
 
-// compactDeletions has all tables compacted that may have deletions: those above the last level. That also frees what
-// trims does not know of, such as streams that were dropped before the start.
+// compactDeletions queues a compaction for every table above the last level, since any of them may hold deletions.
+// That also frees entries that Store.trims does not know of, such as streams that were dropped before the start.
 func (r *reclaimer) compactDeletions() error {
 	l, err := r.store.files.layoutOf(allEntries)
 	if err != nil {
@@ -231,10 +234,10 @@ func (r *reclaimer) compactDeletions() error {
 	return nil
 }
 
-// compactParts has the tables compacted that are only a part of their file. Such a table keeps the values of the
-// whole file. Pebble would never free them, or rewrite their blob files again and again, before all others. Pebble's
-// Compact skips a table that no newer table overlaps, so compactParts first writes the table's first key again,
-// unchanged.
+// compactParts queues a compaction for each virtual table, which is a table that uses only a part of its file. Such a
+// table keeps the values of the whole file alive. Pebble would either never free them, or rewrite their blob files
+// again and again, ahead of all others. Pebble's Compact skips a table that no newer table overlaps, so compactParts
+// first writes the table's first key again, unchanged.
 func (r *reclaimer) compactParts() error {
 	return r.compactPartsIf(func(t *table) bool { return len(t.blobs) > 0 })
 }

@@ -35,7 +35,7 @@ func (s *Store) Reread(stream replication.StreamID, from, to replication.EntryID
 	}
 	defer l.close()
 	below := func(r *tableReader) bool { return bytes.Compare(r.key.UserKey, last) < 0 }
-	finished := -1 // the level in which a table has begun at or above last
+	finished := -1 // a level whose remaining tables all lie above last
 	for _, t := range l.tables {
 		if t.level == finished {
 			continue
@@ -55,9 +55,9 @@ func (s *Store) Reread(stream replication.StreamID, from, to replication.EntryID
 // DamageFound returns how many damaged files and bad sectors have been found since the start.
 func (s *Store) DamageFound() uint64 { return s.damaged.found.Load() + s.sectors.Found() }
 
-// RereadStart reads what the next start needs: the stamp, the log, the manifest, the sizes of all files, the node's
-// records and the states of its replicas. It writes a damaged log or state again from memory, and returns a
-// datadir.Error for other damage.
+// RereadStart reads everything that the next start needs: the stamp, the log, the manifest, the sizes of all files,
+// the node's records and the states of its replicas. It rewrites a damaged log or state from memory. For other damage
+// it returns a datadir.Error.
 func (s *Store) RereadStart() error {
 	if err := s.enter(); err != nil {
 		return err
@@ -107,8 +107,10 @@ func (s *Store) RereadStart() error {
 }
 
 // RereadSome reads the entries of randomly chosen tables, about twice as much as the cache can hold. In a small store
-// that is everything, and in a large one most scans reach the files anyway. It calls pace with the size of each piece that
-// it has read, and stops if pace returns false. No file is open during that call, so a pause does not delay the freeing of space.
+// that is everything, and in a large store most scans reach the files anyway.
+//
+// After each piece, it calls pace with the size of that piece, and stops if pace returns false. No file is open
+// during that call, so a pause does not delay the freeing of space.
 func (s *Store) RereadSome(pace func(bytes int) bool) error {
 	if err := s.enter(); err != nil {
 		return err

@@ -14,24 +14,26 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// salvager replaces the damagedFiles. For blob files, see replaceBlob.
+// salvager replaces damaged files with copies of what can still be read. This comment is about tables. For blob
+// files, see replaceBlob.
 //
-// Writing a damaged entry again does not repair its table. Pebble merges all versions of a
-// key from all tables, so a scan still fails on the damaged block below the new entry. Nor
-// can a compaction get past that block, so the levels above fill up until writes stop. So
-// the whole table is replaced. Pebble can only replace a span of keys in all its tables at once, so
-// every key between the table's first and last one is copied to a new table, from whichever file has it:
-// see entryCopier and valueCopier. Only the entries in damaged blocks are missing afterwards,
-// and the replica fetches them like any damaged entry.
+// Writing a damaged entry again does not repair its table. Pebble merges all versions of a key from all tables, so a
+// scan still fails on the damaged block below the new entry. A compaction cannot get past that block either, so the
+// levels above fill up until writes stop.
 //
-// A replica must never come back with a shorter log, or with older promises, than it had. So
-// what may have been the end of a log is replaced by an entry that cannot be read, and a state
-// by that in memory, or by a lostValue. These are in the new table, so no crash can separate
-// them from the loss. Load takes such a replica for damaged, as it did before, and so do the
-// earlier releases.
+// So the salvager replaces the whole table. Pebble can only replace a span of keys in all its tables at once.
+// Therefore every key between the table's first and last key is copied to a new table, from whichever file has it:
+// see entryCopier and valueCopier. Afterwards only the entries of the damaged blocks are missing, and the replica
+// fetches them like any damaged entry.
 //
-// No entries change meanwhile, since Store.writing is held. Apply replaces tables before its own writes. A read that
-// has failed does so too, and tries again: its entries may be intact in another table, and would become a gap.
+// A replica must never come back with a shorter log, or with older promises, than it had. So if a lost entry may have
+// been the end of a log, the salvager stores an unreadable entry in its place. A lost state is replaced by the copy
+// in memory, or by a lostValue. These substitutes are in the new table, so a crash cannot leave the loss without
+// them. Load then still reports the replica as damaged, and so do earlier releases.
+//
+// No entries change during a salvage, since Store.writing is held. Apply replaces damaged tables before its own
+// writes. A read that has failed replaces them too, and then tries again. Its entries may be intact in another table,
+// and would otherwise become a gap needlessly.
 type salvager struct{ store *Store }
 
 // replaceDamaged replaces the tables in which damage was found. A table that cannot be
@@ -64,8 +66,8 @@ func (v *salvager) replaceIfDue() {
 	}
 }
 
-// replacedSince replaces the tables that are due, for a read that has failed. It reports whether the read is worth
-// another try: gone is damagedFiles.gone from before it began.
+// replacedSince replaces the tables that are due, on behalf of a read that has failed. It reports whether the read is
+// worth another try. gone is the value of damagedFiles.gone from before the read.
 func (v *salvager) replacedSince(gone uint64) bool {
 	s := v.store
 	if s.config.ReadOnly || s.failure.first() != nil {
@@ -77,8 +79,8 @@ func (v *salvager) replacedSince(gone uint64) bool {
 	return s.damaged.gone.Load() > gone
 }
 
-// findDamageAtCuts reads the packs that writes cut in two, so that a damaged table in the way is replaced
-// first. erase cannot keep the lower part of a pack that it cannot read.
+// findDamageAtCuts reads the packs that the writes will split, so that a damaged table in the way is replaced first.
+// erase cannot keep the lower part of a pack that it cannot read.
 func (v *salvager) findDamageAtCuts(writes []replication.Write) {
 	for i := range writes {
 		w := &writes[i]
@@ -105,8 +107,8 @@ func (v *salvager) touch(stream replication.StreamID, id replication.EntryID) {
 	}
 }
 
-// checkStays fails the store if a damaged table stays and compactions can no longer make room for
-// writes because of it. Pebble would let the next writes wait, without an end and without an error.
+// checkStays fails the store if a damaged table cannot be replaced, and blocks compactions so much that writes are
+// about to stall. Otherwise the next writes would wait for ever, without an error.
 func (v *salvager) checkStays() error {
 	why := v.store.damaged.stays.Load()
 	if why == nil || v.store.db.Metrics().Levels[0].Sublevels < maxSublevels-maxMemTables {
@@ -152,7 +154,7 @@ func (v *salvager) replaceKeysOf(t *damagedFile) error {
 	}
 }
 
-// replaceSpan puts the keys that write writes in the place of a span.
+// replaceSpan replaces a span of the database with the keys that the function write adds to a new table.
 func (v *salvager) replaceSpan(span pebble.KeyRange, write func(*sstable.Writer) (keys int, err error)) error {
 	s := v.store
 	size, err := s.files.tableBytes(span.Start, span.End)
@@ -180,7 +182,7 @@ func (v *salvager) replaceSpan(span pebble.KeyRange, write func(*sstable.Writer)
 	return s.files.excise(span, path)
 }
 
-// checkRoomFor returns an error if a copy of so many bytes would fill the disk, which would end the process.
+// checkRoomFor returns an error if a copy of the given size would fill the disk, which would end the process.
 func (v *salvager) checkRoomFor(size uint64) error {
 	usage, err := v.store.config.FS.GetDiskUsage(v.store.config.Dir)
 	if need := size + lastReserve(v.store.space.reserve); err == nil && usage.AvailBytes < need {

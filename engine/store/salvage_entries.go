@@ -14,11 +14,12 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// entryCopier copies the entries in the span of a damaged table, from all tables that have some.
+// entryCopier copies the entries in the span of a damaged table, from all tables that overlap the span.
 //
-// An iterator of the database cannot do that. It fails at every key that a damaged block may have had, so
-// a block with one entry each of streams 1 and 9 hides all of streams 2 to 8, in whichever file they are. The
-// copier reads each table by itself, and merges them as Pebble does: the newest version of a key counts.
+// An iterator of the database cannot do that, because it fails at every key that a damaged block may have held. For
+// example, a damaged block with one entry each of streams 1 and 9 hides all of streams 2 to 8, whichever file they
+// are in. So the copier reads each table separately, and merges them as Pebble does: the newest version of a key
+// wins.
 //
 // The damaged block may have had a newer version, or the deletion, of a key in an older table:
 //
@@ -26,8 +27,9 @@ import (
 //  2. The writer of term 2 replaces it by another entry 7, which is committed, and is written to table B.
 //  3. The block of B is damaged. The entry in A is intact, and must never be returned.
 //
-// So such a key is in doubt, and is copied only as far as the stream's state confirms it: see verified. If the copier
-// leaves out any entry that was not trimmed, the file with that entry is kept beside the damaged file.
+// So such a key is in doubt, and its entries are copied only as far as the stream's state confirms them: see
+// verified. If the copier leaves out an entry that was not trimmed, it saves that entry's file beside the damaged
+// file.
 type entryCopier struct {
 	store *Store
 	span  pebble.KeyRange
@@ -36,13 +38,13 @@ type entryCopier struct {
 
 	layout  *layout
 	blobs   *blobReader
-	waiting []*tableReader // not opened yet, by their first key
+	waiting []*tableReader // tables not opened yet, sorted by their first key
 	open    []*tableReader
 	damaged []*tableReader
-	kept    map[string]bool // files
+	kept    map[string]bool // the files that were saved in the directory of damaged files
 
-	streams []replication.StreamID // those in the span that have a state, from the current one on
-	log     *copiedLog             // of the current stream; nil between two
+	streams []replication.StreamID // the streams in the span that have a state, from the current one on
+	log     *copiedLog             // the current stream's log; nil between two streams
 }
 
 // copiedLog is what the copier knows of one stream.
@@ -57,7 +59,8 @@ type copiedLog struct {
 	unsure    replication.EntryID // the last key in doubt whose entry cannot be read
 }
 
-// widerDamage means that another damaged table reaches beyond the span. Neither can be replaced without the other: see excise.
+// widerDamage means that another damaged table extends beyond the span. Neither table can be replaced without the
+// other: see excise.
 type widerDamage struct{ span pebble.KeyRange }
 
 func (*widerDamage) Error() string { return "another table is damaged" }
@@ -191,7 +194,7 @@ func (c *entryCopier) moved(r *tableReader, err error) error {
 	return c.keep(r)
 }
 
-// keep keeps a table, with the blob files that hold its entries.
+// keep saves a table in the directory of damaged files, with the blob files that hold its entries.
 func (c *entryCopier) keep(r *tableReader) error {
 	if c.kept[r.path] {
 		return nil
@@ -247,9 +250,10 @@ func (c *entryCopier) copy(r *tableReader) error {
 	return c.set(high, p.Part(low, high).Value)
 }
 
-// verified returns the entries of a pack, from low on, that belong to the log: they are not trimmed, and have the term
-// that the state gives them, if it still has one. Two entries with the same id and term are the same (I4). A replica
-// without its state never runs again, so all its entries are kept.
+// verified returns the entries of a pack, from low on, that belong to the log. An entry belongs to it if it is not
+// trimmed, and has the term that the state's history gives it, as far as the history goes back. That is enough,
+// because two entries with the same id and term are the same (I4). A replica that has lost its state never runs
+// again, so all its entries are kept.
 func (l *copiedLog) verified(p *format.Pack, low replication.EntryID) (from, to replication.EntryID) {
 	if l.stateLost {
 		return low, p.Last
@@ -305,7 +309,8 @@ func newCopiedLog(s *Store, stream replication.StreamID) (*copiedLog, error) {
 	return l, nil
 }
 
-// endLogsBefore ends the logs of the streams below next, also those of which nothing was copied; all if next is nil.
+// endLogsBefore finishes the logs of the streams below next, including logs of which nothing was copied. If next is
+// nil, it finishes all logs.
 func (c *entryCopier) endLogsBefore(next *replication.StreamID) error {
 	for ; len(c.streams) > 0 && (next == nil || c.streams[0] < *next); c.streams = c.streams[1:] {
 		if c.log == nil || c.log.stream != c.streams[0] {
@@ -323,9 +328,10 @@ func (c *entryCopier) endLogsBefore(next *replication.StreamID) error {
 	return nil
 }
 
-// lostEnd returns where the current log may have ended, if that entry is lost; otherwise 0. An entry that cannot be
-// read takes its place. If it were just missing, the replica would forget what it has acknowledged, and pass for a shorter
-// log than it is. A missing entry in the middle can be fetched again.
+// lostEnd returns the entry at which the current log may have ended, if that entry is lost. Otherwise it returns 0.
+// The caller stores an unreadable entry in its place. If the entry were simply missing, the replica would forget what
+// it has acknowledged, and its log would seem shorter than it is. A missing entry in the middle needs no substitute,
+// since it can be fetched again.
 func (c *entryCopier) lostEnd() replication.EntryID {
 	l := c.log
 	end := l.unsure

@@ -11,10 +11,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// valueCopier copies the states and commits of a damaged table. Those that cannot be read are
-// written again from memory. If a stream is not there either, its replica does not run, and
-// lostValue keeps it from ever running again. The ids of such streams are lost with their
-// keys, so every id within the damage gets a lostValue, whether it has been here or not.
+// valueCopier copies the states and commits of a damaged table. Values that cannot be read are rewritten from memory.
+// If a stream's values are not in memory either, its replica is not running, and a lostValue keeps it from ever
+// running again. The ids of such streams are lost with their keys. So every id in the damaged range gets a lostValue,
+// whether or not that stream was ever stored here.
 type valueCopier struct {
 	store *Store
 	table *damagedFile
@@ -23,8 +23,8 @@ type valueCopier struct {
 	keys  int
 }
 
-// maxLost is how many streams may lie within damage. Ids are given out in sequence, but the
-// recovery of a cluster leaves out a million.
+// maxLost is how many stream ids a damaged range may span. Ids are given out in sequence, but the recovery of a
+// cluster skips a million.
 const maxLost = 4 << 20
 
 func (c *valueCopier) run() error {
@@ -66,7 +66,8 @@ func (c *valueCopier) set(key, value []byte) error {
 	return c.to.Set(key, value)
 }
 
-// skip writes the values from next up to the next one that can be read.
+// skip passes over a damaged range, from next up to the next readable key. It writes a substitute for each value in
+// that range.
 func (c *valueCopier) skip() error {
 	space := c.next[0]
 	from, end := streamAfter(c.next), streamAfter(c.table.high)
@@ -103,8 +104,7 @@ func (c *valueCopier) skip() error {
 	return nil
 }
 
-// find returns the next key that can be read, nil if there is none in the table. It may pass
-// over a few.
+// find returns the next key that can be read, or nil if the table has none. It may miss a few readable keys.
 func (c *valueCopier) find(from, end replication.StreamID) (key []byte, err error) {
 	const stride = 64
 	_, err = search(replication.EntryID(from), replication.EntryID(end-1), stride, func(id replication.EntryID) (probeResult, error) {

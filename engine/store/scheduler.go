@@ -12,10 +12,10 @@ import (
 // a failed compaction of level 0 at once, so a table that cannot be read takes a whole processor. A pause in the
 // file system would not help: such a compaction may fail before it creates a file.
 //
-// Pebble asks with TrySchedule. Once it has been refused it waits until grant calls it back.
+// Pebble asks for permission by calling TrySchedule. After a refusal, it waits until grant calls it back.
 type scheduler struct {
 	granting sync.Mutex  // held while Pebble is asked for a compaction, which takes Pebble's mutex
-	waived   atomic.Bool // neither the hold nor the pause counts: see compactor.rush. It changes with mu held
+	waived   atomic.Bool // waived suspends the hold and the pause: see compactor.rush. It changes only with mu held
 
 	mu      sync.Mutex             // guards below; taken with Pebble's mutex held
 	db      pebble.DBForCompaction // nil while the database is not open
@@ -45,7 +45,7 @@ func (s *scheduler) failed() time.Time {
 	return s.until
 }
 
-// resume ends a pause whose cause is gone.
+// resume ends the current pause. Call it when the cause of the failure is gone.
 func (s *scheduler) resume() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -53,7 +53,7 @@ func (s *scheduler) resume() {
 	s.grantInLocked(0)
 }
 
-// hold keeps compactions from starting, or ends that.
+// hold keeps compactions from starting while held is true.
 func (s *scheduler) hold(held bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -63,7 +63,7 @@ func (s *scheduler) hold(held bool) {
 	s.held = held
 }
 
-// waive suspends the hold and the pause until the next failure, or ends that.
+// waive, if waived is true, suspends the hold and the pause until the next failure. Otherwise it restores them.
 func (s *scheduler) waive(waived bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -78,10 +78,12 @@ func (s *scheduler) idle() bool {
 	return s.running == 0 && s.freeLocked()
 }
 
-// ifPebbleIsFirst calls cancel if the next compaction is one that Pebble puts before all manual ones. Only then is it
-// safe to cancel a manual one: Pebble (v2.1.7) remembers its next compaction, and panics if that has been cancelled.
-// While a compaction waits, Pebble chooses anew only when it is asked with granting held. So cancel must not return
-// before the manual one has left Pebble's queue.
+// ifPebbleIsFirst calls cancel if the next compaction is an automatic one, which Pebble runs before all manual ones.
+// Only then is it safe to cancel a manual compaction, because Pebble (v2.1.7) remembers its next compaction, and
+// panics if that one was cancelled.
+//
+// While a compaction waits, Pebble picks a new one only when it is asked with granting held. So cancel must not
+// return before the manual compaction has left Pebble's queue.
 func (s *scheduler) ifPebbleIsFirst(cancel func()) {
 	s.granting.Lock()
 	defer s.granting.Unlock()

@@ -11,8 +11,8 @@ import (
 // is synced (package synced). No append waits for that.
 
 // quietPeriods is the number of periods without an urgent change after which the sealer also syncs the changes that
-// no caller waits for. On a node with one append a second, those changes share the sync of the next append, and need
-// no page of their own.
+// no caller waits for. The delay saves writes. On a node with one append a second, those changes share the sync of
+// the next append, and need no page of their own.
 const quietPeriods = 5
 
 // sealer seals the journal in the background. It sleeps while everything is sealed.
@@ -33,8 +33,8 @@ func (s *sealer) changed(urgent bool) {
 	}
 }
 
-// start calls seal from now on. If its argument all is false, seal may leave out the changes that no caller has asked
-// to sync.
+// start starts the goroutine that calls seal. When all is false, seal may leave out the changes that no caller has
+// asked to sync.
 func (s *sealer) start(period time.Duration, seal func(all bool)) {
 	s.quit, s.done = make(chan struct{}), make(chan struct{})
 	go s.run(period, seal)

@@ -8,13 +8,13 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// probeResult is what a search finds first at or above some entry of a stream.
+// probeResult is the first thing that a search finds at or above some entry of a stream.
 type probeResult int
 
 const (
 	damaged  probeResult = iota
 	readable             // an entry
-	nothing              // the stream ends below
+	nothing              // the stream ends below that entry
 )
 
 // search looks for a readable entry above bad, up to high. It takes ever larger steps
@@ -41,11 +41,11 @@ func search(bad, high, stride replication.EntryID, look func(replication.EntryID
 	return false, nil
 }
 
-// maxAboveCommit is more than the usual number of entries above the stored commit.
+// maxAboveCommit is a generous bound on the usual number of entries above the stored commit.
 const maxAboveCommit = 1 << 20
 
-// lastFromBelow returns a cursor on the last entry of a stream, whose commit is given, or
-// nil if that entry cannot be reached.
+// lastFromBelow finds the last entry of a stream by searching upwards from its commit. It returns a cursor on that
+// entry, or nil if the entry cannot be reached.
 //
 // Going back from the end, Pebble also looks at the key before the last one, for another
 // version of it. If that key cannot be read, the last entry cannot be reached from the

@@ -18,34 +18,39 @@ import (
 // Pebble deletes a blob file when no key refers to it. If a file holds both trimmed and live entries, Pebble rewrites
 // it without the trimmed ones once there is enough such garbage.
 type separation struct {
-	inTables   atomic.Bool                         // see Config.valuesInTables
-	lowGarbage atomic.Uint64                       // the bits of a float64: replaces maxGarbage while the disk is nearly full; otherwise 0
-	purging    atomic.Bool                         // no garbage is left alone
-	unlimited  atomic.Bool                         // compactions do not rewrite values, however scattered these are
-	restUntil  atomic.Pointer[time.Time]           // no blob file is rewritten before; monotonic, unlike a Unix time
-	noGains    atomic.Int64                        // rewrites in a row that have freed nothing
-	rewriting  atomic.Pointer[pebble.BlobFileInfo] // the input of the current rewrite; there is one at a time
+	inTables atomic.Bool // see Config.valuesInTables
+	// A float64's bits; replaces maxGarbage while the disk is nearly full, else 0.
+	lowGarbage atomic.Uint64
+	purging    atomic.Bool // a purge is running, so any amount of garbage causes a rewrite
+	unlimited  atomic.Bool // compactions do not rewrite values, however scattered these are
+	// No blob file is rewritten before then; a time.Time, to be monotonic.
+	restUntil atomic.Pointer[time.Time]
+	noGains   atomic.Int64                        // rewrites in a row that have freed nothing
+	rewriting atomic.Pointer[pebble.BlobFileInfo] // the input of the current rewrite; there is one at a time
 }
 
 const (
 	blobSuffix = ".blob"
 
-	// maxBlobDepth is over how many flushes the values of a table may be scattered before a compaction gathers them.
-	// Each table lists its blob files in the manifest, which without a limit would grow with the square of the data.
+	// maxBlobDepth is the number of flushes over which a table's values may be scattered before a compaction gathers
+	// them. Each table lists its blob files in the manifest. Without a limit, the manifest would grow with the square
+	// of the data.
 	maxBlobDepth = 1024
 
-	// The share of garbage in all blob files above which they are rewritten, those with the most garbage first.
+	// maxGarbage is the share of garbage in all blob files above which Pebble rewrites them, starting with the files
+	// that have the most garbage.
 	maxGarbage        = 0.10
 	maxGarbageDiskLow = 0.01
 
 	restAfterFailure = 5 * time.Second
-	// A rewrite frees nothing if the garbage belongs to the part of a table that was excised. Pebble would repeat it.
-	// The rest doubles while compactParts does not help.
+	// A rewrite frees nothing if the garbage belongs to the excised part of a table. Pebble would repeat such a
+	// rewrite for ever, so the store pauses rewrites. The pause doubles for as long as compactParts does not help.
 	minRestAfterNoGain = time.Second
 	maxRestAfterNoGain = 5 * time.Minute
 )
 
-// spaceChecked sets the share of garbage that is left alone. On a large disk even a hundredth can be more than the reserve.
+// spaceChecked sets the share of garbage that is tolerated, according to the free space. On a large disk, even a
+// hundredth can be more than the reserve.
 func (s *separation) spaceChecked(now node.Space) {
 	var share float64
 	if now.Room != node.RoomEnough {
@@ -103,7 +108,7 @@ func (s *separation) resting() bool {
 	return until != nil && time.Now().Before(*until)
 }
 
-// endRest reports, once, that a rest is over.
+// endRest reports whether a pause of the rewrites has ended. It returns true only once for each pause.
 func (s *separation) endRest() bool {
 	until := s.restUntil.Load()
 	return until != nil && !time.Now().Before(*until) && s.restUntil.CompareAndSwap(until, nil)

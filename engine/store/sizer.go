@@ -17,10 +17,11 @@ import (
 type sizer struct {
 	store  *Store
 	stream replication.StreamID
-	it     *pebble.Iterator // over its entries
+	it     *pebble.Iterator // an iterator over the stream's entries
 }
 
-// total returns the compressed size of stretches. It samples only three, and uses older samples.
+// total estimates the compressed size of the stretches. It samples at most three of them, and also uses the samples
+// of earlier calls.
 func (m *sizer) total(all []stretch) (uint64, error) {
 	var plain, sampled, compressed uint64
 	for i := range all {
@@ -37,7 +38,8 @@ func (m *sizer) total(all []stretch) (uint64, error) {
 	return scale(plain, compressed, sampled), nil
 }
 
-// totalWithin is total for the packs that end at the entries from..to, less the entries below from.
+// totalWithin is like total, but counts only the packs whose last entry is in from..to, and leaves out the entries
+// below from.
 func (m *sizer) totalWithin(all []stretch, from, to replication.EntryID) (uint64, error) {
 	for len(all) > 0 && all[0].last < from {
 		all = all[1:]
@@ -80,7 +82,8 @@ func (m *sizer) bytesBefore(id replication.EntryID) (uint64, error) {
 	return 0, err
 }
 
-// fitUpTo returns the highest entry that does not fit into limit, or 0. It counts from entry to down.
+// fitUpTo adds up the sizes of the entries from to downwards. It returns the highest entry that does not fit into
+// limit, or 0 if all of them fit.
 func (m *sizer) fitUpTo(all []stretch, to replication.EntryID, limit uint64) (beyond replication.EntryID, err error) {
 	var plain uint64
 	for _, st := range all {
@@ -104,8 +107,8 @@ func (m *sizer) fitUpTo(all []stretch, to replication.EntryID, limit uint64) (be
 	return beyond, err
 }
 
-// fit counts stretches from the last one down until they take more than left, which is a part of limit. It returns the
-// highest entry that does not fit, or 0 and what is still left.
+// fit adds up stretches from the last one downwards, until they exceed left, which is the unused part of limit. It
+// returns the highest entry that does not fit. If all entries fit, it returns 0 and the bytes that are still left.
 func (m *sizer) fit(all []stretch, left, limit uint64) (beyond replication.EntryID, stillLeft uint64, err error) {
 	for i := len(all) - 1; i >= 0 && beyond == 0 && err == nil; i-- {
 		st := &all[i]
@@ -124,7 +127,7 @@ func (m *sizer) fit(all []stretch, left, limit uint64) (beyond replication.Entry
 	return beyond, left, err
 }
 
-// fitParts is fit for the parts of a stretch.
+// fitParts splits a stretch into about eight parts, and calls fit for them.
 func (m *sizer) fitParts(st *stretch, left, limit uint64) (beyond replication.EntryID, stillLeft uint64, err error) {
 	var parts []stretch
 	err = m.walk(st.first, st.last, func(last replication.EntryID, v pebble.LazyValue) bool {
@@ -163,8 +166,8 @@ func (m *sizer) fitPacks(st *stretch, left uint64) (beyond replication.EntryID, 
 	return within, err
 }
 
-// fitEntries counts the entries of a pack from entry to down. It returns the highest one that does not fit into left,
-// or the one below the pack, and what is still left if all of them fit.
+// fitEntries adds up the entries of one pack, from the entry to downwards. It returns the highest entry that does not
+// fit into left. If all of them fit, it returns the entry below the pack, and the bytes that are still left.
 func (m *sizer) fitEntries(to replication.EntryID, left uint64) (beyond replication.EntryID, stillLeft uint64, err error) {
 	if !m.it.SeekGE(format.AppendEntryKey(nil, m.stream, to)) {
 		return to, left, m.it.Error()
@@ -190,8 +193,8 @@ func (m *sizer) fitEntries(to replication.EntryID, left uint64) (beyond replicat
 // samplesOfStretch is how many blocks of a stretch are compressed to estimate its size.
 const samplesOfStretch = 8
 
-// sample sets the compressed size of a stretch, from blocks at even distances. A pack counts with as many bytes as it
-// has in these blocks.
+// sample estimates the compressed size of a stretch, by compressing evenly spaced blocks of it. Each pack is weighted
+// by the number of its bytes that fall into these blocks.
 func (m *sizer) sample(st *stretch) (err error) {
 	if st.compressed > 0 {
 		return nil
@@ -222,8 +225,8 @@ func (m *sizer) sample(st *stretch) (err error) {
 // compression compresses values in blocks, as a flush does.
 type compression struct {
 	block      []byte
-	weight     uint64 // of the values in block
-	compressed uint64 // the weights of all earlier blocks, each reduced as its block was
+	weight     uint64 // the total weight of the values in block
+	compressed uint64 // the weights of all earlier blocks, each scaled by its compression ratio
 	output     []byte
 }
 

@@ -32,9 +32,8 @@ func (s *Store) Space() node.Space {
 	return node.Space{}
 }
 
-// CheckSpace checks how much space the disk has, and frees the space of trimmed entries.
-// When space runs low, it makes a checkpoint while that still fits. Then there is little
-// left to write when a database on a full disk has to be opened again.
+// CheckSpace checks how much space the disk has, and frees the space of trimmed entries. When space runs low, it
+// makes a checkpoint while there is still room for one. So a restart on a full disk has little left to replay.
 func (s *Store) CheckSpace() node.Space {
 	s.space.mu.Lock()
 	defer s.space.mu.Unlock()
@@ -99,8 +98,8 @@ func (s *Store) measureSpace(before node.Room) (node.Space, error) {
 	maxBacklog := uint64(s.config.maxBacklog())
 	if j := s.journaled.Load(); j != nil {
 		now.Owed = uint64(s.backlog.Load())
-		// A file beyond maxBacklog grows only for a larger change (S5). A change that exceeds the ballast still
-		// counts twice, since a replay may flush it again.
+		// A journal file grows beyond maxBacklog only for a change that is larger than that (S5). A change that
+		// exceeds the ballast still counts twice, since a replay may flush it again.
 		if size := j.dir.SmallerFile(); size >= maxBacklog {
 			now.Journal = min(size, s.space.ballast.Bytes)
 		}
@@ -138,13 +137,12 @@ func (s *Store) logRoom(now node.Space, before node.Room) {
 		"dir", s.config.Dir, "free_bytes", now.Free, "min_free_bytes", now.Reserve, "total_bytes", now.Total)
 }
 
-// lastReserve returns the part of a reserve that is kept for writes that must go on when all
-// others have stopped.
+// lastReserve returns the part of a reserve that is kept for the writes that must continue when all others have
+// stopped.
 func lastReserve(reserve uint64) uint64 { return reserve / 8 }
 
-// roomOf classifies the free space of a disk. A lower limit that was reached counts as
-// passed again only with an eighth more free space, so that the result does not change
-// with every file.
+// roomOf classifies the free space of a disk. Once the free space has fallen below a threshold, it has to rise an
+// eighth above that threshold to count as recovered. So the result does not flip with every file.
 func roomOf(free, reserve uint64, before node.Room) node.Room {
 	low, none := reserve, lastReserve(reserve)
 	if before >= node.RoomLow {
@@ -164,7 +162,7 @@ func roomOf(free, reserve uint64, before node.Room) node.Room {
 
 const (
 	maxReserve = 1 << 30
-	// reserveOfGroup is what the largest group needs in the log and in a table, beside the
+	// reserveOfGroup is the space that the largest group needs in the journal and in a table, in addition to the
 	// memtables.
 	reserveOfGroup = 64 << 20
 	// memTablesOfReserve is the size of the reserve in memtables. Four may wait to be
@@ -190,9 +188,9 @@ func reserveOf(c Config) uint64 {
 	return defaultReserve(usage.TotalBytes)
 }
 
-// defaultReserve returns how many bytes of a disk to keep free: an eighth, but not more
-// than everything that can be under way needs, and not less than a large group needs,
-// unless the disk is tiny.
+// defaultReserve returns how many bytes of a disk to keep free. That is an eighth of the disk, but at most
+// maxReserve, which covers all writes that can be under way. It is at least what a large group needs, unless the disk
+// is tiny.
 func defaultReserve(total uint64) uint64 {
 	return min(maxReserve, max(total/8, min(reserveOfGroup, total/4)))
 }
@@ -200,7 +198,7 @@ func defaultReserve(total uint64) uint64 {
 // maxWorkingSpace limits the part of the ballast that is for the small writes and compactions after a start.
 const maxWorkingSpace = 64 << 20
 
-// ballastSize is enough to flush the largest backlog (S5), and then to trim.
+// ballastSize returns the size of the ballast: enough to flush the largest backlog (S5), and then to trim.
 func ballastSize(c *Config, reserve uint64) uint64 {
 	return uint64(c.maxBacklog()) + min(maxWorkingSpace, reserve/4)
 }

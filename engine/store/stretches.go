@@ -35,10 +35,10 @@ func extend(all []stretch, last replication.EntryID, bytes, limit uint64) []stre
 }
 
 const (
-	// stretchesOfStream sets the size of a new stretch: the size of the stream divided by this number, but at least a
-	// block.
+	// stretchesOfStream determines the size of a new stretch, which is the stream's size divided by this number, but
+	// at least a block.
 	stretchesOfStream = 128
-	// keyEffort is what the visit of a key counts, in bytes read.
+	// keyEffort is the cost of visiting a key, expressed in bytes read.
 	keyEffort = 64
 )
 
@@ -49,7 +49,7 @@ type sizes struct {
 }
 
 type streamSize struct {
-	// Since the last lock:
+	// changed and trimmed record what has happened since the last call of sizes.lock.
 	changed replication.EntryID // the lowest entry that was written or truncated
 	trimmed bool
 
@@ -81,7 +81,7 @@ func (s *sizes) applied(c *format.Change) {
 	}
 }
 
-// lock returns the stretches of a stream, locked, without those that have changed.
+// lock locks and returns the stretches of a stream, after dropping those that have changed.
 func (s *sizes) lock(stream replication.StreamID) *streamSize {
 	s.mu.Lock()
 	known := s.of[stream]
@@ -101,7 +101,8 @@ func (s *sizes) lock(stream replication.StreamID) *streamSize {
 	return known
 }
 
-// update removes what was trimmed, and adds what was appended. complete is false if that needs more effort.
+// update removes the stretches that were trimmed, and measures what was appended. complete is false if that would
+// read more than effort bytes.
 func (k *streamSize) update(m *sizer, effort int) (complete bool, err error) {
 	if err := k.trim(m); err != nil {
 		return false, err
@@ -119,7 +120,7 @@ func (k *streamSize) update(m *sizer, effort int) (complete bool, err error) {
 	return effort > 0, err
 }
 
-// trim removes the stretches below the stream's first pack, and measures again the one that has it.
+// trim removes the stretches below the stream's first pack, and measures the stretch that contains that pack again.
 func (k *streamSize) trim(m *sizer) error {
 	first := format.LastEntryID
 	if m.it.First() {

@@ -12,10 +12,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// tableDeletions is a property of tables: the keys that the table deletes one by one. The store deletes a key before
-// it sets it again, and Pebble keeps that fact in the kind of the new key. So when a block is lost, it cannot have
-// replaced a key of an older table unless this property lists that key. Older releases ignore the property, and their
-// tables do not have it.
+// tableDeletions names a property of tables: the list of keys that the table deletes one by one. The store deletes a
+// key before it sets it again, and Pebble records that in the kind of the new key. So a lost block can have replaced
+// a key of an older table only if this property lists that key. Older releases ignore the property, and their tables
+// do not have it.
 //
 //	| Pebble's number of the property 1 | [stream | entry], both uvarint
 const tableDeletions = "walle.deleted"

@@ -11,10 +11,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// tableEnds is a property of tables: the streams that have keys of entries in the table, each with its last entry
-// there, or 0 if it has only deletions. When a block is lost, this tells which logs may have ended in it.
-// Otherwise every stream between the block's first and last key would have to be quarantined. Older releases
-// ignore the property, and their tables do not have it.
+// tableEnds names a property of tables: the streams that have entry keys in the table, each with its last entry
+// there, or with 0 if it has only deletions. When a block is lost, the property shows which logs may have ended in
+// that block. Without it, every stream between the block's first and last key would have to be quarantined. Older
+// releases ignore the property, and their tables do not have it.
 //
 //	| Pebble's number of the property 1 | [stream − the one before, uvarint | last entry, uvarint]
 const tableEnds = "walle.ends"
@@ -83,7 +83,8 @@ func (c *endsCollector) FinishTable(buf []byte) ([]byte, error) {
 
 func (*endsCollector) Name() string { return tableEnds }
 
-// tableProperty completes the collector of a property that only whole tables have, and their blocks do not.
+// tableProperty supplies the methods that do nothing in a collector whose property describes only whole tables, and
+// not blocks.
 type tableProperty struct{}
 
 func (tableProperty) AddRangeKeys(sstable.Span) error             { return nil }

@@ -19,15 +19,15 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// tableReader reads the keys of one table within a span, by itself and not through the database. It passes
-// over blocks that cannot be read, and records which keys they may have had.
+// tableReader reads the keys of one table within a span, directly and not through the database. It skips blocks that
+// cannot be read, and records which keys they may have held.
 type tableReader struct {
 	*table
 	span pebble.KeyRange // the part of the table that is read
 
 	file      *sstable.Reader
 	it        sstable.Iterator
-	blockEnds [][]byte // above the last key of each block; read at the first damage
+	blockEnds [][]byte // a key just above each block; read when damage is first found
 	deletions []rangeDeletion
 	ends      map[replication.StreamID]replication.EntryID // see tableEnds
 	deleted   map[packKey]bool                             // see tableDeletions
@@ -36,11 +36,12 @@ type tableReader struct {
 	value pebble.LazyValue    // see blobReader
 	from  []byte              // the lowest key that may come next
 
-	lost          []pebble.KeyRange // where keys cannot be read, ascending, as far as the reader has come
+	lost          []pebble.KeyRange // the unreadable key ranges found so far, in ascending order
 	lostDeletions bool              // the range deletions cannot be read
 }
 
-// rangeDeletion deletes the keys in its range that are older. Those of one table do not overlap.
+// rangeDeletion deletes the keys in its range that are older than seq. The range deletions of one table do not
+// overlap.
 type rangeDeletion struct {
 	pebble.KeyRange
 	seq pebble.SeqNum
@@ -93,7 +94,8 @@ func (r *tableReader) readDeletions() error {
 	return err
 }
 
-// seq returns the sequence number of a key from the one in the file. That of an ingested table is not in its file.
+// seq returns the real sequence number of a key, given the number stored in the file. They differ for an ingested
+// table, whose sequence number is not in its file.
 func (r *tableReader) seq(stored pebble.SeqNum) pebble.SeqNum {
 	if r.SmallestSeqNum == r.LargestSeqNum {
 		return r.LargestSeqNum
@@ -141,7 +143,8 @@ func (r *tableReader) enter(key sstable.InternalKey, value pebble.LazyValue) {
 	r.key, r.value, r.from = key, value, append(append(r.from[:0], key.UserKey...), 0)
 }
 
-// skipBlock records that the block at from is lost; without the index, all the rest is.
+// skipBlock records that the block at from is lost, and moves past it. If the index cannot be read, the whole rest of
+// the table counts as lost.
 func (r *tableReader) skipBlock() (err error) {
 	if r.it != nil {
 		r.it.Close() // its error is known
@@ -208,7 +211,7 @@ func (r *tableReader) deletes(key sstable.InternalKey) bool {
 	return i < len(r.deletions) && r.deletions[i].seq > key.SeqNum() && contains(r.deletions[i].KeyRange, key.UserKey) && contains(r.span, key.UserKey)
 }
 
-// mayHaveReplaced reports whether what the table has lost may have deleted or overwritten a key.
+// mayHaveReplaced reports whether the table's lost blocks may have deleted or overwritten a key.
 func (r *tableReader) mayHaveReplaced(key sstable.InternalKey) bool {
 	if key.SeqNum() >= r.LargestSeqNum || !contains(r.span, key.UserKey) {
 		return false
@@ -218,13 +221,14 @@ func (r *tableReader) mayHaveReplaced(key sstable.InternalKey) bool {
 	return r.lostDeletions || (has || r.ends == nil) && r.hasLost(stream, id, id)
 }
 
-// mayHaveDeleted narrows mayHaveReplaced to what can change an entry: a deletion, with or without a new value.
+// mayHaveDeleted is like mayHaveReplaced, but considers only deletions, with or without a new value. Only those can
+// change an entry.
 func (r *tableReader) mayHaveDeleted(key sstable.InternalKey) bool {
 	stream, id := format.SplitEntryKey(key.UserKey)
 	return r.mayHaveReplaced(key) && (r.lostDeletions || r.deleted == nil || r.deleted[packKey{stream, id}])
 }
 
-// lastLost returns an entry up to which the table may have lost some of low..high; 0 if it has lost none of them.
+// lastLost returns the highest entry in low..high that the table may have lost, or 0 if it has lost none of them.
 func (r *tableReader) lastLost(stream replication.StreamID, low, high replication.EntryID) replication.EntryID {
 	if r.ends != nil {
 		high = min(high, r.ends[stream])

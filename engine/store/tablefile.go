@@ -12,7 +12,7 @@ import (
 // tableFS writes the tables and blob files of flushes in large pieces. Pebble makes two system calls for each block of 32 KiB, and
 // neither of them fills whole pages.
 //
-// The tables of compactions are not buffered: for them, each write has to report whether it has found space.
+// The tables of compactions are not buffered, because each of their writes has to report whether it found space.
 type tableFS struct {
 	vfs.FS
 	cache *cachePolicy

@@ -11,10 +11,10 @@ import (
 
 // trims records which entries of streams were trimmed.
 //
-// Trimmed entries are deleted twice. The batch of the trim has a range deletion, which is
-// cheap and hides the entries. But Pebble removes them from the disk only when it compacts
-// their tables, and it has no reason to do so where no new keys arrive. So reclaim removes
-// them later, when that frees much space, or when the disk is full.
+// Trimmed entries are deleted in two steps. The batch of the trim has a range deletion, which is cheap and hides the
+// entries. But Pebble removes them from the disk only when it compacts their tables, and it has no reason to do so
+// where no new keys arrive. So the reclaimer removes them later, when that frees much space, or when the disk is
+// full.
 type trims struct {
 	mu    sync.Mutex // guards below
 	dead  map[replication.StreamID]deadEntries
@@ -31,17 +31,17 @@ type trims struct {
 type deadEntries struct {
 	stream   replication.StreamID
 	upTo     replication.EntryID
-	measured replication.EntryID // the entries up to here take so many bytes on the disk
+	measured replication.EntryID // the entries up to measured take the disk space in bytes
 	bytes    uint64
 	counted  uint64 // see countDying
 }
 
 func (d deadEntries) size() uint64 { return max(d.bytes, d.counted) }
 
-// count is the length of packs that a trim deletes.
+// count is the total length of the packs that a trim deletes.
 type count struct {
 	bytes    uint64
-	complete bool // these are all of them, so they need not be measured
+	complete bool // all the packs were counted, so they need not be measured
 }
 
 // trimmed records that the deletion of the entries below first has been applied.
@@ -61,7 +61,8 @@ func (t *trims) found(stream replication.StreamID, first replication.EntryID) {
 	}
 }
 
-// replayed records that all writes so far came before the first Load.
+// replayed records that the journal's replay has ended. Its writes came before the first Load, so they do not disable
+// found.
 func (t *trims) replayed() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -147,7 +148,7 @@ func (t *trims) setLocked(d deadEntries) {
 	t.dead[d.stream] = d
 }
 
-// takeGrowth reports whether entries of at least so many bytes have died since it last returned true.
+// takeGrowth reports whether at least the given number of bytes has died since it last returned true.
 func (t *trims) takeGrowth(bytes uint64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

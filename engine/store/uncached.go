@@ -5,9 +5,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// uncachedReader reads the packs of a scan without putting them into the block cache. There, each block would displace
-// one that others need, and would take memory that no processor has touched lately. Here the same few buffers are
-// freed and allocated again.
+// uncachedReader reads the packs of a scan without putting them into the block cache. In the cache, each block would
+// evict a block that other readers need, and would use memory that is cold in the processor's caches. The
+// uncachedReader instead frees and allocates the same few buffers again and again.
 //
 // It never reports an error: if it cannot return a value, the scan reads that value through its iterator.
 type uncachedReader struct{ blobs *blobReader }

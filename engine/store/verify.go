@@ -41,7 +41,7 @@ type Verifier struct {
 	prev  replication.Entry // the entry before next, as far as known
 	known bool              // the chain of prev is known
 	other replication.Chain // if prev's chain was wrong: the value that it should have had
-	whole bool              // prev is an entry that was checked
+	whole bool              // prev is a real entry that was checked, not just a position
 	found []Damage
 }
 
@@ -191,8 +191,8 @@ func (v *Verifier) Bookmark() Bookmark {
 	return Bookmark{Next: v.next, Chain: v.prev.Chain}
 }
 
-// Step checks about so many bytes of entries. It returns how many bytes it has read and
-// the damage it has found; done is true after the last entry.
+// Step checks about the given number of bytes of entries. It returns how many bytes it has read, and the damage that
+// it has found. done is true after the last entry.
 func (v *Verifier) Step(bytes int64) (read int64, found []Damage, done bool, err error) {
 	if err := v.store.enter(); err != nil {
 		return 0, nil, false, err
@@ -283,8 +283,8 @@ func (v *Verifier) passGap(g replication.Gap) {
 	v.next, v.known, v.whole, v.other = g.Hi+1, g.HiChain != 0, false, 0
 }
 
-// passDamage continues after entries that cannot be read, of which the last is at most to.
-// done is true if no entry follows them.
+// passDamage reports a run of unreadable entries, which ends at the entry to at the latest, and continues after it.
+// done is true if no entry follows the run.
 func (v *Verifier) passDamage(to replication.EntryID, damage *CorruptError) (done bool) {
 	last := max(v.next, min(to, v.tail))
 	behind := false
@@ -344,7 +344,8 @@ func (v *Verifier) finish() {
 	case end < v.commit:
 		v.report(v.next, v.commit, "missing")
 		v.next = v.commit + 1
-	case v.stream != node.StreamOf(v.stream): // a move of a void copy may have been cut short anywhere; the original is still there
+	case v.stream != node.StreamOf(v.stream):
+		// A void copy's move may have stopped anywhere; the original is still there.
 	case v.known && v.whole && !v.prev.GroupEnd:
 		v.report(end, end, "it is the last entry, but its group is not complete")
 	}

@@ -11,9 +11,9 @@ import (
 // address is where a peer is dialled.
 type address struct {
 	addr string // host:port
-	// source is the IP address from which the peer has connected, with the port of addr; "" if the peer has not
-	// connected. It is dialled if the host name in addr does not resolve: a node that listens on all addresses
-	// announces the name of its machine, which other nodes may not know.
+	// source is the IP address from which the peer has connected, with the port of addr. It is "" if the peer has not
+	// connected. It is dialled if the host name in addr does not resolve. That happens because a node that listens on
+	// all addresses announces its machine's name, which other nodes may not know.
 	source string
 	own    bool // addr is from the peer's handshake
 }
@@ -25,8 +25,8 @@ func (p *peer) addr() string {
 	return p.address.addr
 }
 
-// suggest sets an address that this node has from others. It may be outdated, so it does not replace
-// the address that a connected peer has announced itself.
+// suggest sets an address for the peer that this node has learned from other nodes. Such an address may be outdated,
+// so it does not replace the address that a connected peer has announced itself.
 func (p *peer) suggest(addr string) {
 	up, _ := p.live.state()
 	p.mu.Lock()
@@ -81,12 +81,12 @@ func hasName(addr string) bool {
 	return err != nil
 }
 
-// withBoundPort returns addr with the port of a listener, if it has left the port to the system.
+// withBoundPort returns addr with the listener's actual port, if addr has port 0.
 func withBoundPort(addr string, bound net.Addr) string {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil || port != "0" {
 		return addr
 	}
-	_, port, _ = net.SplitHostPort(bound.String()) // that of a listener has a port
+	_, port, _ = net.SplitHostPort(bound.String()) // a listener's address always has a port
 	return net.JoinHostPort(host, port)
 }

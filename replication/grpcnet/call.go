@@ -22,13 +22,13 @@ var ErrNotSent = errors.New("not sent")
 // notSent adds ErrNotSent to the chain of err.
 func notSent(err error) error { return fmt.Errorf("%w: %w", ErrNotSent, err) }
 
-// ErrAbsent is in the chain of an error of Call if the last attempt to connect has failed before its timeout: the
-// other node's machine refuses connections, its name has no address, there is no route to it, or a third node answers
-// there. A node that is frozen, or whose packets are lost, is not absent.
+// ErrAbsent is in the chain of an error of Call if the last attempt to connect failed before its timeout. That means
+// that the other node's machine refuses connections, its name does not resolve, there is no route to it, or a
+// different node answers there. A node that hangs, or whose packets are lost, is not absent.
 var ErrAbsent = errors.New("the node is not running")
 
-// Error is the error of a handler, as the caller on another node gets it. If the handler's
-// error has an *Error in its chain, the caller gets that one, else only the text.
+// Error is a handler's error, as the caller on another node receives it. If the handler's error has an *Error in its
+// chain, the caller gets that *Error. Otherwise it gets only the text.
 type Error struct {
 	Code    uint64 // defined by the handlers, 0 if there is none
 	Message string
@@ -158,8 +158,8 @@ func answerError(ctx context.Context, s grpc.ClientStream, err error) error {
 	return err
 }
 
-// callError is streamError for a caller that can cancel ctx. gRPC has the same code for that as for a connection that
-// this node has closed.
+// callError is like streamError, for a caller that can cancel ctx. gRPC uses the same code for a cancelled call as
+// for a connection that this node has closed, so callError checks ctx.
 func callError(ctx context.Context, err error) error {
 	if status.Code(err) == codes.Canceled && ctx.Err() != nil {
 		return context.Canceled

@@ -17,7 +17,7 @@ import (
 // which one it is.
 type nodeCredentials struct {
 	certs *certs.Directory
-	net   *Net // for what there is to count and to log
+	net   *Net // for counting and logging
 }
 
 // newCredentials returns the credentials for both directions.
@@ -31,7 +31,7 @@ func (n *Net) newCredentials() credentials.TransportCredentials {
 // config returns the configuration for one connection, with the certificates of this moment.
 func (c *nodeCredentials) config() *tls.Config { return c.certs.Current().NodeConfig("h2") }
 
-// errPlain is the error about a node without certificates.
+// errPlain is the error for a peer that has no certificates.
 var errPlain = errors.New("the other side does not use TLS: start all nodes with --certs; if they are in use, one after the other with --accept-insecure")
 
 func explainTLS(err error) error {
@@ -53,7 +53,7 @@ func (c *nodeCredentials) ClientHandshake(ctx context.Context, _ string, conn ne
 	return c.watch(secure), authInfo(secure.Conn), nil
 }
 
-// redial connects again to a node that does not use TLS yet, which has ended conn.
+// redial connects again, without TLS, to a node that does not use TLS yet and has therefore closed conn.
 func (c *nodeCredentials) redial(ctx context.Context, conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	to := conn.RemoteAddr().String()
 	conn.Close()
@@ -64,7 +64,7 @@ func (c *nodeCredentials) redial(ctx context.Context, conn net.Conn) (net.Conn, 
 	return c.allow(plain)
 }
 
-// allow goes on without TLS.
+// allow accepts a connection without TLS, and counts it.
 func (c *nodeCredentials) allow(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	c.net.insecure.Add(1)
 	return conn, insecureInfo{credentials.CommonAuthInfo{SecurityLevel: credentials.NoSecurity}, conn}, nil
@@ -91,7 +91,7 @@ func (c *nodeCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.
 	}
 	secure := newGathered(conn, c.config(), tls.Server)
 	if err := secure.Handshake(); err != nil {
-		if !errors.Is(err, io.EOF) { // a port scan, or a check of a balancer
+		if !errors.Is(err, io.EOF) { // EOF is only a port scan or a load balancer's check
 			c.net.refusedConn(conn.RemoteAddr(), explainTLS(err))
 		}
 		return nil, nil, err

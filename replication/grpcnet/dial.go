@@ -11,17 +11,20 @@ import (
 	grpcpeer "google.golang.org/grpc/peer"
 )
 
-// A peer's name may be stale: after the peer has moved, the name leads nowhere for a while, or to the node that now
-// has the old address. So a connection is used only after the peer has accepted a handshake on it, and gRPC may never
-// dial that connection again by itself. The remote address of the peer's live lane is tried too, or if that is down,
-// the address that another node has for it (referral.go):
+// A peer's host name may be stale. After the peer has moved, the name resolves for a while to nothing, or to the node
+// that now has the old address. So a connection is used only after the peer has accepted a handshake on it, and gRPC
+// must never redial that connection by itself.
+//
+// Besides the name, the Net tries the remote address of the peer's live lane. If that lane is down, it tries the
+// address that another node has for the peer (referral.go):
 //
 //	name   ├─ dial ─ handshake ─┤
 //	lane   ├─── head start ───────┼─ dial ─ handshake ─┤     at once if the name has failed
 //
-// Rejected: dialling only the end of the lane. Behind NAT, that address is a stranger's.
+// Dialling only the lane's remote address would not work: behind NAT, that address belongs to another machine.
 
-// nameHeadStart is how long a name may take to lead to the peer, besides the round trips of a new connection.
+// nameHeadStart is how long a connection by name may take before the other address is tried, in addition to the round
+// trips of a new connection.
 const nameHeadStart = 250 * time.Millisecond
 
 // connectTrips counts the round trips of a new connection: TCP, TLS, HTTP/2 and the handshake.
@@ -55,8 +58,8 @@ func (c *connection) Close() {
 	c.ClientConn.Close()
 }
 
-// connect returns a new connection on which the peer has accepted a handshake. The connection outlasts ctx. locate
-// returns an IP address to try besides a name, or "".
+// connect returns a new connection on which the peer has accepted a handshake. The connection outlives ctx. locate
+// returns an IP address to try in addition to the host name, or "".
 func (p *peer) connect(ctx context.Context, window int32, locate func(context.Context) string) (conn *connection, err error) {
 	timeout := p.net.cfg.OpenTimeout
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("%w for %v while connecting", errSilent, timeout))
@@ -78,8 +81,9 @@ func (p *peer) headStart() time.Duration {
 	return nameHeadStart + connectTrips*time.Duration(p.distance.Load())
 }
 
-// connectEither connects by name, or where locate says for as long as the name is slow, and once if it fails. A name
-// that does not resolve is replaced with the source address. The error is that of the name, or of its replacement.
+// connectEither connects by host name. While that is slow, and once more if it fails, it also tries the address that
+// locate returns. If the name does not resolve, it is replaced by the source address. On failure, the error is the
+// one for the name or its replacement.
 func (p *peer) connectEither(ctx context.Context, to address, locate func(context.Context) string, window int32) (*connection, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -169,8 +173,8 @@ func onlyOnce(socket net.Conn) func(context.Context, string) (net.Conn, error) {
 // noMethod is called to find out whether a node accepts a handshake.
 const noMethod = ""
 
-// confirm returns nil if the other end of conn, which was dialled at addr, is the peer, accepts this node, and
-// runs a release that fits. It also records the socket that conn really uses.
+// confirm checks the other end of conn, which was dialled at addr. It returns nil if that end is the peer, accepts
+// this node, and runs a compatible release. It also records the socket that conn really uses.
 func (p *peer) confirm(ctx context.Context, conn *connection, addr string) error {
 	ctx, cancel := context.WithCancel(p.net.withHandshake(ctx, p.ID))
 	defer cancel()

@@ -11,21 +11,20 @@
 //	live   everything that an append or a claim waits for
 //	bulk   back-fill of gaps; no amount of it delays the live lane
 //
-// The node with the smaller id dials. If a lane stays down, the other one dials too: it may
-// have moved. A new stream replaces the one before, so there is one of each. Calls, scans and
-// pipes each have another connection, which the calling node dials when it needs it (kept.go).
-// A connected peer is reached even while its name leads elsewhere (dial.go), and so is one that a
-// third node is connected to (referral.go).
+// The node with the smaller id dials. If a lane stays down, the other node dials too, since it may have moved to a
+// new address. A new stream replaces the previous one, so each lane has only one. Calls, scans and pipes each use a
+// further connection, which the calling node dials when it needs it (kept.go). A connected peer can be reached even
+// while its host name resolves to a stale address (dial.go). So can a peer that a third node is connected to
+// (referral.go).
 //
 //	Send -> queue (bounded) -> writer goroutine -> frame -> stream -> reader -> Deliver
 //
-// While its last frame is on the way, the writer collects queued messages for the next
-// one, up to the size of a frame. So messages share frames under load, and without load
-// none waits. Package outflow chooses them, and keeps a slow link from delaying small messages:
-// large ones travel in pieces (piece.go), and pings confirm what has arrived.
-// A full queue drops new messages. While a lane is down, its queue drops
-// everything: the protocol decides what a returning node needs, and an old backlog would
-// not help.
+// While its last frame is on the way, the writer goroutine collects queued messages for the next frame. So under load
+// messages share frames, and without load no message waits. Package outflow chooses the messages, and keeps a slow
+// link from delaying small ones: large messages travel in pieces (piece.go), and pings confirm what has arrived.
+//
+// A full queue drops new messages. While a lane is down, its queue drops everything. The protocol decides what a
+// returning node needs, and an old backlog would not help.
 //
 // # Identity
 //
@@ -36,9 +35,9 @@
 // Hello, for nodes that form a cluster, needs no handshake. The handshake also has the
 // address that the node announces, and the other side uses that from then on.
 //
-// A copy of a data directory has the identity of the original. So the handshake also has the
-// node's lineage, and what it has seen of the other side (package incarnation). A node that
-// learns that it is such a copy withdraws: see witness.go.
+// A copy of a data directory has the identity of the original. So the handshake also carries the node's lineage, and
+// what the node has seen of the other side (package incarnation). A node that learns that it is such a copy
+// withdraws, which means that it closes all its lanes for good: see witness.go.
 //
 // # Where to start
 //

@@ -21,8 +21,8 @@ const (
 )
 
 const (
-	minEntrySize     = 18 // the bytes that an entry takes at least
-	maxEntryOverhead = 60 // the bytes that an entry takes at most, besides its data
+	minEntrySize     = 18 // the minimum size of an entry on the wire
+	maxEntryOverhead = 60 // the maximum size of an entry on the wire, without its data
 )
 
 // cursor is the entry before the next one on the wire.

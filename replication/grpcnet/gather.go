@@ -7,8 +7,8 @@ import (
 	"sync"
 )
 
-// gathered is a connection with TLS whose records travel together. Package tls writes and reads each record of
-// 16 KiB by itself, and these system calls would cost more than the encryption.
+// gathered is a TLS connection that writes and reads several records at a time. Package tls makes a system call for
+// each record of 16 KiB, and these calls would cost more than the encryption.
 type gathered struct {
 	*tls.Conn
 	below *gather

@@ -19,16 +19,19 @@ type Hello struct {
 	Newest  uint32 `json:",omitempty"` // with Join: the newest cluster version that it supports
 	Members []Peer // of the cluster, as far as this node knows
 	Join    bool   `json:",omitempty"` // the node wants to become a member of a formed cluster
-	Nodes   []Peer `json:",omitempty"` // in an answer: the nodes that are connected; after Join, all nodes, since Members may have left
+	// Nodes, in an answer, lists the connected nodes. In an answer to Join it lists all nodes, since Members may have
+	// left.
+	Nodes   []Peer `json:",omitempty"`
 	Expects string `json:",omitempty"` // the name of the node that the asking one knows at this address, if any
 
 	Ask     bool      `json:",omitempty"` // the node is of another cluster, and wants to know the nodes of this one
 	Serving []Service `json:",omitempty"` // the answer to Ask: the nodes that take clients of other clusters
 
-	// The Net fills in and examines the rest, between nodes of one cluster.
-	Incarnation incarnation.Incarnation `json:",omitzero"`  // of the node that asks
-	Seen        Sightings               `json:",omitempty"` // by the node that answers
-	Twin        bool                    `json:",omitempty"` // another process is connected to it with the identity of the node that asks
+	// The Net itself fills in and checks the remaining fields, between nodes of the same cluster.
+	Incarnation incarnation.Incarnation `json:",omitzero"`  // the asking node's incarnation
+	Seen        Sightings               `json:",omitempty"` // what the answering node has seen
+	// Another process with the asking node's identity is connected.
+	Twin bool `json:",omitempty"`
 }
 
 // within reports whether h and its answer are of the same cluster.

@@ -10,8 +10,8 @@ import (
 	"github.com/walle-log/walle/internal/backoff"
 )
 
-// purpose says what a connection beside the lanes is for. Each has its own, since scans and pipes fill the buffers of a
-// slow link.
+// purpose says what a connection other than a lane is for. Each purpose has its own connection, since scans and pipes
+// can fill the buffers of a slow link.
 type purpose int
 
 const (
@@ -28,9 +28,9 @@ func (use purpose) window() int32 {
 	return askWindow
 }
 
-// keptConn is a connection beside the lanes. It is dialled in the background until that succeeds. Requests wait only
-// for the first attempt, and later get the newest error at once, so a silent peer does not hold each of them up. The
-// peer's mutex guards conn and err.
+// keptConn is a connection other than a lane, which is kept for further requests. It is dialled in the background
+// until that succeeds. Requests wait only for the first attempt. After that they get the newest error at once, so
+// that a silent peer does not hold up each of them. The peer's mutex guards conn and err.
 type keptConn struct {
 	stop  context.CancelFunc // ends the dialling
 	tried chan struct{}      // closed when conn or err is set
@@ -107,7 +107,8 @@ func (p *peer) dialKept(ctx context.Context, c *keptConn, use purpose) {
 	}
 }
 
-// dropLocked closes the connection for a purpose, or ends its dialling. The requests that wait for it get why.
+// dropLocked closes the connection for a purpose, or stops dialling it. The requests that wait for it fail with the
+// error why.
 func (p *peer) dropLocked(use purpose, why error) {
 	c := p.kept[use]
 	if c == nil {
@@ -133,8 +134,9 @@ func (p *peer) closeCallsLocked(why error) {
 	}
 }
 
-// linked notes that a live lane to remote is about to come up. The connections that are still being dialled start
-// afresh: requests would otherwise get an old error, or wait for a name that no longer leads to the peer.
+// linked records that a live lane to the address remote is about to come up. The connections that are still being
+// dialled start afresh. Otherwise requests would get an old error, or wait for a name that no longer leads to the
+// peer.
 func (p *peer) linked(remote string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

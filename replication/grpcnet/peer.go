@@ -24,7 +24,7 @@ type PeerStatus struct {
 	Connected bool   // whether the live lane is up
 	Since     time.Time
 	Reason    string        // why it is not connected
-	Absent    bool          // at the last attempt to connect, nothing or another node listened at its address
+	Absent    bool          // the last attempt to connect found nothing, or another node, at its address
 	CallsFail bool          // it is connected, but the last attempt to dial it for calls, scans or pipes has failed
 	RTT       time.Duration // of the newest ping on the live lane
 	Live      LaneStatus

@@ -9,8 +9,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// If two nodes move shortly after one another, as in a rollout, both names are stale, and neither node can dial the
-// other. But a third node may be connected to both. It refers one to the IP address of the other:
+// If two nodes move shortly after one another, as in a rollout, both host names are stale, and neither node can dial
+// the other. But a third node may be connected to both. It can tell one of them the IP address of the other, which is
+// called a referral:
 //
 //	request  | the node that is wanted 8
 //	answer   | the IP address at the other end of the live lane to that node, as text; empty if that lane is silent

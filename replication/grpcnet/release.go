@@ -7,7 +7,8 @@ import (
 	"google.golang.org/grpc/metadata"
 )
 
-// Versions are the cluster versions at which a program serves. Releases before 0.11 do not say, which leaves them zero.
+// Versions is the range of cluster versions that a program supports. Releases before 0.11 do not send it, so it is
+// zero for them.
 type Versions struct{ Oldest, Newest uint64 }
 
 // excludes reports whether two programs have no cluster version in common.
@@ -29,9 +30,9 @@ func (n *Net) checkRelease(b *handshake) error {
 	return n.errUnfit(b.name, b.version)
 }
 
-// checkFarRelease is checkRelease for the peer that has just accepted this node's handshake on a new connection, as
-// older releases do too. md has the headers of its answer. A connection stays with one process, so nothing that is
-// sent on it later can reach another release.
+// checkFarRelease is checkRelease for a peer that has just accepted this node's handshake on a new connection. The
+// check is needed because older releases accept the handshake too. md has the headers of the peer's answer. A
+// connection stays with one process, so nothing that is sent on it later can reach another release.
 func (n *Net) checkFarRelease(name string, md metadata.MD) error {
 	b, err := readHandshake(md)
 	if err != nil { // only releases that are too old answer without a handshake

@@ -27,7 +27,7 @@ const ReplyPart = 64 << 10
 type rawMessage struct {
 	bytes []byte
 	room  []byte    // memory for received bytes, reused for each message
-	gate  node.Gate // of a reply in parts; it may be nil
+	gate  node.Gate // admits the memory for a reply in parts; may be nil
 }
 
 func (m *rawMessage) size() int { return len(m.bytes) }
@@ -65,7 +65,8 @@ func sendReply(s grpc.ServerStream, reply []byte) error {
 	return s.SendMsg(&rawMessage{bytes: reply})
 }
 
-// receiveReply receives the next reply into m. A small reply is no progress: it may be one of an endless series of polls.
+// receiveReply receives the next reply into m. A small reply is not reported as progress, since it may be one of an
+// endless series of polls.
 func receiveReply(ctx context.Context, s grpc.ClientStream, m *rawMessage) error {
 	if err := s.RecvMsg(m); err != nil {
 		return err

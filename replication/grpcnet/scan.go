@@ -47,8 +47,8 @@ func (n *Net) serveScan(s grpc.ServerStream) error {
 	return out.flush()
 }
 
-// scanWriter collects the entries of a scan into frames, whose first entry has no references to an
-// earlier one. It encodes them one by one, because the handler reuses the memory of an entry.
+// scanWriter collects the entries of a scan into frames. The first entry of a frame is encoded without reference to
+// an earlier one. scanWriter encodes the entries one by one, because the handler reuses an entry's memory.
 type scanWriter struct {
 	stream grpc.ServerStream
 	prev   cursor
@@ -94,13 +94,13 @@ func (n *Net) Scan(ctx context.Context, to replication.NodeID, req node.ScanRequ
 // scanner is a scan of another node. One goroutine uses it.
 type scanner struct {
 	stream grpc.ClientStream
-	ctx    context.Context // unlike that of stream, it outlasts the connection
+	ctx    context.Context // unlike the stream's context, it outlives the connection
 	cancel context.CancelFunc
 	req    node.ScanRequest
 	node   replication.NodeID
 
 	frame rawMessage
-	rest  coder // of frame; entries are decoded as the caller asks for them
+	rest  coder // the undecoded part of frame; entries are decoded on demand
 	prev  cursor
 	entry replication.Entry
 	done  bool

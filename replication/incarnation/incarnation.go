@@ -1,9 +1,9 @@
-// Package incarnation tells a node from a copy of its data directory, and from an earlier state of it.
-// Both have the node's identity, but lack promises and entries that it has acknowledged.
+// Package incarnation distinguishes a node from a copy of its data directory, and from an earlier state of that
+// directory. Both have the node's identity, but lack promises and entries that the node has acknowledged.
 //
-// Every start of a data directory is an incarnation. The directory lists its newest incarnations: its
-// lineage. Other nodes remember the newest incarnation that they have seen, and how far it had synced.
-// A node continues its own past if its lineage covers what they remember:
+// Every start of a data directory is an incarnation. The directory stores a list of its newest incarnations, which is
+// its lineage. Its mark is a counter that rises with each sync. Other nodes remember the newest incarnation that they
+// have seen, and its mark. A node continues its own past if its lineage covers what they remember:
 //
 //	the node                 1a ── 2b ── 3c ──── 4d     a peer remembers 3c at mark 70
 //	                                       ends at 90
@@ -13,7 +13,8 @@
 //
 // A counter alone would not do, since a copy catches up with it by restarting.
 //
-// The package has no I/O, clock or chance. The caller makes a lineage durable before anybody hears of it.
+// The package has no I/O, clock or randomness. The caller must make a lineage durable before any other node hears of
+// it.
 package incarnation
 
 import (
@@ -26,7 +27,7 @@ import (
 // Mark rises as a data directory syncs, and does not fall in a crash or a restart.
 type Mark uint64
 
-// Unknown stands for a mark that may be any.
+// Unknown stands for a mark that is not known, and so may have any value.
 const Unknown Mark = math.MaxUint64
 
 // Incarnation is one run of a data directory, up to a mark. The zero value is none.
@@ -48,7 +49,7 @@ func (i Incarnation) After(o Incarnation) bool {
 // is running. The others have the mark at which the next one found the directory.
 type Lineage []Incarnation
 
-// Longest is the length of a lineage at most. It is sent in every handshake.
+// Longest is the maximum length of a lineage, which is sent in every handshake.
 const Longest = 100
 
 // Current returns the incarnation that is running; none if l is empty.

@@ -2,11 +2,12 @@ package node
 
 import "github.com/walle-log/walle/replication"
 
-// flightAge limits the age of a writer's oldest uncommitted entry, without a time for each entry. It follows one entry
-// at a time to its commit, so it may overestimate the age by the duration of one append.
+// flightAge gives an upper bound for the age of a writer's oldest uncommitted entry, without storing a time for each
+// entry. It follows one entry at a time until that entry is committed, so it may overestimate the age by the duration
+// of one append.
 type flightAge struct {
 	flying   bool
-	since    replication.Time    // no uncommitted entry was taken before
+	since    replication.Time    // no uncommitted entry was accepted before this time
 	followed replication.EntryID // the tail at followAt
 	followAt replication.Time
 }

@@ -6,22 +6,25 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Copy is a replica that is set aside. It stays on the disk and never changes. It has no machine, so it promises
-// and acknowledges nothing, but other replicas can fetch its entries (replication.Sources).
+// Copy is a replica that is set aside. It stays on the disk and never changes. It has no state machine, so it
+// promises and acknowledges nothing. But other replicas can still fetch its entries (replication.Sources).
 //
 // A copy that a recovery has frozen stays set aside after a restart. Any other copy that is stored under its stream's
-// id runs as a replica again until the node has read the catalog, like the replica of a node that was down. That is
-// safe: either the copy has missed no recovery, or it is void and no other copy depends on it.
+// id runs as a replica again after a restart, until the node has read the catalog. That is safe, as it is for the
+// replica of a node that was down: either the copy has missed no recovery, or it is void and no other copy depends on
+// it.
 type Copy struct {
-	// Key is the id under which the storage keeps it: that of its stream, until MoveVoid has moved it.
+	// Key is the id under which the storage keeps the copy. That is its stream's id, until MoveVoid has moved it.
 	Key    replication.StreamID
 	Log    replication.Loaded
 	Damage error // why it cannot be loaded; Log is zero then
-	// Void says that the stream has gone on without it, after the loss of a majority. Its entries and
-	// promises may contradict those of the members, so it never becomes a replica again. A tail is void too: see IsTail.
+	// Void says that the stream has continued without this copy after the loss of a majority. The copy's entries and
+	// promises may contradict those of the members, so it never becomes a replica again. A tail is void too: see
+	// IsTail.
 	Void bool
 
-	// unreadable is the first entry of the batch that an attempt to duplicate this copy could not read, or 0.
+	// unreadable is 0, unless an attempt to duplicate this copy could not read a batch. It is then the first entry of
+	// that batch.
 	unreadable replication.EntryID
 }
 
@@ -54,7 +57,7 @@ func (n *Node) Aside(stream replication.StreamID) []Copy {
 	return copies
 }
 
-// InPlace returns the copy that is set aside in the place of a stream's replica.
+// InPlace returns the copy that is set aside under the stream's own id, where its replica would be stored.
 func (n *Node) InPlace(stream replication.StreamID) (Copy, bool) {
 	for _, c := range n.Aside(stream) {
 		if c.Key == stream {
@@ -90,9 +93,9 @@ func (n *Node) removeCopy(key replication.StreamID) bool {
 // SetAside stops the replica of a stream, and keeps its data as a Copy. A damaged replica stays in quarantine.
 func (n *Node) SetAside(stream replication.StreamID) error { return n.setAside(stream, false, always) }
 
-// Freeze sets the replica of a stream aside for a recovery, and records that durably. The same applies to a copy that
-// is set aside already. If it ran after a restart, it would not know of the recovery, and would take entries and
-// trims from void replicas.
+// Freeze sets the replica of a stream aside for a recovery, and records that durably. It also freezes a copy that is
+// already set aside. Without the durable record, the copy would run again after a restart, unaware of the recovery,
+// and would accept entries and trims from void replicas.
 func (n *Node) Freeze(stream replication.StreamID) error {
 	if err := n.SetAside(stream); err != nil {
 		return err
@@ -109,8 +112,8 @@ func (n *Node) Freeze(stream replication.StreamID) error {
 	return nil
 }
 
-// SetVoid sets the replica of a stream aside for good, unless it has promised a term in configuration number or
-// a later one. The same applies to a copy that is set aside already.
+// SetVoid permanently sets aside the replica of a stream, unless it has promised a term in the configuration with the
+// given number or a later one. A copy that is already set aside is marked void under the same condition.
 func (n *Node) SetVoid(stream replication.StreamID, number replication.ConfigNumber) error {
 	if c, ok := n.InPlace(stream); ok && c.Log.State.Config.Number < number {
 		c.Void = true
@@ -138,9 +141,9 @@ func (n *Node) setAside(stream replication.StreamID, void bool, is func(*replica
 	return nil
 }
 
-// fetchFromCopy starts to answer e from a copy that is set aside, and reports whether it has. It does so if e asks
-// for entries to fill a gap, and this node's replica r cannot give them. r may be nil. If several copies have the
-// entries, it picks one at random, since only one of them may match the asker's chain.
+// fetchFromCopy starts to answer e from a copy that is set aside, and reports whether it did. It does so if e asks
+// for entries to fill a gap, and this node's replica r cannot supply them. r may be nil. If several copies have the
+// entries, it picks one at random, since perhaps only one of them matches the asker's chain.
 func (s *shard) fetchFromCopy(r *replica, e *replication.Envelope) bool {
 	m, ok := e.Msg.(replication.Fetch)
 	if !ok || m.Term != 0 || m.From == 0 || m.From > m.To || r != nil && m.To <= r.machine.Commit() && !inGap(r.machine.State().Gaps, m.To) {

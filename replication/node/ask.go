@@ -11,7 +11,7 @@ import (
 // askAgain is the time between two tries of a question.
 const askAgain = 200 * time.Millisecond
 
-// ask is a question to the members of a stream. Its shard's owner owns it.
+// ask is a question to the members of a stream. Only the owner of the stream's shard touches it.
 type ask struct {
 	id      replication.ClaimID
 	stream  replication.StreamID
@@ -33,21 +33,21 @@ func (a Answers) Took(n replication.NodeID) bool {
 	return ok && !refused
 }
 
-// Ask sends one request to every node of config and collects the answers. It returns when a
-// majority has answered without a refusal, when a majority has refused, when every node has answered, or
-// when ctx ends. With all it returns when every node has answered. It repeats the request to nodes
-// that do not answer or refuse, so m must be harmless if it arrives twice. Probe and Trim are.
+// Ask sends one request to every node of config, and collects the answers. It returns when a majority has answered
+// without a refusal, when a majority has refused, when every node has answered, or when ctx ends. If all is set, a
+// majority is not enough. Ask repeats the request to nodes that refuse or do not answer, so m must be harmless if it
+// arrives twice, as Probe and Trim are.
 func (n *Node) Ask(ctx context.Context, stream replication.StreamID, config replication.Configuration, m replication.Message, all bool) Answers {
 	return n.AskAs(ctx, n.NewClaimID(), stream, config, m, all)
 }
 
-// NewClaimID returns a number for one claim or question of this node.
+// NewClaimID returns a new id for one claim or question of this node.
 func (n *Node) NewClaimID() replication.ClaimID {
 	return replication.ClaimID{Node: n.config.Self, Nonce: n.config.Random()}
 }
 
-// AskAs is like Ask, in the name of a claim. So several requests can belong together, one after the
-// other. An answer may be late, and belong to an earlier request of that claim.
+// AskAs is like Ask, but asks in the name of the given claim, so that a series of requests can belong together. An
+// answer may then be a late one to an earlier request of that claim.
 func (n *Node) AskAs(ctx context.Context, id replication.ClaimID, stream replication.StreamID, config replication.Configuration, m replication.Message, all bool) Answers {
 	s := n.shardOf(stream)
 	a := &ask{

@@ -13,10 +13,10 @@ const audiencePeriod = time.Second
 type audience struct {
 	replica *replica // nil for a copy that is set aside
 	seen    bool     // a reader has come in this period
-	absent  bool     // none has come for a whole period, nor since
+	absent  bool     // no reader came for a whole period, and none has come since
 
-	// When a reader last ended an absence, the writer may have been holding back the commit of the entries up to
-	// delayed. By delayedUntil the writer has sent that commit in any case.
+	// When a reader last arrived after an absence, the writer may have been holding back the commit of the entries up
+	// to delayed. By delayedUntil, the writer has sent that commit in any case.
 	delayed      replication.EntryID
 	delayedUntil replication.Time
 }

@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// batching makes rounds larger. Before a round the owner yields, so that other
-// goroutines can add to its inbox. When a session appends, it wakes the owner, and Go
-// runs the goroutine that was woken last first: before other sessions whose clients have
-// sent something. Without yielding, each append of many sessions would get a round of its
-// own, and a frame to every replica.
+// batching makes rounds larger. Before a round, the owner yields the processor, so that other goroutines can add to
+// its inbox.
 //
-// The price is that the owner waits for all goroutines that are ready to run. Mostly
-// they take some microseconds, but a query that computes keeps its processor for 10 ms.
-// So the owner stops yielding when it takes too long on average, and tries again now and
-// then: when only queries run, in one round of some hundred. The zero value yields.
+// That is needed because a session that appends wakes the owner, and Go runs the most recently woken goroutine first.
+// So the owner would run before the other sessions whose clients have sent something. Each append would then get a
+// round of its own, and its own frame to every replica.
+//
+// The price is that the owner waits for all goroutines that are ready to run. Most of them take microseconds, but a
+// query that computes keeps its processor for 10 ms. So the owner stops yielding when that takes too long on average.
+// It tries again now and then: about once in a few hundred rounds if only queries are running. The zero value yields.
 type batching struct {
 	meanYield time.Duration // how long yielding takes; recent times weigh more
 }

@@ -50,8 +50,8 @@ func (e *ClaimError) Error() string {
 	return fmt.Sprintf("claim failed: %v by term %d of %s, whose lease has %v left", e.Cause, e.Term, e.Holder, e.Remaining)
 }
 
-// claimError makes the error of a claim that ended for cause; r is the last refusal, and
-// term that of the claim which it names.
+// claimError returns the error for a claim that ended for cause. r is the last refusal, and term is the term of the
+// claim that r names.
 func claimError(cause replication.Cause, r replication.Refused, term replication.Term) *ClaimError {
 	return &ClaimError{
 		Cause:     cause,
@@ -78,10 +78,10 @@ func refusedCause(r replication.Refused) replication.Cause {
 	return replication.CauseNoQuorum
 }
 
-// Claim makes the caller the writer of a stream. It returns when the writer serves. If the
-// claim fails, the error is a *ClaimError. If ctx ends first, the claim is released, and the
-// error is the context's cause. An attempt is dropped instead: its program may still rely on
-// the lease of an earlier one, which a release would end too.
+// Claim makes the caller the writer of a stream, and returns once the writer serves. If the claim fails, the error is
+// a *ClaimError. If ctx ends first, the claim is released, and the error is the context's cause. An attempt is
+// dropped instead of released, because a release would also end the lease of an earlier attempt, on which the program
+// may still rely.
 //
 // For as long as the claim lasts, ctx gets a report of progress whenever its entries move on a slow link, and
 // while slow nodes store its term.

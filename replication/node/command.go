@@ -126,7 +126,7 @@ func (s *shard) drop(w *Writer, why error) {
 	s.end(w, why, replication.CauseClosed)
 }
 
-// settleWriter publishes the status of w, and checks whether its claim serves or has ended.
+// settleWriter publishes the status of w, and handles a claim that has begun to serve or has ended.
 func (s *shard) settleWriter(w *Writer) {
 	if w.over {
 		return
@@ -175,14 +175,15 @@ func (s *shard) end(w *Writer, err error, cause replication.Cause) {
 
 	s.countKept(w, 0)
 	w.releaseUnknown()
-	w.window().setStuck(&w.flight, false) // or it could stay first among the waiting writers, and hold up the others
+	// Otherwise w could stay first among the waiting writers, and block the others.
+	w.window().setStuck(&w.flight, false)
 	status := w.Status()
 	status.Phase = w.machine.Phase()
 	status.ValidUntil, status.LapsedAt = 0, w.machine.LapsedAt(s.now)
 	w.setStatus(status, err)
 	w.becomeReady()
 	w.lose()
-	w.machine = replication.Writer{} // frees its entries, however long the handle is kept
+	w.machine = replication.Writer{} // free the entries, even if the caller keeps the handle
 }
 
 func (w *Writer) becomeReady() {

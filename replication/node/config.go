@@ -17,10 +17,11 @@ type Config struct {
 	Storage   Storage
 	Transport Transport
 	Clock     Clock
-	Random    func() uint64 // any goroutine may call it; no two results, of any nodes, may be close to each other
-	Shards    int           // number of owner goroutines; 0: one for every four processors
-	Limits    Limits
-	Writers   replication.Limits // of each writer's machine
+	// Random may be called by any goroutine. No two of its results, on any nodes, may be close to each other.
+	Random  func() uint64
+	Shards  int // number of owner goroutines; 0: one for every four processors
+	Limits  Limits
+	Writers replication.Limits // of each writer's machine
 	// RepairRate limits the bytes a second that the node reads for replicas that fetch missing entries; 0 is
 	// no limit.
 	RepairRate int
@@ -33,8 +34,8 @@ type Config struct {
 	// OnFatal is called once, by its own goroutine, when the storage has failed and the node
 	// acknowledges nothing any more. It must not call Close, which waits for it.
 	OnFatal func(error)
-	// OnSync is called after each sync, with the time that its batch took to become durable, and whether that was so
-	// small that waking up for it cost more than the work. It must not block.
+	// OnSync is called after each sync. Its arguments are the time that the batch took to become durable, and whether
+	// the batch was so small that waking up for it cost more than the work. OnSync must not block.
 	OnSync func(time.Duration, bool)
 	// Load returns the share of the machine's processor time that is in use; nil is an idle machine. It must not block.
 	Load func() float64
@@ -54,15 +55,15 @@ type Limits struct {
 	// overhead. Further appends are refused with ErrFull before they are queued. A single
 	// writer gets half of it. Writers without a majority may hold more: see window.
 	WindowBytes int // 16 MiB, or down to half of that with a small Space.Reserve
-	// KeepBytes bounds the committed entries that all writers of the node keep for replicas
-	// that are behind. Above it, entries are dropped, first from the writers that keep most. A
-	// replica that needed them continues after a gap.
+	// KeepBytes bounds the committed entries that all writers of the node keep for replicas that are behind. Above
+	// the limit, entries are dropped, first by the writers that keep the most. A replica that still needed them
+	// continues after a gap.
 	KeepBytes int // 32 MiB
 	// DiskBytes bounds the entries of all shards that wait to be applied. Above it, messages
 	// that carry entries are dropped.
 	DiskBytes int // 128 MiB, but at most a quarter of Space.Reserve
-	// Batches is how many applied batches may wait for their sync. When there are as many,
-	// further writes collect in the next batch.
+	// Batches is how many applied batches may wait for their sync. When that many are waiting, further writes collect
+	// in the next batch.
 	Batches int // 4
 	// BatchBytes is the size of a batch in bytes of entries, unless a single write is larger.
 	// So the writes that wait after a stall of the disk do not make one huge batch.
@@ -87,9 +88,8 @@ func (c *Config) complete() error {
 		return fmt.Errorf("node: %d shards, repair rate %d", c.Shards, c.RepairRate)
 	}
 	if c.Shards == 0 {
-		// An owner uses about a fifth of the processor time that its streams need. A
-		// second owner, before the first is busy, only makes more and smaller batches,
-		// each with its own wake-ups.
+		// An owner uses about a fifth of the processor time that its streams need. Adding a second owner before the
+		// first is busy would only make more and smaller batches, each with its own wake-ups.
 		c.Shards = min(max(1, runtime.GOMAXPROCS(0)/processorsPerShard), maxShards)
 	}
 	if c.OnFatal == nil {

@@ -2,15 +2,15 @@ package node
 
 import "github.com/walle-log/walle/replication"
 
-// deadlines holds the machines of a shard that have a deadline, as a heap with the earliest
-// first. A machine whose deadline is Never is not in it and costs nothing.
+// deadlines is a heap of the shard's machines that have a deadline, with the earliest first. A machine whose deadline
+// is Never is not in the heap, and costs nothing.
 //
-// Each append postpones deadlines that are still far. Such a machine keeps its place until it reaches the top, so only
-// the time at the top is exact, and the others may be too early.
+// Each append postpones deadlines that are still far away. To save work, a postponed machine keeps its place until it
+// reaches the top. So only the time at the top is exact, and the others may be too early.
 type deadlines struct{ heap []deadline }
 
-// heapChildren makes the heap half as deep as that of container/heap. Each level that a deadline passes costs a write to
-// another slot, which with thousands of streams is not in the processor's caches.
+// heapChildren makes the heap half as deep as a binary one. Each level that a deadline moves through costs a write to
+// another slot, and with thousands of streams that slot is not in the processor's caches.
 const heapChildren = 4
 
 // deadline holds the time next to the slot, so that comparing thousands of deadlines does not

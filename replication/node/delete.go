@@ -6,8 +6,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Reason is why a node deletes committed entries. There are four, and no other: whatever else makes a copy
-// unusable sets it aside. engine/gate.go checks the reason of a whole copy, and the replica that of a trim.
+// Reason is why a node deletes committed entries. These four are the only reasons. A copy that is unusable for any
+// other reason is set aside instead. engine/gate.go checks the reason for deleting a whole copy, and the replica
+// checks the reason for a trim.
 type Reason string
 
 const (

@@ -8,10 +8,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// disk does the writes of all shards. It has Limits.Batches goroutines, which take turns to apply the queued writes as
-// one batch. Each then waits until its batch is durable, and tells the shards, in the same order. So a batch is applied
-// while the one before it is synced, and the writes that arrive in the meantime make the next
-// batch. A single write is never delayed; under load the batches grow by themselves.
+// disk does the writes of all shards. It has Limits.Batches goroutines, which take turns at applying the queued
+// writes as one batch. Each goroutine then waits until its batch is durable, and tells the shards, in the order of
+// the batches. So one batch is applied while the previous one is being synced, and the writes that arrive in the
+// meantime form the next batch. A single write is never delayed, and under load the batches grow by themselves.
 //
 // Limits.DiskBytes bounds the queue: above it, shards drop the messages that would add entries
 // (full). An error is final: nothing is reported as durable any more, and the node stops.
@@ -21,7 +21,7 @@ type disk struct {
 	fail    func(error) // stops the node
 	onSync  func(time.Duration, bool)
 	clock   Clock
-	limit   int64 // for queued
+	limit   int64 // the bound on queued
 
 	jobs     *diskQueue
 	queued   atomic.Int64  // bytes of entries in jobs
@@ -38,11 +38,11 @@ type disk struct {
 type diskJob struct {
 	owner *replica
 	write replication.Write
-	cost  int64      // of write in the budget; put sets it
+	cost  int64      // the write's cost in the space budget; put sets it
 	drop  chan error // if not nil: drop the replica and send the result
 }
 
-// diskMark is the place of a replica in the batch that is being filled.
+// diskMark is the index of a replica's item in the batch that is being filled.
 type diskMark struct {
 	batch uint64
 	index int
@@ -53,7 +53,7 @@ type batch struct {
 	pending  Pending          // nil if it needs no sync
 	after    <-chan struct{}  // the previous batch's reported channel
 	reported chan struct{}    // closed when the shards have been told that it is durable
-	cost     int64            // of its writes in the budget
+	cost     int64            // the cost of its writes in the space budget
 	began    replication.Time // when the storage began to apply it
 	synced   [][]synced       // a list for each shard, with one item for each replica
 	replicas int              // items in all lists
@@ -125,12 +125,12 @@ type applier struct {
 	disk    *disk
 	batches uint64        // number of batches filled so far
 	latest  chan struct{} // the reported channel of the last batch that needs a sync
-	cost    int64         // of the writes since that one
+	cost    int64         // the cost of the writes since that batch
 	writes  []replication.Write
 }
 
-// apply does what diskQueue.take has returned, and fills b. A batch of only lazy writes needs no sync: they become
-// durable with the next one that is synced.
+// apply carries out the jobs that diskQueue.take has returned, and fills in b. A batch of only lazy writes needs no
+// sync, since they become durable with the next batch that is synced.
 func (a *applier) apply(b *batch, jobs []diskJob, bytes int) error {
 	d := a.disk
 	if first := &jobs[0]; first.drop != nil {
@@ -169,7 +169,8 @@ func (a *applier) apply(b *batch, jobs []diskJob, bytes int) error {
 	return nil
 }
 
-// store gives the writes of a batch to the storage, with a copy of any entries in doubt that its first job cuts off.
+// store passes the writes of a batch to the storage. If the first job cuts off entries in doubt, store adds writes
+// that save a copy of them.
 func (a *applier) store(first *diskJob, sync bool) (Pending, error) {
 	cut := &first.write
 	if cut.InDoubt == 0 {
@@ -224,8 +225,8 @@ func (d *disk) sync(b *batch) {
 	d.report(b)
 }
 
-// report tells the shards that b is durable. It lets the next batch's goroutine go on first, because this goroutine
-// may then run a shard's round.
+// report tells the shards that b is durable. This goroutine may then have to run a shard's round, so it first lets
+// the next batch's goroutine continue.
 func (d *disk) report(b *batch) {
 	unattended := make([]*shard, 0, 8)
 	for i, s := range d.shards {

@@ -32,8 +32,8 @@ func (q *diskQueue) put(jobs []diskJob) {
 	}
 }
 
-// take waits for the turn, which lasts until release, and returns a drop or the writes of one batch. It reuses spare's
-// memory. It returns nothing when the queue is closed and empty.
+// take waits for the caller's turn, which lasts until release. It returns either one drop or the writes of one batch,
+// and reuses the memory of spare. It returns nothing when the queue is closed and empty.
 func (q *diskQueue) take(spare []diskJob) (jobs []diskJob, bytes int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -85,9 +85,9 @@ func (q *diskQueue) offerLocked() {
 	}
 }
 
-// batchOf returns how many of jobs, from the first on, make a batch of at least limit bytes of entries, and their size.
-// A batch ends before a write with entries in doubt: earlier writes may contain them. A drop is a batch by itself. So is
-// a write above the limit, as Space.Journal assumes.
+// batchOf returns how many of the first jobs form the next batch, and the size of their entries. A batch ends once it
+// has limit bytes. It also ends before a write that cuts off entries in doubt, because the earlier writes may contain
+// those entries. A drop is a batch by itself. So is a write above the limit, as Space.Journal assumes.
 func batchOf(jobs []diskJob, limit int) (n, bytes int) {
 	if jobs[0].drop != nil {
 		return 1, 0

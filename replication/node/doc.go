@@ -1,12 +1,13 @@
-// Package node runs the machines of package replication on one node. It does what their outputs ask for. It knows
-// nothing of the protocol except which message is for which machine. It supplies the clock and the goroutines that
-// the machines lack.
+// Package node runs the state machines of package replication on one node, and does what their outputs ask for. It
+// supplies the clock and the goroutines that the machines lack. Of the protocol, it knows only which message is for
+// which machine.
 //
-// Streams are spread over shards. At any time a shard has one owner: its own goroutine,
-// or while that sleeps, one that brings a single message. Only the owner steps the shard's
-// machines: replicas, and the writers of claims made on this node. The owner works in
-// rounds (round.go): take everything that has arrived, step the machines, dispatch their
-// outputs. It never waits for a disk, a network or a caller.
+// Streams are spread over shards. At any time, one goroutine is the owner of a shard. Usually that is the shard's own
+// goroutine. While that one sleeps, a goroutine that brings a single message may act as the owner. Only the owner
+// steps the shard's machines, which are the replicas, and the writers of the claims made on this node.
+//
+// The owner works in rounds (round.go): it takes everything that has arrived, steps the machines, and dispatches
+// their outputs. It never waits for a disk, a network or a caller.
 //
 // # The life of an append
 //
@@ -38,11 +39,10 @@
 // larger the batches; no write waits in 5 to make a batch larger. In 8 all appends that a
 // majority has reached are answered together.
 //
-// Reads for machines are done by a few reader goroutines. Reads for back-fill have a
-// goroutine of their own, which pauses while writes on this node take long: appends need
-// the processors and the disk more. Readers of streams do not come to the owner. It
-// publishes how much of a log the replica has (Progress), and readers get the entries
-// from the storage.
+// A few reader goroutines do the reads that machines ask for. Reads for back-fill have a goroutine of their own. It
+// pauses while writes on this node are slow, because appends need the processors and the disk more. Readers of
+// streams never involve the owner. The owner publishes how much of a log the replica has (Progress), and readers get
+// the entries from the storage.
 //
 // # Queues
 //
@@ -69,9 +69,9 @@
 //
 // # The cost of an append
 //
-// The latency of a lone append depends mostly on how many threads have to be woken, and
-// each handover between goroutines can wake one. Avoid adding any to the path above. On an
-// idle node, the goroutine that reads a link also does 4 and 8, and one of the disk's 5 to 7.
+// The latency of a lone append depends mostly on how many threads have to be woken, and each handover between
+// goroutines can wake one. Avoid adding handovers to the path above. On an idle node, the goroutine that reads a link
+// also does steps 4 and 8, and one disk goroutine does steps 5 to 7.
 //
 // All replicas get an append at once. Sending the third one its entries later, in larger
 // batches, would save work but leave fewer copies.

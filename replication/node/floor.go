@@ -13,16 +13,16 @@ type Mark struct {
 	AppendedAt int64
 }
 
-// Below returns the frozen copy of a stream if it has entries up to last.
+// Below returns the frozen copy of a stream, if that copy has entries at or below last.
 func (n *Node) Below(stream replication.StreamID, last replication.EntryID) (c Copy, ok bool) {
 	c, ok = n.InPlace(stream)
 	return c, ok && !c.Void && c.Log.State.Frozen && c.Log.Tail != nil && c.Log.State.First <= last
 }
 
-// RaiseTo prepares a survivor of a recovery for Host. If the frozen copy lacks the committed entry floor, or there is
-// no copy, the log is replaced by an empty one that continues after floor. The entries up to floor must be safe
-// elsewhere. Any entries of the copy above floor belong to a log that contradicts floor, so they were never
-// committed.
+// RaiseTo prepares a survivor of a recovery for Host, so that its log reaches at least the committed entry floor. If
+// the frozen copy lacks that entry, or there is no copy, the log is replaced by an empty one that continues after
+// floor. The entries up to floor must be safe elsewhere. If the copy has entries above floor, they belong to a log
+// that contradicts floor, so they were never committed.
 func (n *Node) RaiseTo(stream replication.StreamID, config replication.Configuration, floor Mark) error {
 	if _, running := n.Progress(stream); running || n.Quarantined(stream) != nil {
 		return nil
@@ -42,7 +42,7 @@ func (n *Node) RaiseTo(stream replication.StreamID, config replication.Configura
 	}
 	state.First, state.Base, state.BaseAt = floor.ID+1, floor.Position, floor.AppendedAt
 	state.History, state.Gaps = replication.History{{Term: floor.Term, Start: floor.ID}}, nil
-	state.Reigns = "" // its newest reign would get the entries of the writers that this copy has missed
+	state.Reigns = "" // or the newest reign would be credited with entries of writers that the copy missed
 	n.config.Logger.Warn("a survivor ends before the archive does, and continues after it",
 		"stream", stream, "last_entry", c.Log.End().ID, "last_archived_entry", floor.ID)
 	return n.write(replication.Write{

@@ -7,8 +7,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// headroom slows background reads down while many appends arrive and the processors are nearly full. pressure reacts
-// only once syncs are slow, and by then appends have queued.
+// headroom slows down background reads while many appends arrive and the processors are nearly fully used. The type
+// pressure is not enough for that, because it reacts only once syncs are slow, and by then appends have already
+// queued up.
 type headroom struct {
 	load func() float64 // see Config.Load
 
@@ -17,14 +18,14 @@ type headroom struct {
 	writes, bytes int
 
 	rate  atomic.Int64 // bytes a second that the last window allows each reader
-	until atomic.Int64 // when that ends
+	until atomic.Int64 // when rate expires
 
 	quietAt atomic.Int64 // when Node.Appending turns false
 }
 
 const (
 	headroomWindow = 100 * time.Millisecond
-	// fullLoad is the share of processor time from which on background reads yield.
+	// fullLoad is the share of processor time above which background reads slow down.
 	fullLoad = 0.6
 	// At manyWrites writes a second, a reader may read leastReadRate bytes a second. At a tenth of those writes it
 	// may read ten times as much.
@@ -48,7 +49,7 @@ func (h *headroom) wrote(now replication.Time, writes, bytes int) {
 	h.since, h.writes, h.bytes = now, 0, 0
 }
 
-// quietAfter is how long after its last entry a node expects more.
+// quietAfter is how long after its last entry a node still counts as appending.
 const quietAfter = time.Second
 
 // Appending reports whether the node has stored entries within the last quietAfter.
@@ -57,14 +58,14 @@ func (n *Node) Appending() bool { return int64(n.config.Clock.Now()) < n.disk.he
 // appended notes a write with entries.
 func (h *headroom) appended(now replication.Time) { h.quietAt.Store(int64(now.Add(quietAfter))) }
 
-// pause is how long a background reader should pause after so many bytes.
+// pause returns how long a background reader should pause after reading the given number of bytes.
 func (h *headroom) pause(now replication.Time, bytes int) time.Duration {
 	rate := h.rate.Load()
 	if rate == 0 || int64(now) > h.until.Load() {
 		return 0
 	}
 	pause := time.Duration(bytes) * time.Second / time.Duration(rate)
-	if pause < time.Millisecond || h.load() < fullLoad { // a timer would take longer than that
+	if pause < time.Millisecond || h.load() < fullLoad { // a timer cannot wait less than a millisecond
 		return 0
 	}
 	return min(pause, maxPause)

@@ -10,13 +10,14 @@ import (
 )
 
 const (
-	// StallTime is how long a write may wait for the disk before readers look elsewhere.
+	// StallTime is how long a write may wait for the disk before readers turn to other nodes.
 	StallTime = 250 * time.Millisecond
 	// probeAfter is the age of the last sync at which Synced asks for a new one.
 	probeAfter = time.Second
 	// syncedLately is the greatest age of the last sync that Synced accepts.
 	syncedLately = 2 * time.Second
-	// maxSlowWait is from when on a write counts as hung, and not as slow. It is the default of append_timeout.
+	// maxSlowWait is how long a write may take before it counts as hung instead of slow. It equals the default of
+	// append_timeout.
 	maxSlowWait = 10 * time.Second
 )
 
@@ -122,7 +123,7 @@ func (n *Node) Synced(ctx context.Context) bool {
 }
 
 // onSchedule reports whether the sync under way has taken less than twice as long as the last one. Without this
-// allowance, a slow disk would seem to hang, and if all disks were slow, a load balancer would close every session.
+// allowance, a slow disk would seem to hang. If all disks were slow, a load balancer would then close every session.
 func (t SyncTimes) onSchedule() bool {
 	return t.Oldest < 2*t.Last && max(t.Oldest, t.Last) < maxSlowWait
 }

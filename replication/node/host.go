@@ -46,7 +46,7 @@ func (n *Node) Host(stream replication.StreamID, config replication.Configuratio
 	return nil
 }
 
-// stopReplica ends the replica of a stream, if there is one and is returns true for it. It returns its
+// stopReplica stops the replica of a stream, if there is one and it satisfies the predicate. It returns the replica's
 // machine, whose writes may not be durable yet.
 func (n *Node) stopReplica(stream replication.StreamID, is func(*replication.Replica) bool) (stopped *replication.Replica, err error) {
 	s := n.shardOf(stream)
@@ -62,7 +62,8 @@ func (n *Node) stopReplica(stream replication.StreamID, is func(*replication.Rep
 	return stopped, nil
 }
 
-// RunsBefore reports whether a replica of a stream runs that has promised no term in configuration number or a later one.
+// RunsBefore reports whether the stream has a running replica whose last promise is from a configuration before the
+// given number.
 func (n *Node) RunsBefore(stream replication.StreamID, number replication.ConfigNumber) (runs bool) {
 	s := n.shardOf(stream)
 	s.call(func() {

@@ -2,11 +2,11 @@ package node
 
 import "github.com/walle-log/walle/replication"
 
-// limitKept lets writers drop entries that they keep for replicas that are behind, when the
-// node keeps too much. A shard that keeps more than its share drops until it has three quarters
-// of it, so that it need not do so again soon. It drops from the writers that keep most, so a
-// stream with little keeps it. A shard below its share does nothing: the excess belongs to
-// other shards, and only their owners can drop it.
+// limitKept makes writers drop entries that they keep for lagging replicas, when the node as a whole keeps too much.
+// A shard that keeps more than its share drops entries until it is down to three quarters of that share, so that it
+// need not do so again soon. It takes them from the writers that keep the most, so a stream that keeps little loses
+// nothing. A shard below its share does nothing: the excess belongs to other shards, and only their owners can drop
+// it.
 func (s *shard) limitKept() {
 	limit := s.node.config.Limits.KeepBytes
 	part := limit / len(s.node.shards)

@@ -15,9 +15,9 @@ const (
 	sweepPause = 10 * time.Millisecond
 )
 
-// watchLinks tells all replicas when a link has come up or gone down, until the node stops. Any link may matter to any
-// replica, because a writer need not be on a member. All changes during one sweep share the next, so a link that flaps
-// does not raise the pace.
+// watchLinks tells all replicas when a link has come up or gone down, until the node stops. Any link may matter to
+// any replica, because a writer need not run on a member. All changes during one sweep are handled by a single next
+// sweep, so a flapping link does not increase the rate.
 func (n *Node) watchLinks() {
 	for changed := n.config.Links(); ; {
 		select {

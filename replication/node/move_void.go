@@ -10,8 +10,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A node with a void copy may become a member again, and its new replica needs the place of the copy. So the copy
-// moves to another key: its stream's id with a number in the highest byte, which no stream has.
+// A node with a void copy may become a member again, and its new replica then needs the key under which the copy is
+// stored. So the copy moves to another key: its stream's id with a number in the highest byte, which is 0 in every
+// real stream id. That number is called the copy's place.
 
 const (
 	placeShift = 56
@@ -44,8 +45,8 @@ func (n *Node) MoveVoid(stream replication.StreamID, size uint64) error {
 	return n.drop(stream)
 }
 
-// Keep writes c, which is in the place of a replica, under another key, where it is a void copy that IsKept. size is
-// as in MoveVoid.
+// Keep duplicates c, which is stored under a replica's key, to another key. The duplicate is a void copy for which
+// IsKept is true. size is as in MoveVoid.
 func (n *Node) Keep(c Copy, size uint64) error { return n.duplicateFrom(keptPlace, c, size) }
 
 // duplicateFrom makes a void duplicate of c at the first free place from lowest on.
@@ -56,14 +57,14 @@ func (n *Node) duplicateFrom(lowest replication.StreamID, c Copy, size uint64) e
 	}
 	if err = n.duplicate(c, key); err == nil {
 		n.addCopy(Copy{Key: key, Log: c.Log, Void: true})
-	} else if !listed { // otherwise the part would take space, and no operator could see or discard it
+	} else if !listed { // drop the partial copy, since no operator could see or discard it
 		err = errors.Join(err, n.drop(key))
 	}
 	return err
 }
 
-// obstacle returns why a duplicate of c could not be completed now. Each further attempt would write a part of it
-// again, and that part could fill the disk for all streams.
+// obstacle returns why a duplicate of c could not be completed now, or nil. Without this check, each further attempt
+// would write a part of the duplicate again, and that part could fill the disk for all streams.
 func (n *Node) obstacle(c Copy, size uint64) error {
 	space := n.config.Storage.Space()
 	if space.Reserve > 0 && space.Free < space.Reserve+size && !n.usesReserve(c.Key) {
@@ -76,8 +77,9 @@ func (n *Node) obstacle(c Copy, size uint64) error {
 	return c.Damage
 }
 
-// placeFor returns a key for c: a free one, or that of the listed copy that an earlier attempt to move c has left. A
-// copy with another base is not such an attempt: Keep has saved it for the entries that c has given up since.
+// placeFor returns a key for a duplicate of c. If an earlier attempt to move c has left a listed copy, placeFor
+// returns that copy's key, and otherwise a free key. A copy with a different base is not such a leftover: Keep saved
+// it for the entries that c has given up since.
 func (n *Node) placeFor(lowest replication.StreamID, c Copy) (key replication.StreamID, listed bool, err error) {
 	taken := make(map[replication.StreamID]bool)
 	for _, o := range n.Aside(c.Key) {
@@ -96,7 +98,7 @@ func (n *Node) placeFor(lowest replication.StreamID, c Copy) (key replication.St
 	return 0, false, fmt.Errorf("there are %d other copies", placesMax)
 }
 
-// duplicate writes c under another key, from its first entry up. So what is there at any time is a part of c.
+// duplicate writes c under another key, from its first entry upwards. So at any time the duplicate is a prefix of c.
 func (n *Node) duplicate(c Copy, key replication.StreamID) error {
 	w := replication.Write{Stream: key, State: &c.Log.State, Commit: c.Log.State.Base.ID}
 	for from := c.Log.State.First; ; from = w.Entries[len(w.Entries)-1].ID + 1 {

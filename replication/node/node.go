@@ -10,7 +10,17 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Node runs the replicas and writers of one node. Any goroutine may call it.
+// Node runs all replicas and writers of one node. It turns the pure state machines of package replication into a
+// running service, by giving them a clock, a disk and a network.
+//
+// For example, Host starts a replica, and Claim starts a writer and returns its handle. The transport passes incoming
+// messages to Deliver, and readers follow a replica through Progress.
+//
+// One goroutine for each stream would be simpler. But a node may have a hundred thousand streams, and their appends
+// have to share network frames and disk syncs. So a few shards step all machines, and a single disk combines their
+// writes into batches.
+//
+// Any goroutine may call a Node.
 type Node struct {
 	config  Config
 	shards  []*shard
@@ -20,15 +30,15 @@ type Node struct {
 	work    workLog
 	kept    atomic.Int64 // committed entries that writers keep for replicas that are behind, in bytes
 
-	asideMu      sync.Mutex // held to change a list in shard.aside: the disk adds copies at any time
-	reserveUsers sync.Map   // has the ids of streams as keys: see UseReserve
+	asideMu      sync.Mutex // held to change a list in shard.aside, since the disk may add a copy at any time
+	reserveUsers sync.Map   // a set of stream ids: see UseReserve
 
 	stopping chan struct{} // closed when the node stops, by Close or by a failure
 	stopOnce sync.Once
 	cause    error // why it stopped; set before stopping is closed
 	failed   bool
 
-	owners  sync.WaitGroup // of shards
+	owners  sync.WaitGroup // the goroutines of the shards
 	workers sync.WaitGroup // the goroutines of disk and readers, and the one that calls OnFatal
 	closing sync.Once
 }
@@ -64,7 +74,8 @@ func Open(c Config) (*Node, error) {
 // processors or the disk of this node. It is 0 while they do not.
 func (n *Node) WritePressure() time.Duration { return n.disk.pressure.pause(n.config.Clock.Now()) }
 
-// Headroom returns how long background work should pause after so many bytes, to leave processor time for appends.
+// Headroom returns how long background work should pause after processing the given number of bytes, to leave
+// processor time for appends.
 func (n *Node) Headroom(bytes int) time.Duration {
 	return n.disk.headroom.pause(n.config.Clock.Now(), bytes)
 }
@@ -137,8 +148,8 @@ func (n *Node) reportFailure() {
 	}
 }
 
-// stopCause is the reason why the node has stopped. It waits until the node stops, so it must
-// only be called after a sign of that.
+// stopCause returns why the node has stopped. It blocks until the node stops, so call it only after a sign that the
+// node is stopping.
 func (n *Node) stopCause() error {
 	<-n.stopping
 	return n.cause
@@ -198,7 +209,7 @@ func (n *Node) Stored() (ids []replication.StreamID) {
 
 // Held is the memory that a node uses for its writers' entries, in bytes.
 type Held struct {
-	InFlight int64 // at most Limits.WindowBytes and one group, besides the bytes of stuck writers: see window
+	InFlight int64 // InFlight is at most Limits.WindowBytes plus one group, not counting stuck writers: see window
 	Kept     int64 // at most Limits.KeepBytes, or twice that with many shards
 }
 

@@ -7,8 +7,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// pressure measures how busy the disk and the processors of this node are: how much
-// longer than necessary a write takes. Background work pauses accordingly.
+// pressure measures how busy this node's disk and processors are, by how much longer a write takes than it would on
+// an idle node. Background work pauses accordingly.
 type pressure struct {
 	baseline int64        // the time that a batch needs on an idle node, from its first write until it is durable
 	excess   atomic.Int64 // how much longer the last batch took
@@ -19,11 +19,11 @@ const (
 	// pressureSlack is how much longer than the baseline a batch may take without a
 	// pause for background work.
 	pressureSlack = 10 * time.Millisecond
-	// baselineBatches is about how many batches it takes to forget one quick batch. A
-	// busy disk has some quick batches too; a slow disk has none.
+	// baselineBatches is roughly how many batches it takes for the baseline to forget one quick batch. That tells a
+	// busy disk, which still has some quick batches, from a slow disk, which has none.
 	baselineBatches = 1 << 14
-	// A pause is pauseFactor times as long as the excess, and at most maxPause: other
-	// nodes wait for a second before they ask another member.
+	// A pause is pauseFactor times as long as the excess. It is limited to maxPause, because other nodes wait only a
+	// second before they ask another member.
 	pauseFactor = 10
 	maxPause    = 250 * time.Millisecond
 	// pressureMaxAge is how long the last batch counts.

@@ -35,8 +35,9 @@ type Progress struct {
 // First is the lowest entry kept.
 func (p *Progress) First() replication.EntryID { return replication.EntryID(p.first.Load()) }
 
-// Intact is at most First. Any trimmed entries from Intact on that the storage still has are entries of the committed
-// log. Below Intact, the storage may still hold entries that were never committed, and is about to delete them.
+// Intact returns the lowest entry from which the storage holds only entries of the committed log, even if they are
+// trimmed. It is at most First. Below Intact, the storage may still hold entries that were never committed, and is
+// about to delete them.
 func (p *Progress) Intact() replication.EntryID {
 	return cmp.Or(replication.EntryID(p.intact.Load()), p.First())
 }
@@ -80,8 +81,9 @@ func (p *Progress) Gaps() []replication.Gap {
 	return nil
 }
 
-// Edition is equal for as long as a replica's committed entries stay the same, apart from new ones and trims. A replica
-// replaces a committed entry only to repair it, which opens a gap first. A recovery makes a new replica.
+// Edition identifies a version of a replica's committed entries. It stays equal for as long as those entries do not
+// change, apart from appends and trims. A replica replaces a committed entry only to repair it, which first opens a
+// gap and so changes the edition. A recovery makes a new replica, with a new edition.
 type Edition struct {
 	replica *Progress
 	gaps    *[]replication.Gap
@@ -115,9 +117,9 @@ func (p *Progress) Changed() <-chan struct{} {
 	return p.changed
 }
 
-// StateVersion returns a number above 0, and a channel that is closed when it changes. That happens when the replica
-// writes its state, as for a promise, the beginning of a term or a release, and when that is durable. Appends do
-// not change it.
+// StateVersion returns a version number above 0, and a channel that is closed when the version changes. It changes
+// when the replica writes its state, as for a promise, the beginning of a term or a release. It changes again when
+// that write is durable. Appends do not change it.
 func (p *Progress) StateVersion() (version uint64, changed <-chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

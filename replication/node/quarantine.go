@@ -2,12 +2,11 @@ package node
 
 import "github.com/walle-log/walle/replication"
 
-// A replica that can't be loaded is damaged, and is put into quarantine: it takes no part
-// in the protocol. It may have promised a term, or acknowledged entries, that are lost now.
-// If it started with an empty log, it could promise the same term to another claim, or a
-// claim could miss entries that a majority held. It would be an erased disk under an old
-// name. So the node answers every request for it with a refusal, and to the other members
-// it is down. The stored data stays until there is a Reason to delete it.
+// A replica that cannot be loaded is damaged, and is put into quarantine: it takes no part in the protocol. It may
+// have promised a term, or acknowledged entries, that are lost now. If it started again with an empty log, it could
+// promise the same term to another claim, or a claim could miss entries that a majority held. So the node refuses
+// every request for the replica, and the other members treat it as down. The stored data stays until there is a
+// Reason to delete it.
 
 // Quarantined returns why the replica of a stream on this node is in quarantine; nil if it is
 // not.

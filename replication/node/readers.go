@@ -12,9 +12,9 @@ import (
 // machine has only a few reads under way, which bounds the queue. No read is refused, because a
 // machine takes a failed read for damage.
 //
-// So a machine is only told of damage. Another failure (a device that does not answer, no free
-// file descriptors) says nothing about the stored data, and the next try may succeed. If no try
-// succeeds, the disk does not work, and the node stops.
+// So a machine is told only about real damage. Other failures, such as a device that does not answer or a lack of
+// file descriptors, say nothing about the stored data, and the read is retried. If no try succeeds, the disk does not
+// work, and the node stops.
 //
 // Reads for other nodes that fetch missing entries are background work. They run one at a time,
 // with a pause after each if the node is busy (see pressure), or if they exceed their rate.
@@ -25,7 +25,7 @@ type readers struct {
 	headroom   *headroom
 	jobs       *queue[readJob]
 	background *queue[readJob] // reads that may be delayed
-	rate       int             // limits the bytes a second of those; 0 is no limit
+	rate       int             // limits those reads, in bytes a second; 0 is no limit
 	stopping   <-chan struct{}
 	fail       func(error) // stops the node
 }

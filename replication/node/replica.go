@@ -6,8 +6,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// replica is a replication.Replica with the data that its owner keeps for it. The shard's owner
-// owns it, except for progress and disk.
+// replica is a replication.Replica, together with the data that the node keeps for it. Only the shard's owner touches
+// it, except for the fields progress and disk.
 type replica struct {
 	shard    *shard
 	stream   replication.StreamID
@@ -15,7 +15,7 @@ type replica struct {
 	machine  replication.Replica
 	progress Progress
 	slot     slot
-	gone     bool // unhosted: later reports of the disk must not go to a new replica of the same stream
+	gone     bool // stopped; late reports of the disk must not reach a new replica of the stream
 
 	// gaps are the durable gaps. later holds those of writes that are not durable yet, oldest
 	// first.
@@ -23,11 +23,11 @@ type replica struct {
 	later []writtenState
 
 	audienceAt replication.Time // when the period of its audience ends
-	nearnessAt replication.Time // from when the machine gets the next Nearness
+	nearnessAt replication.Time // when the machine is next told the Nearness
 	blockedBy  demand           // the write that did not fit on the disk, if any: see admit
 
-	// A copy that is set aside has no machine. Each of its reads and writes belongs to a stand-in: a replica
-	// that is gone, and has one of these.
+	// A copy that is set aside has no machine. Each of its reads and writes uses a stand-in instead: a replica value
+	// that is marked as gone, and has one of these two fields set.
 	durable chan struct{}         // closed when the write is synced
 	fetch   *replication.Envelope // the request that the read answers
 }

@@ -10,10 +10,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// restore loads every replica that storage holds, before the node takes its first message.
-// Otherwise a replica that is not loaded yet would look like one that never existed, and one
-// with a gap would not fill it until a message came. Each stream costs a few point reads, so
-// many are loaded at a time.
+// restore loads every replica that the storage holds, before the node takes its first message. If replicas were
+// loaded on demand, one that is not loaded yet would look as if it never existed, and one with a gap would not fill
+// it until a message came. Each stream costs a few point reads, so many are loaded in parallel.
 func (n *Node) restore() error {
 	streams, err := n.config.Storage.Streams()
 	if err != nil {

@@ -9,9 +9,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// shard has the machines of some of the streams. The goroutine that has the turn is their owner, and steps them in
-// rounds (round.go). The shard's own goroutine has the turn unless it sleeps, which it does until something arrives or
-// the earliest deadline comes. Meanwhile another may take the turn for one round: see attend.
+// shard holds the machines of some of the streams. The goroutine that holds the mutex turn is their owner, and steps
+// them in rounds (round.go). The shard's own goroutine holds turn except while it sleeps, which it does until
+// something arrives or the earliest deadline comes. While it sleeps, another goroutine may take turn for one round:
+// see attend.
 type shard struct {
 	node    *Node
 	index   int
@@ -30,8 +31,8 @@ type shard struct {
 	tight     bool                  // see Space.isTight
 	blocked   map[*replica]struct{} // see admit
 	writers   map[replication.ClaimID]*Writer
-	claiming  map[replication.StreamID][]*Writer // those of writers that are not ready yet
-	serving   map[replication.StreamID]*Writer   // the last of writers that became ready
+	claiming  map[replication.StreamID][]*Writer // the writers that are not ready yet
+	serving   map[replication.StreamID]*Writer   // the writer that became ready last, for each stream
 	kept      int                                // committed entries that writers keep for replicas that are behind, in bytes
 	asks      map[replication.ClaimID]*ask
 	deadlines deadlines
@@ -109,9 +110,9 @@ func (s *shard) rest() bool {
 // smallBytes is the size up to which the work on entries costs less than waking a thread.
 const smallBytes = 16 << 10
 
-// attend makes sure that a round follows. The caller is putting the given number of items into the inbox, with about
+// attend makes sure that a round will run. The caller is putting the given number of items into the inbox, with about
 // that many bytes of entries. For a single small item and an idle shard, the caller runs the round itself. More work
-// than that would delay the caller's next read or sync, so it wakes the shard's goroutine instead.
+// than that would delay the caller's next read or sync, so attend then wakes the shard's goroutine instead.
 func (s *shard) attend(items, bytes int) {
 	if items > 1 || bytes > smallBytes || !s.tryRound() {
 		s.inbox.signal()
@@ -132,15 +133,15 @@ func (s *shard) tryRound() (done bool) {
 	return s.rest()
 }
 
-// nearDeadline is how soon a deadline has to come for the timer to follow it to a later time.
+// nearDeadline is how near a postponed deadline has to be for the timer to be reset to it.
 const nearDeadline = 10 * time.Millisecond
 
 // arm makes the timer fire at next, or before. Most deadlines move to a later time with every append:
 //
-//   - The timer does not follow a far one, such as the end of a lease. It fires without need once in a lease, which
-//     costs less than to set it in each round.
-//   - It follows a near one, such as the time to send a commit that no append has carried. Otherwise it would wake
-//     the node for almost every append.
+//   - The timer is not reset for a distant deadline, such as the end of a lease. It then fires needlessly once per
+//     lease, which costs less than resetting it in each round.
+//   - The timer is reset for a near deadline, such as the time to send a commit that no append has carried. Otherwise
+//     it would wake the node for almost every append.
 func (s *shard) arm(next replication.Time) {
 	if next < s.armed || next > s.armed && next < s.now.Add(nearDeadline) {
 		s.timer.Reset(next.Sub(s.node.config.Clock.Now()))
@@ -187,9 +188,9 @@ func (s *shard) forget(r *replica) {
 	r.progress.leave()
 }
 
-// shutdown answers all callers that wait for the owner, which is about to end. It still runs calls, so that their
-// callers need not watch for the end, but no output of a machine is dispatched any more. Appends that no machine has
-// seen are surely not applied.
+// shutdown answers all callers that wait for the owner, which is about to end. It still runs the queued calls, so
+// that their callers need not watch for the shutdown. But it dispatches no more outputs of machines. Appends that no
+// machine has seen are surely not applied.
 func (s *shard) shutdown() {
 	s.timer.Stop()
 	s.inbox.close()

@@ -11,31 +11,33 @@ import (
 // Space says how much room the disk of a Storage has, in bytes.
 type Space struct {
 	Free, Total uint64
-	Reserve     uint64 // kept free of entries; 0: the free space is not watched
+	Reserve     uint64 // the space kept free of entries; if 0, the free space is not watched
 	Room        Room
 
-	// Other nodes are not told the rest.
+	// The remaining fields are not sent to other nodes.
 	Owed    uint64 // the part of Free that the flush of applied writes will take
 	Lent    uint64 // the part of Free that belongs to the storage's ballast, while that is missing
-	Journal uint64 // this many bytes of any write fit into space that the storage's journal already has
-	// Cramped says that the storage cannot free what it replaces, because the disk has no room for that work.
+	Journal uint64 // how many bytes of a write fit into space that the journal already has
+	// Cramped says that the storage cannot free the space of replaced data, because the disk has no room for the
+	// compactions.
 	Cramped bool
 }
 
-// isTight reports whether new members pause their copies. Half a reserve is then left for appends.
+// isTight reports whether new members should pause copying their streams. That leaves half a reserve of space for
+// appends.
 func (s Space) isTight() bool { return s.Reserve > 0 && s.Free < s.Owed+s.Reserve+s.Reserve/2 }
 
-// Room is what Space means for replicas.
+// Room classifies the free space by what replicas may still do.
 type Room uint8
 
 const (
 	// RoomEnough: replicas take everything.
 	RoomEnough Room = iota
-	// RoomLow: less than the reserve is free. Replicas take entries that are on their way, if they
-	// fit (spaceBudget), and small writes, but ask for no new entries.
+	// RoomLow means that less than the reserve is free. Replicas ask for no new entries. They still accept small
+	// writes, and entries that are already in flight if these fit (spaceBudget).
 	RoomLow
-	// RoomNone: most of the reserve is used. Now the streams that may use it count the disk
-	// as full too: see Node.UseReserve.
+	// RoomNone means that most of the reserve is used. Now even the streams that may use the reserve treat the disk
+	// as full: see Node.UseReserve.
 	RoomNone
 )
 
@@ -58,7 +60,7 @@ func (n *Node) UseReserve(stream replication.StreamID) {
 	})
 }
 
-// lowFor reports whether the replica of a stream treats a disk with so much room as nearly full.
+// lowFor reports whether the replica of a stream treats the disk as nearly full at the given level of room.
 func (n *Node) lowFor(stream replication.StreamID, room Room) bool {
 	if room != RoomLow {
 		return room == RoomNone
@@ -74,7 +76,7 @@ func (n *Node) usesReserve(stream replication.StreamID) bool {
 // leastWindow is the smallest Limits.WindowBytes that a small reserve leads to.
 const leastWindow = 8 << 20
 
-// fitReserve limits the entries under way to a part of the reserve. So they usually still fit when the disk turns out
+// fitReserve limits the entries in flight to a part of the reserve. So they usually still fit when the disk turns out
 // to be nearly full, and their appends get a definite answer.
 func (l *Limits) fitReserve(reserve uint64) {
 	if reserve > 0 {

@@ -2,13 +2,14 @@ package node
 
 import "sync/atomic"
 
-// spaceBudget counts entries against the free space of the disk before they are written. A check of the disk alone
-// comes too late: every node of the cluster may have a large group on its way here when it finds the disk nearly full.
+// spaceBudget counts entries against the free space of the disk before they are written. Checking the disk alone
+// would be too late: by the time that a check finds the disk nearly full, every node of the cluster may have a large
+// group on its way here.
 //
 //	take ──► queued, applied ──► synced: spend ──► the next check sees the bytes, on the disk or in Space.Owed
 //
-// Bytes count from take until a check has seen them, so for a moment they may count twice, but never not at all.
-// Any goroutine may call it.
+// Bytes count from take until a check of the disk has seen them. So they may count twice for a moment, but they are
+// never missed. Any goroutine may call a spaceBudget.
 type spaceBudget struct {
 	taken, spent atomic.Int64 // bytes since the start
 	checked      atomic.Pointer[spaceCheck]
@@ -17,7 +18,7 @@ type spaceBudget struct {
 // spaceCheck is the result of a check of the disk.
 type spaceCheck struct {
 	Space
-	spent int64 // before the check began
+	spent int64 // spaceBudget.spent before the check began
 }
 
 // demand is a write that needs space.
@@ -27,11 +28,12 @@ type demand struct {
 	vital bool
 }
 
-// cost returns how much of the disk a write with so many bytes of entries takes: their flush, and the journal's growth.
+// cost returns how much disk space a write with the given bytes of entries takes: the space for their flush, and the
+// journal's growth.
 func (s Space) cost(bytes int) int64 { return int64(bytes) + max(0, int64(bytes)-int64(s.Journal)) }
 
-// usable returns how many bytes writes like d may take. Ordinary entries must leave the space of the ballast free,
-// and 1.5 times the space at which RoomNone begins. So they never keep the catalog from changing.
+// usable returns how many bytes writes like d may take. Ordinary entries must leave room for the ballast, plus 1.5
+// times the free space at which RoomNone begins. So they never keep the catalog from changing.
 func (s Space) usable(d demand) int64 {
 	free := int64(s.Free) - int64(s.Owed)
 	if d.vital {
@@ -56,8 +58,8 @@ func (b *spaceBudget) check(storage Storage) Space {
 // space returns the result of the last check.
 func (b *spaceBudget) space() Space { return b.checked.Load().Space }
 
-// take counts d if it fits beside all that was taken before. The caller gives the cost back once it has queued the
-// write, which the disk then counts itself.
+// take reserves space for d, if it fits together with everything that was reserved before. Once the caller has queued
+// the write, it gives the cost back, because the disk then counts the write itself.
 func (b *spaceBudget) take(d demand) (cost int64, ok bool) {
 	c := b.checked.Load()
 	cost = c.cost(d.bytes)

@@ -17,12 +17,12 @@ type Storage interface {
 	// Streams lists the streams that have a replica here, in ascending order. A stream whose
 	// name can't be read may be missing; Load still finds it.
 	Streams() ([]replication.StreamID, error)
-	// Load returns the durable state of one replica; ok is false if there is none. ErrDamaged
-	// means that there is one, or was.
+	// Load returns the durable state of one replica. ok is false if there is none. ErrDamaged means that a replica
+	// exists or has existed, but cannot be loaded.
 	Load(replication.StreamID) (l replication.Loaded, ok bool, err error)
-	// Apply writes the changes of all streams in order, as one batch. Read and Scan see them
-	// when it returns. It does not wait for the disk: Wait of the result does. With sync false,
-	// Wait is not called. With sync, even an empty batch must reach the disk: see Node.Synced.
+	// Apply writes the changes of all streams in order, as one batch. Read and Scan see them when it returns. Apply
+	// does not wait for the disk. If sync is true, the caller does that by calling Wait on the result, and even an
+	// empty batch must then reach the disk: see Node.Synced.
 	Apply(writes []replication.Write, sync bool) (Pending, error)
 	// Read returns entries for a machine. ReadDone.Err is ErrDamaged, or says why nothing could
 	// be read.
@@ -52,10 +52,13 @@ type ScanRequest struct {
 	From, To   replication.EntryID
 	Descending bool
 	NoData     bool // Entry.Data may stay nil: the caller needs only the header columns
-	Hidden     bool // another node is also to send trimmed entries that it has not erased yet
-	Scrub      bool // the scan only checks this node's disk, so a cache would not serve it. It is not sent to other nodes
-	Uncached   bool // the entries are not worth a place in the block cache. It is not sent
-	Gate       Gate // may be nil. It is not sent either
+	Hidden     bool // Hidden asks another node to also send trimmed entries that it has not erased yet
+	// Scrub says that the scan only checks this node's disk, so caching would not help. It is not sent to other
+	// nodes.
+	Scrub bool
+	// Uncached says that the entries are not worth a place in the block cache. It is not sent to other nodes.
+	Uncached bool
+	Gate     Gate // may be nil; not sent to other nodes
 }
 
 // Gate decides whether a scan may take a large entry into memory.
@@ -67,7 +70,7 @@ const LargeEntry = 64 << 10
 // ErrNotAdmitted ends a scan before an entry that its Gate has refused.
 var ErrNotAdmitted = errors.New("no memory for a large entry")
 
-// Admit returns ErrNotAdmitted if a gate refuses an entry of so many bytes. gate may be nil.
+// Admit returns ErrNotAdmitted if the gate refuses an entry of the given size. gate may be nil.
 func Admit(gate Gate, bytes int) error {
 	if bytes > LargeEntry && gate != nil && !gate.Admits(bytes) {
 		return ErrNotAdmitted

@@ -21,8 +21,8 @@ func (c Copy) IsTail() bool {
 	return c.Key != c.Stream() && c.Damage == nil && len(c.Log.State.Config.Members) == 0
 }
 
-// copyTail returns the copy that keeps the entries in doubt of cut, and the writes that make it; none if no entry is
-// left to keep. The disk calls it when all writes before cut are applied.
+// copyTail returns the copy that keeps the entries in doubt of the write cut, and the writes that create that copy.
+// It returns no writes if there is no entry to keep. The disk calls it when all writes before cut have been applied.
 func (n *Node) copyTail(cut *replication.Write) (Copy, []replication.Write, error) {
 	runs, err := n.readTail(cut)
 	if err != nil || len(runs) == 0 {
@@ -65,7 +65,8 @@ func (n *Node) readTail(cut *replication.Write) (runs []replication.ReadDone, er
 	return runs, nil
 }
 
-// logOf describes a log that has only some runs of entries. It begins with a gap if the position before them is unknown.
+// logOf describes a log that consists only of the given runs of entries. If the position before the first run is
+// unknown, the log begins with a gap.
 func logOf(runs []replication.ReadDone) replication.Loaded {
 	base := runs[0].Prev
 	state := replication.State{First: base.ID + 1, Base: base, BaseAt: runs[0].PrevAt, Released: true}

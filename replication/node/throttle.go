@@ -12,15 +12,15 @@ import (
 // spent on the last page. So slow syncs leave a scan at least a fifth of its speed.
 const maxPauseRatio = 4
 
-// Throttle slows long scans down in favour of appends: an append has a client waiting for
-// each answer, a scan of a million entries only for the last one.
+// Throttle slows down long scans in favour of appends. A client waits for the answer to each append, whereas in a
+// scan of a million entries it waits only for the last one.
 type Throttle struct {
 	Since replication.Time // when work for the current page began
 }
 
-// Wait pauses before the next page of a long scan. pressure is how long Node.WritePressure
-// asks background work to pause; Wait limits it. The page and its pause take at least Node.Headroom. Wait ends early
-// when ctx does.
+// Wait pauses before the next page of a long scan. pressure is the result of Node.WritePressure, which Wait limits by
+// maxPauseRatio. headroom is the result of Node.Headroom, and the page and its pause together take at least that
+// long. Wait returns early when ctx ends.
 func (c *Throttle) Wait(ctx context.Context, clock Clock, pressure, headroom time.Duration) {
 	worked := time.Duration(clock.Now() - c.Since)
 	if pause := max(min(pressure, maxPauseRatio*worked), headroom-worked); pause > 0 {

@@ -30,7 +30,7 @@ func (t *Trace) Taken() replication.Time {
 	return t.taken
 }
 
-// Durable is when the message arrived that a member has the append on its disk; 0 before that.
+// Durable returns when the writer heard that a member has the append on its disk, or 0 if it has not heard that yet.
 func (t *Trace) Durable(member replication.NodeID) replication.Time {
 	t.mu.Lock()
 	defer t.mu.Unlock()

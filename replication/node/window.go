@@ -14,9 +14,9 @@ const (
 	entryOverhead = 128
 	// ownShare is the fraction of the window that a writer can use whatever the others hold: 32 KiB of 16 MiB.
 	ownShare = 512
-	// leastShare is the fraction of the window that yielding leaves to each writer: 512 KiB of 16 MiB.
+	// leastShare is the fraction of the window that each writer keeps however much it yields: 512 KiB of 16 MiB.
 	leastShare = 32
-	// regain is how many bytes have to be committed for each byte that the writers get back.
+	// regain is how many bytes have to be committed before the writers get back one byte that they have yielded.
 	regain = 8
 	// stuckWindows is how many windows the stuck writers may hold together before further ones are shed.
 	stuckWindows = 4
@@ -26,18 +26,19 @@ const (
 // the caller into the logs of a majority. When it is full, callers wait, and so do their
 // clients.
 //
-// A writer may begin a group while it has less in flight than is free. So a single writer can
-// fill half of the window, and n busy writers get about 1/(n+1) each. Only the beginning of a group depends
-// on this: the group may be larger than what is free. So the limit is exceeded by one group at
-// most, and by the small share that every writer may always have in flight. Without that share, one large group on a
-// slow link would stop all other streams until it is committed.
+// A writer may begin a group as long as it has fewer bytes in flight than the window has free. So a single writer can
+// fill half of the window, and n busy writers get about 1/(n+1) each. The group itself may be larger than the free
+// space. So the limit can be exceeded by one group, and by the small share that every writer may always have in
+// flight. Without that share, one large group on a slow link would stop all other streams until it is committed.
 //
-// A writer whose stream has lost its majority keeps its entries for as long as its session lasts, and they may fill the
-// window. So the bytes of stuck writers do not count against the other writers. To bound them all the same, a writer
-// that gets stuck when they have reached stuckWindows is shed: its claim ends, which frees its entries.
+// A writer whose stream has lost its majority is stuck. It keeps its entries for as long as its session lasts, and
+// they may fill the window. So the bytes of stuck writers do not count against the other writers. They are still
+// bounded: once they have reached stuckWindows, the next writer that gets stuck is shed. Its claim ends, which frees
+// its entries.
 //
-// When the disk is the bottleneck, what a bulk writer has in flight only queues there, ahead of the appends of other streams.
-// So bulk writers yield: each lone small append that meets such a queue halves what a writer may have in flight.
+// When the disk is the bottleneck, the bytes that a bulk writer has in flight only queue up there, ahead of the
+// appends of other streams. So bulk writers yield: each lone small append that meets such a queue halves what a
+// writer may have in flight.
 type window struct {
 	limit     int64
 	congested func() bool // reports whether writes queue for the disk
@@ -51,8 +52,10 @@ type window struct {
 
 // inFlight is a writer's part of the window.
 type inFlight struct {
-	held  int64
-	stuck bool          // see replication.Writer.Stuck. Only the shard's owner changes it, and so may read it without the mutex
+	held int64
+	// stuck is replication.Writer.Stuck. Only the shard's owner changes it, so the owner may read it without the
+	// mutex.
+	stuck bool
 	next  int64         // the size of the last group that asked for room
 	room  chan struct{} // closed when there is room; nil while no caller waits
 	at    int           // index in waiting, while room is not nil
@@ -185,9 +188,9 @@ func (w *window) inUse() int64 {
 	return w.held
 }
 
-// byHeld is a heap of the writers that wait. The one with the least in flight comes first: if
-// there is no room for it, there is none for the others. A stuck writer may be an exception, but the writers behind it
-// have bytes in flight, and the release of those wakes them.
+// byHeld is a heap of the waiting writers. The writer with the fewest bytes in flight comes first, because if there
+// is no room for it, there is none for the others. A stuck writer at the top may be an exception. But the writers
+// behind it have bytes in flight, and releasing those bytes wakes them.
 type byHeld []*inFlight
 
 // Len, Less, Swap, Push and Pop implement heap.Interface.

@@ -8,30 +8,31 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Idle has the streams on which some kind of work is unfinished, and for how long that work has not advanced.
+// Idle maps each stream with unfinished work of some kind to the time for which that work has made no progress.
 type Idle map[replication.StreamID]time.Duration
 
 // Work is what a node has yet to finish.
 type Work struct {
 	Claims  Idle // without the time spent waiting for other claims and their leases
 	Appends Idle
-	// Repairs has the replicas with gaps. They share the links and the repair rate, so one that waits for its turn
-	// counts as advancing while any other does.
+	// Repairs lists the replicas with gaps. They share the links and the repair rate. So a replica that waits for its
+	// turn counts as making progress while any other one does.
 	Repairs Idle
 	// SinceRepair is the time since any repair has advanced, or since the node's start.
 	SinceRepair time.Duration
 }
 
-// workLog is where the owners note their work. Reading it does not involve them, so it also shows an owner that hangs.
+// workLog is where the owners record their work. Reading it does not involve the owners, so it also reveals an owner
+// that hangs.
 type workLog struct {
 	writers  sync.Map  // has each *Writer that has not ended as a key
 	gaps     sync.Map  // StreamID -> replication.Time: since when the replica has gaps
 	givenUp  sync.Map  // StreamID -> givenUp
-	repaired busySince // begins anew when a gap shrinks, or its entries move on a slow link
+	repaired busySince // restarts whenever a gap shrinks, or its entries move on a slow link
 }
 
-// givenUp is a claim that has ended without an answer. The stream's next claim inherits its idle time. Otherwise a
-// client with a short timeout would hide that none of its claims succeeds.
+// givenUp describes a claim that has ended without an answer. The stream's next claim inherits its idle time.
+// Otherwise a client that retries with a short timeout would hide the fact that none of its claims succeeds.
 type givenUp struct {
 	at   replication.Time
 	idle time.Duration
@@ -40,11 +41,11 @@ type givenUp struct {
 const (
 	// retryWithin is how soon a claim must follow one that was given up to count as its retry.
 	retryWithin = 5 * time.Second
-	// longestHoldOff is more than a promise alone keeps other claims away. A longer wait is for a lease.
+	// longestHoldOff is longer than any hold-off that follows a mere promise. So a longer wait must be for a lease.
 	longestHoldOff = time.Second
 )
 
-// Work returns at once.
+// Work returns the node's unfinished work. It never blocks.
 func (n *Node) Work() Work {
 	log, now := &n.work, n.config.Clock.Now()
 	work := Work{Claims: Idle{}, Appends: Idle{}, Repairs: Idle{}, SinceRepair: log.repaired.age(n.config.Clock)}
@@ -111,9 +112,9 @@ func entriesIn(gaps []replication.Gap) (n replication.EntryID) {
 // writerWork follows the progress of a claim, and then that of its appends. Only the owner changes it.
 type writerWork struct {
 	served atomic.Bool
-	since  busySince // the last advance, while there is something to do
+	since  busySince // when the work last made progress; unset while there is nothing to do
 
-	// At heldAt a replica last said that the claim has to wait, for heldFor.
+	// heldAt is when a replica last said that the claim has to wait, and heldFor is for how long.
 	heldAt  replication.Time
 	heldFor time.Duration
 }
@@ -132,9 +133,9 @@ func (k *writerWork) stepped(m *replication.Writer) {
 	}
 }
 
-// heard looks at a replica's status while claim self does not serve yet. A standby behind a writer has nothing to do,
-// so its idle time starts again. Behind another claim that does not serve either, the idle time only pauses.
-// Otherwise two claims that fail in turn would both seem to be standbys.
+// heard takes note of a replica's status while the claim self does not serve yet. A standby behind a serving writer
+// has nothing to do, so its idle time restarts. Behind another claim that does not serve either, the idle time only
+// pauses. Otherwise two claims that fail in turn would both look like standbys.
 func (k *writerWork) heard(s replication.Status, self replication.ClaimID, now replication.Time) {
 	switch other := s.Claim != self; {
 	case s.Remaining == 0:

@@ -22,8 +22,10 @@ var (
 	errDropped  = fmt.Errorf("claim was dropped: %w", ErrClosed)
 )
 
-// Writer is the handle of a claim. Any goroutine may call its methods. The machine behind it
-// belongs to the owner of the stream's shard.
+// Writer is the handle of a claim on this node, which Node.Claim returns. The state machine behind it, a
+// replication.Writer, belongs to the owner of the stream's shard. So a method such as Append only puts a command into
+// the shard's inbox, and Status returns what the owner published after its last round. Any goroutine may call its
+// methods.
 type Writer struct {
 	shard  *shard
 	stream replication.StreamID
@@ -72,19 +74,20 @@ type Writer struct {
 // WriterStatus is the state of a writer at the end of its owner's last round.
 type WriterStatus struct {
 	Phase      replication.Phase
-	Term       replication.Term    // the last that it has won, not one that it tries to rise to
+	Term       replication.Term    // the last term that the writer has won, not one that it is asking for
 	Next       replication.EntryID // id of the next entry, after everything that the machine has taken
 	NextTerm   replication.Term    // term of that entry
 	TailAt     int64               // AppendedAt of the entry before Next
 	First      replication.EntryID // the entries below it are trimmed
 	Commit     replication.EntryID
-	Period     uint64           // of the lease: how often it has ended and begun again
+	Period     uint64           // how often the lease has lapsed and become valid again
 	ValidUntil replication.Time // end of the lease, on this node's Clock: no other claim can complete before
 
 	UnanimousUntil replication.Time // end of the lease that every member has granted
 	AheadUntil     replication.Time // until then no replica knows a higher Commit: see replication.AheadFor
 	RenewalDue     replication.Time // see replication.Writer.RenewalDue
-	LapsedAt       replication.Time // once the claim has ended: the end of its lease, if that came first; otherwise 0
+	// LapsedAt is when the lease expired, if that was before the claim ended. It is 0 until the claim has ended.
+	LapsedAt replication.Time
 }
 
 // AppendOptions holds the settings of an append.
@@ -116,14 +119,14 @@ type AppendOptions struct {
 // ID identifies the claim.
 func (w *Writer) ID() replication.ClaimID { return w.id }
 
-// ElectionTime is for how long a node that asks who holds a stream must also count claims that have only promises.
+// ElectionTime is how long a claim that has only promises must be counted by a node that asks who holds the stream.
 // See Writer.Known.
 const ElectionTime = 500 * time.Millisecond
 
-// Known reports whether the claim began to serve soon after the last call of ClaimRequest.Elected. Then every node
-// that has started to ask a majority for the stream's holders since that call hears of this claim: first from its
-// promises, and later from its lease. Soon means within three quarters of both ElectionTime and the lease, because
-// clocks differ in speed.
+// Known reports whether the claim began to serve soon after the last call of ClaimRequest.Elected. If so, every node
+// that has asked a majority for the stream's holders since that call hears of this claim, first through its promises
+// and later through its lease. Soon means within three quarters of both ElectionTime and the lease, to allow for
+// clock drift.
 func (w *Writer) Known() bool { return w.known }
 
 // Status returns the state of the writer.
@@ -187,8 +190,8 @@ func (w *Writer) Stuck() bool { return w.window().isStuck(&w.flight) }
 
 func (w *Writer) window() *window { return &w.shard.node.window }
 
-// releaseUnknown returns the appends that were answered as unknown to the window, when they are
-// not in flight any more. Only the owner calls it.
+// releaseUnknown gives back the window space of the appends that were answered as unknown, once they are no longer in
+// flight. Only the owner calls it.
 func (w *Writer) releaseUnknown() {
 	w.window().release(&w.flight, w.unknown)
 	w.unknown = 0

@@ -15,8 +15,9 @@ type Key struct {
 // KeyOf returns the flow of a message or of a Piece.
 func KeyOf(e *replication.Envelope) Key { return Key{e.Stream, e.Claim} }
 
-// Piece stands for the bytes From to To of a message of Size bytes. A flow has one such message under way at a time,
-// and the receiver delivers it with its last piece. The zero Piece says that the rest will not come.
+// Piece stands for the bytes From..To of a message of Size bytes. A flow sends only one message in pieces at a time,
+// and the receiver delivers that message with its last piece. The zero Piece says that the rest of the message will
+// not come.
 type Piece struct {
 	Of             replication.Message
 	From, To, Size int
@@ -35,7 +36,8 @@ type flow struct {
 	holed bool
 }
 
-// take adds up to turn bytes to frame. A first message that is larger is cut, unless it has at most uncut bytes.
+// take adds up to turn bytes of the flow to frame. If the first message is larger than both turn and uncut, take
+// sends a piece of it.
 func (f *flow) take(frame *Frame, turn, uncut int) {
 	if first := f.first(); f.cut > 0 || first.size > max(turn, uncut) {
 		piece := Piece{Of: first.envelope.Msg, From: f.cut, To: min(f.cut+turn, first.size), Size: first.size}
@@ -61,8 +63,8 @@ func (f *flow) repeats(m replication.Message) bool {
 	return ok && len(waiting.Entries) > 0 && again.From == waiting.From && again.To == waiting.To
 }
 
-// outdatedBy reports whether m, a message of the same stream, shows that the replica would refuse the Appends of f:
-// it has promised a greater term, or the writer has gone back to entries that were lost before them.
+// outdatedBy reports whether m, a message of the same stream, shows that the replica would refuse the Appends of f.
+// Either the replica has promised a greater term, or the writer is resending earlier entries that were lost.
 func (f *flow) outdatedBy(m replication.Message) bool {
 	waiting, ok := f.newest.Msg.(replication.Append)
 	if !ok {
@@ -96,8 +98,8 @@ func IsBackfill(e *replication.Envelope) bool {
 	return false
 }
 
-// isOrdered reports whether m must stay behind the entries of its flow. A heartbeat that overtook them would be
-// answered as if they were lost.
+// isOrdered reports whether m must stay behind the entries of its flow. If a heartbeat overtook those entries, the
+// replica would report them as lost.
 func isOrdered(m replication.Message) bool {
 	switch m := m.(type) {
 	case replication.Append:

@@ -10,11 +10,12 @@ import (
 const (
 	// idleWindow is the window of a short link that has been idle. It takes 50 ms at 10 Mbit/s.
 	idleWindow = 64 << 10
-	// idleRate, in bytes a second, adds to that for each round trip, since a long link needs longer to open its window.
+	// idleRate, in bytes a second, enlarges the idle window in proportion to the round trip, since a long link needs
+	// longer to open its window.
 	idleRate = 1 << 20
 	// queueDelay is how long bytes may wait in the link's buffers, beyond two round trips.
 	queueDelay = 50 * time.Millisecond
-	// turnsPerWindow is into how many turns the window is divided.
+	// turnsPerWindow is the number of turns into which the window is divided.
 	turnsPerWindow = 4
 	// maxTurn limits a turn on a fast link. The usual batch of a writer fits in whole.
 	maxTurn = 2 << 20
@@ -26,9 +27,9 @@ const (
 type window struct {
 	roundTrip time.Duration // of the idle link
 
-	sent      int64      // bytes, in all
+	sent      int64      // all bytes sent so far
 	confirmed int64      // the part that has arrived
-	asked     question   // the last one
+	asked     question   // the last frame that asked for a confirmation
 	questions []question // not yet answered, oldest first
 
 	credit   float64 // recently confirmed bytes, as of creditAt
@@ -57,18 +58,18 @@ func (w *window) turn(now replication.Time) int {
 	return int(min(size/turnsPerWindow, maxTurn))
 }
 
-// uncut returns the size up to which a message is not cut, which would cost the receiver a copy. The link has recently
-// carried that much within the delay that is allowed.
+// uncut returns the size up to which a message is sent whole, since cutting it costs the receiver a copy. The result
+// is what the link has recently carried within the allowed delay.
 func (w *window) uncut(now replication.Time) int { return int(min(w.creditLeft(now), maxTurn)) }
 
-// send counts a frame, and returns its Frame.Ask. Small frames ask for no confirmation, but the bytes sent since the
-// last question are always too few to fill the window of an idle link.
+// send counts a frame, and returns its Frame.Ask. Small frames ask for no confirmation. But the bytes that are sent
+// without asking are always too few to fill the window of an idle link.
 func (w *window) send(now replication.Time, bytes, turn int) (ask replication.Time) {
 	w.sent += int64(bytes)
 	if bytes == 0 || w.sent-w.asked.sent < int64(min(turn, idleWindow-idleWindow/turnsPerWindow)) {
 		return 0
 	}
-	w.asked = question{max(now, w.asked.at+1), w.sent} // a coarse clock gives several frames one time
+	w.asked = question{max(now, w.asked.at+1), w.sent} // keep the times distinct, even with a coarse clock
 	w.questions = append(w.questions, w.asked)
 	return w.asked.at
 }

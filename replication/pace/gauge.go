@@ -1,9 +1,10 @@
 // Package pace measures how slow the nodes of a cluster are, so that timeouts can tell slow from dead.
 // replication.Pace says what is done with the result.
 //
-// The transport pings every peer all the time. Neither one stall nor a slow minority may stretch timeouts, since
-// those are the failures that timeouts are for. So a peer's round trip is the second slowest of its recent seconds, and
-// the pace is the round trip within which a majority of the nodes answers.
+// The transport pings every peer all the time. Neither a single stall nor a slow minority may stretch timeouts, since
+// those are the failures that timeouts exist for. So the gauge takes each peer's slowest round trip of each recent
+// second, and uses the second slowest of those. The pace is the round trip within which a majority of the nodes
+// answers.
 package pace
 
 import (
@@ -16,9 +17,9 @@ import (
 )
 
 const (
-	// memory is for how long a round trip counts.
+	// memory is how long a round trip is remembered.
 	memory = 10 * time.Second
-	// slowest limits the pace. The transport gives a connection up when it is not much slower than that.
+	// slowest limits the pace. The transport gives up a connection that is only a little slower than this.
 	slowest = 3 * time.Second
 )
 
@@ -63,7 +64,8 @@ func (g *Gauge) Observe(peer replication.NodeID, trip time.Duration) {
 	}
 }
 
-// majorityTripLocked leaves out the peers that no longer answer.
+// majorityTripLocked returns the round trip within which a majority answers. It leaves out the peers that no longer
+// answer.
 func (g *Gauge) majorityTripLocked(now time.Time) time.Duration {
 	trips := []time.Duration{0} // to this node
 	for peer, peaks := range g.peers {

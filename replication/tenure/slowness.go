@@ -6,13 +6,13 @@ import (
 	"time"
 )
 
-// Slowness describes a world in which all nodes are slow, but within the conditions of the promises.
+// Slowness describes a world in which all nodes are slow, but still fast enough for the three promises to hold.
 type Slowness struct {
 	Lease time.Duration
 	Moves bool // the steps are short enough for moves of members and sessions
 
 	Sync  time.Duration // the longest sync
-	Delay time.Duration // the longest way of a message
+	Delay time.Duration // the longest delay of a message
 	Stall time.Duration // the longest time for which a process stands still, again and again
 }
 

@@ -40,7 +40,7 @@ type Watch struct {
 	validUntil time.Duration // the end of the leader's lease, as its program counts it
 	former     int           // the last leader, until its program has noticed the loss
 	cause      Cause         // of the last loss
-	freeAt     time.Duration // without a leader: when the last lease has ended at the latest
+	freeAt     time.Duration // while there is no leader: the latest time at which the last lease ends
 	broken     error
 }
 
@@ -73,9 +73,9 @@ func (w *Watch) Lost(now time.Duration, program int, told any) {
 	}
 }
 
-// Depose gives the leader a cause to lose its claim.
+// Depose records a valid cause for the leader to lose its claim.
 func (w *Watch) Depose(now time.Duration, cause Cause) {
-	_ = w.Check(now) // a lease that has lapsed before is not excused
+	_ = w.Check(now) // the cause does not excuse a lease that has already lapsed
 	w.former, w.writer, w.validUntil, w.cause, w.freeAt = w.writer, 0, 0, cause, now
 	if cause != Released {
 		w.Prolong(now)

@@ -7,7 +7,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Sources are the nodes beside its members that may have a copy of a stream.
+// Sources lists the nodes other than the members that may have a copy of a stream.
 type Sources struct {
 	Former []replication.NodeID // their committed entries are those of the stream: reads may use them
 	Lost   []replication.NodeID // their copies are void: only members use them, to fill gaps
@@ -20,11 +20,11 @@ func (s Sources) All() []replication.NodeID { return slices.Concat(s.Former, s.L
 type Copy struct {
 	Stream replication.StreamID
 	Void   bool   // see node.Copy
-	Moved  bool   // it is void, and has made room for a replica
+	Moved  bool   // it is void, and was moved to make room for a replica
 	Damage string // why it cannot be loaded; then only Bytes is known
-	Bytes  uint64 // on the disk; 0 if that was not asked for
+	Bytes  uint64 // its size on the disk; 0 if that was not asked for
 
-	Config              replication.Configuration // of the last term that it has promised
+	Config              replication.Configuration // the configuration of the last term that it has promised
 	Promised            replication.Term
 	History             replication.History // from Commit on
 	First, Commit, Tail replication.EntryID
@@ -35,8 +35,8 @@ type Copy struct {
 // Usable reports whether a stream can go on with c.
 func (c Copy) Usable() bool { return !c.Void && c.Damage == "" }
 
-// Compare orders the copies of a stream on one node. The greatest is the one that an operator can read, and discard:
-// the newest that is not damaged.
+// Compare orders the copies of a stream on one node. The greatest copy is the newest undamaged one. That is the copy
+// that an operator can read and discard.
 func (c Copy) Compare(o Copy) int {
 	switch {
 	case c.Damage == "" && o.Damage != "":
@@ -44,7 +44,7 @@ func (c Copy) Compare(o Copy) int {
 	case c.Damage != "" && o.Damage == "":
 		return -1
 	}
-	// A move that was cut short leaves a part of a copy beside it.
+	// Compare the tails too, because an interrupted move leaves a partial duplicate beside the copy.
 	return cmp.Or(cmp.Compare(c.Promised, o.Promised), cmp.Compare(c.Tail, o.Tail))
 }
 

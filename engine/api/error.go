@@ -43,13 +43,14 @@ const (
 	KindMoving                   // the members of the stream are changing already
 	KindNotMoving                // there is no change of the stream's members to cancel
 	KindQuota                    // a role would own more streams than it may
-	KindStale                    // the claim's program has made Error.Attempt, which is not below this one
-	KindForeignToken             // another role holds the stream with the claim's token
-	KindConsumed                 // the stream has consumers, and cannot be dropped without them
-	KindNameReserved             // consumers may still know another stream by the name
-	KindChanged                  // a conditional append: the stream now ends at Error.Tail; surely not applied
-	KindRecovered                // the stream was recovered during a read, so its ids may mean other entries
-	KindDenied                   // the role has lost the privilege for the request; surely not applied
+	// The claim's program has already made Error.Attempt, which is this attempt or a later one.
+	KindStale
+	KindForeignToken // another role holds the stream with the claim's token
+	KindConsumed     // the stream has consumers, and cannot be dropped without them
+	KindNameReserved // consumers may still know another stream by the name
+	KindChanged      // a conditional append: the stream now ends at Error.Tail; surely not applied
+	KindRecovered    // the stream was recovered during a read, so its ids may mean other entries
+	KindDenied       // the role has lost the privilege for the request; surely not applied
 )
 
 var kindNames = map[Kind]string{
@@ -95,7 +96,7 @@ type Error struct {
 	Holder    string              // KindFenced, KindHeld: the writer's name
 	Node      replication.NodeID  // KindFenced, KindHeld: the writer's node; KindCorrupt: the node, if its whole replica is damaged
 	Attempt   uint64              // KindStale, KindFenced: the writer's attempt, if it is one of the same program
-	Remaining time.Duration       // KindHeld: of the lease
+	Remaining time.Duration       // KindHeld: the rest of the lease
 	Entry     replication.EntryID // the entry, for KindCorrupt, KindEntryExists, KindHole, KindNotHere
 	Tail      replication.EntryID // KindEntryExists, KindHole, KindChanged: the last entry. See also serveBounds
 	First     replication.EntryID // KindTrimmed: the lowest kept
@@ -123,7 +124,8 @@ func (e *Error) Error() string {
 
 func (e *Error) Unwrap() error { return e.Err }
 
-// Is lets the packages below this one, which do not know Kind, find rpc.ErrUnsupported in the answer of an older node.
+// Is makes an error of KindUnsupported match rpc.ErrUnsupported. So packages that do not know Kind can recognize an
+// older node's answer to a call that it does not support.
 func (e *Error) Is(target error) bool {
 	return target == rpc.ErrUnsupported && e.Kind == KindUnsupported
 }

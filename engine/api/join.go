@@ -8,13 +8,13 @@ import (
 // Mark is a committed entry without its content.
 type Mark = node.Mark
 
-// Join says how the survivors of a recovery go on with the archive. The zero value changes no log.
+// Join says how the survivors of a recovery join their logs to the archive. The zero value changes no log.
 type Join struct {
 	// After is the last archived entry, if the survivors' log ends before that entry. The survivors then begin a new
 	// log after it.
 	After Mark
-	// GivenUp is the last entry that a survivor deletes at once: because the log continues at After, because the
-	// survivor has missed a trim, or because another survivor's log begins later.
+	// GivenUp is the last entry that a survivor deletes at once. It does so if the log continues after After, if it
+	// has missed a trim, or if another survivor's log begins later.
 	GivenUp replication.EntryID
 	// Unsure says that another copy of the cluster may have archived or trimmed those entries.
 	Unsure bool

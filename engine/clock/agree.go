@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// The agreed time is the median of the machines' clocks. A node knows only a range for that: a measurement is exact to half
-// its round trip, and the clock of a node that does not answer may show anything.
+// The agreed time is the median of the machines' clocks. A node knows only a range for that median, because a
+// measurement is exact only to half its round trip, and the clock of a node that does not answer may show anything.
 //
 //	machines   A 10:00:00     B 10:00:02     C 10:00:50
 //	all answer                [ B ]
@@ -18,10 +18,11 @@ import (
 //	A2  Within the range it follows the peer that is furthest ahead, since it can step forward at once.
 //	A3  The first nodes to start take the beginning of the range, for the same reason, or the latest date on their disks.
 
-// measured is a clock of another node. It is surely between low and high.
+// measured is a measurement of another node's clock. The clock is surely between low and high.
 type measured struct{ low, best, high origin }
 
-// measure returns a clock that was read with some error. If it may be equal to this machine's, that is the best guess.
+// measure returns the measurement of a clock that was read with an uncertainty of err. If the clock may be equal to
+// this machine's, that is taken as the best guess.
 func measure(read origin, err time.Duration, own origin) measured {
 	margin := origin(err.Microseconds()) + rounding
 	m := measured{read - margin, read, read + margin}
@@ -31,13 +32,14 @@ func measure(read origin, err time.Duration, own origin) measured {
 	return m
 }
 
-// rounding is by how many µs origins of the same clock may differ.
+// rounding is how much two origins of the same clock may differ, in µs.
 const rounding = 5
 
-// earliest stands for the time of a node that has none to keep (A3).
+// earliest is the time of a node that has no time of its own to preserve yet (A3).
 const earliest origin = math.MinInt64
 
-// NotBefore tells the clock of a date that the node has stored before its start (A3).
+// NotBefore tells the clock about a timestamp that the node stored before its start. The clock tries not to start
+// earlier than that (A3).
 func (c *Clock) NotBefore(wall int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -47,8 +49,8 @@ func (c *Clock) NotBefore(wall int64) {
 	}
 }
 
-// agree returns the time for a node that has had current so far. ok is false unless the machines of a majority of all nodes
-// are within Tolerance of one of them.
+// agree returns the time that a node should use, given that it has used current so far. ok is false unless a majority
+// of all nodes have machine clocks within Tolerance of one of them.
 func agree(current, own origin, readings []reading, nodes int) (_ origin, ok bool) {
 	machines := []measured{{own, own, own}}
 	for _, r := range readings {
@@ -79,7 +81,7 @@ func countAgreeing(clocks []measured, with measured) (n int) {
 	return n
 }
 
-// ranked returns bounds for the clock at index behind, in ascending order of the clocks. The bounds are sorted
+// ranked returns bounds for the clock that has the given number of clocks behind it. The bounds are sorted
 // separately, because the errors of measurement may hide which clock has that rank.
 func ranked(clocks []measured, behind int) measured {
 	var low, best, high []origin
@@ -111,7 +113,8 @@ func (c *Clock) skewLocked(readings []reading) time.Duration {
 type Skew struct {
 	// Left is the offset that was not yet corrected at the last comparison, beyond the error of the measurement.
 	Left time.Duration
-	// Total adds up the rises of Left and the steps of this node, if they are at least noticeable.
+	// Total is the sum of all increases of Left and all steps of this node's time. Changes smaller than the constant
+	// noticeable do not count.
 	Total time.Duration
 }
 

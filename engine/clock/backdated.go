@@ -9,31 +9,33 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// While the nodes hold out against a jump forward, they date entries by the former time. If the new time is right, as after
-// the pause of a virtual machine, those entries look older than they are, by the whole jump:
+// While the nodes distrust a jump forward, they date entries by the former time. The new time may be right, as after
+// the pause of a virtual machine. Those entries are then backdated: they look older than they are, by the whole jump:
 //
 //	machines   02:00   (paused)   10:00   10:05   10:10
 //	nodes      02:00              02:00   02:05   10:10    a retention of 6 h would delete the entry of 02:05 now
 //
-// So the node remembers the Period from 01:50 to 10:10, and whatever is dated within it counts as made at its end. The
-// period begins Config.Hold before the jump, because a machine may run for some minutes before NTP corrects it. A node that
-// takes a jump at once remembers a period too, since it has dated entries by both times.
+// So the node remembers the Period from 01:50 to 10:10, and treats everything that is dated within it as if it was
+// made at its end. The period begins Config.Hold before the jump, because a machine may run for some minutes before
+// NTP corrects it. A node that accepts a jump at once remembers a period too, since it has dated entries by both
+// times.
 //
 // A period matters for as long as the longest retention. So nodes store their periods, and a node that starts asks its
 // peers for theirs: it may be new, or may have been down during the jump.
 
-// Period is a range of dates that may be too early. It is stored and sent as JSON, so a field keeps its name.
+// Period is a range of timestamps that may be too early. It is stored and sent as JSON, so do not rename its fields.
 type Period struct {
 	From, To int64 // in µs since 1970
-	// Open means that the jump has not ended, so To is only an upper bound. No other period is ever shortened: the
-	// nodes may start with wrong clocks that show a time within it.
+	// Open means that the jump has not ended, so To is only an upper bound. A closed period is never shortened,
+	// because the nodes may start with wrong clocks that show a time within it.
 	Open bool
 }
 
 // maxPeriods limits how many periods a node remembers. It forgets the oldest ones.
 const maxPeriods = 1000
 
-// Spare takes the date before which data are old enough to delete, and lowers it so that it spares backdated data.
+// Spare takes the timestamp before which data is old enough to delete, and lowers it so that backdated data is
+// spared.
 func (c *Clock) Spare(cutoff int64) int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -66,7 +68,7 @@ func (c *Clock) noteBackdatedLocked() {
 	}
 }
 
-// addBackdatedLocked adds a period, and merges it with those of its kind that it overlaps.
+// addBackdatedLocked adds a period, and merges it with the overlapping periods that have the same value of Open.
 func (c *Clock) addBackdatedLocked(added Period) {
 	var all []Period
 	for _, p := range c.backdated {
@@ -112,7 +114,7 @@ func (c *Clock) learnBackdated(ctx context.Context, answered map[replication.Nod
 	}
 }
 
-// saveBackdated saves the periods unless they equal saved, and returns those that are saved afterwards.
+// saveBackdated saves the periods if they differ from saved. It returns the periods that are stored afterwards.
 func (c *Clock) saveBackdated(saved []Period) []Period {
 	c.mu.Lock()
 	periods := slices.Clone(c.backdated)

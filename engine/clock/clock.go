@@ -1,15 +1,17 @@
 // Package clock gives a node the time of day on which a majority of the cluster's nodes agree.
 //
-// No entry's time is lower than that of the one before, and retention deletes by these times. So one append from a
-// machine that is ten years ahead would date all later entries, and the entries of one that is behind would be
-// trimmed at once. Snapshots of several streams are cut by these times too, so there even a millisecond matters.
-// Nodes therefore compare their clocks (compare.go), agree on a time (agree.go), and correct their own by it
-// (correct.go). A node steps to that time when it starts, and forward at any time. To go back it slews (slew.go),
-// unless it is ahead by more than Tolerance.
+// An entry's time is never lower than that of the entry before it, and retention deletes by these times. So one
+// append from a machine that is ten years ahead would misdate all later entries. The entries from a machine that is
+// behind would be trimmed at once. Snapshots of several streams are cut by these times too, and there even a
+// millisecond matters.
 //
-// Between comparisons the majority's time goes on with the monotonic clock. So a jump of the machine's clock is
-// corrected from the first reading on, and the node keeps the time while no majority can be reached. jump.go deals with
-// a jump of all clocks, and backdated.go with the entries that are dated too early meanwhile.
+// Nodes therefore compare their clocks (compare.go), agree on a time (agree.go), and correct their own time by it
+// (correct.go). A node steps to the agreed time when it starts, and steps forward at any time. To go back, it slews,
+// which means that it runs slower for a while (slew.go). It steps back only if it is ahead by more than Tolerance.
+//
+// Between comparisons, the node advances the majority's time by its monotonic clock. So a jump of the machine's clock
+// is corrected from the very first reading, and the node keeps the right time while no majority can be reached.
+// jump.go deals with a jump of all clocks, and backdated.go with the entries that are dated too early meanwhile.
 //
 // This is no replacement for NTP, and leases do not depend on it.
 package clock
@@ -29,7 +31,8 @@ import (
 // Tolerance is how far two clocks may be apart and still agree.
 const Tolerance = time.Minute
 
-// IsFuture reports whether t is further ahead of now than the clocks of two nodes that agree with a third can differ.
+// IsFuture reports whether t is more than twice the Tolerance ahead of now. Two nodes that both agree with a third
+// cannot differ by that much.
 func IsFuture(t, now time.Time) bool { return t.Sub(now) > 2*Tolerance }
 
 // Config configures a Clock. The fields before Hold are required.
@@ -59,15 +62,17 @@ type Clock struct {
 	recent  atomic.Pointer[correction] // nil if it must be computed again; stored with mu held
 	wake    chan struct{}              // makes Run compare at once
 
-	comparing   chan struct{} // a lock for a comparison, which waits for the network; guards said, saidSlewing and moved
+	// comparing is a lock that is held during a comparison, which waits for the network. It guards said, saidSlewing
+	// and moved.
+	comparing   chan struct{}
 	begun       atomic.Uint64 // how many comparisons have begun
 	said        verdict       // what was logged last
-	saidSlewing bool          // the log has told of a slew, and not of its end
-	moved       bool          // the last comparison has found a new agreed time, so the next one tells the peers
+	saidSlewing bool          // the log has reported the start of a slew, but not its end
+	moved       bool          // the last comparison found a new agreed time; the next one tells the peers
 
 	mu        sync.Mutex // guards below
-	own       origin     // of the machine, at the last look
-	agreed    origin     // of the majority, when there last was one
+	own       origin     // the machine's clock, as last read
+	agreed    origin     // the majority's clock, from when there last was a majority
 	known     bool       // agreed is set
 	settled   bool       // a comparison of this node has found a majority
 	floor     origin     // see NotBefore; earliest once a comparison has used it
@@ -79,8 +84,9 @@ type Clock struct {
 	skew      Skew
 }
 
-// origin stands for a clock: it is what that clock showed when this node's monotonic clock was 0, in µs since 1970.
-// Unlike a reading it does not age.
+// origin identifies the setting of a clock. It is the time, in µs since 1970, that the clock would have shown when
+// this node's monotonic clock was 0. Unlike a reading, an origin does not change as time passes, so origins taken at
+// different moments can be compared.
 type origin int64
 
 func originOf(wall int64, at replication.Time) origin {
@@ -115,8 +121,9 @@ func (c *Clock) Offsets() map[string]time.Duration {
 	return c.offsets
 }
 
-// Doubt is how far Wall may be ahead. Until the node knows the majority's time, any of the clocks that answered the last
-// comparison may be the right one. After a jump, either the former time or the new one may be right.
+// Doubt returns how far Wall may be ahead of the true time. Until the node knows the majority's time, any of the
+// clocks that answered the last comparison may be the right one. After a jump, either the former time or the new one
+// may be right.
 func (c *Clock) Doubt() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 const (
 	compareEvery = 10 * time.Second
 	skewedEvery  = time.Second            // while the times differ
-	compareRest  = 100 * time.Millisecond // the least time between two comparisons of Run
+	compareRest  = 100 * time.Millisecond // the minimum time between two comparisons of Run
 )
 
 // Run compares the clocks until ctx ends: regularly, when a link changes, when the machine's clock has stepped, and
@@ -59,8 +59,8 @@ func (c *Clock) EnsureCompared(ctx context.Context) {
 	}
 }
 
-// compare returns after a comparison that began after the call. Calls that wait share the next one, so
-// it does not end with the context of one of them.
+// compare returns after a comparison that began after the call. Concurrent callers share one comparison, so it is not
+// cancelled when the context of one caller ends.
 func (c *Clock) compare(ctx context.Context) {
 	begun := c.begun.Load()
 	c.comparing <- struct{}{}
@@ -144,8 +144,8 @@ func (c *Clock) readAll(ctx context.Context, peers []Peer) (readings []reading) 
 	return readings
 }
 
-// remembered returns the time that peers have kept from an earlier majority. A node needs it when it starts
-// with a wrong clock, and its only peer that runs cannot outvote it.
+// remembered returns the time that peers have kept from an earlier majority. A node needs that time when it starts
+// with a wrong clock and only one peer is running, since a single peer cannot outvote it.
 func remembered(readings []reading) (agreed origin, ok bool) {
 	var clocks []origin
 	for _, r := range readings {
@@ -168,7 +168,7 @@ func median(clocks []origin) (middle origin, ok bool) {
 type verdict int
 
 const (
-	right    verdict = iota // or nothing speaks against it
+	right    verdict = iota // or there is no evidence against it
 	wrong                   // the majority's time is used
 	disputed                // a peer disagrees, and no majority decides
 )

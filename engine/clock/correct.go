@@ -14,16 +14,17 @@ func (c *Clock) shownLocked(now replication.Time) origin {
 	return c.agreed + c.slew.left(now)
 }
 
-// correction is what to add to readings of the machine's clock shortly after at: add, and what is left of lead. All are in µs.
+// correction is what to add to readings of the machine's clock that are taken shortly after the time at. That is the
+// offset add, plus what is left of the slew's lead. All three are in µs.
 type correction struct{ at, add, lead int64 }
 
 func (r *correction) apply(wall int64) int64 {
 	return wall + r.add + max(0, r.lead-max(0, wall-r.at)/slewRatio)
 }
 
-// noticeable is the least change of a clock that counts as a step, and not as drift. It is also how long a correction
-// is reused, measured by the machine's clock. So most appends need not read the monotonic clock, and a step of the
-// machine's clock makes the correction expire at once.
+// noticeable is the smallest change of a clock that counts as a step, and not as drift. It is also how long a
+// correction is reused, as measured by the machine's clock. So most appends need not read the monotonic clock, and a
+// step of the machine's clock makes the correction expire at once.
 const noticeable = time.Millisecond
 
 // Wall is the time of day in µs since 1970.
@@ -50,8 +51,9 @@ func (c *Clock) correctLocked(wall int64) int64 {
 	return r.apply(wall)
 }
 
-// watchMachineLocked updates c.own, and returns the monotonic time. The node's time follows a drift of the machine's clock,
-// but a step only if a comparison confirms it. The goroutine may pause at any point, so it reads the monotonic clock twice.
+// watchMachineLocked updates c.own, and returns the monotonic time. The node's time follows a drift of the machine's
+// clock at once, but follows a step only if a comparison confirms it. The goroutine may be paused at any point, so
+// the function reads the monotonic clock both before and after the machine's clock.
 func (c *Clock) watchMachineLocked() replication.Time {
 	before, wall, now := c.Now(), c.cfg.Machine.Wall(), c.Now()
 	own := min(max(c.own, originOf(wall, now)), originOf(wall, before))
@@ -64,13 +66,13 @@ func (c *Clock) watchMachineLocked() replication.Time {
 	return now
 }
 
-// Correction is what the node adds to a machine's clock that is wrong; 0 while that is within Tolerance.
+// Correction returns what the node adds to a wrong machine clock. It returns 0 while the clock is within Tolerance.
 func (c *Clock) Correction() time.Duration {
 	wall := c.cfg.Machine.Wall()
 	return BeyondTolerance(time.Duration(c.Correct(wall)-wall) * time.Microsecond)
 }
 
-// BeyondTolerance returns the offset of a machine's clock if that makes it wrong, and otherwise 0.
+// BeyondTolerance returns offset if it exceeds Tolerance in either direction, and otherwise 0.
 func BeyondTolerance(offset time.Duration) time.Duration {
 	if offset.Abs() <= Tolerance {
 		return 0

@@ -7,26 +7,29 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A majority does not help if all machines share a bad source of time. Their monotonic clocks still show that the time
-// has jumped, but not whether it was wrong before or is wrong now. So the nodes go on from the former time, and delete
-// nothing by age, until the clocks return or Config.Hold has passed:
+// A majority does not help if all machines share a bad source of time. Their monotonic clocks still show that the
+// time has jumped, but not whether it was wrong before or is wrong now. So the nodes continue from the former time,
+// and delete nothing by age, until the clocks return or Config.Hold has passed:
 //
 //	machines   10:00   10:01 + 1 year   10:02   11:03   …   11:12   11:13
 //	nodes      10:00   10:01            10:02   10:03   …   10:12   11:13
 //
-// A node is steady once it has run for Config.Hold. Before that, a jump is usually the first correction after a boot, so
-// the node takes the new time at once, although it deletes nothing by it yet. Steady peers overrule both rules:
+// A node is steady once it has run for Config.Hold. Before that, a jump is usually the first correction after a boot,
+// so the node takes the new time at once, although it deletes nothing by age yet. Steady peers override both of these
+// rules:
 //
-//   - A node that restarts during a jump goes on from their time. Otherwise it would date entries a year ahead.
-//   - A node takes the new time as soon as one of them has it. The monotonic clock of a virtual machine may stop during
-//     a pause, and then only that node sees a jump.
+//   - A node that restarts during a jump continues from the steady peers' time. Otherwise it would date entries a
+//     year ahead.
+//   - A node takes the new time as soon as a steady peer has it. The monotonic clock of a virtual machine may stop
+//     during a pause, and then only that node sees a jump.
 //
 // A node that starts without steady peers inherits the jump of the others, so that a rolling restart does not end it.
 
-// DefaultHold outlasts the few polls in which NTP gives up a bad source.
+// DefaultHold is longer than the few polls that NTP needs to give up a bad source.
 const DefaultHold = 10 * time.Minute
 
-// Jump describes a recent jump of the majority's clocks. Health reports carry it as JSON, so a field keeps its name.
+// Jump describes a recent jump of the majority's clocks. Health reports carry it as JSON, so do not rename its
+// fields.
 type Jump struct {
 	By    time.Duration // negative if the clocks went back
 	Left  time.Duration // until the node trusts the new time
@@ -92,7 +95,8 @@ func (c *Clock) isSteadyLocked() bool {
 	return c.cfg.Hold > 0 && !c.isYoung() && (c.jump == nil || !c.jump.taken)
 }
 
-// distrustsLocked reports whether a jump is recent. That ends on time even if no majority can be compared then.
+// distrustsLocked reports whether the node still distrusts a recent jump. The distrust ends on time, even if no
+// majority can be reached then.
 func (c *Clock) distrustsLocked() bool { return c.jump != nil && c.Now() < c.jump.until }
 
 // Jump returns the jump that the node does not trust yet; zero if there is none.
@@ -105,7 +109,8 @@ func (c *Clock) Jump() Jump {
 	return Jump{By: c.jump.to.since(c.jump.from).Round(time.Second), Left: c.jump.until.Sub(c.Now()), Taken: c.jump.taken}
 }
 
-// ExpiryTime is the time by which data may be deleted for their age. After a jump it is zero, so that nothing is old.
+// ExpiryTime returns the current time for the purpose of deleting data by age. After a jump it returns zero, so that
+// nothing counts as old.
 func (c *Clock) ExpiryTime() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()

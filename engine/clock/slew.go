@@ -10,19 +10,21 @@ import (
 // A step back would leave a node's streams dated ahead. So a node that is ahead of the agreed time slews: it runs slower
 // until the agreed time has caught up.
 //
-// The nodes notice a step of the majority's clocks at different moments. If each slewed from its own moment on, their times
-// would differ until the end, which may be ten minutes away, and no snapshot could be cut by them. So a node that has begun
-// early, or has restarted, steps forward to the peer that is furthest ahead. Two limits make sure that the slew still ends:
+// The nodes notice a step of the majority's clocks at different moments. If each node slewed from its own moment on,
+// their times would differ until the slew ends, which may take ten minutes. No snapshot could be cut meanwhile. So a
+// node that has begun early, or has restarted, steps forward to the peer that is furthest ahead. Two limits make sure
+// that the slew still ends:
 //
 //	A4  The node steps only to a time that the peer has surely reached. With the best guess, two nodes could raise each other
 //	    by the error of every measurement.
 //	A5  The node goes no further than if it had begun its own slew compareEvery later. Otherwise one machine whose clock runs
 //	    too fast would take all nodes with it.
 
-// slewRatio makes a node that is ahead lose a second in so many.
+// slewRatio sets the speed of a slew: a node that is ahead loses one second in every slewRatio seconds.
 const slewRatio = 10
 
-// slew is how far a node is ahead of the agreed time until some moment, after which the lead shrinks.
+// slew describes how far a node is ahead of the agreed time. The node keeps the whole lead until the time at, and
+// then the lead shrinks.
 type slew struct {
 	lead origin
 	at   replication.Time
@@ -46,7 +48,7 @@ func (c *Clock) peerLeadsLocked(readings []reading, now replication.Time) (leads
 func (c *Clock) slewTogetherLocked(readings []reading, former origin, now replication.Time) {
 	leads := c.peerLeadsLocked(readings, now)
 	switch {
-	case !c.settled && len(leads) > 0: // it has no slew of its own, so it joins the one that all its peers share
+	case !c.settled && len(leads) > 0: // the node has no slew of its own, so it joins the one that all its peers share
 		c.slewLimit = slew{slices.Min(leads), now.Add(compareEvery)}
 	case c.settled && former.since(c.agreed) >= noticeable:
 		c.slewLimit = slew{c.slew.lead, now.Add(compareEvery)}
@@ -56,10 +58,11 @@ func (c *Clock) slewTogetherLocked(readings []reading, former origin, now replic
 	}
 }
 
-// notableLead is the lead above which the log and the health report tell of a slew.
+// notableLead is the lead above which the log and the health report mention a slew.
 const notableLead = time.Second
 
-// Slew describes a node that is ahead of the agreed time. Health reports carry it as JSON, so a field keeps its name.
+// Slew describes a node that is ahead of the agreed time. Health reports carry it as JSON, so do not rename its
+// fields.
 type Slew struct {
 	Lead time.Duration
 	Left time.Duration // until the agreed time has caught up

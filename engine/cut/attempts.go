@@ -14,7 +14,7 @@ const attemptsTimeout = 5 * time.Second
 
 // Attempts paces a statement that tries again after an error of Cut.Fit. The zero value has made no attempt.
 type Attempts struct {
-	began time.Time // when the first one failed
+	began time.Time // when the first attempt failed
 	pause backoff.Delay
 }
 
@@ -30,8 +30,9 @@ func (a *Attempts) AwaitNext(ctx context.Context, c *Cut, unfit error) bool {
 	return a.pause.Wait(ctx)
 }
 
-// mayPass reports whether it is worth waiting after an error of Fit. Once the time of the cut is fixed, only a repetition of
-// the transaction can succeed. But that would fail too for as long as the clocks differ.
+// mayPass reports whether an error of Fit may go away, so that waiting is worthwhile. Once the time of the cut is
+// fixed, only a repetition of the whole transaction can succeed. Waiting still helps while the clocks differ, since
+// that repetition would fail too.
 func (c *Cut) mayPass(unfit error) bool {
 	doubt := DoubtOf(unfit)
 	if c.fixed == nil {

@@ -9,11 +9,11 @@ import (
 )
 
 // window is the time at which a transaction's later streams are cut. Their pins must include all entries dated up to
-// until, and none dated after from. Usually from equals until. If from is earlier, a stream fits only if it has not
-// changed between the two times.
+// until, and no entry dated after from. Usually from equals until. If from is earlier, a stream fits the cut only if
+// it has not changed between the two times.
 type window struct {
 	from, until int64
-	cause       error // why they differ
+	cause       error // why from and until differ
 }
 
 // widened allows for clocks that differ by skew.
@@ -37,8 +37,8 @@ func (c *Cut) backdate(ctx context.Context) *window {
 	return &window{from: c.instant, until: c.instant}
 }
 
-// firstChange returns the time of the earliest change that some pins leave out: math.MaxInt64 if there is none, and 0 if
-// it may have come right after them.
+// firstChange returns the time of the earliest change that the pins leave out. It returns math.MaxInt64 if there is
+// no such change, and 0 if the change may have come right after the pins were taken.
 func (c *Cut) firstChange(ctx context.Context, pins []*engine.Pin) int64 {
 	ends, err := c.askConfirmed(ctx, pins)
 	if err != nil || !slices.EqualFunc(pins, ends, func(p *engine.Pin, e engine.End) bool { return e.First <= p.First }) {
@@ -51,21 +51,22 @@ func (c *Cut) firstChange(ctx context.Context, pins []*engine.Pin) int64 {
 	return leftOut
 }
 
-// windowUpTo returns the time of the cut, given that nothing up to safe is the effect of a change that the pins leave out.
+// windowUpTo returns the time of the cut. The caller guarantees that no entry dated up to safe was caused by a change
+// that the pins leave out.
 //
-// That is safe itself, unless the first such change was on its way for long:
+// The result is usually safe itself. It is later if the first such change took long to commit:
 //
 //  1. An order is dated 10, and waits for its majority.
 //  2. A payment for another order is dated 11, and acknowledged.
 //  3. At 12, a transaction pins orders. Then the order of step 1 is committed.
 //
-// The transaction must find the payment (C2). Nothing that was dated before step 3 can be the effect of an entry that
-// the pins leave out, so the cut is never earlier than that.
+// The transaction must find the payment (C2). No entry that was dated before step 3 can have been caused by an entry
+// that the pins leave out. So the cut is never earlier than that.
 func (c *Cut) windowUpTo(ctx context.Context, safe int64) window {
 	needed, undated := c.latestEnd(ctx)
-	at := max(needed, safe-2*c.skew()) // widened then stays clear of the effects of that change
+	at := max(needed, safe-2*c.skew()) // so that the widened window still excludes the effects of that change
 	w := window{from: at, until: at}
-	if undated != nil { // but the causes of a pinned entry are older than the answer that has pinned it
+	if undated != nil { // the causes of a pinned entry are still older than the answer that pinned it
 		w = window{needed, max(needed, c.answered), undated}
 	} else if err := c.checkTrimsUntil(ctx, at); err != nil {
 		w = window{at, c.answered, err}
@@ -76,8 +77,8 @@ func (c *Cut) windowUpTo(ctx context.Context, safe int64) window {
 	return w
 }
 
-// latestEnd returns the latest time among the instant and the pinned entries, and an error if the end of some pin has
-// no usable date and was left out.
+// latestEnd returns the latest of c.instant and the dates of the pinned entries. It also returns an error if the end
+// of some pin has no usable date, and was therefore ignored.
 func (c *Cut) latestEnd(ctx context.Context) (latest int64, undated error) {
 	latest = c.instant
 	for _, p := range c.pins {
@@ -101,7 +102,7 @@ func (c *Cut) checkTrimsUntil(ctx context.Context, wall int64) error {
 	return nil
 }
 
-// hasTrimAfter reports whether p may have a trim from after a time, other than by its retention.
+// hasTrimAfter reports whether p may show a trim that was made after wall. Trims by retention do not count.
 func (c *Cut) hasTrimAfter(ctx context.Context, p *engine.Pin, wall int64) bool {
 	if p.First <= 1 {
 		return false

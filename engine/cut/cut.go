@@ -28,25 +28,27 @@ type Streams interface {
 // Ask returns the present ends of pinned streams.
 type Ask func(context.Context, []*engine.Pin) ([]engine.End, error)
 
-// Cut is the pins of one statement or transaction. One goroutine uses it.
+// Cut holds the pins of one statement or transaction. For each set of new streams, the caller calls Begin, asks for
+// their ends, and then calls Fit and Keep. One goroutine uses a Cut.
 type Cut struct {
 	streams  Streams
 	ask      Ask
 	pins     []*engine.Pin
 	asked    int64      // the time of the last Begin
-	answered int64      // that of the last Keep
+	answered int64      // the time of the last Keep
 	instant  int64      // the pins have all entries that were acknowledged before this time
 	stale    error      // if not nil, why the pins may lack some of those entries
-	clocks   clock.Skew // at the first question
+	clocks   clock.Skew // the clocks' skew at the first question
 	fixed    *window    // nil while new pins may show the present
 }
 
 const (
 	// maxAhead is how far the end of a stream may be dated ahead of this node's clock, beyond the skew. If a later
-	// date could set the time of the cut, that time would lie in the future, and the other streams would keep getting
-	// entries that belong to the cut.
+	// date could set the time of the cut, that time would lie in the future. The other streams would then keep
+	// getting entries that belong to the cut.
 	maxAhead = int64(grace.MinLead / time.Microsecond)
-	// maxRounds limits the questions while a writer whose clock is behind keeps appending such entries.
+	// maxRounds limits the questions while a writer whose clock is behind keeps appending entries that belong to the
+	// cut.
 	maxRounds = 8
 	// maxEarlier is the number of pins at which the time of the cut is fixed. With fewer pins, each new pin asks
 	// again for the ends of all earlier ones.
@@ -56,7 +58,7 @@ const (
 // New returns a cut without pins.
 func New(streams Streams, ask Ask) *Cut { return &Cut{streams: streams, ask: ask} }
 
-// Begin is to be called before the question for new pins.
+// Begin must be called before the caller asks for the ends of new pins.
 func (c *Cut) Begin() {
 	now, skew := c.streams.Clocks()
 	c.asked = now
@@ -65,8 +67,9 @@ func (c *Cut) Begin() {
 	}
 }
 
-// Fit moves the bounds of new pins to the time of the cut. After an error they may show another time, and DoubtOf tells
-// why. least returns the entry up to which a new pin must reach because its stream is claimed.
+// Fit moves the bounds of new pins to the time of the cut. After an error, the pins may show different times, and
+// DoubtOf tells why. The function least returns the entry that a new pin must at least include, because the session
+// has claimed its stream.
 func (c *Cut) Fit(ctx context.Context, added []*engine.Pin, least func(*engine.Pin) replication.EntryID) (err error) {
 	if c.fixed == nil && len(added) > 1 {
 		err = c.together(ctx, added)
@@ -96,8 +99,9 @@ func (c *Cut) Keep(p *engine.Pin) {
 	}
 }
 
-// Advance is to be called before a read through a kept pin whose end a claim has moved. Until then the cut stays where it
-// was. It fails with Claimed unless the other pins are still complete at the time of the new end.
+// Advance must be called before a read through a kept pin whose end has moved because the session claimed its stream.
+// Until then, the cut stays where it was. Advance fails with Claimed unless the other pins are still complete at the
+// time of the new end.
 func (c *Cut) Advance(ctx context.Context, moved *engine.Pin) error {
 	i := slices.IndexFunc(c.pins, func(p *engine.Pin) bool { return p.Stream == moved.Stream })
 	if i < 0 || c.pins[i].Commit >= moved.Commit {
@@ -115,21 +119,21 @@ func (c *Cut) Advance(ctx context.Context, moved *engine.Pin) error {
 	return nil
 }
 
-// skew returns by how many µs the clocks may have differed since the first question.
+// skew returns how much the clocks may have differed since the first question, in µs.
 func (c *Cut) skew() int64 {
 	_, now := c.streams.Clocks()
 	return now.Since(c.clocks).Microseconds()
 }
 
-// isAhead reports whether an entry is dated so long after a time at which it already existed that its writer's clock
-// must have been wrong.
+// isAhead reports whether an entry's writer must have had a wrong clock. The entry is known to have existed at the
+// time existed, and its timestamp is dated.
 func (c *Cut) isAhead(dated, existed int64) bool { return dated > existed+c.skew()+maxAhead }
 
 func confirmed(pins []*engine.Pin) bool {
 	return !slices.ContainsFunc(pins, func(p *engine.Pin) bool { return !p.Confirmed })
 }
 
-// askConfirmed is ask, but fails unless a majority stands behind each end.
+// askConfirmed is like ask, but fails unless a majority has confirmed each end.
 func (c *Cut) askConfirmed(ctx context.Context, pins []*engine.Pin) ([]engine.End, error) {
 	ends, err := c.ask(ctx, pins)
 	if err == nil && slices.ContainsFunc(ends, func(e engine.End) bool { return !e.Confirmed }) {

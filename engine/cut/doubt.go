@@ -8,8 +8,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Doubt is a reason why pins may show different times. The pins are as close to the cut as they can be without lacking
-// an entry that they may need.
+// Doubt is a reason why pins may show different times. The pins are then as close to the cut as possible, without
+// lacking an entry that a reader may need.
 type Doubt string
 
 // These are all doubts (C4).
@@ -22,7 +22,7 @@ const (
 
 func (d Doubt) Error() string { return string(d) }
 
-// DoubtOf returns the doubt in a result of Cut.Fit; "" if the cut has succeeded, or has failed.
+// DoubtOf returns the doubt in a result of Cut.Fit. It returns "" for success, and for a definite failure.
 func DoubtOf(err error) Doubt {
 	if engine.KindOf(err) == engine.KindNoQuorum {
 		return NoMajority
@@ -31,7 +31,8 @@ func DoubtOf(err error) Doubt {
 	return doubt
 }
 
-// worse returns the first failure, or else the first doubt. So the doubt about one stream does not excuse another.
+// worse returns the first definite failure, or else the first doubt. So a doubt about one stream does not hide the
+// failure of another.
 func worse(a, b error) error {
 	if a == nil || (b != nil && DoubtOf(a) != "" && DoubtOf(b) == "") {
 		return b

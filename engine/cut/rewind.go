@@ -14,8 +14,8 @@ func (c *Cut) rewindAll(ctx context.Context, added []*engine.Pin, least func(*en
 	return err
 }
 
-// rewind gives a new pin the bounds that its stream had at the time of the cut. The pin stays as it is if it would end
-// before least, or if its times are of no use.
+// rewind gives a new pin the bounds that its stream had at the time of the cut. It leaves the pin unchanged if the
+// pin would then end before least, or if its timestamps are unusable.
 func (c *Cut) rewind(ctx context.Context, p *engine.Pin, least replication.EntryID) error {
 	then, w := *p, c.fixed.widened(c.skew())
 	trimmed := c.rewindFirst(ctx, &then, w)
@@ -33,9 +33,10 @@ func (c *Cut) rewind(ctx context.Context, p *engine.Pin, least replication.Entry
 	return trimmed
 }
 
-// rewindFirst takes back the later trims (C3). The trimmed entries may be erased already, if the stream had no
-// readers. That is an error, unless a retention had expired them: pg_dump and postgres_fdw do not repeat a failed
-// transaction, and no later append (such as a checkpoint) stands in for expired entries.
+// rewindFirst undoes, for the pin, the trims that were made after the cut (C3). If the stream had no readers, the
+// trimmed entries may be erased already. That is an error, unless retention had expired them. Expired entries are
+// excused because pg_dump and postgres_fdw do not repeat a failed transaction, and because no later append, such as a
+// checkpoint, replaces them.
 func (c *Cut) rewindFirst(ctx context.Context, p *engine.Pin, w window) error {
 	if !p.Confirmed {
 		return NoMajority
@@ -55,14 +56,14 @@ func (c *Cut) rewindFirst(ctx context.Context, p *engine.Pin, w window) error {
 	return nil
 }
 
-// isReadable reports whether the trimmed entries from first on are only hidden.
+// isReadable reports whether the trimmed entries from first on are only hidden, and not erased yet.
 func (c *Cut) isReadable(ctx context.Context, p engine.Pin, first replication.EntryID) bool {
 	p.First = first
 	_, err := c.streams.TimeOf(ctx, &p, first)
 	return err == nil
 }
 
-// rewindEnd leaves out the entries after a time, and returns the endTime of the rest.
+// rewindEnd removes the entries dated after until from the pin, and returns the endTime of the rest.
 func (c *Cut) rewindEnd(ctx context.Context, p *engine.Pin, until int64) (int64, error) {
 	last, err := c.endTime(ctx, p)
 	if err != nil || last <= until {

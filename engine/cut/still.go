@@ -7,7 +7,7 @@ import (
 	"github.com/walle-log/walle/engine"
 )
 
-// IsQuiet reports whether pins fit together although no majority has just confirmed them. They do if their last
+// IsQuiet reports whether pins fit together although no majority has just confirmed them. They do if their latest
 // change is older than the last answer of a majority about each of them (C1, C3). IsQuiet returns false if all pins
 // are confirmed, because Fit can cut those without relying on clocks.
 func (c *Cut) IsQuiet(ctx context.Context, pins []*engine.Pin) bool {
@@ -33,8 +33,9 @@ func (c *Cut) IsQuiet(ctx context.Context, pins []*engine.Pin) bool {
 // stillRounds limits the questions of byStandstill.
 const stillRounds = 5
 
-// byStandstill tries to cut pins where time cannot decide. If at most one stream changes from a first question to a third,
-// the second one has found a state that existed, with any clocks: that of the instant at which the changing stream answered.
+// byStandstill tries to cut pins when timestamps cannot decide. It asks for the ends three times. If at most one
+// stream changes between the first and the third question, the second question has found a state that really existed,
+// whatever the clocks say. That is the state at the instant when the changing stream answered.
 func (c *Cut) byStandstill(ctx context.Context, pins []*engine.Pin) (found bool) {
 	var first, second []engine.End
 	for range stillRounds {

@@ -20,9 +20,9 @@ func (c *Cut) together(ctx context.Context, pins []*engine.Pin) error {
 
 // byTime cuts pins by appended_at, unless the second question has found the same ends.
 //
-// The time of the cut is the latest among their last entries. The reader's clock would not do: if it is behind, the cut
-// would lack acknowledged entries. The first entries stay those of the first question, and the ends are at least those of
-// the second, so each trim comes with the appends before it (C3).
+// The time of the cut is the latest date among the pins' last entries. The reader's clock would not do: if it is
+// behind, the cut would lack acknowledged entries. The pins keep the first entries from the first question, and end
+// no earlier than in the second. So each trim comes with the appends before it (C3).
 func (c *Cut) byTime(ctx context.Context, pins []*engine.Pin, ends []engine.End) error {
 	var doubt error
 	moved := false
@@ -48,11 +48,13 @@ func (c *Cut) byTime(ctx context.Context, pins []*engine.Pin, ends []engine.End)
 	return worse(doubt, c.extend(ctx, dated, until))
 }
 
-// extend adds the entries up to a time, until a question finds no more of them. An entry that one question finds may be
-// the effect of one that was acknowledged while that question was on its way (C1).
+// extend adds the entries dated up to until to the pins, and repeats that until a question finds no more of them. One
+// question is not enough: an entry that it finds may have been caused by an entry that was acknowledged while the
+// question was on its way (C1).
 //
-// Among many streams, each question may find another slow append. But the causes of those were acknowledged before the time
-// of the cut, so any question after that time has found them.
+// With many streams, each question may find yet another slow append, so extend stops after maxRounds. That is safe
+// once a question was asked after the time of the cut. The causes of those appends were acknowledged before that
+// time, so the question has found them.
 func (c *Cut) extend(ctx context.Context, pins []*engine.Pin, until int64) error {
 	for round := 1; ; round++ {
 		asked, _ := c.streams.Clocks()

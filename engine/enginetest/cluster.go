@@ -58,7 +58,8 @@ type Node struct {
 
 	cluster *Cluster
 	fs      *vfs.MemFS
-	hosted  map[replication.StreamID]replication.Configuration // the streams that Host gave to the node, also before its last start
+	// The streams that Host has given to the node, including before restarts.
+	hosted map[replication.StreamID]replication.Configuration
 }
 
 // number is the cluster number in every test.
@@ -179,7 +180,7 @@ func (n *Node) listen() {
 		n.Peer.ID = s.Identity().NodeID
 	}
 	config := grpcnet.Config{Self: n.Peer, Cluster: number, Network: n.cluster.Network, Logger: logger(n.Peer.Name)}
-	// All starts of a node look like one, so a test may give it any disk.
+	// Give every start of a node the same lineage, so that a test may give it any disk.
 	config.Lineage, config.Mark = incarnation.Lineage{{Number: 1, Nonce: 1}}, func() incarnation.Mark { return 0 }
 	n.Net, err = grpcnet.Listen(config, n.Peer.Addr)
 	if err != nil {
@@ -236,15 +237,15 @@ func (n *Node) ServePipes(serve func(from replication.NodeID, pipe grpcnet.Pipe)
 	n.pipes.Store(&serve)
 }
 
-// Separate puts the nodes of a cluster in a bubble a round trip apart. Other connections stay as fast as they are.
+// Separate sets the round trip between the nodes of a cluster in a bubble. Other connections keep their speed.
 func (c *Cluster) Separate(trip time.Duration) {
 	for _, n := range c.Nodes {
 		c.Network.(*memnet.Network).SetLatency(n.Peer.Addr, trip/2)
 	}
 }
 
-// host makes the node hold its streams. After a restart the store does not know a replica
-// that has never written anything; in a real node the catalog does.
+// host makes the node hold its streams. After a restart, the store does not know a replica that has never written
+// anything. In a real node, the catalog supplies that knowledge.
 func (n *Node) host() {
 	n.cluster.t.Helper()
 	if n.Engine == nil {

@@ -6,14 +6,15 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// ahead remembers that a replica has held entries before their dates. Once those dates have passed, nothing else
-// distinguishes such entries from later ones, and a cut would hide them although they were acknowledged before its
-// time.
+// ahead remembers that a replica has held entries whose timestamps lay in the future. Once those times have passed,
+// nothing else distinguishes such entries from later ones. A cut (package cut) would then leave them out, although
+// they were acknowledged before its time.
 type ahead struct {
-	until int64         // the latest of those dates, in µs since 1970
-	lead  time.Duration // the most by which one was ahead
+	until int64         // the latest of those timestamps, in µs since 1970
+	lead  time.Duration // the most by which one of them was ahead
 
-	// The last entry from before the node's start. It is judged later, since the clock may not be corrected yet.
+	// stored is the timestamp of the last entry from before the node's start, and loadedAt is when it was loaded. Its
+	// lead is computed later, since the clock may not be corrected yet.
 	stored   int64
 	loadedAt replication.Time
 }

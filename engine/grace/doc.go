@@ -4,12 +4,13 @@
 //	erased | hidden ............... | First ..................... Commit
 //	         only for pinned reads    for everybody
 //
-// A trim is one write with two parts: a state with a new first entry, and the deletion of the entries below that. The
-// Keeper stands between the replicas and their storage. It passes the state on at once, so the trim is as fast and as
-// durable as ever, and applies the deletion later. The protocol knows nothing of that, and no format does either: an
-// entry is hidden if it is stored below its replica's first one.
+// A trim is one write with two parts: a state with a new first entry, and the deletion of the entries below that
+// entry. The Keeper sits between the replicas and their storage. It passes the state on at once, so the trim is as
+// fast and as durable as without it, and applies the deletion later. In between, the entries are hidden. Neither the
+// protocol nor the storage format knows about that: an entry is hidden simply if it is stored below its replica's
+// first entry.
 //
-// Hidden entries are a courtesy, and never compete with the log. They are erased
+// Hidden entries are kept only on a best-effort basis, and never take space that the log needs. They are erased:
 //
 //	G1  after firstReaderWait if the stream has had no recent reader, and at once if the replica does not vouch for them;
 //	G2  after Config.Period;
@@ -17,9 +18,9 @@
 //	G4  when the node starts again.
 //
 // There is one exception. To erase a part of a pack, the storage writes the rest of the pack again. A disk that is
-// node.Space.Cramped never gets the space of the old pack back, so a series of trims would fill it, and end the node.
-// There, the hidden entries in the pack of the first live entry stay until the disk has room.
+// node.Space.Cramped never gets the space of the old pack back, so a series of trims would fill it and stop the node.
+// On such a disk, the hidden entries that share a pack with the first live entry stay until the disk has room.
 //
-// Rejected: an open iterator for each reader. It would keep the files of all streams on the disk, for as long as a client
-// pauses.
+// An open iterator for each reader would be simpler. But it would keep the files of all streams on the disk for as
+// long as one client pauses.
 package grace

@@ -15,8 +15,8 @@ import (
 const (
 	// sweepEvery is how often the limits are checked while there are hidden entries.
 	sweepEvery = time.Second
-	// spareReserves is the free space that hidden entries leave alone, in multiples of the disk's reserve. Below two
-	// reserves, a node takes no more replicas.
+	// spareReserves is the free space that hidden entries must leave, in multiples of the disk's reserve. Below two
+	// reserves, a node accepts no more replicas.
 	spareReserves = 4
 	// unwatchedCap is the cap of a node that does not know its free space.
 	unwatchedCap = 1 << 30
@@ -86,7 +86,8 @@ type packed interface {
 	PackStart(replication.StreamID, replication.EntryID) replication.EntryID
 }
 
-// forget removes the runs of a stream that end by due. If only the entries below erased go, the rest becomes one run.
+// forget removes the runs of a stream that end at or below due. If only the entries below erased were really erased,
+// the rest of those runs is kept as one run.
 func (k *Keeper) forget(id replication.StreamID, due, erased replication.EntryID) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -105,8 +106,9 @@ func (k *Keeper) forget(id replication.StreamID, due, erased replication.EntryID
 // erasedAtOnce limits the streams that expire in one sweep, because appends wait for their erasure.
 const erasedAtOnce = 256
 
-// lastDue returns the last run of each stream that is too old (G2) or too large (G3). The streams with the fewest
-// hidden bytes get their share of the caps first, so a large trim does not erase the hidden entries of other streams.
+// lastDue returns, for each stream, the last run that is too old (G2) or exceeds a cap (G3). The streams with the
+// fewest hidden bytes get their share of the caps first, so a large trim does not erase the hidden entries of other
+// streams.
 func (k *Keeper) lastDue() map[replication.StreamID]run {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -16,7 +16,8 @@ type beginning struct {
 	since int64 // the time of day, in µs since 1970
 }
 
-// These limit a history. It exceeds historyMax if a first reader may still need its oldest beginning.
+// These limit the length and the age of a history. A history may exceed historyMax while a first reader may still
+// need its oldest value.
 const (
 	historyMax  = 256
 	historySpan = DefaultPeriod
@@ -58,7 +59,7 @@ func (k *Keeper) FirstAt(id replication.StreamID, wall int64) replication.EntryI
 	return 0
 }
 
-// NoteExpired says that the entries of a replica below one are beyond their retention.
+// NoteExpired records that a replica's entries before below are beyond their retention.
 func (k *Keeper) NoteExpired(id replication.StreamID, below replication.EntryID) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -11,8 +11,9 @@ import (
 // NoteEvery is how often a reader has to call NoteRead.
 const NoteEvery = time.Minute
 
-// DefaultPeriod lets a transaction of ten minutes read all that it has pinned. It has a margin, since entries are erased with
-// their run, up to runSpan early, and since a member may apply a trim before a reader hears of it.
+// DefaultPeriod lets a transaction of ten minutes read everything that it has pinned. It includes a margin for two
+// reasons. An entry is erased together with its run, which can be up to runSpan early. And a member may apply a trim
+// before a reader hears of it.
 const DefaultPeriod = 10*time.Minute + 30*time.Second
 
 // Config configures a Keeper. All fields are required.
@@ -21,17 +22,18 @@ type Config struct {
 	Clock   node.Clock
 	Period  time.Duration                     // the longest time for which entries stay hidden
 	Owner   func(replication.StreamID) uint32 // the role whose cap applies
-	OnTrim  func(replication.StreamID)        // must not wait
+	OnTrim  func(replication.StreamID)        // called for each trim; must not block
 }
 
-// Keeper is the storage as the replicas of a node use it. Any goroutine may call its own methods.
+// Keeper wraps a node's storage, and delays the deletion of trimmed entries. The replicas use it in place of the
+// storage. Any goroutine may call the methods that it adds.
 type Keeper struct {
 	node.Storage
 	cfg  Config
 	wake chan struct{} // capacity 1: makes Run look at the streams
 
-	// writing is a lock for each change of the storage, which may wait for the disk. So an erasure cannot overtake its
-	// trim, nor hit the successor of a dropped replica.
+	// writing is a lock that is held for each change of the storage, which may wait for the disk. It keeps an erasure
+	// from overtaking its trim, and from hitting a new replica that has replaced a dropped one.
 	writing chan struct{}
 
 	mu      sync.Mutex // guards the rest
@@ -47,22 +49,23 @@ type stream struct {
 	expired   replication.EntryID // see NoteExpired
 }
 
-// run is the entries from..below-1, which were hidden at about the same time.
+// run is a range of entries, from..below-1, that were hidden at about the same time.
 type run struct {
 	from, below replication.EntryID
 	since       replication.Time
 	bytes       uint64
 	measured    bool
 	unread      bool // the stream had no readers when they were trimmed: see firstReaderWait
-	stuck       bool // they are due, but share their pack with entries that are not, on a cramped disk
+	stuck       bool // they are due, but the disk is cramped and they share a pack with entries that are not
 }
 
 // runSpan is for how long further trims join a run. It bounds the memory for a stream that is trimmed all the time.
 const runSpan = 10 * time.Second
 
-// firstReaderWait is for how long the trimmed entries of a stream without readers stay hidden. A first reader may need
-// them: the news of that reader may still be on its way, or its transaction may have begun with another stream. pg_dump
-// names all its streams within seconds, but one after the other, and does not repeat a transaction that fails.
+// firstReaderWait is how long the trimmed entries of a stream without readers stay hidden. The stream's first reader
+// may still need them: its announcement may be on its way, or its transaction may have begun with another stream. For
+// example, pg_dump names all its streams within seconds, but one after another, and does not repeat a transaction
+// that fails.
 const firstReaderWait = 10 * time.Second
 
 // New returns a Keeper. Run must be running while it is used.
@@ -99,7 +102,7 @@ func (k *Keeper) MaybeHidden(id replication.StreamID) (from, below replication.E
 	return runs[0].from, runs[len(runs)-1].below, true
 }
 
-// Apply implements node.Storage. It removes the deletions that have to wait from writes.
+// Apply implements node.Storage. It takes the deletions that have to wait out of the writes.
 func (k *Keeper) Apply(writes []replication.Write, sync bool) (node.Pending, error) {
 	k.lockWriting()
 	defer k.unlockWriting()
@@ -176,8 +179,8 @@ func (k *Keeper) Load(id replication.StreamID) (replication.Loaded, bool, error)
 	return l, ok, err
 }
 
-// adopt begins to track a replica, unless the Keeper knows it already. If it reports true, the replica was stored
-// before the node's start.
+// adopt starts to track a replica, unless the Keeper already knows it. It returns true if it did, which means that
+// the replica was stored before the node's start.
 func (k *Keeper) adopt(id replication.StreamID, state *replication.State) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -1,11 +1,12 @@
 // Package packcache keeps the packs from which look-ups and short reads often pick entries.
 //
-// The entries of a key lie far apart. Even if Pebble has all their blocks in memory, each entry costs a seek in every
-// level, and often the opening of a table and a blob file. Here it costs one binary search.
+// The entries that a look-up by key needs lie far apart in the log. Even if Pebble has all their blocks in memory,
+// each entry costs a seek in every level, and often the opening of a table and a blob file. In this cache it costs
+// one binary search.
 //
-// Nothing is ever invalidated. The cache has only committed entries, under the node.Edition of their replica, within
-// which they never change. The reader checks first that the replica still has an entry. The packs of trimmed entries and
-// of former editions expire like all others.
+// Nothing is ever invalidated. The cache holds only committed entries, keyed by the node.Edition of their replica,
+// and entries never change within an edition. The reader first checks that the replica still has an entry. The packs
+// of trimmed entries and of former editions expire like all others.
 package packcache
 
 import (
@@ -21,8 +22,9 @@ import (
 )
 
 const (
-	// Copying a pack costs as much as several seeks, so the cache accepts only one of so many offers. A pack that is read
-	// often gets in soon, and a load that does not fit makes little garbage.
+	// Copying a pack costs as much as several seeks, so the cache accepts only one in acceptOneIn offers, or one in
+	// acceptOneInFull when it is full. A pack that is read often still gets in soon, and a workload that does not fit
+	// makes little garbage.
 	acceptOneIn     = 8
 	acceptOneInFull = 128
 	// packOverhead is about the memory that a pack takes beside its bytes.
@@ -53,14 +55,14 @@ func (r replica) has(at int, id replication.EntryID) bool {
 	return at < len(r.packs) && r.packs[at].Has(id)
 }
 
-// addition says when a pack entered the cache.
+// addition records when a pack entered the cache.
 type addition struct {
 	at      time.Time
 	edition node.Edition
 	last    replication.EntryID
 }
 
-// New returns a cache of at most so many bytes.
+// New returns a cache that holds at most the given number of bytes.
 func New(bytes int) *Cache {
 	return &Cache{limit: int64(bytes), replicas: make(map[node.Edition]replica)}
 }
@@ -83,7 +85,8 @@ func (c *Cache) Find(edition node.Edition, ids []replication.EntryID, values [][
 	}
 }
 
-// Offer may keep a copy of a pack of committed entries, which a look-up had to read from the store.
+// Offer offers the cache a pack of committed entries that a look-up had to read from the store. The cache may keep a
+// copy.
 func (c *Cache) Offer(edition node.Edition, p format.Pack) {
 	oneIn := uint64(acceptOneIn)
 	if c.size.Load()+sizeOf(&p) > c.limit {

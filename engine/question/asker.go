@@ -12,7 +12,7 @@ import (
 
 // Node is the node on which an Asker runs. No method may block, or call the Asker.
 type Node interface {
-	// Send is that of node.Transport.
+	// Send is like node.Transport.Send.
 	Send(envelopes []replication.Envelope)
 	// Question returns the replication.AskEnd for a stream.
 	Question(stream replication.StreamID) replication.Message
@@ -20,11 +20,11 @@ type Node interface {
 	Answer(stream replication.StreamID, from replication.NodeID, m replication.AskEnd) Answer
 	// IsNear reports whether another node is in the same region.
 	IsNear(n replication.NodeID) bool
-	// Timeout is how long a question stays open. It is not repeated.
+	// Timeout returns how long a question stays open. A question is never repeated.
 	Timeout() time.Duration
 }
 
-// overdueAfter is longer than a round trip within a region.
+// overdueAfter is when a question counts as overdue. It is longer than a round trip within a region.
 const overdueAfter = 5 * time.Millisecond
 
 // Asker sends the questions of one node, and answers those of others. Any goroutine may call it. It keeps nothing of
@@ -34,15 +34,15 @@ type Asker struct {
 	node Node
 
 	mu     sync.Mutex // guards what follows, and all rounds and polls
-	nonce  uint64     // of the last poll that has left
+	nonce  uint64     // the nonce of the last poll that was sent
 	next   map[memberSet]*round
-	ahead  map[memberSet]*round // the round that is under way, for which the one in next waits
+	ahead  map[memberSet]*round // the round under way, which the round in next waits for
 	open   map[uint64]*Poll     // by nonce
 	debts  map[replication.NodeID]debt
 	outbox []replication.Envelope
 }
 
-// debt has the times of the first and the last question to a node since its last answer.
+// debt records that a node owes an answer: the times of the first and the last question to it since its last answer.
 type debt struct{ first, last time.Time }
 
 // memberSet is a digest of the members of a stream. A collision only makes more questions leave together.
@@ -55,7 +55,7 @@ func setOf(c replication.Configuration) (s memberSet) {
 	return s
 }
 
-// round has the questions that leave together.
+// round holds the questions that are sent together.
 type round struct {
 	members memberSet
 	polls   []*Poll
@@ -73,7 +73,8 @@ type subject struct {
 type Target struct {
 	Stream replication.StreamID
 	Config replication.Configuration
-	Writer replication.NodeID // it is asked too, even if it is no member; 0 if it is not known
+	// Writer is the writer's node, which is asked even if it is not a member. It is 0 if unknown.
+	Writer replication.NodeID
 }
 
 // Poll is one question about one stream, which many readers may wait for.
@@ -82,11 +83,11 @@ type Poll struct {
 	stream replication.StreamID
 	nonce  uint64
 	writer replication.NodeID   // 0 if it is not known
-	nodes  []replication.NodeID // all that may be asked
-	far    []replication.NodeID // those that are asked when the round is overdue
-	spare  []replication.NodeID // likewise, or as soon as the writer's answer has not decided
+	nodes  []replication.NodeID // all nodes that may be asked
+	far    []replication.NodeID // nodes that are asked only when the round is overdue
+	spare  []replication.NodeID // like far, but also asked once the writer's answer fails to decide
 	tally  Tally
-	grace  *time.Timer // runs once a majority has answered without deciding
+	grace  *time.Timer // started when a majority has answered without deciding
 	ended  chan struct{}
 }
 
@@ -98,7 +99,7 @@ func New(self replication.NodeID, n Node, nonce uint64) *Asker {
 	}
 }
 
-// Ask returns a poll for each target. All their answers are given after the call has begun (Q1).
+// Ask returns a poll for each target. Every answer in these polls was given after the call began (Q1).
 func (a *Asker) Ask(targets ...Target) []*Poll {
 	polls := make([]*Poll, len(targets))
 	a.mu.Lock()
@@ -110,8 +111,8 @@ func (a *Asker) Ask(targets ...Target) []*Poll {
 	return polls
 }
 
-// Wait returns the answers once they decide, no more are expected, or the question has timed out. If ctx ends first, it
-// returns none. The caller must not change them.
+// Wait returns the answers once they decide the question, no more are expected, or the question has timed out. If ctx
+// ends first, it returns no answers. The caller must not change them.
 func (p *Poll) Wait(ctx context.Context) Tally {
 	select {
 	case <-p.ended:
@@ -141,7 +142,7 @@ func (a *Asker) joinLocked(t Target) *Poll {
 	return p
 }
 
-// startNextLocked sends the questions that wait for some members, unless another round is ahead of them (Q2).
+// startNextLocked sends the waiting questions for a set of members, unless an earlier round is still under way (Q2).
 func (a *Asker) startNextLocked(members memberSet) {
 	r := a.next[members]
 	if r == nil || a.ahead[members] != nil {
@@ -151,8 +152,8 @@ func (a *Asker) startNextLocked(members memberSet) {
 	go a.leave(r)
 }
 
-// leave sends a round. A message costs about as much as a small read, so the sessions that are ready to run may join
-// first. On an idle node that takes no time.
+// leave sends a round. A message costs about as much as a small read, so leave first yields, to let the sessions that
+// are ready to run join the round. On an idle node that takes no time.
 func (a *Asker) leave(r *round) {
 	runtime.Gosched()
 	a.mu.Lock()
@@ -186,7 +187,8 @@ func (a *Asker) startLocked(p *Poll) {
 	}
 }
 
-// writerSufficesLocked reports whether this node and the writer's are a majority, and that node has answered all questions.
+// writerSufficesLocked reports whether this node and the writer's node form a majority, and the writer's node has
+// answered all earlier questions.
 func (a *Asker) writerSufficesLocked(p *Poll) bool {
 	_, owes := a.debts[p.writer]
 	return p.writer != 0 && p.writer != a.self && !owes && a.node.IsNear(p.writer) &&
@@ -236,8 +238,9 @@ func (a *Asker) makeWayLocked(r *round) {
 	}
 }
 
-// countLocked adds an answer. If a majority leaves the last entries in doubt, the others get a moment: the writer, or
-// a member with a shorter log, saves the readers the wait for a commit.
+// countLocked adds an answer to a poll. If a majority's answers leave the last entries in doubt, the poll waits a
+// moment for the other nodes. An answer from the writer, or from a member with a shorter log, would save the readers
+// from waiting for a commit.
 func (a *Asker) countLocked(p *Poll, answer Answer) {
 	if p.tally.Of(answer.From) != nil {
 		return
@@ -269,7 +272,7 @@ func (a *Asker) endLocked(p *Poll) {
 	}
 }
 
-// after calls f with the mutex held, when some time has passed.
+// after calls f with the mutex held, once d has passed.
 func (a *Asker) after(d time.Duration, f func()) *time.Timer {
 	return time.AfterFunc(d, func() {
 		a.mu.Lock()

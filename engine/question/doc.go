@@ -1,5 +1,6 @@
-// Package question asks the members of a stream where it ends, cheaply enough to do so for every read. It sends the
-// questions and counts the answers. What a read does with them is in engine/ends.go.
+// Package question asks the members of a stream where the stream ends, cheaply enough to do so for every read. It
+// sends the questions and counts the answers. engine/ends.go has what a read does with them. Concurrent readers share
+// a question:
 //
 //	reader 1  ├─ question 1 ─┤
 //	reader 2      ├ waits ───┼─ question 2 ─┤

@@ -10,7 +10,7 @@ import (
 type Answer struct {
 	replication.End
 	From   replication.NodeID
-	Config replication.ConfigNumber // of the term that its replica has promised
+	Config replication.ConfigNumber // the configuration of the term that its replica has promised
 }
 
 // AnswerIn returns the answer that an envelope carries, to either replication.AskEnd or replication.Probe.
@@ -32,8 +32,8 @@ func AnswerIn(e *replication.Envelope) (a Answer, ok bool) {
 // only survivors.
 func MayBeVoid(c replication.Configuration) bool { return 0 < c.Recovered && c.Recovered < c.Number }
 
-// IsVoid reports whether an answer comes from a void replica: one that has last promised something before the loss of a
-// majority. That is also true of the survivors until the next claim, but then they are the old members.
+// IsVoid reports whether an answer comes from a void replica, whose last promise dates from before the loss of a
+// majority. The same is true of the survivors until the next claim, but they are recognized as the old members of c.
 func (a Answer) IsVoid(c replication.Configuration) bool {
 	survivor := c.Number == c.Recovered+1 && slices.Contains(c.Old, a.From)
 	return a.Hosted && MayBeVoid(c) && a.Config < c.Recovered && !survivor
@@ -41,8 +41,8 @@ func (a Answer) IsVoid(c replication.Configuration) bool {
 
 // Tally has the answers to one question.
 type Tally struct {
-	Config  replication.Configuration // in which it was asked
-	Answers []Answer                  // at most one of each node
+	Config  replication.Configuration // the configuration in which the question was asked
+	Answers []Answer                  // at most one from each node
 }
 
 // Of returns the answer of a node, or nil.
@@ -64,9 +64,9 @@ func (t Tally) Counts(n replication.NodeID) bool {
 // IsMajority reports whether a majority counts.
 func (t Tally) IsMajority() bool { return t.Config.Majority(t.Counts) }
 
-// Point returns the highest entry that a majority may hold, so no later one has been acknowledged or read. It needs
-// IsMajority. Each silent member may hold any entry. While the members change, the writer may still append to the old
-// ones alone, or to the new ones already.
+// Point returns the highest entry that a majority may hold. No later entry can have been acknowledged or read. Point
+// requires IsMajority. It assumes that each silent member may hold any entry. While the members change, it allows for
+// a writer that still appends only to the old members, and for one that already appends to the new ones.
 func (t Tally) Point() replication.EntryID {
 	// Until a term has served after a recovery, one survivor alone may have an acknowledged entry.
 	served := t.Config.Majority(func(n replication.NodeID) bool { return t.Counts(n) && t.Config.SinceRecovery(t.Of(n).Last) })
@@ -80,7 +80,8 @@ func (t Tally) Point() replication.EntryID {
 	return highest
 }
 
-// Furthest returns the answer of a replica with the highest commit, and the highest first entry of any.
+// Furthest returns the answer of the replica with the highest commit. It also returns the highest first entry of any
+// answer.
 func (t Tally) Furthest() (furthest Answer, first replication.EntryID) {
 	for _, a := range t.Answers {
 		if t.Counts(a.From) && (furthest.From == 0 || a.Commit > furthest.Commit) {

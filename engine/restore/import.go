@@ -3,9 +3,9 @@
 //
 //	Begin -> Add, Add, ... -> Finish -> Close
 //
-// For each batch, an Import acts as a writer that has recovered those entries, and puts them back under their history.
-// So entries keep their terms, times, groups and chains, and the replica checks and stores them like those of any
-// writer. The next claim gets a greater term.
+// For each batch, an Import acts like a writer that has recovered those entries, and writes them back with their
+// history. So entries keep their terms, times, groups and chains, and the replica checks and stores them like those
+// of any writer. The next claim gets a greater term.
 //
 // Start with Import. Callers get one from engine.Replicas.Import.
 package restore
@@ -31,12 +31,13 @@ type Config struct {
 	GroupEntries, GroupBytes int // limits of one group
 	KeptTerms                int // see node.Config
 
-	// Failure turns an error of this package into one of the engine. Ended returns that for a context that has ended.
+	// Failure turns an error of this package into an error of the engine. Ended returns the engine's error for a
+	// context that has ended.
 	Failure func(op string, id replication.StreamID, err error) error
 	Ended   func(ctx context.Context, op string, id replication.StreamID) error
 }
 
-// InvalidError means that the entries are not a log.
+// InvalidError means that the entries do not form a valid log.
 type InvalidError struct {
 	Entry  replication.EntryID
 	Detail string
@@ -58,9 +59,9 @@ type Import struct {
 	config replication.Configuration
 	claim  replication.ClaimID
 
-	last  replication.Entry // of those added, without Data
+	last  replication.Entry // the last entry added, without Data
 	batch []replication.Entry
-	bytes int // of batch
+	bytes int // the size of batch
 	// group counts the entries of the last group while it is not complete, and the bytes of their Data.
 	group struct{ entries, bytes int }
 
@@ -77,12 +78,11 @@ type importedLog struct {
 	throttle       node.Throttle
 }
 
-// importBatch is how many bytes are written at a time. Appends to other streams wait for at most so
-// much.
+// importBatch is how many bytes are written at a time. Appends to other streams wait for at most one such batch.
 const importBatch = 1 << 20
 
-// Begin begins to write the log of a stream whose empty replica this node hosts in config. The log continues after
-// base, the last entry that was trimmed, whose Data are not needed; without one base is zero.
+// Begin starts to write the log of a stream. This node must host an empty replica of it in config. The log continues
+// after base, the last entry that was trimmed, whose Data is not needed. If nothing was trimmed, base is zero.
 func Begin(cfg Config, id replication.StreamID, config replication.Configuration, base replication.Entry) *Import {
 	base.Term, base.GroupEnd = 0, true
 	i := &Import{cfg: cfg, stream: id, config: config, claim: cfg.Node.NewClaimID(), last: base}
@@ -108,8 +108,8 @@ func (i *Import) Add(ctx context.Context, entry replication.Entry) error {
 	return i.write(ctx)
 }
 
-// Skip checks the next entry like Add, and lets the log begin after it: the caller keeps it elsewhere. It must not be
-// called after Add.
+// Skip checks the next entry like Add, but does not store it. The log begins after that entry, which the caller keeps
+// elsewhere. Skip must not be called after Add.
 func (i *Import) Skip(entry replication.Entry) error {
 	if err := i.check(&entry); err != nil {
 		return err
@@ -241,8 +241,8 @@ func (i *Import) append(ctx context.Context, entries []replication.Entry) error 
 	return nil
 }
 
-// append is the message that adds entries to the log. All earlier entries are committed, because this node is the
-// only member. Without First, the replica would answer that the writer has missed a trim.
+// append returns the message that adds entries to the log. All earlier entries are committed, because this node is
+// the only member. The message sets First, or the replica would answer that the writer has missed a trim.
 func (l *importedLog) append(term replication.Term, entries []replication.Entry) replication.Append {
 	return replication.Append{Term: term, Prev: l.tail, PrevAt: l.tailAt, Entries: entries, Commit: l.tail.ID, First: l.base.ID + 1}
 }
@@ -290,7 +290,7 @@ func (i *Import) rise(ctx context.Context, term replication.Term, next []replica
 // importAgain is how long send waits before it repeats a message whose answer was not yet the expected one.
 const importAgain = 2 * time.Millisecond
 
-// send sends m to the replica until an answer satisfies.
+// send sends m to the replica again and again, until the function satisfies accepts an answer.
 func (i *Import) send(ctx context.Context, m replication.Message, satisfies func(replication.Message) bool) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

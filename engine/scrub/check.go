@@ -19,9 +19,9 @@ type Check struct {
 	border replication.EntryID
 }
 
-// Verify starts a check of the entries from..to, as far as they are committed here. 0 is
-// where the replica begins, or ends. A run never crosses a multiple of border, so that the
-// runs of two members can be compared.
+// Verify starts a check of the entries from..to, as far as they are committed here. A from or to of 0 stands for the
+// replica's beginning or end. A Run never crosses a multiple of border, so that the runs of two members can be
+// compared.
 func (v *Verifier) Verify(id replication.StreamID, from, to, border replication.EntryID) (*Check, error) {
 	if border == 0 {
 		return nil, v.cfg.Failure("verify", id, ErrNoBorder)
@@ -39,7 +39,7 @@ func (v *Verifier) Verify(id replication.StreamID, from, to, border replication.
 	return &Check{cfg: &v.cfg, walk: w, to: to, border: border}, nil
 }
 
-// VerifyStart checks the files that the node needs to start again. The error is about stream id.
+// VerifyStart checks the files that the node needs to start again. The stream id only appears in the error.
 func (v *Verifier) VerifyStart(id replication.StreamID) error {
 	switch err := v.checkStart(); {
 	case isDamagedDirectory(err):
@@ -64,7 +64,7 @@ func (c *Check) Next(ctx context.Context) (r Run, ok bool, err error) {
 	if err != nil {
 		err = c.cfg.Failure("verify", c.walk.stream, fmt.Errorf("after entry %d: %w", c.walk.next-1, err))
 	}
-	if ok && r.State == RunDamaged { // as after a read
+	if ok && r.State == RunDamaged { // report it, as a read would
 		c.cfg.Node.Damaged(c.walk.stream, r.First, r.Last)
 	}
 	return r, ok, err

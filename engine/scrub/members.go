@@ -11,11 +11,13 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A member's counters say which entries it has stored, not whether it can still read them. So before other copies are
-// deleted, the entries of the members are verified: one member has received all of them during this change of members,
-// or each has read them from its disk. A single member always reads them. A node forgets its result when it restarts,
-// when it finds damage in any file, and after a while, and then reads the entries again. On a node that could not start
-// again, no replica counts as verified.
+// A member's counters say which entries it has stored, but not whether it can still read them. So the members'
+// entries are verified before other copies are deleted. They count as verified if one member has received all of them
+// during this change of members, or if each member has read them from its disk. A sole member always has to read
+// them.
+//
+// A node forgets its result when it restarts, when it finds damage in any file, and after a while. It then reads the
+// entries again. If a node could not start again, none of its replicas counts as verified.
 
 var (
 	// verifiedCall asks whether a member has verified its replica during a change of members.
@@ -41,8 +43,8 @@ const (
 // verifyStepBytes is how many bytes of one replica are read before the next has its turn.
 const verifyStepBytes = 4 << 20
 
-// verifiedFor sets when a verification expires: after twice the time that it took, plus verifiedFor. The result has
-// to stay valid until the slower members have finished theirs.
+// verifiedFor determines when a verification expires: after twice the time that it took, plus verifiedFor. The result
+// has to stay valid until the slower members have finished their verifications.
 const verifiedFor = time.Minute
 
 // verification is the state of one replica during one change.
@@ -66,7 +68,7 @@ func changeOf(c replication.Configuration) replication.ConfigNumber {
 }
 
 // MembersVerified reports whether the members of config, which must be complete, have verified their entries. If not,
-// they do so in the background and repair what is damaged, and the caller asks again later.
+// the members start to do so in the background, and repair what is damaged. The caller should ask again later.
 func (v *Verifier) MembersVerified(ctx context.Context, id replication.StreamID, config replication.Configuration) bool {
 	req := verifyRequest{Stream: id, Change: changeOf(config)}
 	ask := func(member replication.NodeID, method rpc.Method[verifyRequest, proof], here func(context.Context, verifyRequest) proof) proof {
@@ -97,7 +99,8 @@ func (v *Verifier) serveVerify(_ context.Context, req verifyRequest) proof {
 	return v.replicaVerified(req, true)
 }
 
-// replicaVerified says how this node has verified its replica. With mustRead, only a reading counts, and it starts one.
+// replicaVerified returns how this node has verified its replica. If mustRead is set, only reading the entries
+// counts, and replicaVerified starts that reading if necessary.
 func (v *Verifier) replicaVerified(req verifyRequest, mustRead bool) proof {
 	if answer := v.entriesVerified(req.Stream, req.Change, mustRead); answer != unverified && v.checkStart() == nil {
 		return answer
@@ -133,7 +136,7 @@ func (v *Verifier) entriesVerified(id replication.StreamID, change replication.C
 	return answer
 }
 
-// NoteEmpty records that the replica which is about to be hosted in config begins empty, if it does.
+// NoteEmpty is called before a replica is hosted in config. If the replica begins empty, NoteEmpty records that.
 func (v *Verifier) NoteEmpty(id replication.StreamID, config replication.Configuration) {
 	if _, hosted := v.cfg.Node.Progress(id); hosted || config.Number == 1 {
 		return

@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// rereader is a storage whose memory may hide damage from a scan, until the node restarts. Its methods read the
-// files: see store.Store. Any check that declares a replica intact has to use them.
+// rereader is a storage whose caches may hide damage from a scan until the node restarts. Its methods read the files
+// directly: see store.Store. Any check that declares a replica intact has to use them.
 type rereader interface {
 	Reread(id replication.StreamID, from, to replication.EntryID) error
 	RereadStart() error
@@ -37,8 +37,8 @@ type startCheck struct {
 	until time.Duration // the uptime at which it expires
 }
 
-// checkStart returns an error if the node could not load its replicas after a restart. A result is used again for nine
-// times as long as the check took, but for no more than a second.
+// checkStart returns an error if the node would be unable to load its replicas after a restart. A result is reused
+// for nine times as long as the check took, but for at most a second.
 func (v *Verifier) checkStart() error {
 	disk, ok := v.cfg.Storage.(rereader)
 	if !ok {
@@ -68,7 +68,7 @@ func isDamagedDirectory(err error) bool {
 // rereadTries is how many damaged tables one step may find.
 const rereadTries = 8
 
-// stepOnDisk is step, but a run is whole only if its files are.
+// stepOnDisk is like step, but reports a run as whole only if it is also intact in the files.
 func (w *walk) stepOnDisk(l limit) (r Run, ok bool, err error) {
 	disk, hides := w.storage.(rereader)
 	for range rereadTries {

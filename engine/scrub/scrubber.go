@@ -19,10 +19,10 @@ import (
 // damage is found while other members can still repair it. The replica treats damaged
 // entries as a gap and fetches them, as it does after a read has found damage.
 //
-// It has one goroutine, which reads in small steps and pauses after each to keep to the
-// configured rate. No iterator stays open during a pause. The reads go through the block
-// cache, which keeps blocks that were used twice, so that a scrub does not displace them.
-// The cache also hides damage, so each round begins with the files: see files.
+// The Scrubber has one goroutine, which reads in small steps, and pauses after each to keep to the configured rate.
+// No iterator stays open during a pause. The reads go through the block cache. That cache prefers blocks that were
+// used twice, so a scrub does not evict them. The cache also hides damage, so each round begins by reading the files
+// directly: see Scrubber.files.
 type Scrubber struct {
 	cfg      Config
 	verifier *Verifier
@@ -58,7 +58,7 @@ func (d damagedRun) length() uint64 { return uint64(d.last - d.first + 1) }
 const (
 	// scrubStep is how many bytes are read at a time.
 	scrubStep = 256 << 10
-	// scrubVisit is how many bytes a replica counts beside its entries.
+	// scrubVisit is the fixed cost of visiting a replica, expressed in bytes read.
 	scrubVisit = 4 << 10
 	// scrubRecheck is the interval at which reported damage is checked again.
 	scrubRecheck = time.Second
@@ -97,8 +97,9 @@ func (s *Scrubber) run() {
 	}
 }
 
-// awaitRound pauses until next, or until the storage's count of damaged files differs from found: a read reports only
-// the entry that it needs, and the file may have held many. It returns false if the engine closes.
+// awaitRound pauses until the time next. It returns early if the storage's count of damaged files differs from found,
+// because a read reports only the entry that it needs, and the damaged file may have held many more. It returns false
+// if the engine closes.
 func (s *Scrubber) awaitRound(next replication.Time, found uint64) bool {
 	for {
 		left := next.Sub(s.cfg.Clock.Now())
@@ -132,8 +133,9 @@ func (s *Scrubber) round() bool {
 	return true
 }
 
-// files reads what a scan would get from memory. Damaged tables are replaced, and the rest of the round finds the
-// entries that were lost with them. Rejected: Reread after each step. It opens several tables for each small stream.
+// files reads from the files what a scan would get from memory. Damaged tables are replaced, and the rest of the
+// round finds the entries that were lost with them. Calling Reread after each step instead would open several tables
+// for each small stream.
 func (s *Scrubber) files() {
 	disk, ok := s.cfg.Storage.(rereader)
 	if !ok {
@@ -222,7 +224,7 @@ func (s *Scrubber) note(id replication.StreamID, change func(*Result)) {
 	change(k)
 }
 
-// pace pauses for as long as reading so many bytes should take at the configured rate, and longer on a busy node.
+// pace pauses for as long as reading the given bytes should take at the configured rate, and longer on a busy node.
 func (s *Scrubber) pace(bytes int64) bool {
 	atRate := time.Duration(float64(bytes) / float64(s.cfg.ScrubBytes) * float64(time.Second))
 	return s.pause(atRate + s.cfg.Node.Headroom(int(bytes)))
@@ -246,8 +248,8 @@ func (s *Scrubber) pause(d time.Duration) bool {
 	}
 }
 
-// recheck checks reported damage again, each run at growing intervals: a check is
-// expensive, and a stream with one replica cannot be repaired.
+// recheck checks reported damage again. The intervals for each run grow, because a check is expensive, and a stream
+// with one replica is never repaired.
 func (s *Scrubber) recheck() {
 	left := s.pending[:0]
 	for _, d := range s.pending {
@@ -261,8 +263,8 @@ func (s *Scrubber) recheck() {
 	s.pending = left
 }
 
-// repaired checks damaged entries again. It returns true if they are repaired or their
-// stream is gone. It reports entries again that are neither repaired nor being fetched.
+// repaired checks damaged entries again. It returns true if they are repaired, or if their stream is gone. If entries
+// are neither repaired nor being fetched, it reports them to the replica again.
 func (s *Scrubber) repaired(d damagedRun) bool {
 	w, err := s.verifier.newWalk(d.stream, d.first)
 	for err == nil {

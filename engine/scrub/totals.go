@@ -20,7 +20,8 @@ func (s *Scrubber) Totals() Totals {
 	s.mu.Lock()
 	total := s.total
 	s.mu.Unlock()
-	total.Ranges += s.verifier.damageFound() // its entries may be repaired before the scrub gets to them
+	// Count these too, since their entries may be repaired before the scrub sees them.
+	total.Ranges += s.verifier.damageFound()
 	total.MayNotStart = s.verifier.startCheck.damaged.Load()
 	return total
 }

@@ -22,13 +22,14 @@ type Config struct {
 	Clock   node.Clock
 	Logger  *slog.Logger
 	Closing context.Context // ends when the engine closes
-	Timeout time.Duration   // of a call of another node
+	Timeout time.Duration   // the timeout of a call to another node
 
 	ScrubBytes int64 // see engine.Config for these three
 	ScrubEvery time.Duration
 	RepairRate int
 
-	// Failure turns an error of this package into one of the engine. Ended returns that for a context that has ended.
+	// Failure turns an error of this package into an error of the engine. Ended returns the engine's error for a
+	// context that has ended.
 	Failure func(op string, id replication.StreamID, err error) error
 	Ended   func(ctx context.Context, op string, id replication.StreamID) error
 }

@@ -46,8 +46,8 @@ type walk struct {
 	stream   replication.StreamID
 	progress *node.Progress
 	next     replication.EntryID // the next entry to check
-	// prev is the entry before next. Its chain is known, unless that entry could not be
-	// read. Then the next one is checked against its own checksum only.
+	// prev is the position of the entry before next. known is false if that entry could not be read. The next entry
+	// is then checked only against its own checksum.
 	prev  replication.Position
 	known bool
 	other replication.Chain // if prev's chain was wrong: the value that it should have had
@@ -124,8 +124,8 @@ func gapAt(gaps []replication.Gap, id replication.EntryID) (replication.Gap, boo
 	return replication.Gap{}, false
 }
 
-// enter moves on to first, the replica's first entry, if next is below it, and loads the
-// position of the entry before it.
+// enter moves the walk up to first, the replica's first entry, if next is below that. It also loads the position of
+// the entry before first.
 func (w *walk) enter(first replication.EntryID) error {
 	if w.next > first || w.next == first && w.known {
 		return nil
@@ -234,9 +234,9 @@ func (w *walk) unreadable(to replication.EntryID, cause error) (Run, error) {
 	return r, nil
 }
 
-// lastUnreadable returns where the damage that begins at the next entry ends, or the entry before the next one if that
-// can be read by now. It searches downwards for the lowest readable entry, and starts well above, because a try is
-// expensive if it meets a damaged block.
+// lastUnreadable returns the last entry of the damage that begins at w.next, or w.next-1 if that entry has become
+// readable. It starts well above and searches downwards for the lowest readable entry, because each read that meets a
+// damaged block is expensive.
 func (w *walk) lastUnreadable(to replication.EntryID) replication.EntryID {
 	for ahead := replication.EntryID(64); ; ahead *= 8 {
 		high := min(to, w.next+ahead, w.next+maxDamagedRun-1)
@@ -253,8 +253,9 @@ func (w *walk) lastUnreadable(to replication.EntryID) replication.EntryID {
 	}
 }
 
-// beforeIntact shortens the damaged run first..last so that it has no intact entry. The run becomes a gap, which would
-// hide that entry from members that have lost it. It gives up at a damaged block, where each try is expensive.
+// beforeIntact shortens the damaged run first..last so that it contains no intact entry. The run will become a gap,
+// which would hide such an entry from members that have lost it. beforeIntact stops looking at a damaged block, where
+// each try is expensive.
 func (w *walk) beforeIntact(first, last replication.EntryID) replication.EntryID {
 	for id := first + 1; id <= last; id++ {
 		at, ok, err := node.FirstPosition(w.storage.Scan(node.ScanRequest{Stream: w.stream, From: id, To: last}))

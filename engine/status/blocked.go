@@ -7,8 +7,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Blocked has the streams of which this node cannot make its replica, because an earlier copy has to be kept first. The
-// zero value has none. Any goroutine may use it.
+// Blocked lists the streams for which this node cannot create its replica, because an earlier copy has to be saved
+// first. The zero value is an empty list. Any goroutine may use it.
 type Blocked struct {
 	mu     sync.Mutex // guards causes
 	causes map[replication.StreamID]string

@@ -15,14 +15,18 @@ import (
 // that option. See engine.Claim.Known.
 const ElectionTime = node.ElectionTime
 
-// HolderSearch says what Holders has to allow for.
+// HolderSearch holds the options of Holders.
 type HolderSearch struct {
-	Elected bool // include nodes whose claims have promises, and may be about to serve, or given up
-	Dropped bool // the stream was dropped, so a member may have deleted its replica while its grant of a lease was valid
+	// Elected includes nodes whose claims have promises. Such a claim may be about to serve, or may have been given
+	// up.
+	Elected bool
+	// Dropped says that the stream was dropped. A member may then have deleted its replica while a lease that it
+	// granted was still valid.
+	Dropped bool
 }
 
-// Holders asks the members which nodes may have a session that appends to a stream now, those of newer claims first. known is
-// false if too few members answer: the writer's node may be missing.
+// Holders asks the members which nodes may have a session that is appending to a stream now. The nodes of newer
+// claims come first. known is false if too few members answer, so that the writer's node may be missing.
 func (in *Inspector) Holders(ctx context.Context, id replication.StreamID, config replication.Configuration, search HolderSearch) (holders []replication.NodeID, known bool) {
 	config = in.cfg.Newest(id, config)
 	for _, all := range []bool{false, true} {
@@ -42,15 +46,16 @@ func (in *Inspector) Holders(ctx context.Context, id replication.StreamID, confi
 	return holders, false
 }
 
-// mayMissLease reports whether answers lie so far apart that they may hide a lease which has had no gap:
+// mayMissLease reports whether the answers were given so far apart in time that they may hide a lease that has been
+// valid throughout:
 //
 //  1. B and C have granted the lease. A is cut off from the writer, and answers that its grant has expired.
 //  2. The writer reaches A again, and loses B. It renews the lease with A and C.
 //  3. B's grant expires, and only then does the question reach B.
 //
-// The writer stops relying on B's grant a quarter of the lease before it expires, so a quicker round is safe; half of that
-// time is left for clock drift. After a slower round, a member counts as free only if it says so again. This is the
-// variant AskOnce of spec/names.pml.
+// The writer stops relying on B's grant a quarter of the lease before the grant expires. So a round of questions that
+// takes less than a quarter is safe, and half of that time is left for clock drift. After a slower round, a member
+// counts as free only if it says so a second time. The variant AskOnce of spec/names.pml models this race.
 func mayMissLease(answers node.Answers, took time.Duration) bool {
 	for _, a := range answers {
 		if s, ok := a.Msg.(replication.Status); ok && s.Remaining == 0 && s.Lease > 0 && took >= s.Lease/8 {
@@ -96,9 +101,10 @@ func (search HolderSearch) holdersIn(config replication.Configuration, answers n
 			holders = append(holders, c.Claim.Node)
 		}
 	}
-	// A replica that has promised to a newer claim does not name the writer, which may go on with the others. That is
-	// excluded if each member of a majority follows the newest claim or has granted no lease: a claim that one member
-	// follows has fenced all older ones, and a newer one would need a member of this majority.
+	// A replica that has promised to a newer claim does not name the writer, although the writer may continue with
+	// the other replicas. Such a hidden writer is impossible if each member of a majority either follows the newest
+	// claim or has granted no lease. A claim that one member follows has fenced all older claims, and a newer claim
+	// would need a member of this majority.
 	excludesOthers := func(n replication.NodeID) bool {
 		s, ok := held[n]
 		follows := ok && s.Claim == claims[0].Claim && s.Last == s.Promised
@@ -109,7 +115,7 @@ func (search HolderSearch) holdersIn(config replication.Configuration, answers n
 	return holders, config.Majority(excludesOthers) || allSuffice
 }
 
-// mayHideWriter reports whether a writer may go on, although none of the claims that the members name is its own:
+// mayHideWriter reports whether a writer may still be serving although no member names its claim:
 //
 //  1. A and B have granted the lease, and then promise a newer claim, which dies. C's grant has expired.
 //  2. The writer reaches C again, so its lease rests on B and C.

@@ -8,11 +8,11 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Loss is a claim that a session has lost. The members see only that a lease has expired; the claim's node knows why. It
-// is sent as JSON, so a field keeps its name.
+// Loss records that a session has lost its claim. The members see only that a lease has expired, and only the claim's
+// node knows why. A Loss is sent as JSON, so do not rename its fields.
 type Loss struct {
 	Stream replication.StreamID
-	Term   replication.Term // the last that the claim has won
+	Term   replication.Term // the last term that the claim has won
 	Cause  string
 }
 

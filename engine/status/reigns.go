@@ -51,7 +51,7 @@ func (in *Inspector) ReignsHere(id replication.StreamID) (replication.ReignRepor
 // reignsCall asks a member for its list of a stream's reigns.
 var reignsCall = rpc.Declare[replication.StreamID, reignsAnswer]("engine/reigns", rpc.JSON, rpc.JSON)
 
-// reignsAnswer is a replication.ReignReport as JSON, so a field keeps its name.
+// reignsAnswer is a replication.ReignReport as JSON, so do not rename its fields.
 type reignsAnswer struct {
 	Hosted  bool
 	List    []byte
@@ -62,7 +62,8 @@ type reignsAnswer struct {
 	from replication.NodeID
 }
 
-// askReigns asks a member again while it has no replica: it may not have heard of a stream that has just been created.
+// askReigns asks a member for its reigns. It asks again while the member has no replica, since the member may not
+// have heard of a stream that has just been created.
 func (in *Inspector) askReigns(ctx context.Context, n replication.NodeID, id replication.StreamID) (a reignsAnswer) {
 	for delay := (backoff.Delay{Min: 2 * time.Millisecond, Max: 100 * time.Millisecond}); ; {
 		var err error

@@ -83,8 +83,8 @@ var WallCall = rpc.Declare[WallRequest, replication.Time]("engine/wall", codeWal
 
 // WallRequest is the request of WallCall.
 type WallRequest struct {
-	// AgeMicros, unless it is nil, asks for the time from which that age may be subtracted. That time is earlier than
-	// the time of day if the age reaches back to backdated entries.
+	// AgeMicros, unless it is nil, asks for a time from which the caller can safely subtract that age to get a cutoff
+	// for retention. That time is earlier than the time of day if the age reaches back to backdated entries.
 	AgeMicros *int64
 }
 

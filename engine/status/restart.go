@@ -12,8 +12,8 @@ import (
 // restartWaitCall asks a member how much longer it waits for a lease only because it has restarted.
 var restartWaitCall = rpc.Declare[replication.StreamID, time.Duration]("engine/restart-wait", rpc.Word, rpc.Word)
 
-// RestartWaits returns those of some nodes whose replicas of a stream wait out a lease only because they have restarted,
-// and for how much longer at most.
+// RestartWaits returns the nodes, among the given ones, whose replicas of a stream are waiting out a lease only
+// because they have restarted. It also returns the longest remaining wait.
 func (in *Inspector) RestartWaits(ctx context.Context, id replication.StreamID, nodes []replication.NodeID) (waiting []replication.NodeID, longest time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, in.cfg.Timeout()/4)
 	defer cancel()

@@ -12,8 +12,8 @@ import (
 // sizesCall asks how many bytes some replicas take on a node's disk. The answer has a size for each stream.
 var sizesCall = rpc.Declare[[]replication.StreamID, []uint64]("engine/sizes", codeStreams, rpc.List(rpc.Word[uint64]))
 
-// Sizes asks a node how many bytes its replicas of some streams take on its disk: 0 for one that it
-// does not have. See DiskUsage. Another node can be asked about rpc.MaxStreams at a time, from
+// Sizes asks a node how many bytes its replicas of the given streams take on its disk: see DiskUsage. The size is 0
+// for a replica that the node does not have. Another node can be asked about rpc.MaxStreams streams at a time, from
 // catalog version Placement on.
 func (in *Inspector) Sizes(ctx context.Context, member replication.NodeID, ids []replication.StreamID) ([]uint64, error) {
 	if member == in.cfg.Self {
@@ -28,8 +28,8 @@ func (in *Inspector) Sizes(ctx context.Context, member replication.NodeID, ids [
 	return sizes, err
 }
 
-// sizesHere returns the sizes of this node's replicas, also of former ones and of those that are being restored. One
-// that cannot be read counts as empty.
+// sizesHere returns the sizes of this node's replicas, including former replicas and those that are being restored. A
+// replica that cannot be read counts as empty.
 func (in *Inspector) sizesHere(ctx context.Context, ids []replication.StreamID) []uint64 {
 	sizes := make([]uint64, len(ids))
 	storage, ok := in.cfg.Storage.(Sized)

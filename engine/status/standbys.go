@@ -29,8 +29,8 @@ func (in *Inspector) standbysHere(_ context.Context, id replication.StreamID) []
 	return in.cfg.Node.Standbys(id)
 }
 
-// longestLine returns the replica that knows the most waiting claims; 0 if none knows any. The others may have just
-// restarted, or be out of a claim's reach.
+// longestLine returns the replica that knows the most waiting claims, or 0 if none knows any. The other replicas may
+// have just restarted, or some claim may be unable to reach them.
 func longestLine(replicas []Replica) replication.NodeID {
 	var longest Replica
 	for _, r := range replicas {

@@ -45,17 +45,18 @@ type Config struct {
 	Statuses func(ctx context.Context, id replication.StreamID, config replication.Configuration, all bool, within time.Duration) map[replication.NodeID]replication.Status
 	// Links returns a channel that is closed when a link to another node comes up or goes down.
 	Links func() <-chan struct{}
-	// Serving returns the claim of this node that has a nonce; the zero Claim unless it serves.
+	// Serving describes this node's claim with the given nonce. It returns the zero Claim unless that claim serves.
 	Serving func(id replication.StreamID, nonce uint64) Claim
 
-	// Failure turns an error of this package into one of the engine. Ended returns that for a context that has ended.
+	// Failure turns an error of this package into an error of the engine. Ended returns the engine's error for a
+	// context that has ended.
 	Failure func(op string, id replication.StreamID, err error) error
 	Ended   func(ctx context.Context, op string, id replication.StreamID) error
 }
 
-// Claim is what only its own node knows about a claim.
+// Claim holds the facts about a claim that only its own node knows.
 type Claim struct {
-	Term  replication.Term // the last one that it has won
+	Term  replication.Term // the last term that it has won
 	Since int64            // when it began to serve, in µs since 1970
 	Latency
 }

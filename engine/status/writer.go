@@ -17,7 +17,7 @@ type Writer struct {
 	Node      replication.NodeID
 	Claim     replication.ClaimID
 	Lease     time.Duration
-	Remaining time.Duration // of the lease
+	Remaining time.Duration // the rest of the lease
 
 	lineAt replication.NodeID // the replica to ask for Standbys; 0 if no claim waits
 }
@@ -49,9 +49,12 @@ func (in *Inspector) CurrentWriter(ctx context.Context, id replication.StreamID,
 	return in.WriterOf(ctx, id, config, in.FirstMajority(ctx, id, config))
 }
 
-// Lessees returns the nodes whose reads may rely on a lease of the stream, and the longest that they may do so once they
-// cannot renew it. That is usually the node of the writer. But while a claim with FORCE waits for the lease of the writer
-// that it has fenced, the replicas name only the new claim, so any of the nodes in all may have that writer.
+// Lessees returns the nodes whose reads may rely on a lease of the stream. It also returns how long they may still do
+// so once the lease cannot be renewed.
+//
+// Usually the result is just the writer's node. But while a claim with FORCE waits for the lease of the writer that
+// it has fenced, the replicas name only the new claim. The fenced writer may then be on any node, so Lessees returns
+// the whole list all.
 func (in *Inspector) Lessees(
 	ctx context.Context, id replication.StreamID, config replication.Configuration, all []replication.NodeID,
 ) (nodes []replication.NodeID, lease time.Duration) {
@@ -106,8 +109,8 @@ func writerOf(s replication.Status, term replication.Term) Writer {
 	}
 }
 
-// leases returns the statuses of the replicas that reserve the stream for a claim. Those that
-// follow their claim come first, and of those the ones with the newest term and the longest lease.
+// leases returns the statuses of the replicas that reserve the stream for a claim. Replicas that follow their claim
+// come first, ordered by newest term and then by longest remaining lease.
 func leases(replicas []Replica) replication.Statuses {
 	list := Of(replicas).Reserving()
 	followed := func(s replication.Status) replication.Term {
@@ -122,8 +125,8 @@ func leases(replicas []Replica) replication.Statuses {
 	return slices.CompactFunc(list, func(a, b replication.Status) bool { return a.Claim == b.Claim && a.Last == b.Last })
 }
 
-// superseded reports whether a later term has begun than the one that s has promised, or a majority
-// has promised later terms to other claims.
+// superseded reports whether the claim in status s is fenced. It is if a later term has begun, or if a majority has
+// promised later terms to other claims.
 func superseded(s replication.Status, config replication.Configuration, replicas []Replica) bool {
 	fences := make(map[replication.NodeID]bool)
 	for _, r := range replicas {
@@ -135,18 +138,19 @@ func superseded(s replication.Status, config replication.Configuration, replicas
 	return config.Blocks(func(n replication.NodeID) bool { return fences[n] })
 }
 
-// termOf returns the term of a claim; 0 if it does not serve, or its node does not tell.
+// termOf returns the term of a claim. It returns 0 if the claim does not serve, or its node does not answer.
 func (in *Inspector) termOf(ctx context.Context, id replication.StreamID, claim replication.ClaimID) replication.Term {
 	return in.askClaim(ctx, termCall, in.termHere, id, claim)
 }
 
-// WriterSince returns when a writer's claim became ready; false if it has ended, or its node does not tell.
+// WriterSince returns when a writer's claim became ready. It returns false if the claim has ended, or its node does
+// not answer.
 func (in *Inspector) WriterSince(ctx context.Context, id replication.StreamID, w Writer) (time.Time, bool) {
 	since := in.askClaim(ctx, sinceCall, in.sinceHere, id, w.Claim)
 	return time.UnixMicro(since).UTC(), since != 0
 }
 
-// WriterLatency returns how long the recent appends of a writer have taken; zero if its node does not tell.
+// WriterLatency returns how long the recent appends of a writer have taken, or zero if its node does not answer.
 func (in *Inspector) WriterLatency(ctx context.Context, id replication.StreamID, w Writer) Latency {
 	return in.askClaim(ctx, latencyCall, in.latencyHere, id, w.Claim)
 }

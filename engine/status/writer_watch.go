@@ -10,24 +10,27 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// WriterWatch follows which client is the writer of a stream. It names a claim once a majority follows it, and until no
-// majority can hold its lease any more. So a claim that waits or fails, a rise, and the moment between two attempts of
-// a program change nothing. One goroutine at a time uses it.
+// WriterWatch tracks which client is the writer of a stream. It reports a claim as the writer once a majority follows
+// that claim, and until no majority can hold its lease any more. So the result does not change for a claim that waits
+// or fails, for a rise, or in the moment between two attempts of a program. One goroutine at a time uses a
+// WriterWatch.
 //
-// It asks the members when the state of a replica has changed, when the lease may have expired, and otherwise once in
-// watchRest. It asks once in watchPauseMax while the watched replicas could miss a change: the replica on this node
-// may be cut off, and without a writer a lease may begin again after a gap.
+// The watch asks the members when the state of a replica has changed, when the lease may have expired, and otherwise
+// once every watchRest. While the watched replicas could miss a change, it asks once every watchPauseMax. That is so
+// if the replica on this node may be cut off, and while there is no writer, since a lapsed lease may become valid
+// again.
 type WriterWatch struct {
 	inspector *Inspector
 	stream    replication.StreamID
 
-	followed replication.Status // of the writer, when a majority first followed it; zero if there is no writer
+	followed replication.Status // the writer's status when a majority first followed it; zero if none
 	until    replication.Time   // when its lease expires unless it is renewed
-	doubts   int                // how many looks in a row have decided nothing
-	pause    backoff.Delay      // a change reaches the replicas one after the other, so the first pauses are short
+	doubts   int                // how many calls of look in a row have decided nothing
+	pause    backoff.Delay      // pause starts short, because a change reaches the replicas one after another
 	versions map[replication.NodeID]uint64
 
-	inStep    bool             // the watched replicas agree with the majority, so a release or a claim changes their state
+	// inStep says that the watched replicas agree with the majority, so a release or a claim will change their state.
+	inStep    bool
 	links     <-chan struct{}  // closed when a link has changed
 	waryUntil replication.Time // the watch does not rest before then, since a link has changed
 }
@@ -38,8 +41,8 @@ const (
 	watchRest     = 10 * time.Second
 	// watchOverdue is the pause while a lease should have expired, and the members do not agree on that yet.
 	watchOverdue = 20 * time.Millisecond
-	// Pauses grow with each watchCrowd watches of a node. Otherwise the polls for a thousand streams that have lost their
-	// writers in an overload would keep that overload going.
+	// The pauses grow with every watchCrowd watches on a node. Otherwise, if a thousand streams lose their writers in
+	// an overload, the polls for them would keep that overload going.
 	watchCrowd = 100
 	// watchDoubts is the number of undecided looks after which the watch waits for all members, because the majority
 	// that answers first may include a member that is behind.
@@ -143,14 +146,15 @@ func (w *WriterWatch) decide(config replication.Configuration, answers map[repli
 	return over
 }
 
-// mayHold reports whether a replica keeps the stream for the writer or its successor; without a writer, for any claim.
+// mayHold reports whether a replica reserves the stream for the known writer or for a later attempt of its program.
+// If no writer is known, any claim counts.
 func (w *WriterWatch) mayHold(s replication.Status) bool {
 	known := w.followed
 	return s.Remaining > 0 && (known.Claim.IsZero() || s.Claim == known.Claim || s.Holder.Succeeds(known.Holder))
 }
 
-// awaitChange waits until the state of a replica changes, and returns true; or until the pause is over. It watches
-// the replica on this node. Without one it watches all members, since any of them may hang.
+// awaitChange returns true when the state of a replica changes, or false when the pause is over. It watches the
+// replica on this node. If there is none, it watches all members, since any of them may hang.
 func (w *WriterWatch) awaitChange(ctx context.Context, config replication.Configuration, pause time.Duration) bool {
 	in, nodes := w.inspector, config.Nodes()
 	if _, hosted := in.cfg.Node.Progress(w.stream); hosted {
@@ -189,8 +193,8 @@ func (w *WriterWatch) awaitChange(ctx context.Context, config replication.Config
 	return changed
 }
 
-// versionCall asks for the version of a replica's state, once it is not the known one. The answer is 0 if the version
-// does not change within watchRest.
+// versionCall asks for the version of a replica's state. The node answers once the version differs from the known
+// one, or with 0 if it does not change within watchRest.
 var versionCall = rpc.Declare[versionRequest, uint64]("engine/version", rpc.Fixed, rpc.Word)
 
 type versionRequest struct {
@@ -198,7 +202,8 @@ type versionRequest struct {
 	Known  uint64
 }
 
-// nextVersion returns the version of a replica's state once it is not the known one; 0 if the node does not tell.
+// nextVersion waits until the version of a replica's state differs from known, and returns it. It returns 0 if the
+// node does not answer.
 func (in *Inspector) nextVersion(ctx context.Context, n replication.NodeID, id replication.StreamID, known uint64) uint64 {
 	if n != in.cfg.Self {
 		version, _ := versionCall.Call(ctx, in.cfg.Peers, n, versionRequest{Stream: id, Known: known})

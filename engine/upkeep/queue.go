@@ -1,10 +1,10 @@
 // Package upkeep orders the changes to what a node stores of each stream: making its replica, setting it aside and
 // deleting it. The changes of one stream run one at a time, in the order in which they were asked for.
 //
-// Most changes write to the disk, and most are asked for by the goroutine that follows the catalog. If that goroutine
-// waited for a disk that hangs, the node's sessions would go on with outdated names, members and rights. So a caller
-// waits only for a while. After that the change is overdue: the caller goes on, and the change keeps its place in the
-// queue. The few steps that rely on the disk's content, such as saving the catalog, wait with Await.
+// Most changes write to the disk, and most are requested by the goroutine that follows the catalog. If that goroutine
+// waited for a hung disk, the node's sessions would continue with outdated names, members and rights. So a caller
+// waits only for a while. After that, the change is overdue: the caller continues, and the change keeps its place in
+// the queue. The few steps that rely on the disk's content, such as saving the catalog, wait with Await.
 package upkeep
 
 import (
@@ -22,8 +22,8 @@ import (
 const (
 	// patience is how long a caller waits for its change.
 	patience = 500 * time.Millisecond
-	// shortPatience takes its place while another change is overdue, so that a hung disk costs the long wait only once.
-	// It is enough for a change that needs no write.
+	// shortPatience replaces patience while another change is overdue, so that a hung disk costs the long wait only
+	// once. It is enough for a change that needs no write.
 	shortPatience = 5 * time.Millisecond
 )
 
@@ -33,9 +33,9 @@ type Queue struct {
 	logger *slog.Logger
 
 	mu      sync.Mutex                    // guards what follows
-	last    map[replication.StreamID]turn // of the streams with unfinished changes
+	last    map[replication.StreamID]turn // the last turn of each stream with unfinished changes
 	overdue map[replication.StreamID]turn // when this turn ends, the stream's overdue changes are finished
-	failure error                         // of the first overdue change that has failed
+	failure error                         // the error of the first overdue change that has failed
 }
 
 // turn is one place in the queue of a stream. It is closed when its change is finished.
@@ -46,8 +46,9 @@ func NewQueue(logger *slog.Logger) *Queue {
 	return &Queue{logger: logger, last: make(map[replication.StreamID]turn), overdue: make(map[replication.StreamID]turn)}
 }
 
-// Do runs change after the earlier changes of a stream, and returns its error, or nil once it is overdue. If an overdue
-// change fails, all later calls of Do and Await return that error, since the disk is not what their callers assume.
+// Do runs change after the earlier changes of a stream, and returns its error. It returns nil as soon as the change
+// is overdue. If an overdue change fails, all later calls of Do and Await return that error, since the disk is then
+// not in the state that their callers assume.
 func (q *Queue) Do(id replication.StreamID, change func() error) error {
 	return q.DoAtLeast(id, change, func() bool { return true })
 }

@@ -9,8 +9,8 @@ import (
 )
 
 // bandwidth makes a world in which bytes take time: its links have a bandwidth, and its disks a rate. Messages pass
-// the queues of the real transport, and are lost only when a connection breaks. Entries stay small in memory, and each
-// of their bytes stands for many.
+// through the queues of the real transport, and are lost only when a connection breaks. To save memory, the entries
+// stay small, and each of their bytes stands for many.
 type bandwidth struct {
 	world    *world
 	scale    int     // how many bytes on a link or a disk one byte of an entry stands for

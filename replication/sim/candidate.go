@@ -17,7 +17,7 @@ type candidate struct {
 
 	serving  bool             // its session has returned from the claim
 	askedAt  time.Duration    // when it sent its last claim or renewal
-	awaited  replication.Time // the lease that this renewal waits for; 0 if it has been answered
+	awaited  replication.Time // the lease end that the renewal waits for; 0 once it is answered
 	repeatAt time.Duration    // when its node repeats the renewal
 }
 

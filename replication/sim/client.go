@@ -100,8 +100,8 @@ func (c *client) maybeClaim() {
 	c.session = w.open(h, mode, lease, w.weights.patience)
 }
 
-// openHalf starts a claim that dies half-way: only one member gets its Prepare. The living
-// writer has to deal with that.
+// openHalf starts a claim that dies half-way, so that only one member gets its Prepare. The current writer has to
+// cope with that.
 func (w *world) openHalf(h *host, lease time.Duration) {
 	s := w.open(h, replication.ClaimForce, lease, w.weights.patience)
 	s.half = h.known.Members[w.rand.IntN(len(h.known.Members))]

@@ -13,12 +13,12 @@ type clock struct {
 // rateUnit is the rate of an exact clock.
 const rateUnit = 1 << 16
 
-// local is what the clock shows at true time t.
+// local returns what the clock shows at the true time t.
 func (c clock) local(t instant) replication.Time {
 	return c.origin + replication.Time(int64(t-c.born)*c.rate/rateUnit)
 }
 
-// when is the first instant at which the clock shows at least l.
+// when returns the first instant at which the clock shows at least l.
 func (c clock) when(l replication.Time) instant {
 	if l <= c.origin {
 		return c.born

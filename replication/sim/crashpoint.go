@@ -6,8 +6,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// CrashPoint is one write of a run at which its node crashes. Up to there the run is the same
-// as without it.
+// CrashPoint names one write of a run, at which the writing node crashes. Up to that write, the run is the same as
+// without the crash.
 type CrashPoint struct {
 	Write int // counted from 1 over all nodes; 0 for none
 	How   Crash
@@ -41,8 +41,8 @@ func ParseCrashPoint(s string) (p CrashPoint, err error) {
 	return p, fmt.Errorf("crash point %q: known are before, lost and kept", s)
 }
 
-// AtEveryWrite repeats the run o with a crash at each write of its fault phase, in each way,
-// and calls each with the results. It stops at the first failure.
+// AtEveryWrite repeats the run o with a crash at each write of its fault phase, once for each kind of Crash. It
+// passes every result to the function each, and stops at the first failure.
 func AtEveryWrite(o Options, each func(Result)) {
 	o.Crash = CrashPoint{}
 	r := Run(o)

@@ -12,7 +12,7 @@ import (
 // all. A crash loses unsynced writes, except for a prefix that may survive.
 type disk struct {
 	durable image
-	visible image // what reads see: durable with all of pending
+	visible image // what reads see: durable plus all pending writes
 	pending []replication.Write
 	given   []replication.Write // pending as received from the machine, in vigilant runs
 	syncing int                 // how many of pending the running sync covers; 0 when idle
@@ -22,7 +22,7 @@ type disk struct {
 	slow    float64
 	damaged []replication.EntryID // visible entries that can't be read
 	silent  bool                  // damage is not noticed: reads return changed bytes
-	rotten  []replication.EntryID // durable entries that can't be read; damaged gets them after a crash
+	rotten  []replication.EntryID // unreadable entries of the durable image; a crash copies them to damaged
 }
 
 // image is the log and the state of one replica.
@@ -32,7 +32,7 @@ type image struct {
 	commit  replication.EntryID
 	low     replication.EntryID // id of entries[0]
 	entries []replication.Entry // ID is 0 where none is stored
-	cutOff  []replication.Entry // those that truncations have dropped
+	cutOff  []replication.Entry // the entries that truncations have dropped
 	stored  int
 	bytes   int // size of all stored entries, as Entry.Size
 }
@@ -209,8 +209,8 @@ func (d *disk) damage(ids ...replication.EntryID) {
 	d.rotten = append(d.rotten, ids...)
 }
 
-// mend marks entries as readable that were read undamaged. Next to a damaged block, Pebble also
-// loses the neighbouring entries until the table is replaced.
+// mend marks the given entries as readable again if they were read undamaged. That happens because Pebble also loses
+// the entries next to a damaged block, but only until the table is replaced.
 func (d *disk) mend(entries []replication.Entry) {
 	for i := range entries {
 		if e := &entries[i]; d.isDamaged(e.ID) && same(e, d.visible.entry(e.ID)) {
@@ -228,8 +228,8 @@ func (m *image) stillDamaged(ids []replication.EntryID, w *replication.Write) []
 	})
 }
 
-// changed describes the first of the next n writes that its machine has changed after handing
-// it over; "" if there is none.
+// changed checks whether the machine has modified any of the next n writes after handing it over. It describes the
+// first such write, or returns "".
 func (d *disk) changed(n int) string {
 	for i := range d.given[:min(n, len(d.given))] {
 		if was, is := describe(&d.pending[i]), describe(&d.given[i]); was != is {

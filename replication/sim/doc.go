@@ -1,7 +1,7 @@
-// Package sim runs the machines of package replication, as they are released, in a simulated
-// world. One seed decides every random choice. The nodes have clocks that drift, and disks that
-// lose unsynced writes. The network loses, duplicates, delays and cuts off. Nodes crash in the
-// middle of a step, or pause, and clients compete.
+// Package sim runs the real machines of package replication in a simulated world. One seed decides every random
+// choice. The nodes have clocks that drift, and disks that lose unsynced writes. The network loses, duplicates and
+// delays messages, and cuts links. Nodes pause, or crash in the middle of a step, and clients compete for the stream.
+// A simulated machine is called a host, and the time between two of its crashes is a life.
 //
 // A run has two phases. The fault phase lasts a number of machine steps. Then comes healing:
 // everything is repaired, and within a limit of simulated time a claim must succeed, appends

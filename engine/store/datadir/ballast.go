@@ -22,7 +22,7 @@ type Ballast struct {
 	Bytes uint64
 	Log   *slog.Logger
 
-	filled bool // the file exists, or cannot be made
+	filled bool // the file exists, or an attempt to write it has failed
 }
 
 // DropIfFull deletes the ballast if the disk has less free space than the ballast's size.
@@ -49,7 +49,7 @@ func (b *Ballast) Drop(free uint64) error {
 	return nil
 }
 
-// Missing returns how many of its bytes the ballast does not hold on the disk.
+// Missing returns how many bytes of the ballast are not allocated on the disk.
 func (b *Ballast) Missing() uint64 {
 	info, err := b.Dir.fs.Stat(b.Dir.File(ballastName))
 	if err != nil {
@@ -58,7 +58,8 @@ func (b *Ballast) Missing() uint64 {
 	return b.Bytes - min(b.Bytes, allocated(info))
 }
 
-// Fill writes the file if it is missing or hollow. If that fails, it is not tried again until the next start.
+// Fill writes the file if it is missing, or if its blocks are not allocated. After a failure, it does not try again
+// until the next start.
 func (b *Ballast) Fill() {
 	if b.filled {
 		return
@@ -98,7 +99,8 @@ func preallocate(file vfs.File, size int64) bool {
 	return err == nil && !isHollow(info)
 }
 
-// isHollow reports whether a file has clearly fewer blocks than its size needs. RAID-Z counts a few percent too few.
+// isHollow reports whether a file has clearly fewer blocks than its size needs. It allows some slack, because RAID-Z
+// counts a few percent too few.
 func isHollow(info os.FileInfo) bool { return allocated(info) < uint64(info.Size())/8*7 }
 
 // allocated returns how many bytes of the disk a file holds, or its size if the file system does not say.

@@ -1,5 +1,6 @@
-// Package datadir manages a data directory apart from its database: the lock, the stamp that says whose it is, the
-// ballast, and the damaged files that are kept. Package store shows the layout.
+// Package datadir manages everything in a data directory except its database: the lock, the stamp, the ballast, and
+// the damaged files that are kept. The stamp is a text file that says which node owns the directory. Package store
+// shows the layout.
 package datadir
 
 import (
@@ -53,7 +54,8 @@ func Inspect(fs vfs.FS, path string) (Identity, error) {
 	return d.stamp.identity, err
 }
 
-// NeedsConversion reports whether path is the directory of a cluster's node, and has no journal yet.
+// NeedsConversion reports whether path is the directory of a node in a cluster, and still has Pebble's log instead of
+// a journal.
 func NeedsConversion(path string) bool {
 	d := Dir{fs: vfs.Default, path: path}
 	return d.readStamp() == nil && d.Identity().Formed() && !d.HasJournal()
@@ -100,9 +102,8 @@ func makeDir(fs vfs.FS, path string) error {
 	return Sync(fs, parent)
 }
 
-// RestrictAccess removes the access of other users. Pebble makes its files readable for all users,
-// so the directory itself must be closed to them, also one that existed before. Its group
-// keeps its access, for backups and the like.
+// RestrictAccess closes the directory to other users, even if it existed before. That is needed because Pebble makes
+// its files readable for all users. The directory's group keeps its access, for backups and the like.
 func (d *Dir) RestrictAccess() error {
 	if d.fs != vfs.Default {
 		return nil // other file systems have no modes
@@ -196,7 +197,7 @@ func (d *Dir) SetJournal() error { return d.updateStamp(func(s *stamp) { s.forma
 // Format returns the format of the directory.
 func (d *Dir) Format() int { return d.current().format }
 
-// RaiseFormat gives a directory that has a journal at least this format, durably.
+// RaiseFormat durably raises the directory's format to at least format. The directory must have a journal.
 func (d *Dir) RaiseFormat(format int) error {
 	return d.updateStamp(func(s *stamp) { s.format = max(s.format, format) })
 }
@@ -234,8 +235,9 @@ func (d *Dir) writeStamp(s stamp) error {
 	return nil
 }
 
-// Keep links files into another directory, where Pebble does not delete them. People may be able
-// to recover more of them than this program can. The links are durable before the files are replaced.
+// Keep links files into the directory of damaged files, where Pebble does not delete them. An operator may be able to
+// recover more from them than this program can. The links are durable when Keep returns, so the caller may then
+// replace the files.
 func (d *Dir) Keep(paths ...string) error {
 	fs, dir := d.fs, d.File(DamagedName)
 	if err := fs.MkdirAll(dir, 0o700); err != nil {

@@ -9,7 +9,7 @@ const (
 	Locked   Refusal = iota + 1 // another process, or another store of this one, has it open
 	Foreign                     // it holds other files, or another node's data
 	Newer                       // a later release wrote it
-	Damaged                     // it belongs to this program, and is broken
+	Damaged                     // it is a WALLE directory, but broken
 	Unusable                    // the system does not let this process use it
 )
 

@@ -44,7 +44,7 @@ func newNodeID() replication.NodeID {
 
 // stamp is the content of a directory's stamp file.
 type stamp struct {
-	format   int // version of the whole directory: of the stamp, keys and values
+	format   int // the version of the whole directory: its stamp, keys and values
 	identity Identity
 	created  bool // see Dir.Created
 }

@@ -8,11 +8,11 @@ import (
 	"syscall"
 )
 
-// ErrGone says that a directory, or a file without which it does not open, was deleted, moved or replaced while in use.
+// ErrGone says that the data directory, or a file that it needs to open, was deleted, moved or replaced while in use.
 var ErrGone = errors.New("was deleted, moved or replaced while the node was running")
 
-// Watch notices that the files of a directory are gone. Writes to a deleted file and its syncs go on succeeding, so
-// the store itself would not notice. One goroutine uses a Watch.
+// Watch notices when the files of a directory are gone. Writes and syncs of a deleted file keep succeeding, so the
+// store itself would not notice. One goroutine uses a Watch.
 type Watch struct {
 	path string
 	// held has the database's directory and the journal's files, by path. They are kept open, because some file

@@ -66,7 +66,7 @@ func appendSized(b, field []byte) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(field))), field...)
 }
 
-// insertSize puts its length before the field that begins at b[start], and ends with b.
+// insertSize inserts the length of the field b[start:] in front of that field.
 func insertSize(b []byte, start int) []byte {
 	var size [binary.MaxVarintLen64]byte
 	return slices.Insert(b, start, binary.AppendUvarint(size[:0], uint64(len(b)-start))...)

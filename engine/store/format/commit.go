@@ -18,7 +18,7 @@ type CommitValue struct {
 	End replication.EntryID
 }
 
-// UnknownEnd is left out of the value. Release 0.3 can read only that form.
+// UnknownEnd is the End of a value that does not record one. Release 0.3 can read only such values.
 const UnknownEnd = LastEntryID
 
 func EncodeCommit(stream replication.StreamID, v CommitValue) []byte {

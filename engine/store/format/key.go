@@ -16,8 +16,8 @@ const (
 )
 
 const (
-	StreamKeySize = 1 + 8     // of the state and commit spaces
-	EntryKeySize  = 1 + 8 + 8 // of the entry space
+	StreamKeySize = 1 + 8     // the key size in the state and commit spaces
+	EntryKeySize  = 1 + 8 + 8 // the key size in the entry space
 	LastEntryID   = replication.EntryID(math.MaxUint64)
 )
 
@@ -35,7 +35,7 @@ func AppendStreamKey(dst []byte, space byte, id replication.StreamID) []byte {
 // like numbers.
 func AppendEntryKey(dst []byte, stream replication.StreamID, id replication.EntryID) []byte {
 	if dst == nil {
-		dst = make([]byte, 0, EntryKeySize+1) // for AppendEntryKeyAfter, too
+		dst = make([]byte, 0, EntryKeySize+1) // one more byte, for AppendEntryKeyAfter
 	}
 	dst = AppendStreamKey(dst, EntrySpace, stream)
 	return binary.BigEndian.AppendUint64(dst, uint64(id))
@@ -72,8 +72,8 @@ func EntryOfKey(key []byte) (id replication.EntryID, ok bool) {
 	return replication.EntryID(binary.BigEndian.Uint64(key[1+8:])), true
 }
 
-// SplitEntryKey returns the stream and the entry of a key of the entry space, or of one
-// just above such a key.
+// SplitEntryKey returns the stream and the entry of a key in the entry space. For a key from AppendEntryKeyAfter, it
+// returns the next entry.
 func SplitEntryKey(key []byte) (replication.StreamID, replication.EntryID) {
 	var b [EntryKeySize]byte
 	copy(b[:], key)

@@ -11,24 +11,25 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Pack is the content of one key: consecutive entries. For entries of a hundred bytes, Pebble's work for each key is
-// many times the work for the entry itself. So up to PackBytes of consecutive entries share the key of the last entry
-// among them. The first key at or above an entry's own is that of its pack, if the entry is stored at all.
+// Pack is a run of consecutive entries that are stored under one key. For entries of a hundred bytes, Pebble's work
+// per key is many times the work for the entry itself. So up to PackBytes of consecutive entries share one key, which
+// is that of the last entry. To find an entry, seek the first key at or above its own: if the entry is stored at all,
+// it is in that pack.
 //
 // A pack never changes. When some of its entries are deleted, the others are written again
 // as a new pack: see Part.
 type Pack struct {
 	Last  replication.EntryID
 	Count int
-	Ends  []byte // the end of each entry's value in body, 4 bytes each; nil for a single entry
+	Ends  []byte // the end of each entry's value in Body, 4 bytes each; nil for a single entry
 	Body  []byte // the values of the entries, one after the other
 }
 
 const (
 	packVersion    = 2
 	packHeaderSize = 1 + 4
-	// PackBytes limits the size of a pack with more than one entry. A read of one entry
-	// loads the whole pack, as it loads a whole block of a table, which has the same size.
+	// PackBytes limits the size of a pack with more than one entry. A read of one entry loads the whole pack. That
+	// costs no more than the table block that it would load anyway, which has the same size.
 	PackBytes = 32 << 10
 )
 
@@ -40,8 +41,7 @@ func IsConsecutive(entries []replication.Entry) bool {
 	return n == 0 || entries[n-1].ID-entries[0].ID == replication.EntryID(n-1)
 }
 
-// PackSize returns the size of a pack with count entries, whose values have so many bytes
-// together.
+// PackSize returns the size of a pack with count entries whose values take the given number of bytes in total.
 func PackSize(count, bytes int) int {
 	if count == 1 {
 		return bytes
@@ -102,8 +102,8 @@ func (p *Pack) End(i int) int {
 	return int(binary.LittleEndian.Uint32(p.Ends[4*i:]))
 }
 
-// Values returns the values of the entries from..to, which must be in the pack, one after
-// the other. start is the offset of the first in body.
+// Values returns the concatenated values of the entries from..to, which must be in the pack. start is the offset of
+// the first value in Body.
 func (p *Pack) Values(from, to replication.EntryID) (values []byte, start int, err error) {
 	if p.Ends == nil {
 		return p.Body, 0, nil
@@ -115,8 +115,7 @@ func (p *Pack) Values(from, to replication.EntryID) (values []byte, start int, e
 	return p.Body[start:end], start, nil
 }
 
-// Remainder is the part of a pack that is kept. value is empty if the pack could not be
-// read.
+// Remainder is the part of a pack that is kept. Value is empty if the pack could not be read.
 type Remainder struct {
 	Last  replication.EntryID
 	Value []byte

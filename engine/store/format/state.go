@@ -56,7 +56,7 @@ func AppendState(b []byte, stream replication.StreamID, st *replication.State) [
 		b = appendWord(b, g.HiChain)
 		b = appendWord(b, g.HiAt)
 	}
-	// The first releases do not know what follows, and store nothing here.
+	// The remaining fields are optional: the first releases do not know them, and store nothing here.
 	hasAlone := st.Alone != nil || st.Reigns != ""
 	hasFlag := st.Frozen || hasAlone
 	if st.Config.Old != nil || st.Config.Recovered > 0 || hasFlag {
@@ -96,7 +96,7 @@ func decodeHistory(f *codec.Decoder) replication.History {
 	})
 }
 
-// DecodeState is the inverse of AppendState. It keeps nothing of value.
+// DecodeState is the inverse of AppendState. The result does not point into value.
 func DecodeState(stream replication.StreamID, value []byte) (st replication.State, err error) {
 	body, err := checkSeal(stream, value, stateVersion)
 	if err != nil {
@@ -133,8 +133,8 @@ func DecodeState(stream replication.StreamID, value []byte) (st replication.Stat
 	return st, nil
 }
 
-// decodeLater decodes the fields that the first releases do not know. A field is stored only if that field or a later
-// one is not zero.
+// decodeLater decodes the optional fields, which the first releases do not know. Such a field is stored only if it,
+// or a later field, is not zero.
 func decodeLater(f *codec.Decoder, st *replication.State) {
 	c := &st.Config
 	c.Old = list(f, 8, word[replication.NodeID])

@@ -5,8 +5,8 @@
 //	segment 8, file 0   | frame | frame | torn  | rest of segment 6 …
 //
 // Append adds a record in memory. Sync writes all such records as one frame, and syncs it. Rotate begins the next
-// segment in the other file, and returns its Start. The caller then saves the effect of all earlier records
-// elsewhere, together with that Start: a checkpoint. After a crash it passes the saved Start to Check and Replay.
+// segment in the other file, and returns its Start. The caller then makes a checkpoint: it saves the effect of all
+// earlier records elsewhere, together with that Start. After a crash, it passes the saved Start to Check and Replay.
 //
 // # Rules
 //
@@ -21,6 +21,6 @@
 //	J6  The first error of a write or sync is final.
 //	J7  A Wipe writes only to the file that the next Rotate may reuse, and never during a checkpoint.
 //
-// Nothing in the files proves that their last frame was synced. The caller can store Synced elsewhere from time to
-// time, and Check then requires the records below it.
+// Nothing in the files proves that their last frame was synced. So the caller can store the value of Synced elsewhere
+// from time to time, and Check then fails if any record below that value is missing.
 package journal

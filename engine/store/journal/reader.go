@@ -11,9 +11,9 @@ import (
 	"github.com/walle-log/walle/internal/borrowed"
 )
 
-// Check finds the end of a journal that no Writer has open, from the saved Start on. It returns the Start for the
-// next Writer, or an error if records are lost that were synced. The caller knows that all records below synced were
-// synced.
+// Check finds the end of a journal, reading from the saved Start on. No Writer may have the journal open. The caller
+// knows that all records below synced were synced. Check returns the Start for the next Writer, or an error if synced
+// records are lost.
 func (d Dir) Check(saved Start, synced uint64) (Start, error) {
 	r, err := d.newReader(saved)
 	if err != nil {
@@ -61,8 +61,8 @@ type reader struct {
 	dir    Dir
 	saved  Start
 	files  []file
-	at     Start // of the next frame
-	offset int64 // of the next frame in its file, unless that frame begins the next segment
+	at     Start // the Start of the next frame
+	offset int64 // the next frame's offset in its file, unless it begins the next segment
 	frame  []byte
 }
 
@@ -147,7 +147,8 @@ func (r *reader) findLaterFrame() (bool, error) {
 	return false, nil
 }
 
-// load reads a frame into r.frame, if a wanted one begins at offset, and reports whether it is intact.
+// load reads the frame that begins at offset into r.frame. It reports whether the frame is intact and accepted by
+// wanted.
 func (r *reader) load(f *file, offset int64, wanted func(Start) bool) (bool, error) {
 	if offset+headerSize > f.size {
 		return false, nil

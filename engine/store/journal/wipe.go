@@ -6,10 +6,11 @@ import (
 	"github.com/walle-log/walle/engine/store/directio"
 )
 
-// Wipe overwrites with zeros all that the files hold when it begins. They keep their size.
+// Wipe overwrites with zeros everything that the journal's files hold when the Wipe begins. The files keep their
+// size.
 //
-// It works in small steps, between which the Writer may rotate. Whatever the Writer puts into a part that is wiped
-// already is newer than the Wipe, so no part is wiped twice.
+// A Wipe works in small steps, between which the Writer may rotate. Whatever the Writer puts into a part that is
+// already wiped is newer than the Wipe, so no part has to be wiped twice.
 type Wipe struct {
 	dir        Dir
 	size, done [files]int64

@@ -13,22 +13,24 @@ import (
 // Writer adds records to a journal. It has no goroutine: the caller that waits for a record writes and syncs it, and
 // the records that arrive meanwhile share the next sync.
 type Writer struct {
-	// MaxSpare is the size up to which the memory of a frame is used again. It may be changed before the first Append.
+	// MaxSpare is the size up to which the memory of a frame is reused. It may be changed before the first Append.
 	MaxSpare int
 
 	dir     Dir
 	synced  atomic.Uint64 // see Synced
 	written atomic.Int64  // see Written
 
-	opened      time.Time
-	began, took atomic.Int64 // of the latest sync, since opened; began is 0 once it has ended
+	opened time.Time
+	// began is when the running sync started, counted from opened, or 0 if none is running. took is how long the last
+	// sync took.
+	began, took atomic.Int64
 
 	turn      sync.Cond // see awaitTurn; its lock guards turnTaken
 	turnTaken bool
 
 	syncing sync.Mutex // held while the disk works; guards below
 	file    *file
-	at      Start  // of the next frame
+	at      Start  // the Start of the next frame
 	spare   []byte // the memory of the last frame
 	err     error  // J6
 
@@ -49,7 +51,7 @@ func (d Dir) NewWriter(at Start) (*Writer, error) {
 	return w, nil
 }
 
-// Append adds the record that encode appends to its argument. It returns the size of the record.
+// Append adds a record, and returns its size. The function encode must append the record's bytes to its argument.
 func (w *Writer) Append(encode func([]byte) []byte) (size int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -93,10 +95,12 @@ func (w *Writer) Sync(end uint64) error {
 	return w.syncLocked(end)
 }
 
-// awaitTurn admits one caller of Sync at a time. It returns false, without the turn, if the records below end are
-// durable. A caller that queued for the mutex instead could sit through the next sync, although the last one has
-// covered its records. Rotate does queue for the mutex: turns are not fair, so it could wait for ever, and no other
-// caller can rotate in its place.
+// awaitTurn admits one caller of Sync at a time. It returns false, without taking the turn, if the records below end
+// are already durable.
+//
+// A plain mutex would not do. A caller that queued for it could wait through the next sync, although the previous one
+// has covered its records. Rotate does queue for the mutex, because turns are not fair: it could wait for a turn for
+// ever, and no other caller can rotate in its place.
 func (w *Writer) awaitTurn(end uint64) bool {
 	w.turn.L.Lock()
 	defer w.turn.L.Unlock()

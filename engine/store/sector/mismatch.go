@@ -7,14 +7,15 @@ import (
 	"sync/atomic"
 )
 
-// Mismatches are the blocks of tables whose checksums were wrong.
+// Mismatches remembers the blocks of tables whose checksums were wrong.
 //
-// At each read of such a block, Pebble tries out which bit has flipped. That takes a fifth of a second. A block may have
-// the ends of hundreds of streams, and the search for each end reads it a dozen times, so a start would take many
-// minutes. While all replicas are loaded, these reads therefore fail at once. Other reads go to the disk.
+// At each read of such a block, Pebble tries to find the bit that has flipped, which takes a fifth of a second. A
+// block may hold the ends of hundreds of streams, and the search for each end reads it a dozen times, so a start
+// would take many minutes. While all replicas are being loaded, reads of a known bad block therefore fail at once. At
+// other times they go to the disk.
 type Mismatches struct {
 	loading atomic.Bool
-	errors  sync.Map // of a place to Pebble's error
+	errors  sync.Map // maps a place to Pebble's error
 }
 
 // mismatchText matches Pebble's error, which has no fields.
@@ -28,7 +29,7 @@ func (m *Mismatches) Note(path string, damage error) {
 	}
 }
 
-// known returns the error of a read that need not be made, or nil.
+// known returns the remembered error for a place, so that the read can be skipped. It returns nil if there is none.
 func (m *Mismatches) known(at place) error {
 	if m.loading.Load() {
 		if damage, ok := m.errors.Load(at); ok {
@@ -38,7 +39,7 @@ func (m *Mismatches) known(at place) error {
 	return nil
 }
 
-// Remember has each damaged block read only once, until forget is called.
+// Remember starts to remember damaged blocks, so that each is read only once. That ends when forget is called.
 func (m *Mismatches) Remember() (forget func()) {
 	m.loading.Store(true)
 	return func() {

@@ -1,4 +1,4 @@
-// Package sector tells a bad sector from a disk that fails.
+// Package sector distinguishes a bad sector from a disk that is failing as a whole.
 package sector
 
 import (
@@ -20,7 +20,7 @@ import (
 // I/O error: a disk that is cut off for a moment has lost nothing, and its files must not be replaced.
 type FS struct {
 	vfs.FS
-	probe string // is read to see whether the disk answers
+	probe string // a file that is read to see whether the disk answers
 	log   *slog.Logger
 
 	Mismatches Mismatches

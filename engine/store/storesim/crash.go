@@ -173,7 +173,7 @@ func (s *Storage) remains() *vfs.MemFS {
 func (s *Storage) remain(least, most *vfs.MemFS, path string) {
 	before, err := least.UnsafeGetFileDataBuffer(path)
 	if err != nil {
-		return // a directory
+		return // it is a directory
 	}
 	after, err := most.UnsafeGetFileDataBuffer(path)
 	if err != nil || string(before) == string(after) {

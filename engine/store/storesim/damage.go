@@ -22,8 +22,8 @@ func (s *Storage) Damage(id replication.EntryID) error {
 	return s.apply([]replication.Write{{Stream: stream, Entries: []replication.Entry{e}}}, true)
 }
 
-// damageTable changes a byte of a table, and returns the entries that this makes
-// unreadable. It undoes the change if an entry is among them that must not be lost.
+// damageTable changes a byte of a table, and returns the entries that become unreadable. If one of them must not be
+// lost, it undoes the change.
 func (s *Storage) damageTable(mayLose func(replication.EntryID) bool) ([]replication.EntryID, error) {
 	before, err := s.Stored()
 	if err != nil {
@@ -84,8 +84,8 @@ func (s *Storage) changeByte() bool {
 	return true
 }
 
-// lost returns the entries of before that cannot be read any more. ok is false if one of
-// them must not be lost, or if more than entries was lost.
+// lost returns the entries in before that cannot be read any more. ok is false if one of them must not be lost, or if
+// anything other than entries was lost.
 func (s *Storage) lost(before []replication.Entry, mayLose func(replication.EntryID) bool) (lost []replication.EntryID, ok bool) {
 	if _, ok, err := s.store.Load(stream); err != nil || !ok {
 		return nil, false

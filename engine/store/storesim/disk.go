@@ -53,7 +53,8 @@ func (d *disk) fail(f fault) {
 	d.fails, d.struck = f, false
 }
 
-// disarm withdraws the fault, and reports whether it has struck. That is one step, or a compaction could meet the fault in between.
+// disarm withdraws the fault, and reports whether it has struck. It does both in one step, since a compaction could
+// otherwise meet the fault in between.
 func (d *disk) disarm() (struck bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

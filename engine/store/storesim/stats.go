@@ -11,7 +11,7 @@ import (
 type Stats struct {
 	Opens, Batches, Syncs           atomic.Uint64
 	CutCheckpoints                  atomic.Uint64 // crashes at a chosen step of a checkpoint, or of the journal's beginning
-	CutPurges                       atomic.Uint64 // likewise of a purge
+	CutPurges                       atomic.Uint64 // crashes at a chosen step of a purge
 	Crashes, Stops                  atomic.Uint64 // ends of the process without and with a clean Close
 	Lost, Kept                      atomic.Uint64 // unsynced batches that a crash lost, or kept
 	Torn, Garbled                   atomic.Uint64 // files whose unsynced end was torn, or garbled

@@ -26,8 +26,8 @@ type Storage struct {
 	store *store.Store
 	stats *Stats
 
-	// Counts of batches since the first. The store must hold the content of some number of
-	// them, from synced to applied.
+	// These fields count batches from the very first one. After a crash, the store must hold the content of the first
+	// n batches, for some n between synced and applied.
 	applied int
 	synced  int
 	opened  int      // the count when the store was opened
@@ -54,7 +54,7 @@ func (s *Stats) Open(node replication.NodeID, seed uint64) (sim.Storage, error) 
 func (s *Storage) open() (err error) {
 	s.store, err = store.Open(store.Config{
 		Dir: directory, FS: s.disk, OnFatal: s.disk.onFatal,
-		// From very small memtables to some that hold everything most worlds write.
+		// Memtables range from very small to large enough for everything that most worlds write.
 		MemTableBytes: 16 << 10 << (2 * s.rand.IntN(3)),
 		CacheBytes:    64 << 10,
 	})

@@ -12,7 +12,7 @@ import (
 // batches is known, so it shows how many batches a store holds.
 type witness struct {
 	stream  replication.StreamID
-	life    int // number of crashes so far, so that entries written after one differ from those before
+	life    int // the number of crashes so far; it makes entries from different lives differ
 	entries []replication.Entry
 	damaged map[replication.EntryID]bool // entries in the same block as damaged ones
 }
@@ -98,8 +98,7 @@ func (w *witness) load(s node.Storage) (n int, entries []replication.Entry, err 
 	return n, entries, err
 }
 
-// unreadable returns the entries that cannot be read; ok is false if more than entries was
-// lost.
+// unreadable returns the entries that cannot be read. ok is false if anything other than entries was lost.
 func (w *witness) unreadable(s node.Storage) (damaged map[replication.EntryID]bool, ok bool) {
 	n, got, err := w.load(s)
 	if err != nil || n != len(w.entries) {

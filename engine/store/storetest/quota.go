@@ -49,7 +49,7 @@ func (q *Quota) GetDiskUsage(string) (vfs.DiskUsage, error) {
 	return vfs.DiskUsage{AvailBytes: free, TotalBytes: uint64(q.total), UsedBytes: uint64(q.total) - free}, nil
 }
 
-// grow makes f at least so large, if there is space.
+// grow enlarges f to at least the given size, if there is space.
 func (q *Quota) grow(f *quotaFile, bytes int64) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -78,8 +78,7 @@ func (q *Quota) drop(name string) {
 	}
 }
 
-// file returns the file with a name. Unless keep is true, it is a new one that replaces
-// the old.
+// file returns the file with the given name. Unless keep is true, that is a new file, which replaces any old one.
 func (q *Quota) file(name string, keep bool) *quotaFile {
 	q.mu.Lock()
 	defer q.mu.Unlock()

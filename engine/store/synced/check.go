@@ -14,23 +14,21 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// A crash can tear the end of Pebble's log, and of its manifest, which lists the tables:
-// any part of what was not synced may be missing. So Pebble takes the first chunk that is
-// not whole for the end. But if synced chunks follow it, the file is damaged, and a
-// replica would forget what it has acknowledged and promised since. In the manifest Pebble
-// never looks for such chunks. In a log it looks only from the next block on, and not at
-// all in the logs of a database's first run.
+// A crash can tear the end of Pebble's log, and the end of its manifest, which lists the tables: any part that was
+// not synced may be missing. So Pebble treats the first broken chunk as the end of the file. But if synced chunks
+// follow that chunk, the file is damaged, and a replica would forget what it has acknowledged and promised since. In
+// the manifest, Pebble never looks for such chunks. In a log, it looks only from the next block on, and not at all in
+// the logs of a database's first run.
 //
-// So both files are checked before Pebble reads them: against what follows a broken chunk,
-// and against the size that is known to be synced (synced.go). They consist of blocks, and
-// these of chunks:
+// So this file checks the log and the manifest before Pebble reads them. It looks at what follows a broken chunk, and
+// at the size that is known to be synced (synced.go). Both files consist of blocks, and blocks consist of chunks:
 //
 //	0         4      6     7       11       19
 //	| checksum | size | type | log | synced | data …      of a log
 //	| checksum | size | type | data …                     of a manifest
 const (
-	logBlock       = 32 << 10 // no chunk crosses the end of one
-	logHeader      = 19       // a smaller rest at the end of a block stays empty
+	logBlock       = 32 << 10 // no chunk crosses the end of a block
+	logHeader      = 19       // if less than this is left in a block, it stays empty
 	oldLogHeader   = 11       // without synced
 	manifestHeader = 7
 )
@@ -83,13 +81,13 @@ func errDamagedAt(at int64) error {
 
 // checkLog returns an error if a log is damaged in a part that had been synced.
 //
-// Each chunk says how much of the log was synced when the chunk was made. This number
-// grows with each sync. Chunks that no sync has covered were made during the last sync or
-// after it, so they have at most two different values of it. Three values after a broken
-// chunk prove that the broken one had been synced. The first sealed bytes need no proof.
+// Each chunk says how much of the log was synced when the chunk was made, and that number grows with each sync.
+// Chunks that no sync has covered were made during the last sync or after it, so they carry at most two different
+// numbers. Three different numbers after a broken chunk therefore prove that the broken chunk had been synced. The
+// bytes below the offset sealed are known to be synced without such proof.
 func checkLog(r io.Reader, log uint32, sealed int64) error {
 	number := binary.LittleEndian.AppendUint32(nil, log)
-	broken := int64(-1) // where the first chunk is that is not whole
+	broken := int64(-1) // the offset of the first broken chunk
 	whole := int64(0)   // where the chunks before it end
 	values, last := 0, uint64(0)
 	err := eachBlock(r, func(base int64, block []byte) error {
@@ -147,7 +145,7 @@ func logChunk(b, number []byte) (size int, synced uint64) {
 // checkManifest returns an error if a manifest is damaged within its first synced bytes, or
 // anywhere but in its last record. Each record is synced before the next one is written.
 func checkManifest(r io.Reader, synced int64) error {
-	broken := int64(-1) // where the first chunk is that is not whole
+	broken := int64(-1) // the offset of the first broken chunk
 	whole := int64(0)   // where the chunks before it end
 	err := eachBlock(r, func(base int64, block []byte) error {
 		for at := 0; at+manifestHeader <= len(block); {

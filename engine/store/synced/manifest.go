@@ -7,8 +7,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// manifestFS writes the manifest's slot before Pebble learns that a record is durable, and so before it deletes the
-// logs and tables that the record makes obsolete. Pebble changes its manifest and marker from one goroutine at a time.
+// manifestFS records how far the manifest is synced. It writes the manifest's slot before Pebble learns that a record
+// is durable, and so before Pebble deletes the logs and tables that the record makes obsolete. Pebble changes its
+// manifest and its marker from one goroutine at a time.
 type manifestFS struct {
 	vfs.FS      // makes a marker durable when it creates it: see markerFS
 	synced      *File
@@ -16,8 +17,8 @@ type manifestFS struct {
 	beforeWrite func() error
 }
 
-// ManifestFS returns fs with a manifest that is recorded in synced, and markers that are durable in their order. It
-// calls beforeWrite before each write of the manifest, which may commit a flush.
+// ManifestFS wraps fs, so that the manifest's synced size is recorded in synced, and markers become durable in order.
+// It calls beforeWrite before each write of the manifest, since that write may commit a flush.
 func ManifestFS(fs vfs.FS, synced *File, beforeWrite func() error) vfs.FS {
 	return &manifestFS{FS: markerFS{fs}, synced: synced, beforeWrite: beforeWrite}
 }
@@ -33,7 +34,8 @@ func (fs *manifestFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, er
 	case c == manifestCategory:
 		fs.newest = &manifestFile{File: file, fs: fs, end: End{Number: fileNumber(name)}}
 		return fs.newest, nil
-	case strings.HasPrefix(fs.PathBase(name), "marker.manifest."): // Pebble has synced the manifest that it names
+	case strings.HasPrefix(fs.PathBase(name), "marker.manifest."):
+		// Pebble has synced the manifest that this marker names.
 		fs.newest.current = true
 		if err := fs.synced.Write(manifestSlot, fs.newest.end); err != nil {
 			return nil, errors.Join(err, file.Close())
@@ -48,7 +50,7 @@ func (fs *manifestFS) Unwrap() vfs.FS { return fs.FS }
 type manifestFile struct {
 	vfs.File
 	fs      *manifestFS
-	end     End  // once the written data are synced
+	end     End  // what the slot will say once the written data is synced
 	current bool // the marker names it; until then a crash leaves the previous manifest in force
 }
 

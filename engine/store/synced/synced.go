@@ -1,14 +1,15 @@
-// Package synced tells damage at the end of a database's files from the traces of a crash.
+// Package synced distinguishes damage at the end of a database's files from a write that a crash has torn.
 //
-// Nothing in a file can prove that its own end was synced: the damage may take the proof with it. So a small file
-// beside Pebble's says how far the manifest, the log and the journal were synced. It has a slot for each:
+// Nothing in a file can prove that its own end was synced, because the damage may destroy the proof too. So a small
+// file beside Pebble's files records how far the manifest, the log and the journal were synced. It has a slot for
+// each:
 //
 //	0        8      16         20
 //	| number | size | checksum |
 //
-// A slot is overwritten in place, which needs no space, and only after the sync that it reports. So it never claims
-// too much, whenever the node crashes. A slot that is torn or missing, or names an older file, claims nothing: earlier
-// releases do not write it.
+// A slot is overwritten in place, which needs no space, and only after the sync that it reports. So a slot never
+// claims too much, whenever the node crashes. A slot claims nothing if it is torn or missing, or if it names an older
+// file, as happens when an earlier release has run, which does not write it.
 package synced
 
 import (
@@ -35,7 +36,7 @@ const (
 	JournalSlot  Slot = 2 * slotBytes // its number is that of the journal, and its size counts records
 )
 
-// End says that the first Size bytes of the manifest or log with this Number are durable, as is its name.
+// End says that the first Size bytes of the manifest or log with this Number are durable, and so is the file's name.
 type End struct {
 	Number uint64
 	Size   int64

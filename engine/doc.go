@@ -62,4 +62,6 @@
 //	upkeep       orders the changes of each replica, so that a hung disk holds up no caller: Engine.Upkeep
 //	restore      writes a log from a backup: Replicas.Import
 //	enginetest   a cluster of engines for tests
+//
+// To test it: go test ./engine
 package engine

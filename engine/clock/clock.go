@@ -14,6 +14,8 @@
 // jump.go deals with a jump of all clocks, and backdated.go with the entries that are dated too early meanwhile.
 //
 // This is no replacement for NTP, and leases do not depend on it.
+//
+// To test it: go test ./engine/clock
 package clock
 
 import (

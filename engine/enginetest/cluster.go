@@ -4,6 +4,8 @@
 // takes no time. That clock advances only while all goroutines block on channels, timers or the network: a test must
 // pause in a loop that polls, and must not hold a mutex to keep a node waiting. Outside a bubble, as in a benchmark,
 // the nodes use the machine's clock and TCP on loopback.
+//
+// To test it: go test ./engine
 package enginetest
 
 import (

@@ -23,4 +23,6 @@
 //
 // An open iterator for each reader would be simpler. But it would keep the files of all streams on the disk for as
 // long as one client pauses.
+//
+// To test it: go test ./engine/grace
 package grace

@@ -7,6 +7,8 @@
 // Nothing is ever invalidated. The cache holds only committed entries, keyed by the node.Edition of their replica,
 // and entries never change within an edition. The reader first checks that the replica still has an entry. The packs
 // of trimmed entries and of former editions expire like all others.
+//
+// To test it: go test ./engine/packcache
 package packcache
 
 import (

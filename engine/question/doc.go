@@ -18,4 +18,6 @@
 //	Q4  A replica does not count if it has promised a term with newer members, or is left over from before a recovery.
 //
 // Start at Asker.Ask in asker.go. tally.go says what the answers prove.
+//
+// To test it: go test ./engine/question ./engine
 package question

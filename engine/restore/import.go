@@ -8,6 +8,8 @@
 // of any writer. The next claim gets a greater term.
 //
 // Start with Import. Callers get one from engine.Replicas.Import.
+//
+// To test it: go test ./engine
 package restore
 
 import (

@@ -12,4 +12,6 @@
 // files (reread.go).
 //
 // Start with walk.go. Callers use the fields Scrubber and Verifier of engine.Engine, and the tests are in that package.
+//
+// To test it: go test ./engine
 package scrub

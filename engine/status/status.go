@@ -13,6 +13,8 @@
 // A node that is down or hangs is a normal result: every question has a timeout, and returns the answers that it has.
 //
 // Callers use the field Status of engine.Engine, and most tests are in that package.
+//
+// To test it: go test ./engine/status ./engine
 package status
 
 import (

@@ -86,4 +86,6 @@
 //
 // Each byte is written twice, to the journal and to a blob file. Compactions rewrite only keys, of about
 // 12 bytes a pack. A quiet node writes its packs again to merge small files: see merger.
+//
+// To test it: go test ./engine/store
 package store

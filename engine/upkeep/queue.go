@@ -5,6 +5,8 @@
 // waited for a hung disk, the node's sessions would continue with outdated names, members and rights. So a caller
 // waits only for a while. After that, the change is overdue: the caller continues, and the change keeps its place in
 // the queue. The few steps that rely on the disk's content, such as saving the catalog, wait with Await.
+//
+// To test it: go test ./engine/upkeep
 package upkeep
 
 import (

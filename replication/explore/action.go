@@ -283,7 +283,7 @@ func (d *transition) echo(from world) {
 			before++
 		}
 		if (*d.w)[p.node] == from[p.node] && before < len(from) && from[before] == id {
-			continue // was done for from
+			continue // this was already done for the world from
 		}
 		e := d.explorer.onNode(p.node, (*d.w)[p.node], input{inDeliver, id})
 		if e.failure != nil || e.next != (*d.w)[p.node] {

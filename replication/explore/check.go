@@ -9,7 +9,7 @@ import (
 // Check names the check that found a failure.
 type Check string
 
-// Checks that package sim has too have the same names there.
+// The checks that package sim also has use the same names there.
 const (
 	CheckAssertion Check = "assertion"
 	CheckLost      Check = "committed is lost"

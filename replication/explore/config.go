@@ -56,7 +56,7 @@ func (x *explorer) firstConfig(i int) int {
 	return slices.IndexFunc(x.configs, func(c replication.Configuration) bool { return c.Has(x.members[i]) })
 }
 
-// deciders are the members without whose majority nothing can be committed.
+// deciders returns the members whose majority is needed to commit anything.
 func (x *explorer) deciders(r *record) replication.Configuration {
 	c := x.configs[r.moves]
 	if c.Old != nil {

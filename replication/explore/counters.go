@@ -7,11 +7,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A replica numbers its writes and reads. For the protocol it matters which of them are done,
-// but not how many there have been. And a repeated question would make a new state each time,
-// without end. So after each step explore numbers the writes again, with 0 for synced ones, and
-// the reads, which are all done. This needs the names of the fields. If a Replica has other
-// counters than these, nothing is renumbered.
+// A replica numbers its writes and reads. For the protocol, it matters which of them are done, but not how many there
+// have been. If the numbers counted, a repeated question would make a new state each time, without end. So after each
+// step, explore renumbers the writes, with 0 for the synced ones. It also resets the number of the reads, which are
+// all done. This needs the names of the fields. If a Replica has any other counters, nothing is renumbered.
 
 // counters are all fields of a Replica that are plain numbers: of writes, of reads, of tickets, and the
 // nonces of claims. When all reads are done, only the number of the last one is still stored.
@@ -21,7 +20,7 @@ var counters = []string{
 	"marks.ref", "pending.seq", "promisedSeq", "state.Claim.Nonce", "synced", "trim.seq",
 }
 
-// countersKnown reports whether these are all.
+// countersKnown reports whether counters lists exactly the counters that a Replica has.
 func countersKnown() bool {
 	found := countersOf(reflect.TypeFor[replication.Replica](), "")
 	slices.Sort(found)

@@ -15,13 +15,13 @@
 //   - A message stays under way when it is delivered, and none is dropped. If it is never
 //     delivered again, it was lost; if it is, it was duplicated. So the network loses,
 //     duplicates, delays and reorders without a limit.
-//   - So a world with more messages under way can do everything that the same world with fewer
-//     can do. If the first was found, the second is not visited (visited.go). And answers that
-//     a node gives without changing its state are sent at once (echo).
+//   - So a world with more messages under way can do everything that the same world with fewer messages can do. If
+//     the first world was found, the second is not visited (visited.go). For the same reason, answers that a node
+//     gives without changing its state are sent at once (echo).
 //   - A node restarts at the moment of its crash: a node that is down is like one that gets no
 //     messages. A dead writer is like one that is not stepped any more.
-//   - Messages to a claim that has ended are dropped, because it takes no input. For the same
-//     reason, all states with the same ending are one.
+//   - Messages to a claim that has ended are dropped, because it takes no input. For the same reason, all states of a
+//     claim that ended in the same way count as one.
 //   - Claims that differ only in their number begin in the order of their numbers.
 //   - The numbers of finished writes and reads do not count (counters.go).
 //
@@ -44,4 +44,6 @@
 //
 // If all machines share a clock, time moves in ticks, and timers fire at any time after they
 // are due. Leases are checked too.
+//
+// To test it: go test ./replication/explore
 package explore

@@ -39,9 +39,9 @@ type effect struct {
 	failure *Failure
 }
 
-// memo stores the effects of inputs on one state of a part. Machines are functions, so no
-// effect is computed twice. Deliveries are the most frequent; they are found by the number of
-// the message among those for the same receiver.
+// memo stores the effects of inputs on one state of a part. Machines are pure functions, so no effect has to be
+// computed twice. Deliveries are the most frequent inputs. Their effects are indexed by the message's number among
+// the messages for the same receiver.
 type memo struct {
 	delivered atomic.Pointer[[]atomic.Pointer[effect]]
 	mu        sync.Mutex

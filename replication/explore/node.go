@@ -10,11 +10,11 @@ import (
 
 const stream replication.StreamID = 7
 
-// begins is the first time of every clock. It is so late that 0 is long ago.
+// begins is the starting time of every clock. It is so late that time 0 counts as long ago.
 const begins = 10 * longAgo
 
-// soon is a time that a machine with its own clock does not wait for. A lease of some
-// nanoseconds has ended as soon as it matters.
+// soon is a delay so short that a machine with its own clock skips it. So a lease of some nanoseconds has ended by
+// the time that it matters.
 const soon = time.Microsecond
 
 // node is a replica and its disk.

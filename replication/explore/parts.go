@@ -94,7 +94,7 @@ type parcel struct {
 	claim  int              // the claim that it is for, or -1
 	node   int              // the node that it is for, or -1
 	number int              // its number among the messages for the same receiver
-	opens  replication.Term // the term that only its claim may use, if it uses one
+	opens  replication.Term // for a Begin or an Append: its term, which only this claim may use
 }
 
 // newParcel makes a parcel. The caller holds the lock of x.messages.

@@ -19,8 +19,8 @@ type Scope struct {
 	Limits   replication.Limits
 	Clock    Clock
 	Rivals   Rivals
-	// Before says which of the first claims have been served before the search begins, without
-	// any fault. Their messages are still under way.
+	// Before describes the first claims, which are served without any fault before the search begins. Their messages
+	// are still under way.
 	Before []ServedClaim
 	// Configs are the configurations that may be decided one after the other. If there are none,
 	// all replicas are members for ever.

@@ -50,7 +50,8 @@ func Default() []Scope {
 		shared("turn given up", 2, Bounds{Ticks: 1}, releases(force()), quits(wait)).
 			replicas(1).after(ServedClaim{Served: []int{1}}),
 
-		// These are deep scopes with fewer replicas or faults. A search that stops early sees only short stories.
+		// These are deep scopes with fewer replicas or faults. A deep search that stops early sees only short
+		// sequences of actions.
 		own("measure of a pair", Bounds{Timers: 1}, force(1), force()).with(Dead).replicas(2).after(ServedClaim{pair, [][]int{{1}}}),
 		own("group of a pair", Bounds{Crashes: 1}, force(2), force()).with(Dead).replicas(2).after(ServedClaim{Served: pair}),
 		own("crash of a pair", Bounds{Crashes: 1}, force(1), force()).with(Dead).replicas(2),
@@ -95,8 +96,9 @@ func Deep() []Scope {
 	}
 }
 
-// moves returns the scope with other members. Each list follows the one before, first together with
-// it. If the third is the first again, the change is taken back.
+// moves returns the scope with a change of members from the first list to the second. The stream passes through the
+// configuration with both lists, and ends with the last list. If a third list repeats the first, the change is taken
+// back.
 func (s Scope) moves(members ...[]int) Scope {
 	ids := func(list []int) (nodes []replication.NodeID) {
 		for _, i := range list {

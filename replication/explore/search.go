@@ -33,7 +33,7 @@ type Result struct {
 	Progress
 	Exhausted bool
 	Stopped   string   // why it was not exhausted
-	Failure   *Failure // the first one found; none is nearer to the first world
+	Failure   *Failure // the first failure found; none is closer to the first world
 	Path      []string // the actions that lead to it, and the last world
 	Parts     Parts
 }
@@ -165,7 +165,7 @@ func (h *search) stop(why string) {
 	h.ending.Store(true)
 }
 
-// fail records a failure that action number choice of world number at leads to.
+// fail records a failure. It results from the action with the number choice, in the world with the number at.
 func (h *search) fail(f *Failure, at uint32, choice int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -20,13 +20,13 @@ type shard struct {
 	nets  []byte // linked by their offsets, which begin at 1
 }
 
-// slot is the newest of the nets found with a fingerprint.
+// slot points to the newest net that was found with a fingerprint. A net is the set of messages under way in a world.
 type slot struct {
 	print uint64
 	net   uint32
 }
 
-// A net in nets:
+// The encoding of a net in shard.nets:
 //
 //	0             4       5
 //	| next offset | depth | count of messages, each as its distance from the one before: uvarints |

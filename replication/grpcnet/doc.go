@@ -49,4 +49,6 @@
 // gRPC hands each message from one goroutine to another, and every handover can wake a
 // thread. Plain connections, with fewer goroutines on the path of an append, would save at
 // most 8% of its CPU time.
+//
+// To test it: go test ./replication/grpcnet
 package grpcnet

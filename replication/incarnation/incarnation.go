@@ -14,6 +14,8 @@
 // A counter alone would not do, since a copy catches up with it by restarting.
 //
 // The package has no I/O, clock or randomness. The caller must make a lineage durable before any other node hears of
+//
+// To test it: go test ./replication/incarnation
 // it.
 package incarnation
 

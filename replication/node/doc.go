@@ -75,4 +75,6 @@
 //
 // All replicas get an append at once. Sending the third one its entries later, in larger
 // batches, would save work but leave fewer copies.
+//
+// To test it: go test ./replication/node
 package node

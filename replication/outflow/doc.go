@@ -15,4 +15,6 @@
 //	 4. Entries that the receiver would refuse, or has been sent already, are dropped.
 //
 // Nothing here is needed for safety: the protocol allows a transport to lose and reorder any message.
+//
+// To test it: go test ./replication/outflow
 package outflow

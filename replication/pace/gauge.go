@@ -4,6 +4,8 @@
 // The transport pings every peer all the time. Neither a single stall nor a slow minority may stretch timeouts, since
 // those are the failures that timeouts exist for. So the gauge takes each peer's slowest round trip of each recent
 // second, and uses the second slowest of those. The pace is the round trip within which a majority of the nodes
+//
+// To test it: go test ./replication/pace
 // answers.
 package pace
 

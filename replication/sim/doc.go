@@ -28,4 +28,6 @@
 //
 // The package uses no goroutine, no map order and no real clock, so the same seed always gives
 // the same run. Start reading at run.go.
+//
+// To test it: go test ./replication/sim
 package sim

@@ -9,8 +9,8 @@ import (
 	"github.com/walle-log/walle/replication/tenure"
 )
 
-// elections is the fault phase of a run with Options.Leaders. All nodes are slow, but a majority always works. Programs
-// compete for the stream, one incident follows the other, and package tenure checks who leads.
+// elections is the fault phase of a run with Options.Leaders. All nodes are slow, but a majority always works.
+// Programs compete for the stream while one incident follows another, and package tenure checks who leads.
 type elections struct {
 	tenure.Slowness
 	world      *world
@@ -18,7 +18,7 @@ type elections struct {
 	candidates []*candidate
 }
 
-// incidentsPerRun is how many things happen to the leaders of a run.
+// incidentsPerRun is how many incidents the leaders of one run suffer.
 const incidentsPerRun = 5
 
 // newElections sets up a world without other faults and clients.

@@ -129,8 +129,8 @@ func (w *world) crashMany() {
 	}
 }
 
-// partition cuts links: of one host, of a random half, or all links of a writer except those to
-// one member, so that its appends reach only few replicas.
+// partition cuts the links of one host, or of a random half of the hosts, or of the writer's host. In the last case
+// it spares the links to one host, so that the writer's appends reach only a few replicas.
 func (w *world) partition(oneWay bool) {
 	n := len(w.hosts)
 	side := make([]bool, n)
@@ -213,7 +213,8 @@ func (w *world) damage(h *host) {
 		return
 	}
 	id := d.low + replication.EntryID(w.rand.IntN(len(d.entries)-1))
-	// A storage can damage only what it shows, and not a durable entry that an unsynced write deletes or replaces.
+	// A real storage can damage only an entry that it can read. That excludes a durable entry that an unsynced write
+	// deletes or replaces.
 	hidden := h.storage != nil && (h.disk.visible.entry(id) == nil || h.disk.replaces(id))
 	if h.broken || hidden || !w.mayLose(h, id) {
 		return
@@ -283,7 +284,7 @@ func (w *world) rot(h *host) {
 	}
 }
 
-// intactElsewhere reports whether another member can give e.
+// intactElsewhere reports whether a host other than h has an intact, durable copy of e.
 func (w *world) intactElsewhere(h *host, e *replication.Entry) bool {
 	return slices.ContainsFunc(w.hosts, func(other *host) bool { return other != h && other.gives(e) })
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// forgetter aims a run at the beginning of a shortened history. Random faults almost never bring logs together that
-// end right there, so it repeats these steps, while all other faults go on:
+// forgetter steers a run towards logs that end exactly where a shortened history begins. Random faults almost never
+// produce that case, so the forgetter repeats these steps, while all other faults continue:
 //
 //  1. A member crashes during a claim and stays down: it is the sleeper. The stream goes on without it.
 //  2. The others forget their terms up to an entry near the end of the sleeper's log. They may trim up to there too.
@@ -18,7 +18,7 @@ import (
 //     replicas have to catch up with each other.
 type forgetter struct {
 	world *world
-	rand  *rand.Rand // its own: seeds without a forgetter do not change when it does
+	rand  *rand.Rand // a separate source, so that the forgetter's choices do not change other runs
 	keep  int        // terms that replicas keep while there is no sleeper
 	trim  float64    // chance of a trim just before a Begin
 
@@ -27,17 +27,18 @@ type forgetter struct {
 	wakeBy  int                 // the step at which the sleeper returns in any case
 	late    bool                // the sleeper waits for a stall, even if it is a member again
 
-	stalled instant // until then clients, the catalog and random faults rest
-	stuck   *host   // its disk does not sync until then; nil if there is none
+	stalled instant // until when clients, the catalog and random faults pause
+	stuck   *host   // the host whose disk does not sync during the stall; may be nil
 }
 
 const (
-	// plainSeeds is the last of the seeds that have a forgetter or bandwidth only on request. The hunts for mutants rely on them.
+	// Seeds up to plainSeeds have a forgetter or bandwidth only on request. tools/mutants relies on the runs of those
+	// seeds.
 	plainSeeds = 20000
 	// sleepSteps is the longest absence of a sleeper.
 	sleepSteps = 1500
-	// sleepTerms is how long a history should be when a member goes to sleep. Replicas forget at least half of theirs, and
-	// some terms pass until the sleeper is no member.
+	// sleepTerms is how long a history should be when a member goes to sleep. Replicas forget at least half of their
+	// history, and some terms pass until the sleeper is no longer a member.
 	sleepTerms = 5
 	// forgetterFaults are the faults without which there is no forgetter.
 	forgetterFaults = FaultMove | FaultTrim | FaultCrash
@@ -53,7 +54,7 @@ func newForgetter(o Options) *forgetter {
 	return &forgetter{rand: r, keep: [...]int{1, 2, 8, 8, 8, 16}[r.IntN(6)], trim: [...]float64{0, 0.1, 0.5}[r.IntN(3)]}
 }
 
-// enter makes the terms of w short, and its changes of members quick. It makes most other faults rare.
+// enter sets up w for the forgetter: terms are short, changes of members are quick, and most other faults are rare.
 func (f *forgetter) enter(w *world) {
 	f.world = w
 	r, x := f.rand, &w.weights
@@ -304,8 +305,9 @@ func (h *host) aimAtHistory(env replication.Envelope) bool {
 	return h.replica != nil
 }
 
-// checkReplaced fails unless the state of h tells the entries of its log from those that writers have replaced there, as
-// the storage has to after damage. A sole member must be able to do so for as many entries as when it was left alone.
+// checkReplaced fails the run unless the state of h distinguishes the entries of its log from older ones that writers
+// have replaced. The storage needs that after damage. A sole member must stay able to do so for all entries that it
+// could check when it became the sole member.
 func (h *host) checkReplaced(before *replication.State) {
 	w, m := h.world, &h.disk.visible
 	from := max(m.state.First, m.state.Unverifiable())

@@ -20,7 +20,7 @@ type healing struct {
 	mode    replication.ClaimMode
 	trimmed bool // session has told all replicas of all trims
 	room    spaceHealing
-	missed  bool // there was something to repair
+	missed  bool // the replicas had something to repair without a writer
 	broken  minority
 	rival   *session   // a second claim at the same time, while a minority is broken
 	pending []*session // claims of the fault phase that have not served yet
@@ -159,10 +159,10 @@ func (g *healing) enter(s stage) {
 	g.stage, g.since = s, g.world.now
 }
 
-// restartLimit starts the time limit again when a claim of the fault phase has won the stream. The protocol promises
-// that some claim succeeds, not which: any number of claims with FORCE may go before the healer's, and each costs a
-// lease. A claim counts only once, and the healer's own never count, so claims that fence each other for ever still
-// fail the run.
+// restartLimit restarts the time limit when a claim of the fault phase has won the stream. The protocol promises that
+// some claim succeeds, but not which one. Any number of claims with FORCE may come before the claim of the healing
+// phase, and each costs a lease. A claim counts only once, and the claims of the healing phase never count. So claims
+// that fence each other for ever still fail the run.
 func (g *healing) restartLimit() {
 	before := len(g.pending)
 	g.pending = slices.DeleteFunc(g.pending, func(s *session) bool { return s.served != 0 })
@@ -178,7 +178,8 @@ func (g *healing) measureClaim() {
 	w.coverage.LongestClaim = max(w.coverage.LongestClaim, int64(w.now-g.since))
 }
 
-// late reports whether the stage takes longer than allowed, beyond the time that needed bytes have taken.
+// late reports whether the stage has taken longer than allowed. Time in which the links carried needed bytes does not
+// count.
 func (g *healing) late(within time.Duration) bool {
 	return g.world.now-max(g.since, g.world.bandwidth.progressAt()) > instant(within)
 }
@@ -260,7 +261,7 @@ func (g *healing) claim() {
 	}
 }
 
-// mayClaimOn reports whether a claim on h has to succeed. It needs no disk there.
+// mayClaimOn reports whether a claim on h can be expected to succeed. A claim needs no disk on its own host.
 func (g *healing) mayClaimOn(h *host) bool { return h.up && !h.paused && (h.hung || !g.broken.has(h)) }
 
 // makeRoom trims until the disks have room. Before that, groups are refused.

@@ -25,8 +25,8 @@ const (
 	eventHeal                     // the healing phase checks its progress
 )
 
-// event is something that will happen at a time. Events of a host's earlier life are dropped:
-// life tells.
+// event is something that will happen at a given time. An event is dropped if its field life shows that it belongs to
+// an earlier life of its host.
 type event struct {
 	at       instant
 	kind     eventKind

@@ -15,9 +15,9 @@ type host struct {
 	index    int
 	id       replication.NodeID
 	member   bool                      // holds a replica
-	void     bool                      // the stream has gone on without that replica, and the host has not heard of it
-	hears    instant                   // a void replica: when the host may hear of that
-	known    replication.Configuration // the newest that it has heard of
+	void     bool                      // a recovery has left its replica out, and the host has not heard of that
+	hears    instant                   // when a host with a void replica may hear of the recovery
+	known    replication.Configuration // the newest configuration that the host has heard of
 	life     int32
 	up       bool
 	paused   bool
@@ -94,7 +94,7 @@ func (h *host) begin() {
 	h.lookAtSpace()
 }
 
-// pace chooses what a node has measured. That differs between the nodes, and may be too low.
+// pace chooses the pace that a node has measured. The value differs between nodes, and may be too low.
 func (w *world) pace() replication.Pace {
 	return replication.PaceOf(between(w.rand, w.weights.trip*2/3, w.weights.trip))
 }
@@ -510,7 +510,7 @@ func (h *host) tick(e *event) {
 	}
 }
 
-// rests counts a tick. It fails the run if there are too many at one time.
+// rests counts a tick. It fails the run, and returns false, if there are too many ticks at one instant.
 func (h *host) rests() bool {
 	if h.ticked != h.world.now {
 		h.ticked, h.ticks = h.world.now, 0

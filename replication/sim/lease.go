@@ -82,7 +82,8 @@ func (l *leases) ended(env *replication.Envelope, t replication.Term) {
 	}
 }
 
-// succeeded reports whether a later attempt of s's program has served. Its lease stands for that of s then.
+// succeeded reports whether a later attempt of s's program has served. That attempt's lease then replaces the lease
+// of s.
 func (l *leases) succeeded(s *session) bool {
 	return slices.ContainsFunc(l.begun, func(b beginning) bool { return b.session.attempt.Succeeds(s.attempt) })
 }

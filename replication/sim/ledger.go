@@ -93,8 +93,8 @@ func (l *ledger) proposalOf(e *replication.Entry) (p, i int, ok bool) {
 	return p, i, true
 }
 
-// learn records that machine by knows, in term t, every entry up to id to be committed. The first
-// time, a majority must hold exactly this log durably.
+// learn records that the machine named by knows, in term t, that every entry up to id is committed. If that is news,
+// a majority must hold exactly this log durably.
 func (l *ledger) learn(id replication.EntryID, t replication.Term, by string) {
 	w := l.world
 	for l.frontier() < id && w.failure == nil {

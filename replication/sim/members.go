@@ -8,21 +8,21 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// mover changes the members of the stream. It plays the catalog, which decides one configuration
-// after the other, and the node that asks whether the old members may leave. Hosts hear of a
-// configuration some time after it is decided.
+// mover changes the members of the stream. It plays two roles: the catalog, which decides one configuration after
+// another, and the node that asks whether the old members may leave. Hosts hear of a configuration some time after it
+// is decided.
 type mover struct {
 	world   *world
-	rand    *rand.Rand // its own: seeds without a mover do not change when it does
+	rand    *rand.Rand // a separate source, so that the mover's choices do not change other runs
 	every   time.Duration
 	decided []replication.Configuration // by number, from 1
-	claim   replication.ClaimID         // of its last question
+	claim   replication.ClaimID         // the id of its last question
 	reports map[replication.NodeID]replication.Report
 	loses   bool                // majorities are lost in this run
 	loss    *loss               // nil if there is none
 	settler *session            // makes the first claim after a recovery
 	served  bool                // a term has served in the newest configuration
-	point   replication.EntryID // was committed then
+	point   replication.EntryID // the last committed entry when served became true
 }
 
 // newMover returns the mover of a run, or nil if the members of this run never change.
@@ -181,9 +181,9 @@ func (h *host) leave() {
 	h.disk.crash(0)
 }
 
-// holds reports whether the hosts for which is returns true are a majority that can commit an entry
-// now, and keep it. While the members change, the old ones take part in everything that is
-// decided. When they have left, the new ones did.
+// holds reports whether the hosts that satisfy the predicate are a majority that can commit an entry now, and keep
+// it. While the members change, it counts the old members, since they take part in every decision. Once they have
+// left, it counts the new ones.
 func (w *world) holds(is func(*host) bool) bool {
 	c := w.config
 	if c.Old != nil {

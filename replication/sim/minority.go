@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// minority has the members whose faults do not end with the others. The rest must elect a writer, commit, and agree on
-// the log without them, within the usual limits. Only then are they repaired, so that their disks can be checked too.
+// minority holds the members whose faults continue during healing. The other members must elect a writer, commit, and
+// agree on the log without them, within the usual limits. Only then is the minority repaired, so that its disks can
+// be checked too.
 //
 // A member that is down is the easy case. One that half works still answers questions, or keeps claiming, and may hold
 // up a majority that would do well without it.
@@ -80,7 +81,7 @@ func (h *host) hangDisk() (mend func()) {
 	return func() { h.hung = false }
 }
 
-// hungRetry is how often an operation of a hung disk looks whether it can end.
+// hungRetry is how often an operation on a hung disk checks whether it can finish.
 const hungRetry = 100 * time.Millisecond
 
 // waitsForDisk postpones e if it is the answer of a disk that hangs.

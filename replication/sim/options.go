@@ -20,7 +20,7 @@ type Options struct {
 	Last    int       // how many of the last events Result.Trace keeps; 0 for none
 	Crash   CrashPoint
 	Forget  bool // aim at forgotten terms, whatever the seed chooses
-	Slow    bool // give links a bandwidth and disks a rate, likewise
+	Slow    bool // give links a bandwidth and disks a rate, whatever the seed chooses
 	Leaders bool // all nodes are slow, and leaders must stay, come and go: see elections.go
 
 	// Storage makes the storage on which a member keeps its replica; its random choices must

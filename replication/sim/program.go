@@ -25,8 +25,8 @@ type hungAttempt struct {
 	lease   time.Duration
 }
 
-// newProgram returns nil in most runs, and for some clients of the others. Its choices do not change those of the
-// runs without programs.
+// newProgram returns the program of a client. It returns nil in most runs, and for some clients in the other runs. It
+// has its own random source, so it does not change the runs without programs.
 func (w *world) newProgram(client int) *program {
 	const purpose = 0x70726f67
 	r := rand.New(rand.NewPCG(w.options.Seed, purpose+1+uint64(client)))

@@ -7,7 +7,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// The limits for a member to fetch what it has missed of a quiet stream, once it is back.
+// These limit how long a member that is back may take to fetch what it has missed of a quiet stream.
 const (
 	toldWithin   = 2 * time.Second // if its node reports the returning link
 	untoldWithin = aloneWithin     // otherwise
@@ -57,7 +57,8 @@ func (w *world) appendOnce(h *host) {
 	}
 }
 
-// within lets up to d go by until something has happened, and reports whether it has.
+// within runs the world until the function happened returns true, but for at most d. It reports whether that has
+// happened.
 func (w *world) within(d time.Duration, happened func() bool) bool {
 	end := w.now + instant(d)
 	w.scheduleAt(end, event{kind: eventResume}) // it does nothing, since the host is not paused

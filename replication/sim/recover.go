@@ -14,12 +14,14 @@ type loss struct {
 	by        instant             // but not longer than this
 }
 
-// idleMax is how long the stream may have no client after a recovery, and how long a lost host that has come back may not
-// hear of it. Without a writer, replicas ask each other what is committed after some seconds.
+// idleMax is how long the stream may have no client after a recovery. It is also how long a lost host that has come
+// back may remain unaware of the recovery. Without a writer, replicas ask each other what is committed after some
+// seconds.
 const idleMax = 30 * time.Second
 
-// loseMajority lets the stream lose a majority of its members for good, step by step: some survivors are down before that, so
-// that they lack the last entries. An operator lets the stream go on with them when all leases have ended.
+// loseMajority makes the stream lose a majority of its members for good, one step for each call. Some survivors are
+// down beforehand, so that they lack the last entries. When all leases have ended, an operator recovers the stream
+// from the survivors.
 func (m *mover) loseMajority() {
 	w := m.world
 	if m.loss == nil {
@@ -92,10 +94,11 @@ func (h *host) suffices() bool {
 	switch {
 	case !h.up || !h.member || h.void || len(h.disk.pending) > 0:
 		return false
-	case len(state.Gaps) > 0: // one that no member can fill stays until a trim beyond it: see testdata/members/survivor
+	case len(state.Gaps) > 0: // a gap that no member can fill stays until it is trimmed: see testdata/members/survivor
 		return false
 	}
-	return len(state.Config.Nodes()) > 1 // alone, or new: a writer of before may commit its whole log there later
+	// If it is alone or new, an earlier writer may still commit its whole log there.
+	return len(state.Config.Nodes()) > 1
 }
 
 // recover lets the stream go on with survivors. All other replicas are void: the ledger does not count them any more. Some are
@@ -146,8 +149,8 @@ func (m *mover) settle() {
 	}
 }
 
-// comeBack starts a void replica, which talks to the others until its host hears of the recovery. Before the first claim
-// since then, survivors could not tell that it is void, so it has to wait for that.
+// comeBack starts a void replica, which talks to the others until its host hears of the recovery. Until the first
+// claim after the recovery, the survivors could not tell that the replica is void, so it has to wait for that claim.
 func (h *host) comeBack() {
 	w := h.world
 	switch served := w.ledger.servedSince(w.config.Recovered); {
@@ -173,8 +176,8 @@ func (h *host) discard() {
 	h.void = false
 }
 
-// serves reports whether clients can use the host. When it starts, it lets them wait until it knows the catalog, and so of every
-// recovery.
+// serves reports whether clients can use the host. A host that starts makes clients wait until it knows the catalog,
+// and so knows of every recovery.
 func (h *host) serves() bool {
 	return h.up && !h.paused && h.known.Recovered == h.world.config.Recovered
 }
@@ -189,8 +192,8 @@ func (l *ledger) servedSince(n replication.ConfigNumber) bool {
 	return n == 0
 }
 
-// forget takes what no survivor holds durably out of the committed log. It may be committed again, if a
-// survivor was just writing it.
+// forget removes the entries that no survivor holds durably from the committed log. Such an entry may be committed
+// again if a survivor was just writing it.
 func (l *ledger) forget(survivors []replication.NodeID) {
 	kept, trimmed := replication.EntryID(0), replication.EntryID(0)
 	for _, n := range survivors {

@@ -8,8 +8,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// reigns checks the lists of reigns against what the clients have seen. A recovery may lose any of them, so the checks end
-// with the first one.
+// reigns checks the lists of reigns against what the clients have seen. A recovery may lose any reign, so the checks
+// end at the first recovery.
 type reigns struct {
 	world   *world
 	checked replication.Term // the last term whose Begin was checked

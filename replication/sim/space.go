@@ -17,7 +17,7 @@ type room struct {
 	low     bool // as the replica was last told
 	looking bool // a check is scheduled
 	grown   int  // bytes of entries stored since the replica was told
-	more    int  // how often since then a writer may have sent one more window
+	more    int  // how many more windows of entries writers may have sent since then
 }
 
 // noLimit is a disk that is never full.
@@ -87,7 +87,8 @@ func (h *host) lookAtSpace() {
 	h.room.low, h.room.grown, h.room.more = low, 0, 0
 	if low {
 		w.covered(pathLow)
-		// While this disk had room, writers took new groups. If no majority has room now, these go to all.
+		// While this disk had room, writers accepted new groups. If no majority has room now, those groups are sent
+		// to the full replicas too.
 		for _, other := range w.hosts {
 			if other != h && other.room.low {
 				other.room.more++
@@ -199,7 +200,7 @@ const (
 	spaceMost                     // a majority has room; the others get it after appends have succeeded
 )
 
-// healSpace chooses that.
+// healSpace chooses how full disks get room during healing, and sets that up.
 func (w *world) healSpace() spaceHealing {
 	how := spaceAll
 	if w.weights.capacity > 0 {

@@ -2,8 +2,9 @@ package sim
 
 import "github.com/walle-log/walle/replication"
 
-// trafficFactor is how many times the bytes that are needed a world with bandwidth may send. A replica whose donors
-// have slow disks may ask several of them before the first answers.
+// trafficFactor limits the bytes that a world with bandwidth may send, as a multiple of the bytes that are needed.
+// The factor is above 1 because a replica whose donors have slow disks may ask several of them before the first one
+// answers.
 const trafficFactor = 3
 
 // traffic counts the entries that cross the links of a world with bandwidth.
@@ -14,7 +15,7 @@ type traffic struct {
 	noticedAt       instant // when a machine was last sent Underway
 }
 
-// delivery is an entry that a life of a host has got, from or for a claim. It is needed once.
+// delivery is an entry that one life of a host has received, from or for a claim. It is needed only once.
 type delivery struct {
 	host  replication.NodeID
 	life  int32

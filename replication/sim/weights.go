@@ -138,7 +138,8 @@ func drawWeights(r *rand.Rand, without Fault) weights {
 	return w
 }
 
-// often is the chance of an action that a client does about once in a time between lo and hi.
+// often returns a chance for each action of a client, such that the event happens about once in a random time between
+// lo and hi.
 func (w *weights) often(r *rand.Rand, lo, hi time.Duration) float64 {
 	return min(0.5, float64(w.pace)/float64(logBetween(r, lo, hi)))
 }
@@ -178,9 +179,9 @@ func drawLimits(r *rand.Rand) replication.Limits {
 	}
 }
 
-// pendingMax is how many bytes of new entries a replica may hold that are not durable yet: its
-// limit at the writer, and the batch that exceeds it. It obeys no other writer before all of
-// that is durable.
+// pendingMax returns how many bytes of new entries a replica may hold that are not durable yet. That is the writer's
+// limit for the replica, plus the batch that exceeds it. The replica obeys no other writer before all of those
+// entries are durable.
 func (w *weights) pendingMax() int {
 	if w.limits.Window == 0 {
 		return 33 << 20
@@ -188,8 +189,9 @@ func (w *weights) pendingMax() int {
 	return w.limits.Peer + max(w.limits.Batch, w.group())
 }
 
-// heldMax is how many bytes of entries a writer may hold. What a claim has to read grows by CommitLag each time
-// that all members restart within a second after a writer began; two such restarts in a row are allowed for.
+// heldMax returns how many bytes of entries a writer may hold. The tail that a claim has to read grows by CommitLag
+// each time that all members restart within a second after a writer began. The limit allows for two such restarts in
+// a row.
 func (w *weights) heldMax() int {
 	if w.limits.Window == 0 {
 		return 96 << 20

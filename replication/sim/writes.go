@@ -154,12 +154,13 @@ func missingIn(gaps []replication.Gap) (n replication.EntryID) {
 	return n
 }
 
-// checkTruncate checks that a truncation of a log that has followed term t drops no committed entry. It also
-// remembers how far the log was the committed one. Even where others have trimmed, the log must not
-// end below that, or its ids could be given out again.
+// checkTruncate checks that a truncation drops no committed entry from a log that has followed term t. It also
+// remembers how far the log matched the committed log. The log must not end below that point, even where others have
+// trimmed, or its ids could be given out again.
 //
-// An entry that a later term has committed may go. That term did not count this replica, which had
-// not promised it, and its majority keeps the entry. So may one whose term was forgotten while this node was no member.
+// There are two exceptions. The log may drop an entry that a later term has committed, because that term did not
+// count this replica, and its majority keeps the entry. It may also drop an entry whose term was forgotten while this
+// node was not a member.
 func (h *host) checkTruncate(above replication.EntryID, t replication.Term) {
 	w, now := h.world, &h.disk.visible
 	if above < now.tail() {

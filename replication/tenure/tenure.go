@@ -6,6 +6,8 @@
 //
 // The check knows nothing of the protocol. It is told what programs see, and what the simulated world does to them.
 // All times are true times since the start of the run.
+//
+// To test it: go test ./replication/tenure
 package tenure
 
 import (

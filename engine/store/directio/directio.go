@@ -1,5 +1,7 @@
 // Package directio lets writes bypass the page cache, on systems that can. Such a write must consist of whole pages,
 // both in memory and in the file.
+//
+// To test it: go test ./engine/store
 package directio
 
 import "unsafe"

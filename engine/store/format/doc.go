@@ -52,4 +52,6 @@
 //
 // The checksum of both is the xxhash64 of all bytes before it, with the stream's id
 // as the seed.
+//
+// To test it: go test ./engine/store/format
 package format

@@ -23,4 +23,6 @@
 //
 // Nothing in the files proves that their last frame was synced. So the caller can store the value of Synced elsewhere
 // from time to time, and Check then fails if any record below that value is missing.
+//
+// To test it: go test ./engine/store/journal
 package journal

@@ -1,4 +1,6 @@
 // Package sector distinguishes a bad sector from a disk that is failing as a whole.
+//
+// To test it: go test ./engine/store
 package sector
 
 import (

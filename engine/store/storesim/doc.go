@@ -31,4 +31,6 @@
 // Batches, faults and what survives follow from the seed. The store's goroutines do not:
 // checkpoints, flushes and compactions run at any time.
 // So a seed usually gives the same run, but not always.
+//
+// To test it: go test ./engine/store/storesim
 package storesim

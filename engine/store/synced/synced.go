@@ -10,6 +10,8 @@
 // A slot is overwritten in place, which needs no space, and only after the sync that it reports. So a slot never
 // claims too much, whenever the node crashes. A slot claims nothing if it is torn or missing, or if it names an older
 // file, as happens when an earlier release has run, which does not write it.
+//
+// To test it: go test ./engine/store
 package synced
 
 import (

@@ -34,6 +34,11 @@ func (vs *Versions) Requires(ctx context.Context, v state.ClusterVersion, what s
 	}
 }
 
+// RequiresLabels is Requires for a definition that HasLabels.
+func (vs *Versions) RequiresLabels(ctx context.Context) error {
+	return vs.Requires(ctx, state.Version14, "Storing a comment, DESC or NULLS FIRST of an index, or the name of a sequence")
+}
+
 // errTooOld says which nodes keep the cluster below version v, and what to do about them.
 func errTooOld(s *state.Snapshot, old []replication.NodeID, v state.ClusterVersion, what string) error {
 	outdated := slices.DeleteFunc(slices.Clone(old), s.HoldsVersion)

@@ -65,6 +65,8 @@ type StreamAltered struct {
 	Flow    Flow          // likewise
 	Confirm bool          // such a consumer is no longer Unconfirmed
 	Commit  CommitID      // as in StreamDropped
+	// KeepsNames says that the key and the counter of a table do not follow its new Name. It needs Version14.
+	KeepsNames bool
 }
 
 // onlyMoves reports whether c leaves the name and the options as they are.
@@ -127,6 +129,7 @@ func (*TablesChanged) kind() byte    { return 40 }
 func (*CommitPrepared) kind() byte   { return 41 }
 func (*CommitAbandoned) kind() byte  { return 42 }
 func (*TrialEnforced) kind() byte    { return 43 }
+func (*IndexLabeled) kind() byte     { return 44 }
 
 // blanks has the function that makes an empty change of each kind; nil for an unknown kind.
 var blanks = [256]func() Change{
@@ -144,7 +147,7 @@ var blanks = [256]func() Change{
 	34: blank[BackupRecorded], 35: blank[MaxBackupAgeSet], 36: blank[PurgeIntervalSet],
 	37: blank[NodePurged], 38: blank[IDsSkipped], 39: blank[NumbersReturned],
 	40: blank[TablesChanged], 41: blank[CommitPrepared], 42: blank[CommitAbandoned],
-	43: blank[TrialEnforced],
+	43: blank[TrialEnforced], 44: blank[IndexLabeled],
 }
 
 func blank[T any]() Change { return any(new(T)).(Change) }

@@ -4,7 +4,7 @@ import "testing"
 
 // An entry must be read as the kind of change that has written it.
 func TestKindsHaveTheirNumbers(t *testing.T) {
-	const last = 43
+	const last = 44
 	for kind := range byte(255) {
 		ch := newChange(kind)
 		if known := 1 <= kind && kind <= last; known != (ch != nil) || (known && ch.kind() != kind) {

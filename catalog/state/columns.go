@@ -40,11 +40,18 @@ func (f *Fold) alterColumns(e *replication.Entry, c *ColumnsAltered) Outcome {
 	if err != nil {
 		return Outcome{Desc: *old, Err: err}
 	}
+	if c.Rename.From != "" {
+		schema = f.now.keepNames(old, old.Name, schema)
+	}
 	return f.setColumns(e, old, schema)
 }
 
 // setColumns gives a stream a schema that extends its own.
 func (f *Fold) setColumns(e *replication.Entry, old *Desc, schema *Schema) Outcome {
+	passesNames := f.now.cluster >= Version14 && schema.ReusesNames()
+	if passesNames {
+		schema = old.redefineFormerHolders(schema, e.AppendedAt)
+	}
 	if err := schema.Check(); err != nil {
 		return Outcome{Desc: *old, Err: err}
 	}
@@ -56,10 +63,13 @@ func (f *Fold) setColumns(e *replication.Entry, old *Desc, schema *Schema) Outco
 			return Outcome{Desc: *old, Err: err}
 		}
 	}
-	d, err := old.withColumns(schema)
-	if err != nil {
-		return Outcome{Desc: *old, Err: err}
+	d := *old
+	d.Schema, d.FormerColumns = schema, old.formerColumnsWith(schema)
+	if name, ok := d.passedName(); ok && !passesNames {
+		return Outcome{Desc: *old, Err: columnError(ColumnFormer, name)}
 	}
+	d.FormerColumns = slices.DeleteFunc(d.FormerColumns, schema.hasTaken)
+	d.renameKeyIndexes(old.Schema)
 	f.noteColumns(e, old, schema)
 	marks := f.markPending(&d)
 	f.revise(&d)

@@ -12,6 +12,15 @@ type Counter struct {
 	Column   int      // its position, from 1. Its fields are integers, big endian
 	Identity Identity `json:",omitempty"`
 	Start    int64    // the first number
+	Name     string   `json:",omitempty"` // of its sequence, unless that has the default name: see labels.go
+}
+
+// continues reports whether c is the counter old, under any name. Both may be nil.
+func (c *Counter) continues(old *Counter) bool {
+	if c == nil || old == nil {
+		return c == old
+	}
+	return c.Column == old.Column && c.Identity == old.Identity && c.Start == old.Start
 }
 
 // Identity is how a counter was declared, in the words of SQL.

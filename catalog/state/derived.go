@@ -16,7 +16,7 @@ import (
 // or the table is nameless.
 func (s *Schema) SequenceName(table string) string {
 	if i, counts := s.CounterIndex(); counts && table != "" {
-		return pgname.Derive(table, s.Columns[i].Name, pgname.SequenceSuffix)
+		return cmp.Or(s.Counter.Name, pgname.Derive(table, s.Columns[i].Name, pgname.SequenceSuffix))
 	}
 	return ""
 }

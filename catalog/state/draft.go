@@ -138,10 +138,11 @@ func (s *Snapshot) Try(ch Change, by rights.OID) (*Snapshot, Outcome) {
 	d.changes++
 	d.bytes += len(EncodeChange(s.cluster, 0, ch))
 	f, e := s.fork(d), &replication.Entry{ID: s.version}
-	if redefined, ok := ch.(*ColumnsRedefined); ok { // a later date would hide the changes that the rows have missed
-		if t, exists := s.byID.Get(redefined.ID); exists {
-			e.AppendedAt = t.Schema.ChangedAt()
-		}
+	switch ch := ch.(type) { // a later date would hide the changes that the rows have missed
+	case *ColumnsRedefined:
+		e.AppendedAt = s.changedAt(ch.ID)
+	case *ColumnsAltered:
+		e.AppendedAt = s.changedAt(ch.ID)
 	}
 	out := f.changeUnlessMarked(e, ch)
 	if out.Err = cmp.Or(out.Err, f.now.checkNewCounters(&out.Desc)); out.Err != nil {
@@ -153,6 +154,14 @@ func (s *Snapshot) Try(ch Change, by rights.OID) (*Snapshot, Outcome) {
 		return s, out
 	}
 	return &f.now, out
+}
+
+// changedAt is Schema.ChangedAt for a stream that may not exist, or have no columns.
+func (s *Snapshot) changedAt(id replication.StreamID) int64 {
+	if d, exists := s.byID.Get(id); exists && d.Schema != nil {
+		return d.Schema.ChangedAt()
+	}
+	return 0
 }
 
 // newProvisional returns the id for a table that a view creates.

@@ -183,6 +183,8 @@ func (f *Fold) change(e *replication.Entry, c Change) Outcome {
 		return f.createIndex(c)
 	case *IndexDropped:
 		return f.dropIndex(c)
+	case *IndexLabeled:
+		return f.labelIndex(c)
 	case *NumbersReserved:
 		return f.reserveNumbers(c)
 	case *NumbersReturned:
@@ -395,6 +397,9 @@ func (f *Fold) alter(e *replication.Entry, c *StreamAltered) Outcome {
 	d := *old
 	if c.Name != "" && c.Name != old.Name {
 		d.rename(e, c.Name)
+	}
+	if c.KeepsNames {
+		d.Schema = f.now.keepNames(old, d.Name, d.Schema)
 	}
 	if c.Place != nil {
 		d = d.asked(c.Place, f.now.cluster)

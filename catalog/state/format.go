@@ -157,9 +157,10 @@ func (c *coder) pendingMove(m *PendingMove) {
 
 // schema begins with a byte: 0 for nil, or else 1 plus an index of uniquenesses. Only a cluster that has had Version7
 // has unique keys. That does not depend on c.as, which is lower for a while after the recovery of an old catalog.
-// Likewise, the bit withHistory is set only for a schema that needs Version8, and withRules for Version11.
+// Likewise, the bit withHistory is set only for a schema that needs Version8, withRules for Version11, and withLabels
+// for Version14.
 func (c *coder) schema(schema **Schema) {
-	const withHistory, withRules, withKeys = 0x80, 0x40, 0x20
+	const withHistory, withRules, withKeys, withLabels = 0x80, 0x40, 0x20, 0x10
 	var form byte
 	if *schema != nil {
 		form = byte(1 + slices.Index(uniquenesses, (*schema).Unique))
@@ -173,15 +174,18 @@ func (c *coder) schema(schema **Schema) {
 	if *schema != nil && len((*schema).Keys) > 0 {
 		form |= withKeys
 	}
+	if (*schema).HasLabels() {
+		form |= withLabels
+	}
 	fixed8(c, &form)
-	hasRules, hasKeys := form&withRules != 0, form&withKeys != 0
-	form &^= withRules | withKeys
+	hasRules, hasKeys, hasLabels := form&withRules != 0, form&withKeys != 0, form&withLabels != 0
+	form &^= withRules | withKeys | withLabels
 	redefined := form > withHistory
 	if redefined {
 		form -= withHistory
 	}
 	known := int(form) <= len(uniquenesses)
-	c.require(known && (form != 0 || !hasRules) && (hasRules || !hasKeys))
+	c.require(known && (form != 0 || !(hasRules || hasLabels)) && (hasRules || !hasKeys))
 	if form == 0 || !known {
 		return
 	}
@@ -202,7 +206,10 @@ func (c *coder) schema(schema **Schema) {
 	if hasKeys {
 		c.keys(s)
 	}
-	c.require(redefined == s.IsRedefined() && hasRules == s.storesRules())
+	if hasLabels {
+		c.labels(s)
+	}
+	c.require(redefined == s.IsRedefined() && hasRules == s.storesRules() && hasLabels == s.HasLabels())
 }
 
 func (c *coder) columns(list *[]Column) {

@@ -110,6 +110,9 @@ func (ch *StreamAltered) format(c *coder) {
 		c.bool(&ch.Confirm)
 	}
 	c.commit(&ch.Commit)
+	if c.as >= Version14 {
+		c.bool(&ch.KeepsNames)
+	}
 }
 
 func (c *coder) placeAltered(p *PlaceAltered) {

@@ -117,7 +117,11 @@ func filled[T any](pointer T, seed string) T {
 		}
 	case *Index:
 		fillByKind(v, seed, random)
-		p.Continues, p.Key = false, 0 // index_test.go and keys_test.go have such parts
+		p.Continues, p.Key = false, 0    // index_test.go and keys_test.go have such parts
+		p.Order, p.Comment = Order{}, "" // and labels_test.go these
+	case *Column:
+		fillByKind(v, seed, random)
+		p.Comment = ""
 	case *Mark:
 		fillByKind(v, seed, random)
 		p.Checks, p.Keys = 0, 0 // prepared_test.go has trial rules

@@ -2,6 +2,7 @@ package state
 
 import (
 	"slices"
+	"time"
 
 	"github.com/walle-log/walle/engine/api"
 	"github.com/walle-log/walle/replication"
@@ -55,30 +56,66 @@ func (s *Snapshot) checkReserved(op string, r Ref, taker replication.StreamID) (
 	return err
 }
 
-// FormerColumn is a name that a column of a shared stream has had. No other column can get it: a client that repeats a
-// row would write other columns than before, and be told of a conflict with its own row. Backups store it as JSON.
+// FormerColumn is a name that a column of a shared stream has had. Unless the schema ReusesNames, no other column can get
+// it. Backups store it as JSON.
 type FormerColumn struct {
 	Name  string
 	Index int // in Schema.Columns
 }
 
-// withColumns returns d with a Schema that extends its own, or an error if that gives a FormerColumn to another column.
-// The name of a dropped column is reserved in the same way.
-func (d Desc) withColumns(to *Schema) (Desc, error) {
-	for _, former := range d.FormerColumns {
-		if i := to.Index(former.Name); i >= 0 && i != former.Index {
-			return d, columnError(ColumnFormer, former.Name)
-		}
-	}
+// ReusesNames reports whether a column of a shared stream may get a name that another one has had, from Version14 on.
+//
+// A client that repeats a row after such a change writes other columns than before. If the stream recognizes a retry by its
+// version and its values, the client is then told of a conflict with its own row. A table has such versions only with the
+// option key.
+func (s *Schema) ReusesNames() bool { return s.IsTable() && (s.Key == 0 || s.IsUnique()) }
+
+// hasTaken reports whether another column has a former name.
+func (s *Schema) hasTaken(former FormerColumn) bool {
+	i := s.Index(former.Name)
+	return i >= 0 && i != former.Index
+}
+
+// formerColumnsWith returns a new list of d's FormerColumns, and those that it gains with a schema that extends its own.
+func (d *Desc) formerColumnsWith(to *Schema) []FormerColumn {
+	list := slices.Clone(d.FormerColumns)
 	for i, c := range d.Schema.Columns {
-		if d.Shared && to.Columns[i].Dropped && to.Index(c.Name) >= 0 {
-			return d, columnError(ColumnFormer, c.Name)
-		}
-		former := FormerColumn{c.Name, i}
-		if d.Shared && c.Name != to.Columns[i].Name && !slices.Contains(d.FormerColumns, former) {
-			d.FormerColumns = append(slices.Clip(d.FormerColumns), former)
+		if former := (FormerColumn{c.Name, i}); d.Shared && c.Name != to.Columns[i].Name && !slices.Contains(list, former) {
+			list = append(list, former)
 		}
 	}
-	d.Schema = to
-	return d, nil
+	return list
+}
+
+// passedName finds a name that a column of a shared stream has, and that a renamed or dropped one has had.
+func (d *Desc) passedName() (name string, ok bool) {
+	if i := slices.IndexFunc(d.FormerColumns, d.Schema.hasTaken); i >= 0 {
+		return d.FormerColumns[i].Name, true
+	}
+	for _, c := range d.Schema.Columns {
+		if d.Shared && c.Dropped && d.Schema.Index(c.Name) >= 0 {
+			return c.Name, true
+		}
+	}
+	return "", false
+}
+
+// redefineFormerHolders returns the next schema of d, in which a renamed column counts as redefined when another column takes
+// its former name. now is in µs since 1970. Otherwise a value could end up in the wrong column:
+//
+//  1. Column a is renamed to b, and a new column a is added. Node B is cut off, and has heard of neither.
+//  2. An INSERT on B gives a value for a, which B puts into b.
+//
+// The sequencer refuses the rows of a statement that has missed a redefinition (S10). A drop is one already.
+func (d *Desc) redefineFormerHolders(to *Schema, now int64) *Schema {
+	to = to.clone()
+	for _, former := range d.formerColumnsWith(to) {
+		c := &to.Columns[former.Index]
+		isRedefined := c.Dropped || len(c.Former) > len(d.Schema.Columns[former.Index].Former)
+		if to.hasTaken(former) && !isRedefined {
+			c.Former = c.History()
+			c.Former[len(c.Former)-1].Until = time.UnixMicro(now).UTC()
+		}
+	}
+	return to
 }

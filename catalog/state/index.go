@@ -29,6 +29,10 @@ type Index struct {
 	Exempt bool `json:"-"`
 	// Key is the number of the further key from which the fold has derived the index, or 0. It needs Version12.
 	Key int `json:"-"`
+
+	// These are labels. Only the first part has the Comment. The index of a further key has neither: see UniqueKey.
+	Order   Order  `json:",omitzero"`
+	Comment string `json:",omitempty"`
 }
 
 // IndexID is unique among the indexes that exist, and below IndexIDs.
@@ -137,14 +141,16 @@ func (list Indexes) Sum() uint64 {
 		return 0
 	}
 	h := fnv.New64a()
-	h.Write(encode(Version10, func(c *coder) { c.indexes(&list) }))
+	h.Write(encode(VersionNewest, func(c *coder) { c.indexes(&list) }))
 	return h.Sum64()
 }
 
 // Check returns an error unless a stream can have the indexes.
 func (list Indexes) Check() error {
 	list = list.Created()
+	var comments []string
 	for _, x := range list {
+		comments = append(comments, x.Comment)
 		if err := CheckName(x.Name); err != nil {
 			return err
 		}
@@ -156,7 +162,7 @@ func (list Indexes) Check() error {
 			return err
 		}
 	}
-	return cmp.Or(
+	return cmp.Or(checkComments(comments, "the indexes of a stream"),
 		ListError{"indexes on a stream", IndexesMax, "Drop one with DROP INDEX."}.check(len(slices.Collect(list.Grouped()))),
 		ListError{"columns in the indexes of a stream", PartsMax, "Index each column once. A query combines indexes."}.check(len(list)))
 }
@@ -188,6 +194,14 @@ type IndexDropped struct {
 	Name string // of the index
 }
 
+// IndexLabeled renames an index of CREATE INDEX, or changes its comment. It needs Version14.
+type IndexLabeled struct {
+	ID      replication.StreamID
+	Name    string  // of the index
+	Rename  string  // "" keeps its name
+	Comment *string // nil keeps its comment
+}
+
 func (f *Fold) createIndex(c *IndexCreated) Outcome {
 	old, ok := f.meant(c.ID, c.Named)
 	if !ok {
@@ -213,6 +227,30 @@ func (f *Fold) dropIndex(c *IndexDropped) Outcome {
 		return Outcome{Err: &api.Error{Op: "alter", Kind: api.KindNoStream, Stream: c.ID}}
 	}
 	return f.setIndexes(*old, slices.DeleteFunc(slices.Clone(old.Indexes), func(x Index) bool { return x.Name == c.Name }))
+}
+
+func (f *Fold) labelIndex(c *IndexLabeled) Outcome {
+	old, ok := f.now.StreamOfIndex(c.Name)
+	if !ok || old.ID != c.ID {
+		return Outcome{Err: Invalid("The index was dropped or renamed while the statement ran.", "")}
+	}
+	if has(f.now.indexNames, c.Rename) || has(f.now.byName, c.Rename) {
+		return Outcome{Desc: old, Err: errNameTaken("alter", c.Rename)}
+	}
+	list := slices.Clone(old.Indexes)
+	for i, x := range old.Indexes {
+		if x.Name != c.Name || x.Key != 0 {
+			continue
+		}
+		list[i].Name = cmp.Or(c.Rename, x.Name)
+		if c.Comment != nil && !x.Continues {
+			list[i].Comment = *c.Comment
+		}
+	}
+	if err := list.Check(); err != nil {
+		return Outcome{Desc: old, Err: err}
+	}
+	return f.setIndexes(old, list)
 }
 
 func (f *Fold) setIndexes(d Desc, list Indexes) Outcome {
@@ -291,6 +329,13 @@ func (ch *IndexDropped) format(c *coder) {
 	c.string(&ch.Name)
 }
 
+func (ch *IndexLabeled) format(c *coder) {
+	uvarint(c, &ch.ID)
+	c.string(&ch.Name)
+	c.string(&ch.Rename)
+	optional(c, &ch.Comment, c.string)
+}
+
 func (c *coder) indexes(list *Indexes) {
 	if c.as >= Version10 {
 		repeated(c, list, 5, c.index)
@@ -301,7 +346,7 @@ func (c *coder) index(x *Index) {
 	uvarint(c, &x.ID)
 	c.string(&x.Name)
 	if c.as >= Version11 {
-		c.bool(&x.Continues)
+		c.indexForm(x)
 	}
 	c.string((*string)(&x.Method))
 	c.expression(&x.Value)
@@ -314,6 +359,25 @@ func (c *coder) index(x *Index) {
 	if c.as >= Version12 {
 		uvarint(c, &x.Key)
 	}
+}
+
+// indexForm is a byte with two flags, followed by the labels if there are any. As for a schema, that does not depend on c.as.
+func (c *coder) indexForm(x *Index) {
+	const continues, withLabels = 1, 2
+	var form byte
+	if x.Continues {
+		form |= continues
+	}
+	if x.hasLabels() {
+		form |= withLabels
+	}
+	fixed8(c, &form)
+	store(c, &x.Continues, form&continues != 0)
+	if form&withLabels != 0 {
+		c.order(&x.Order)
+		c.string(&x.Comment)
+	}
+	c.require(form <= continues|withLabels && x.hasLabels() == (form&withLabels != 0))
 }
 
 func (c *coder) expression(e *Expression) {

@@ -23,7 +23,14 @@ type UniqueKey struct {
 	Dropped  bool `json:",omitempty"`
 
 	Since, Until int64 `json:",omitempty"` // as in Check
+
+	// These are labels of CREATE UNIQUE INDEX. Orders has one for each column, or is nil if all are ascending.
+	Orders  []Order `json:",omitempty"`
+	Comment string  `json:",omitempty"`
 }
+
+// Drop ends the key.
+func (k *UniqueKey) Drop() { k.Dropped, k.Comment = true, "" }
 
 // Limits of the further keys of a table.
 const (
@@ -159,12 +166,17 @@ func (k UniqueKey) fits(s *Schema) bool {
 }
 
 func (k UniqueKey) continues(old UniqueKey) bool {
-	return k.Name == old.Name && slices.Equal(k.Columns, old.Columns) && k.Constraint == old.Constraint &&
+	return slices.Equal(k.Columns, old.Columns) && k.Constraint == old.Constraint &&
 		k.Since == old.Since && (k.Dropped || !old.Dropped) && (old.Building || !k.Building)
 }
 
 func (k UniqueKey) equal(o UniqueKey) bool {
-	return k.continues(o) && k.Dropped == o.Dropped && k.NotValid == o.NotValid && k.Building == o.Building
+	return k.continues(o) && k.Dropped == o.Dropped && k.NotValid == o.NotValid && k.Building == o.Building &&
+		k.Name == o.Name && k.Comment == o.Comment && slices.Equal(k.Orders, o.Orders)
+}
+
+func hasKeyNamed(keys []UniqueKey, name string) bool {
+	return slices.ContainsFunc(keys, func(k UniqueKey) bool { return k.Name == name && !k.Dropped })
 }
 
 // checkKeys is the part of Check for this file.
@@ -179,7 +191,7 @@ func (s *Schema) checkKeys() error {
 		if err := CheckName(k.Name); err != nil {
 			return err
 		}
-		if !k.Dropped && slices.ContainsFunc(s.Keys[:i], func(o UniqueKey) bool { return o.Name == k.Name && !o.Dropped }) {
+		if !k.Dropped && hasKeyNamed(s.Keys[:i], k.Name) {
 			return Invalid(fmt.Sprintf("Two unique keys have the name %q.", k.Name), "")
 		}
 	}

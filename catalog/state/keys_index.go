@@ -28,6 +28,16 @@ func (d *Desc) deriveIndexes() {
 	}
 }
 
+// renameKeyIndexes makes the indexes of further keys follow the keys that had other names in the previous schema of d.
+func (d *Desc) renameKeyIndexes(old *Schema) {
+	d.Indexes = slices.Clone(d.Indexes)
+	for i, x := range d.Indexes {
+		if x.Key != 0 && x.Key <= len(old.Keys) && old.FurtherKey(x.Key).Name != d.Schema.FurtherKey(x.Key).Name {
+			d.Indexes[i].Name = d.Schema.FurtherKey(x.Key).Name
+		}
+	}
+}
+
 // passKeyNames gives the name of each dropped index of a key to the index of another table's key with that name. It is
 // not part of put, because put also loads a saved fold one stream at a time, when any name may look free.
 func (f *Fold) passKeyNames(former Indexes) {

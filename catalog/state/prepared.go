@@ -203,6 +203,8 @@ func redefinedBy(c Change) (ids []replication.StreamID) {
 		ids = append(ids, c.ID)
 	case *IndexDropped:
 		ids = append(ids, c.ID)
+	case *IndexLabeled:
+		ids = append(ids, c.ID)
 	case *TablesChanged:
 		for _, t := range c.Tables {
 			ids = append(ids, t.ID)

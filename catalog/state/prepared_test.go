@@ -173,7 +173,7 @@ func TestMarkHoldsChangesBack(t *testing.T) {
 	reader.Consumer = &Consumer{Stream: leaving.ID}
 	for _, c := range []Change{
 		&StreamDropped{ID: id}, &StreamDropped{ID: id, Commit: 8}, &StreamAltered{ID: id, Name: "other"}, &StreamDefined{Altered: StreamAltered{ID: id}},
-		&ColumnsAltered{ID: id}, &ColumnsRedefined{ID: id}, &IndexCreated{ID: id}, &IndexDropped{ID: id},
+		&ColumnsAltered{ID: id}, &ColumnsRedefined{ID: id}, &IndexCreated{ID: id}, &IndexDropped{ID: id}, &IndexLabeled{ID: id},
 		&TablesChanged{Tables: []TableChange{{ID: id}}}, &CommitPrepared{Commit: 9, Marks: []Marking{MarkingOf(&l.before, true)}}, reader,
 	} {
 		if err := l.apply(c).Err; !errors.As(err, new(*MarkedError)) {

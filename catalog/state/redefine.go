@@ -63,7 +63,7 @@ func (c *Column) Redefine(d Definition) {
 
 // Drop hides c. It keeps its field, which is null in later rows.
 func (c *Column) Drop() {
-	c.Former, c.Dropped = c.History(), true
+	c.Former, c.Dropped, c.Comment = c.History(), true, ""
 	c.set(Definition{Type: c.Type, Typmod: c.Typmod})
 }
 

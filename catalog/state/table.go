@@ -119,17 +119,16 @@ func (s *Schema) RewindChecks(t time.Time, earlier *Schema) {
 }
 
 func (c Check) continues(old Check) bool {
-	return c.Name == old.Name && c.Since == old.Since && slices.Equal(c.Condition, old.Condition) && (c.Dropped || !old.Dropped)
+	return c.Since == old.Since && slices.Equal(c.Condition, old.Condition) && (c.Dropped || !old.Dropped)
 }
 
 func (c Check) equal(o Check) bool {
-	return c.continues(o) && c.Dropped == o.Dropped && c.NotValid == o.NotValid
+	return c.continues(o) && c.Name == o.Name && c.Dropped == o.Dropped && c.NotValid == o.NotValid
 }
 
 // extendsRules is the part of Extends for this file.
 func (s *Schema) extendsRules(old *Schema) bool {
-	none := new(Counter)
-	return s.Table == old.Table && s.KeyName == old.KeyName && *cmp.Or(s.Counter, none) == *cmp.Or(old.Counter, none) &&
+	return s.Table == old.Table && s.Counter.continues(old.Counter) &&
 		len(s.Checks) >= len(old.Checks) && slices.EqualFunc(s.Checks[:len(old.Checks)], old.Checks, Check.continues) &&
 		len(s.Keys) >= len(old.Keys) && slices.EqualFunc(s.Keys[:len(old.Keys)], old.Keys, UniqueKey.continues)
 }

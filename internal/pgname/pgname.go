@@ -28,3 +28,12 @@ func Derive(table, column, suffix string) string {
 	forColumn := min(len(column), max(room/2, room-len(table)))
 	return Cut(table, room-forColumn) + "_" + Cut(column, forColumn) + suffix
 }
+
+// PrimaryKey names the primary key of a table.
+func PrimaryKey(table string) string {
+	const suffix = "_pkey"
+	return Cut(table, MaxLen-len(suffix)) + suffix
+}
+
+// Unique names UNIQUE on a column.
+func Unique(table, column string) string { return Derive(table, column, "_key") }

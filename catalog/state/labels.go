@@ -1,0 +1,177 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/walle-log/walle/internal/pgname"
+)
+
+// Labels are the parts of a definition that tools read back, and that decide nothing about any row: comments, the order of
+// an index's columns, and the names of keys, checks and counters. So Extends ignores them, but Equal does not.
+//
+// Comments, orders and the stored name of a counter need Version14, and so does any change of a name. A definition without
+// them has the bytes that it had in earlier versions, because entries contain checksums of those bytes.
+
+// Order is how a column of an index was declared. The zero value is ASC NULLS LAST. An index serves both directions anyway.
+type Order struct {
+	Descending bool `json:",omitempty"`
+	NullsFirst bool `json:",omitempty"`
+}
+
+// Suffix returns the words that follow the column in SQL, each after a space. Like PostgreSQL, it leaves out the defaults.
+func (o Order) Suffix() string {
+	switch o {
+	case Order{Descending: true, NullsFirst: true}:
+		return " DESC"
+	case Order{Descending: true}:
+		return " DESC NULLS LAST"
+	case Order{NullsFirst: true}:
+		return " NULLS FIRST"
+	}
+	return ""
+}
+
+// OrderOf returns the order of the key's column with an index.
+func (k UniqueKey) OrderOf(i int) Order {
+	if k.Orders == nil {
+		return Order{}
+	}
+	return k.Orders[i]
+}
+
+// CommentsMax limits the bytes of all comments in a Schema, and likewise of those in Indexes.
+const CommentsMax = 1 << 18
+
+// HasLabels reports whether s has labels that need Version14. s may be nil.
+func (s *Schema) HasLabels() bool {
+	return s != nil && (s.Comment != "" || (s.Counter != nil && s.Counter.Name != "") ||
+		slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Comment != "" }) ||
+		slices.ContainsFunc(s.Keys, func(k UniqueKey) bool { return k.Comment != "" || k.Orders != nil }))
+}
+
+// HasLabels reports whether one of the indexes has labels that need Version14.
+func (list Indexes) HasLabels() bool { return slices.ContainsFunc(list, Index.hasLabels) }
+
+func (x Index) hasLabels() bool { return x.Order != Order{} || x.Comment != "" }
+
+// OwnKeyName returns the name of the constraint on Schema.Key, in a stream with a name; "" if that key is not unique.
+func (s *Schema) OwnKeyName(stream string) string {
+	switch {
+	case !s.IsUnique():
+		return ""
+	case s.Unique == PrimaryKey:
+		return cmp.Or(s.KeyName, pgname.PrimaryKey(stream))
+	}
+	return cmp.Or(s.KeyName, pgname.Unique(stream, s.Columns[s.Key-1].Name))
+}
+
+// NameOwnKey sets the result of OwnKeyName. It stores the name only if that is not the default one.
+func (s *Schema) NameOwnKey(table, name string) {
+	s.KeyName = ""
+	if name != s.OwnKeyName(table) {
+		s.KeyName = name
+	}
+}
+
+// NameCounter is NameOwnKey for SequenceName. s must have a counter.
+func (s *Schema) NameCounter(table, name string) {
+	s.Counter = new(*s.Counter)
+	s.Counter.Name = ""
+	if name != s.SequenceName(table) {
+		s.Counter.Name = name
+	}
+}
+
+// keepNames returns the schema for a table whose name or columns are changing from those of old. Its key and its counter
+// keep their names, although the default names follow those of the table and the column. A counter that shares its name
+// with another one gets its default name, since a rename is the only way to tell the two apart.
+func (s *Snapshot) keepNames(old *Desc, table string, next *Schema) *Schema {
+	if s.cluster < Version14 || !next.IsTable() {
+		return next
+	}
+	next = next.clone()
+	next.NameOwnKey(table, old.Schema.OwnKeyName(old.Name))
+	if counter := old.Schema.SequenceName(old.Name); len(s.WithSequence(counter)) == 1 {
+		next.NameCounter(table, counter)
+	}
+	return next
+}
+
+// RewindLabels gives s, which extends an earlier schema, the labels of that one. Their changes have no times. A later key or
+// check whose name is taken by then gets a number.
+func (s *Schema) RewindLabels(earlier *Schema) {
+	s.KeyName, s.Comment, s.Counter = earlier.KeyName, earlier.Comment, earlier.Counter
+	for i := range min(len(s.Columns), len(earlier.Columns)) {
+		s.Columns[i].Comment = earlier.Columns[i].Comment
+	}
+	for i := range s.Checks {
+		if c, older := &s.Checks[i], (Schema{Checks: s.Checks[:i]}); i < len(earlier.Checks) {
+			c.Name = earlier.Checks[i].Name
+		} else if !c.Dropped {
+			c.Name = FreeName(c.Name, func(name string) bool { return older.CheckIndex(name) >= 0 })
+		}
+	}
+	for i := range s.Keys {
+		if k, older := &s.Keys[i], s.Keys[:i]; i < len(earlier.Keys) {
+			k.Name, k.Comment = earlier.Keys[i].Name, earlier.Keys[i].Comment
+		} else if !k.Dropped {
+			k.Name = FreeName(k.Name, func(name string) bool { return hasKeyNamed(older, name) })
+		}
+	}
+}
+
+// checkLabels is the part of Check for this file.
+func (s *Schema) checkLabels() error {
+	comments := []string{s.Comment}
+	for _, c := range s.Columns {
+		comments = append(comments, c.Comment)
+	}
+	for _, k := range s.Keys {
+		if k.Orders != nil && len(k.Orders) != len(k.Columns) {
+			return Invalid("A unique key does not have one order for each column.", "")
+		}
+		comments = append(comments, k.Comment)
+	}
+	if s.Counter != nil && s.Counter.Name != "" && CheckName(s.Counter.Name) != nil {
+		return Invalid("The name of the counter is not valid.", "")
+	}
+	return checkComments(comments, "a stream, its columns and its unique indexes")
+}
+
+// CheckComment returns an error if no object can have a comment.
+func CheckComment(text string) error { return checkComments([]string{text}, "an object") }
+
+func checkComments(comments []string, on string) error {
+	size := 0
+	for _, text := range comments {
+		if !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
+			return Invalid("A comment is not valid UTF-8 text.", "")
+		}
+		size += len(text)
+	}
+	return ListError{"bytes in the comments on " + on, CommentsMax, "Use shorter comments."}.check(size)
+}
+
+func (c *coder) labels(s *Schema) {
+	c.string(&s.Comment)
+	for i := range s.Columns {
+		c.string(&s.Columns[i].Comment)
+	}
+	if s.Counter != nil {
+		c.string(&s.Counter.Name)
+	}
+	for i := range s.Keys {
+		k := &s.Keys[i]
+		c.string(&k.Comment)
+		repeated(c, &k.Orders, 2, c.order)
+		c.require(k.Orders == nil || len(k.Orders) == len(k.Columns))
+	}
+}
+
+func (c *coder) order(o *Order) {
+	c.bool(&o.Descending)
+	c.bool(&o.NullsFirst)
+}

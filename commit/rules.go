@@ -6,7 +6,8 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 )
 
-// Rules are some rules of a table, by their indexes in Schema.Keys, Schema.Checks and Schema.Columns.
+// Rules are some rules of a table, by their indexes in Schema.Keys, Schema.Checks and Schema.Columns. NotNull also has each
+// new column with a volatile default, for which an existing row would have no value either.
 type Rules struct{ Keys, Checks, NotNull []int }
 
 // IsEmpty reports whether there is no rule.
@@ -26,11 +27,11 @@ func Unproven(before, after *state.Schema) (r Rules) {
 		}
 	}
 	for i, c := range after.Columns {
-		mayHaveNulls := c.Missing() == nil // in the rows that lack a new column
+		isUnproven := c.Missing() == nil && (c.NotNull || c.First().IsComputed()) // for the rows that lack a new column
 		if i < len(before.Columns) {
-			mayHaveNulls = !before.Columns[i].NotNull
+			isUnproven = c.NotNull && !before.Columns[i].NotNull
 		}
-		if c.NotNull && mayHaveNulls {
+		if isUnproven {
 			r.NotNull = append(r.NotNull, i)
 		}
 	}

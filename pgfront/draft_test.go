@@ -123,7 +123,8 @@ func TestDraftsRaceForName(t *testing.T) {
 	const ownKey = "CREATE TABLE v (n int, m int, CONSTRAINT x UNIQUE (n, m))"
 	for _, c := range [][2]string{
 		{table, index}, {index, table}, {renamed, index}, {index, renamed}, {table, key}, {key, table}, {table, ownKey}, {ownKey, table},
-		{"CREATE TABLE a_b (c serial)", "CREATE TABLE a (b_c serial)"},
+		{"CREATE TABLE a (c serial DEFAULT nextval('a_b_c_seq'))", "CREATE TABLE a_b (c serial)"},
+		{"CREATE INDEX i ON t (n); ALTER INDEX i RENAME TO x", table},
 	} {
 		t.Run(c[0]+", "+c[1], func(t *testing.T) {
 			enginetest.Run(t, func(t *testing.T) {
@@ -139,14 +140,20 @@ func TestDraftsRaceForName(t *testing.T) {
 }
 
 // The counter of a new table may take the name that another has given up, but a rename must not make two of one name.
+// Before Version14, the name of a counter follows that of its table.
 func TestDraftPassesCounterName(t *testing.T) {
-	enginetest.Run(t, func(t *testing.T) {
-		conn := serveVersion(t, 1, state.VersionNewest).connect(0)
-		exec(t, conn, "CREATE TABLE a_b (c serial)", "BEGIN", "CREATE TABLE fresh (b_c serial)", "SAVEPOINT s")
-		refused(t, conn, "ALTER TABLE fresh RENAME TO a", "42P07")
-		exec(t, conn, "ROLLBACK TO s", "ALTER TABLE a_b RENAME TO former", "ALTER TABLE fresh RENAME TO a", "COMMIT")
-		eventually(t, conn, "{a_b_c_seq,former_c_seq}", "SELECT array_agg(relname ORDER BY relname)::text FROM pg_class WHERE relkind = 'S'")
-	})
+	for version, c := range map[state.ClusterVersion]struct{ take, giveUp string }{
+		state.Version13: {"ALTER TABLE fresh RENAME TO a", "ALTER TABLE a_b RENAME TO former"},
+		state.Version14: {"ALTER SEQUENCE fresh_b_c_seq RENAME TO a_b_c_seq", "ALTER SEQUENCE a_b_c_seq RENAME TO former_c_seq"},
+	} {
+		runCase(t, c.take, func(t *testing.T) {
+			conn := serveVersion(t, 1, version).connect(0)
+			exec(t, conn, "CREATE TABLE a_b (c serial)", "BEGIN", "CREATE TABLE fresh (b_c serial)", "SAVEPOINT s")
+			refused(t, conn, c.take, "42P07")
+			exec(t, conn, "ROLLBACK TO s", c.giveUp, c.take, "COMMIT")
+			eventually(t, conn, "{a_b_c_seq,former_c_seq}", "SELECT array_agg(relname ORDER BY relname)::text FROM pg_class WHERE relkind = 'S'")
+		})
+	}
 }
 
 // A new table must not be committed with a default privilege of a role that no longer exists.

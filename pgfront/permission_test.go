@@ -65,6 +65,8 @@ var needs = map[string][]need{
 	"AlterCluster":     {{superuser, "ALTER CLUSTER c RENAME TO d"}, {superuser, "ALTER CLUSTER c SET (address = '127.0.0.1:2', connect = false)"}},
 	"AdoptArchive":     {{superuser, "ADOPT ARCHIVE"}},
 	"AlterIndex":       {{nothing, "ALTER INDEX IF EXISTS nowhere RESET (fillfactor)"}},
+	"Comment":          {{owner, "COMMENT ON TABLE s IS NULL"}},
+	"RenameRelation":   {{owner, "ALTER INDEX s_pkey RENAME TO made"}},
 	"Analyze":          {{nothing, "ANALYZE"}},
 	"VacuumFull":       {{superuser, "VACUUM FULL"}},
 	"DropCluster":      {{superuser, "DROP CLUSTER d"}},

@@ -41,6 +41,8 @@ func newStatementTable() statementTable {
 		drafted(admin.DropTable),
 		drafted(admin.CreateIndex),
 		drafted(admin.DropIndex),
+		drafted(admin.RenameRelation),
+		drafted(admin.Comment),
 		command(admin.CreateSchema, anyRole, none),
 
 		// Streams

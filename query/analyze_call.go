@@ -149,7 +149,8 @@ func (a *analyzer) castByCall(name string, args []expr, c *pg_query.FuncCall) (e
 // columnSize is pg_column_size. In a row on disk a short value has a header of 1 byte instead of 4.
 func (a *analyzer) columnSize(arg expr, s *scope, at int32) (expr, error) {
 	const longest = 126 // bytes with a short header
-	t, stored := arg.typ(), columnOf("", arg, s).origin.TableOID != 0
+	entry, _ := relationColumn(asWritten(arg), s)
+	t, stored := arg.typ(), entry != nil
 	size := func(_ *builtins.Call, v Value) (Value, error) {
 		n, ok := datum.Size(t, v)
 		if !ok {

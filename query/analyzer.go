@@ -247,15 +247,23 @@ type outColumn struct {
 func columnOf(name string, e expr, s *scope) outColumn {
 	e = asWritten(e)
 	c := outColumn{name: name, t: e.typ(), typmod: typmodOf(e), shape: recordShape(e)}
+	// Clients take NOT NULL from the origin, so a column that an outer join can make null must not have one.
+	if entry, n := relationColumn(e, s); entry != nil && !(entry.padded && entry.desc.Columns[n].NotNull) {
+		c.origin = entry.desc.Origin(n)
+	}
+	return c
+}
+
+// relationColumn returns the relation of which e is a column, and the column's index. entry is nil for any other expression.
+func relationColumn(e expr, s *scope) (entry *rangeEntry, index int) {
 	if ref, ok := e.(*column); ok {
-		for _, entry := range s.names.entries {
-			n := ref.index - entry.first
-			if entry.desc != nil && n >= 0 && n < len(entry.desc.Columns) {
-				c.origin = entry.desc.Origin(n)
+		for _, other := range s.names.entries {
+			if n := ref.index - other.first; other.desc != nil && n >= 0 && n < len(other.desc.Columns) {
+				entry, index = other, n
 			}
 		}
 	}
-	return c
+	return entry, index
 }
 
 func fieldsOf(columns []outColumn) []Field {

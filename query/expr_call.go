@@ -251,6 +251,9 @@ func isVolatile(e expr) bool {
 	})
 }
 
+// IsVolatile reports whether the expressions may have other values each time that a statement evaluates them.
+func (e *Exprs) IsVolatile() bool { return slices.ContainsFunc(e.exprs, isVolatile) }
+
 // HasEffects reports whether evaluating the expressions may do more than compute values, as set_config does.
 func (e *Exprs) HasEffects() bool {
 	acts := func(c *callExpr) bool { return c.volatile && !onlyComputes(c.name) }

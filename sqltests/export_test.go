@@ -29,6 +29,11 @@ var (
 		`CREATE TABLE pairs (a text, b int, c char(2) UNIQUE, PRIMARY KEY (b, a))`,
 		`CREATE UNIQUE INDEX ON pairs (c, a, b)`,
 		`GRANT SELECT ON logins TO PUBLIC`,
+		`CREATE TABLE first (id serial PRIMARY KEY, gone int, at date)`,
+		`ALTER TABLE first RENAME TO noted; ALTER TABLE noted DROP gone; ALTER TABLE noted ADD gone text`,
+		`CREATE INDEX latest ON noted (at DESC, id NULLS FIRST); CREATE UNIQUE INDEX noted_once ON noted (gone DESC NULLS LAST)`,
+		`COMMENT ON TABLE noted IS 'it''s'; COMMENT ON COLUMN noted.gone IS E'two\nlines'`,
+		`COMMENT ON INDEX latest IS 'an index'; COMMENT ON INDEX noted_once IS 'a key'`,
 	}
 	exportedRows = []string{
 		`INSERT INTO logins (name, address, tags, at) VALUES (E'a\tb\\', '::1', '{x,NULL}', '2027-01-01Z'), ('é', NULL, NULL, NULL)`,

@@ -1,15 +1,12 @@
 package admin
 
 import (
-	"cmp"
-
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/rowrule"
 	"github.com/walle-log/walle/pgfront/sql"
-	"github.com/walle-log/walle/query/pgcatalog"
 	"github.com/walle-log/walle/query/pgerror"
 )
 
@@ -35,17 +32,6 @@ func defineCheck(s Session, def sql.CheckDef, stream string, schema *state.Schem
 	return rowrule.DefineCheck(s.Planner(), def, stream, schema)
 }
 
-// keyName returns the name of the constraint on a unique key, or "".
-func keyName(stream string, schema *state.Schema) string {
-	switch schema.Unique {
-	case state.PrimaryKey:
-		return cmp.Or(schema.KeyName, pgcatalog.PrimaryKeyName(stream))
-	case state.Unique:
-		return cmp.Or(schema.KeyName, pgcatalog.UniqueName(stream, schema.Columns[schema.Key-1].Name))
-	}
-	return ""
-}
-
 func (e *columnsEdit) addCheck(def sql.CheckDef) error {
 	check, err := defineCheck(e.session, def, e.stream, e.schema)
 	if err != nil {
@@ -63,7 +49,7 @@ func (e *columnsEdit) changeCheck(a sql.ColumnAction) error {
 	switch i := e.schema.CheckIndex(a.Name); {
 	case isKey && (key.Constraint == state.NotUnique) == a.Key.Index:
 		return e.changeKey(key, a)
-	case i < 0 && a.Name == keyName(e.stream, e.schema):
+	case i < 0 && a.Name == e.schema.OwnKeyName(e.stream):
 		return pgerror.Newf(pgerrcode.FeatureNotSupported, "cannot change \"%s\", the key of relation \"%s\"", a.Name, e.stream).
 			WithHint("Create another table. " + hintCopyRows)
 	case i < 0 && a.IfExists:

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -147,35 +148,47 @@ func addVersion(schema *state.Schema) error {
 	return nil
 }
 
-// readAddedColumns is readColumns for a stream that may have entries.
-func readAddedColumns(ctx context.Context, s Session, defs []sql.ColumnDef, isEmpty bool) ([]state.Column, error) {
+// readAddedColumns is readColumns for a stream that may have entries. The default of each result is the value that those
+// entries show, so an expression is evaluated now, unless it is volatile. isEmpty says that there are no entries.
+func readAddedColumns(ctx context.Context, s Session, defs []sql.ColumnDef, isEmpty func() (bool, error)) ([]state.Column, error) {
 	columns, err := readColumns(ctx, s, defs)
 	for i := range columns {
-		c := &columns[i]
-		if c.Current().IsComputed() && sql.IsConstant(defs[i].Default) { // existing rows go by this session's time zone
-			if err := readConstantDefault(ctx, s, c, defs[i].Default); err != nil {
-				return nil, err
-			}
-		}
-		if defs[i].Counter != nil {
+		c, def := &columns[i], defs[i]
+		if def.Counter != nil {
 			return nil, pgerror.Unsupported("ADD COLUMN with a counter").WithDetail("The existing rows would have no numbers.").
 				WithHint("Declare the column in CREATE TABLE, or use the column entry_id, which numbers all rows.")
 		}
-		if c.NotNull && isEmpty {
-			continue
+		if c.Current().IsComputed() && !isVolatileDefault(s, *c, def.Default) {
+			c.DefaultText = ""
+			if err := readConstantDefault(ctx, s, c, def.Default); err != nil {
+				return nil, err
+			}
 		}
-		if c.Current().IsComputed() {
-			return nil, pgerror.Unsupported("ADD COLUMN with a DEFAULT that is not a constant").
-				WithDetail("The existing rows would have no value for column \"%s\".", c.Name).
-				WithHint("Add the column with a constant default or none, and then use ALTER COLUMN %s SET DEFAULT %s.", quote.Name(c.Name), c.DefaultText)
-		}
-		if c.NotNull && c.Default == nil {
-			return nil, pgerror.Unsupported("ADD COLUMN … NOT NULL without a DEFAULT").
-				WithDetail("The entries of the stream would have no value for column \"%s\".", c.Name).
-				WithHint("Give it a constant DEFAULT. You can drop the default afterwards.")
+		if c.Current().IsComputed() || (c.NotNull && c.Default == nil) {
+			if empty, err := isEmpty(); !empty || err != nil {
+				return nil, cmp.Or(err, errNoValues(c))
+			}
 		}
 	}
 	return columns, err
+}
+
+// isVolatileDefault reports whether a default may have another value for each row of a statement, as random() has.
+func isVolatileDefault(s Session, c state.Column, node *pg_query.Node) bool {
+	planned, err := s.Planner().Default(node, query.Target{Name: c.Name, Type: datum.OID(c.Type), Typmod: c.Typmod})
+	return err != nil || planned.IsVolatile()
+}
+
+// errNoValues refuses a new column for which the existing entries would have no value.
+func errNoValues(c *state.Column) error {
+	if first := c.First(); first.IsComputed() {
+		return pgerror.Unsupported("ADD COLUMN with a volatile DEFAULT").
+			WithDetail("The existing rows would each need a value for column \"%s\", and rows never change.", c.Name).
+			WithHint("Add the column with a constant default or none, and then use ALTER COLUMN %s SET DEFAULT %s.", quote.Name(c.Name), first.DefaultText)
+	}
+	return pgerror.Unsupported("ADD COLUMN … NOT NULL without a DEFAULT").
+		WithDetail("The entries of the stream would have no value for column \"%s\".", c.Name).
+		WithHint("Give it a constant DEFAULT. You can drop the default afterwards.")
 }
 
 // hasZonedDefault is maybeZonedDefault for a column of readAddedColumns.
@@ -191,7 +204,7 @@ func hasZonedDefault(s Session, c state.Column, def sql.ColumnDef) bool {
 func addColumns(ctx context.Context, s Session, name string, defs []sql.ColumnDef) error {
 	req := catalog.ColumnsRequest{Name: name}
 	var err error
-	if req.Add, err = readAddedColumns(ctx, s, defs, false); err != nil {
+	if req.Add, err = readAddedColumns(ctx, s, defs, func() (bool, error) { return false, nil }); err != nil {
 		return err
 	}
 	if hasAllColumns(ctx, s, name, defs) {
@@ -253,6 +266,14 @@ func renameColumn(ctx context.Context, s Session, name string, action sql.Rename
 		return pgerror.Newf(pgerrcode.FeatureNotSupported, "cannot rename system column \"%s\"", action.From)
 	}
 	return judgeUnheard(explainColumns(name, err))
+}
+
+// explainReuse names the true cause if a table has refused the former name of a column: the cluster's version.
+func explainReuse(ctx context.Context, s Session, table string, err error) error {
+	if d, _ := s.Snapshot().Stream(table); pgerror.HasCode(err, pgerrcode.ReservedName) && d.Schema.ReusesNames() {
+		return cmp.Or(s.Cluster().Catalog.Versions.Requires(ctx, state.Version14, "Using the former name of a column again"), err)
+	}
+	return err
 }
 
 // explainColumns turns a *state.ColumnError into PostgreSQL's error. stream is "" if it does not exist yet.

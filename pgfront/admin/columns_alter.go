@@ -103,7 +103,11 @@ func (a columnActions) commitAlone(ctx context.Context) error {
 			return err
 		}
 	}
-	return pgerror.Newf(pgerrcode.SerializationFailure, "relation \"%s\" has changed during the statement", a.stream).WithHint("Run it again.")
+	return errChangedMeanwhile(a.stream)
+}
+
+func errChangedMeanwhile(stream string) error {
+	return pgerror.Newf(pgerrcode.SerializationFailure, "relation \"%s\" has changed during the statement", stream).WithHint("Run it again.")
 }
 
 // columnsEdit applies the actions of one statement to a copy of a stream's columns.
@@ -202,11 +206,7 @@ func (e *columnsEdit) add(ctx context.Context, def sql.ColumnDef) error {
 		}
 		return nil
 	}
-	isEmpty, err := e.isEmptyFor(ctx, def)
-	if err != nil {
-		return err
-	}
-	added, err := readAddedColumns(ctx, e.session, []sql.ColumnDef{def}, isEmpty)
+	added, err := readAddedColumns(ctx, e.session, []sql.ColumnDef{def}, func() (bool, error) { return e.isEmpty(ctx) })
 	if err != nil {
 		return err
 	}
@@ -219,15 +219,15 @@ func (e *columnsEdit) add(ctx context.Context, def sql.ColumnDef) error {
 			return err
 		}
 	}
-	if hasZonedDefault(e.session, added[0], def) { // its first definition serves only the existing rows
+	if def.Default != nil { // if the default is computed, the first definition has its value for the existing rows
 		return e.setDefault(ctx, len(e.schema.Columns)-1, sql.ColumnAction{ColumnDef: def})
 	}
 	return e.checkDefaults()
 }
 
-// isEmptyFor reports whether a new column needs a table that has never had a row, and has one.
-func (e *columnsEdit) isEmptyFor(ctx context.Context, def sql.ColumnDef) (bool, error) {
-	if !e.canValidate || !e.schema.Table || !(sql.ColumnAction{Verb: sql.AddColumn, ColumnDef: def}).Tightens() {
+// isEmpty reports whether the statement may count on a table that has never had a row. commit.Unproven then has it confirmed.
+func (e *columnsEdit) isEmpty(ctx context.Context) (bool, error) {
+	if !e.canValidate || !e.schema.Table {
 		return false, nil
 	}
 	d, _ := e.session.Snapshot().Stream(e.stream)
@@ -245,9 +245,7 @@ func (e *columnsEdit) drop(i int) error {
 			WithDetail("The index, versions and consumers of a stream depend on its key.").
 			WithHint("Create another stream. " + hintCopyRows)
 	}
-	if err := e.mustBeInNoKey(i); err != nil {
-		return err
-	}
+	e.dropKeysOn(i)
 	c.Drop()
 	for n, check := range e.schema.Checks { // as in PostgreSQL, they go with the column
 		e.schema.Checks[n].Dropped = check.Dropped || !check.Fits(e.schema)

@@ -10,9 +10,9 @@ import (
 )
 
 // CreateExtension answers as PostgreSQL does for an extension that is installed. Migrations expect a new database to lack
-// uuid-ossp, so creating that always succeeds.
+// uuid-ossp and pgcrypto, so creating those always succeeds.
 func CreateExtension(_ context.Context, s Session, stmt *sql.CreateExtension) error {
-	if stmt.Name == "uuid-ossp" {
+	if stmt.Name == "uuid-ossp" || stmt.Name == "pgcrypto" {
 		return nil
 	}
 	return skipIf(s, stmt.IfNotExists, pgerror.Newf(pgerrcode.DuplicateObject, "extension \"%s\" already exists", stmt.Name))

@@ -51,6 +51,11 @@ func CreateIndex(ctx context.Context, s Session, stmt *sql.CreateIndex) error {
 		for i := range parts {
 			parts[i].Name = name
 		}
+		if parts.HasLabels() {
+			if err := s.Cluster().Catalog.Versions.RequiresLabels(ctx); err != nil {
+				return err
+			}
+		}
 		if err := slices.Concat(d.Indexes, parts).Check(); err != nil { // the fold checks again, but its entry must be small
 			return engine.Named(err, d.Name)
 		}
@@ -60,31 +65,6 @@ func CreateIndex(ctx context.Context, s Session, stmt *sql.CreateIndex) error {
 			return err
 		}
 	}
-}
-
-// isRelation reports whether a stream or any index has a name.
-func isRelation(s Session, name string) bool {
-	now := s.Snapshot()
-	_, isStream := now.Stream(name)
-	_, isIndex := now.StreamOfIndex(name)
-	_, isBuiltIn := s.Cluster().Indexes.StreamOfBuiltIn(now, name)
-	return isStream || isIndex || isBuiltIn
-}
-
-// checkNotIndexName refuses to give a stream the name of an index, since tools expect one row of pg_class for a name.
-func checkNotIndexName(ctx context.Context, s Session, name string) error {
-	isTaken := func(now *state.Snapshot) bool {
-		_, isIndex := now.StreamOfIndex(name)
-		_, isStream := now.Stream(name) // after a restore it may be both, and IF NOT EXISTS must still pass
-		return isIndex && !isStream
-	}
-	if !isTaken(s.Snapshot()) {
-		return nil
-	}
-	if now, err := refresh(ctx, s); err != nil || !isTaken(now) {
-		return err
-	}
-	return errRelationExists(name).WithDetail("An index has that name.").WithHint("Choose another name, or drop the index.")
 }
 
 // skipIf returns an error, or makes a notice of it for IF EXISTS and IF NOT EXISTS.

@@ -60,6 +60,9 @@ func (e *columnsEdit) redefineNotNull(i int, notNull bool) {
 }
 
 func errHasNulls(d state.Desc, column int, entry replication.EntryID) error {
+	if c := &d.Schema.Columns[column]; !c.NotNull { // a row has arrived since the statement found the table empty
+		return errNoValues(c)
+	}
 	name := d.Schema.Columns[column].Name
 	told := pgerror.Newf(pgerrcode.NotNullViolation, "column \"%s\" of relation \"%s\" contains null values", name, d.Name).
 		WithDetail("The row has entry_id %d.", entry).

@@ -11,12 +11,13 @@ import (
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
-// renameStream carries out ALTER STREAM … RENAME TO.
-func renameStream(ctx context.Context, s Session, name string, action sql.RenameStream) error {
+// renameStream carries out RENAME TO. With keepsNames, the key and the counter of a table keep their names, as in PostgreSQL.
+// That is for ALTER TABLE. ALTER STREAM lets default names follow, so that a restored copy can take the place of its original.
+func renameStream(ctx context.Context, s Session, name string, action sql.RenameStream, keepsNames bool) error {
 	if err := checkNotIndexName(ctx, s, action.To); err != nil {
 		return err
 	}
-	return rename(ctx, s, state.Ref{Name: name}, action, func(d state.Desc) error {
+	return rename(ctx, s, catalog.AlterRequest{Name: name, KeepsNames: keepsNames}, action, func(d state.Desc) error {
 		err := s.MustOwn(d)
 		if err == nil {
 			_, err = s.MayCreate()
@@ -25,8 +26,9 @@ func renameStream(ctx context.Context, s Session, name string, action sql.Rename
 	})
 }
 
-// rename gives another name to a stream or a consumer. permitted checks the role's right to that.
-func rename(ctx context.Context, s Session, name state.Ref, action sql.RenameStream, permitted catalog.Guard) error {
+// rename gives another name to the stream or the consumer of a request. permitted checks the role's right to that.
+func rename(ctx context.Context, s Session, req catalog.AlterRequest, action sql.RenameStream, permitted catalog.Guard) error {
+	name := state.Ref{Name: req.Name, Consumer: req.Consumer}
 	leaders := newEviction(s, action.Force)
 	defer leaders.End(ctx)
 	victims := func(d state.Desc) ([]state.Desc, error) {
@@ -40,7 +42,7 @@ func rename(ctx context.Context, s Session, name state.Ref, action sql.RenameStr
 		return []state.Desc{d}, cmp.Or(state.CheckName(action.To), known.MayRename(d))
 	}
 	return leaders.remove(ctx, commit.Removal{Name: name, Victims: victims, Publish: func(guard catalog.Guard, id state.CommitID) error {
-		req := catalog.AlterRequest{Name: name.Name, Consumer: name.Consumer, Rename: action.To, Guard: guard, Commit: id}
+		req.Rename, req.Guard, req.Commit = action.To, guard, id
 		_, err := s.Statements().AlterStream(ctx, req)
 		return err
 	}})

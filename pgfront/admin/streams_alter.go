@@ -32,13 +32,19 @@ func AlterStream(ctx context.Context, s Session, stmt *sql.AlterStream) error {
 	case sql.SetOwner:
 		err = setOwner(ctx, s, stmt, action.To)
 	case sql.AddColumns:
-		err = addColumns(ctx, s, name, action.Columns)
+		err = explainReuse(ctx, s, name, addColumns(ctx, s, name, action.Columns))
 	case sql.AlterColumns:
-		err = redefineColumns(ctx, s, name, action.Actions)
+		err = explainReuse(ctx, s, name, redefineColumns(ctx, s, name, action.Actions))
 	case sql.RenameStream:
-		err = renameStream(ctx, s, name, action)
+		if stmt.Table {
+			err = renameTable(ctx, s, name, action)
+		} else {
+			err = renameStream(ctx, s, name, action, false)
+		}
 	case sql.RenameColumn:
-		err = renameColumn(ctx, s, name, action)
+		err = explainReuse(ctx, s, name, renameColumn(ctx, s, name, action))
+	case sql.RenameConstraint:
+		err = renameConstraint(ctx, s, stmt, action)
 	default:
 		err = changeStream(ctx, s, name, stmt)
 	}

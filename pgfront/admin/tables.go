@@ -11,7 +11,6 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/sql"
-	"github.com/walle-log/walle/query/pgcatalog"
 	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/query/rowcodec"
 )
@@ -100,7 +99,7 @@ func CreateSchema(_ context.Context, s Session, _ *sql.CreateSchema) error {
 }
 
 // readCounter gives a new table the counter that one of its columns declares.
-func readCounter(req *state.CreateRequest, defs []sql.ColumnDef) error {
+func readCounter(s Session, req *state.CreateRequest, defs []sql.ColumnDef) error {
 	for _, def := range defs {
 		if def.Counter == nil {
 			continue
@@ -119,11 +118,14 @@ func readCounter(req *state.CreateRequest, defs []sql.ColumnDef) error {
 				return err
 			}
 		}
+		if !slices.ContainsFunc(def.Counter.Options, func(o sql.Option) bool { return o.Name == "sequence_name" }) {
+			AvoidCounterName(s, req)
+		}
 	}
 	return nil
 }
 
-// readCounterOption takes START, and the other options of a sequence as far as they say what every counter does.
+// readCounterOption takes START and SEQUENCE NAME, and the other options of a sequence as far as they say what every counter does.
 func readCounterOption(table string, schema *state.Schema, opt sql.Option) error {
 	column := schema.Columns[schema.Counter.Column-1]
 	number, err := strconv.ParseInt(opt.Value, 10, 64)
@@ -134,22 +136,11 @@ func readCounterOption(table string, schema *state.Schema, opt sql.Option) error
 		schema.Counter.Start = number
 	case opt.Name == "increment" && number == 1, opt.Name == "minvalue" && number == 1, opt.Name == "maxvalue" && number == greatest:
 	case opt.Name == "cache", opt.Name == "cycle" && opt.Value == "false":
-	case opt.Name == "sequence_name" && slices.Contains(opt.List, pgcatalog.SequenceName(table, column.Name)):
+	case opt.Name == "sequence_name" && (len(opt.List) == 1 || opt.List[len(opt.List)-2] == "public"):
+		schema.NameCounter(table, opt.List[len(opt.List)-1])
 	default:
 		return pgerror.Unsupported("this option of an identity").At(opt.Location).
 			WithHint("Leave it out. A counter goes up by one, from START WITH to the limit of its column's type.")
-	}
-	return nil
-}
-
-// checkSequenceName returns an error if the counter of a new table would have the name of another.
-func checkSequenceName(s Session, req state.CreateRequest) error {
-	name := req.Schema.SequenceName(req.Name)
-	for _, d := range s.Snapshot().WithSequence(name) {
-		if d.Name != req.Name {
-			return pgerror.Newf(pgerrcode.DuplicateTable, "relation \"%s\" already exists", name).
-				WithDetail("The counter of another table has that name.").WithHint("Choose another or a shorter name for the table or its column.")
-		}
 	}
 	return nil
 }

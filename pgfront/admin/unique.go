@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/pgname"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/query/pgcatalog"
@@ -110,24 +111,15 @@ func setUnique(req *state.CreateRequest, key sql.UniqueKey) error {
 	return nil
 }
 
-// avoidKeyName names the key of a new table if a further key has its usual name: those do not follow renames.
-func avoidKeyName(s Session, req *state.CreateRequest) {
-	name := keyName(req.Name, req.Schema)
-	other, _ := s.Snapshot().StreamOfIndex(name)
-	if _, isKey := other.Schema.KeyNamed(name); isKey && req.Schema.Table && req.Schema.KeyName == "" {
-		req.Schema.KeyName = state.FreeName(name, func(name string) bool { return isRelation(s, name) })
-	}
-}
-
 // kindAndName returns the constraint of a key, and the name that PostgreSQL derives for it.
 func kindAndName(table string, key sql.UniqueKey) (state.Uniqueness, string) {
 	switch {
 	case key.Primary:
-		return state.PrimaryKey, pgcatalog.PrimaryKeyName(table)
+		return state.PrimaryKey, pgname.PrimaryKey(table)
 	case key.Index:
 		return state.NotUnique, pgcatalog.IndexName(table, key.Columns...)
 	}
-	return state.Unique, pgcatalog.UniqueName(table, strings.Join(key.Columns, "_"))
+	return state.Unique, pgname.Unique(table, strings.Join(key.Columns, "_"))
 }
 
 // declareKey adds a further key to the schema of a table.
@@ -148,7 +140,7 @@ func declareKey(s Session, table string, schema *state.Schema, def sql.UniqueKey
 	isTaken := func(name string) bool {
 		return hasConstraint(table, schema, name) || isOtherRelation(s, table, name)
 	}
-	key := state.UniqueKey{Name: cmp.Or(def.Name, state.FreeName(derived, isTaken)), Constraint: kind}
+	key := state.UniqueKey{Name: cmp.Or(def.Name, state.FreeName(derived, isTaken)), Constraint: kind, Orders: def.Orders}
 	for _, column := range def.Columns {
 		position := schema.Index(column) + 1
 		switch {
@@ -184,11 +176,7 @@ func isOtherRelation(s Session, table, name string) bool {
 // hasConstraint reports whether a check or any key of a table has a name.
 func hasConstraint(table string, schema *state.Schema, name string) bool {
 	_, isFurther := schema.KeyNamed(name)
-	return isFurther || schema.CheckIndex(name) >= 0 || name == keyName(table, schema)
-}
-
-func errRelationExists(name string) *pgerror.Error {
-	return pgerror.Newf(pgerrcode.DuplicateTable, "relation \"%s\" already exists", name)
+	return isFurther || schema.CheckIndex(name) >= 0 || name == schema.OwnKeyName(table)
 }
 
 func errConstraintExists(table, name string) error {

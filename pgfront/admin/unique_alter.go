@@ -46,11 +46,31 @@ func (e *columnsEdit) addKey(a sql.ColumnAction) error {
 			return e.validateKey(existing)
 		}
 		return nil
+	case name == "" && e.countEqualKeys(a.Key) >= equalKeysMax:
+		e.notices = append(e.notices, pgerror.Newf(pgerrcode.DuplicateObject,
+			"relation \"%s\" already has %d equal unique keys, skipping", e.stream, equalKeysMax))
+		return nil
 	}
 	if err := declareKey(e.session, e.stream, e.schema, a.Key); err != nil {
 		return err
 	}
 	return e.validateKey(e.schema.FurtherKey(len(e.schema.Keys)))
+}
+
+// equalKeysMax is how many equal keys a table gets from statements that give no name. Sequelize adds its keys again at each
+// start of a program, and PostgreSQL collects the copies. The second one must exist, or a migration that adds a key and then
+// drops the old one would silently leave none.
+const equalKeysMax = 2
+
+// countEqualKeys counts the valid keys that are like a stated one, except for their names.
+func (e *columnsEdit) countEqualKeys(def sql.UniqueKey) (count int) {
+	kind, _ := kindAndName(e.stream, def)
+	for _, k := range e.schema.ValidKeys() {
+		if k.Constraint == kind && slices.Equal(k.ColumnNames(), def.Columns) && slices.Equal(k.Orders, def.Orders) && !def.NullsEqual {
+			count++
+		}
+	}
+	return count
 }
 
 // validateKey counts a key as valid. The statement then tests the rows, unless commit.Unproven finds that needless.
@@ -76,7 +96,7 @@ func (e *columnsEdit) changeKey(k state.FurtherKey, a sql.ColumnAction) error {
 	if a.Verb != sql.DropCheck {
 		return e.validateKey(k)
 	}
-	k.Dropped = true
+	k.Drop()
 	if !a.Cascade && !k.NotValid {
 		e.lostKeys = append(e.lostKeys, k)
 	}
@@ -85,7 +105,10 @@ func (e *columnsEdit) changeKey(k state.FurtherKey, a sql.ColumnAction) error {
 
 // checkLostKeys refuses to drop a key that could not be added again: see errRowsMissing.
 func (e *columnsEdit) checkLostKeys(ctx context.Context) error {
-	i := slices.IndexFunc(e.lostKeys, func(k state.FurtherKey) bool { return !hasTwin(k, e.schema.FurtherKeys()) })
+	i := slices.IndexFunc(e.lostKeys, func(k state.FurtherKey) bool {
+		isDropped := func(position int) bool { return e.schema.Columns[position-1].Dropped }
+		return !hasTwin(k, e.schema.FurtherKeys()) && !slices.ContainsFunc(k.Columns, isDropped)
+	})
 	if i < 0 {
 		return nil
 	}
@@ -102,15 +125,15 @@ func (e *columnsEdit) checkLostKeys(ctx context.Context) error {
 		WithHint("To drop it anyway, add CASCADE. To replace it by a key on the same columns, add that one first.")
 }
 
-// mustBeInNoKey refuses to drop a column of a further key. PostgreSQL would silently drop the key too.
-func (e *columnsEdit) mustBeInNoKey(column int) error {
+// dropKeysOn drops the further keys that have a column, as PostgreSQL does when it drops that column.
+func (e *columnsEdit) dropKeysOn(column int) {
 	for _, k := range e.schema.FurtherKeys() {
 		if slices.Contains(k.Columns, column+1) {
-			return pgerror.Newf(pgerrcode.FeatureNotSupported, "cannot drop column \"%s\", a part of the unique key \"%s\"",
-				e.schema.Columns[column].Name, k.Name).WithHint("Drop the key first: %s.", dropKeyText(e.stream, k))
+			k.Drop()
+			e.notices = append(e.notices, pgerror.Newf(pgerrcode.SuccessfulCompletion,
+				"unique key \"%s\" is dropped with column \"%s\"", k.Name, e.schema.Columns[column].Name))
 		}
 	}
-	return nil
 }
 
 func validateKeyText(table string, k state.FurtherKey) string {

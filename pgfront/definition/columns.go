@@ -103,13 +103,14 @@ func (c *comparison) presentColumn(name string) *state.Column {
 func (c *comparison) compareMissing(def sql.ColumnDef, wants state.Column, later []sql.ColumnDef) {
 	existing := slices.IndexFunc(later, func(def sql.ColumnDef) bool { return c.presentColumn(def.Name) != nil })
 	diff := c.columnChange(def, sql.AddColumn, "is missing", "ADD COLUMN "+columnText(wants))
-	isConstant := sql.IsConstant(def.Default) // ADD COLUMN has a value for it, even if that depends on the time zone
-	needsValues := wants.NotNull && wants.Default == nil && !(isConstant && wants.Current().IsComputed())
+	isComputed := wants.Current().IsComputed() // ADD COLUMN evaluates it for the existing entries, unless it is volatile
+	isVolatile := isComputed && c.stated.IsVolatile(wants, def.Default)
+	needsValues := wants.NotNull && wants.Default == nil && (isVolatile || !isComputed)
 	switch {
 	case c.isFormerColumn(def.Name):
 		diff.Verdict, diff.Fact = Kept, columnFact(def.Name, "was dropped or renamed")
 		diff.Reason = reasonFormerVersion
-		if c.desc.Shared || needsValues { // ALTER would refuse it
+		if (c.desc.Shared && !c.desc.Schema.ReusesNames()) || needsValues { // ALTER would refuse it
 			diff.Alter = ""
 		}
 	case existing >= 0: // before the next case, whose advice would add the column and leave it stated in the middle
@@ -117,7 +118,7 @@ func (c *comparison) compareMissing(def sql.ColumnDef, wants state.Column, later
 		diff.Reason = "Columns are added at the end. An INSERT or a COPY without a list of columns would mix up their values."
 		// The ALTER alone would only hide the difference, so it must not get into a script.
 		diff.Instead, diff.Alter = "State the new column last, where "+diff.Alter+" would put it.", ""
-	case wants.Current().IsComputed() && !isConstant:
+	case isVolatile:
 		diff.Verdict, diff.Alter = Impossible, ""
 		diff.Reason = "The existing entries would lack its default. Add the column with a constant default or none first."
 	case needsValues:

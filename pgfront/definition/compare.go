@@ -22,6 +22,8 @@ type Stated struct {
 
 	// SetDefault reads an expression for the type of a column, and makes it the column's default.
 	SetDefault func(*state.Column, *pg_query.Node) error
+	// IsVolatile reports whether such an expression may have another value for each row of a statement.
+	IsVolatile func(state.Column, *pg_query.Node) bool
 	// Expires reports whether a limit may remove some of the stream's entries right away.
 	Expires func(state.Retention) bool
 }

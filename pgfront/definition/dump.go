@@ -11,7 +11,7 @@ import (
 
 // Statement is one step of a dump.
 type Statement struct {
-	Kind     string // "create", "index", "owner" or "grant"
+	Kind     string // "create", "index", "comment", "owner" or "grant"
 	Stream   string // "" for the rights on the schema and the database, and for default privileges
 	Consumer string // "" unless it is about a consumer of Stream
 	Text     string // without a semicolon at its end
@@ -30,6 +30,7 @@ func Dump(snapshot *state.Snapshot, actor *rights.Actor, sees func(*state.Desc) 
 		stream.Schema, stream.Mark = stream.ListedSchema(), state.Mark{}
 		d.addLog(Statement{Stream: stream.Name}, stream)
 		d.addIndexes(stream)
+		d.addComments(stream)
 		byName := func(a, b state.Desc) int { return cmp.Compare(a.Name, b.Name) }
 		for _, consumer := range slices.SortedFunc(snapshot.ConsumersOf(stream.ID), byName) {
 			if consumer.Consumer.Plugin == "" { // a replication slot is created by its subscriber

@@ -2,6 +2,7 @@ package definition
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/quote"
@@ -16,9 +17,17 @@ func (d *dump) addIndexes(stream state.Desc) {
 	}
 	for _, k := range stream.Schema.ValidKeys() {
 		if k.Constraint == state.NotUnique {
-			texts = append(texts, "CREATE UNIQUE INDEX IF NOT EXISTS "+quote.Name(k.Name)+" ON "+quote.Name(stream.Name)+" "+keyColumnsText(k.ColumnNames()))
+			texts = append(texts, "CREATE UNIQUE INDEX IF NOT EXISTS "+quote.Name(k.Name)+" ON "+quote.Name(stream.Name)+" "+indexedColumnsText(k))
 		}
 	}
 	slices.Sort(texts)
 	d.add(Statement{Stream: stream.Name, Foreign: !d.actor.Owns(&stream.Access)}, "index", texts...)
+}
+
+func indexedColumnsText(k state.FurtherKey) string {
+	texts := k.ColumnNames()
+	for i, name := range texts {
+		texts[i] = quote.Name(name) + k.OrderOf(i).Suffix()
+	}
+	return "(" + strings.Join(texts, ", ") + ")"
 }

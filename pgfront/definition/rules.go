@@ -16,10 +16,18 @@ var serialTypes = map[datum.OID]string{datum.Int2OID: "smallserial", datum.Int4O
 // counterText is columnText for the column of a counter.
 func counterText(c state.Column, counter state.Counter) string {
 	if counter.Identity == state.Serial {
-		return quote.Name(c.Name) + " " + serialTypes[datum.OID(c.Type)]
+		return quote.Name(c.Name) + " " + serialTypes[datum.OID(c.Type)] +
+			either(counter.Name == "", "", " DEFAULT nextval("+quote.Literal(quote.Name(counter.Name))+")")
+	}
+	var options []string
+	if counter.Name != "" {
+		options = append(options, "SEQUENCE NAME "+quote.Name(counter.Name))
+	}
+	if counter.Start != 1 {
+		options = append(options, fmt.Sprint("START WITH ", counter.Start))
 	}
 	return fmt.Sprintf("%s %s GENERATED %s AS IDENTITY", quote.Name(c.Name), typeText(c), counter.Identity) +
-		either(counter.Start == 1, "", fmt.Sprintf(" (START WITH %d)", counter.Start))
+		either(options == nil, "", " ("+strings.Join(options, " ")+")")
 }
 
 func checkText(c state.Check, schema *state.Schema) string {

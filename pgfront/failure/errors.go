@@ -17,9 +17,9 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/control/quota"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/pgname"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/internal/size"
-	"github.com/walle-log/walle/query/pgcatalog"
 	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/replication"
 )
@@ -460,7 +460,7 @@ func (x *Explainer) Describe(e *engine.Error) *pgerror.Error {
 	out := &pgerror.Error{Code: c.code, Message: c.message(d), Detail: e.Detail, Hint: e.Hint}
 	switch e.Kind {
 	case engine.KindEntryExists:
-		out.Schema, out.Table, out.Constraint = "public", e.Name, pgcatalog.PrimaryKeyName(e.Name)
+		out.Schema, out.Table, out.Constraint = "public", e.Name, pgname.PrimaryKey(e.Name)
 		fallthrough
 	case engine.KindHole:
 		out = out.WithFact("last_entry_id", uint64(e.Tail))

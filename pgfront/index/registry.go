@@ -103,7 +103,7 @@ const planTimeout = 10 * time.Second
 
 func (r *Registry) describe(d state.Desc, x state.Index) relation.Index {
 	out := relation.Index{ID: uint32(x.ID), Name: x.Name, Method: string(x.Method),
-		Value: textOf(x.Value, d.Schema), Where: textOf(x.Where, d.Schema)}
+		Value: textOf(x.Value, d.Schema), Where: textOf(x.Where, d.Schema), Order: x.Order, Comment: x.Comment}
 	ctx, cancel := context.WithTimeout(context.Background(), planTimeout)
 	defer cancel()
 	e, err := r.plan(ctx, d, x)

@@ -19,6 +19,12 @@ func Describe(name string, oid datum.OID, schema *state.Schema) *relation.Desc {
 	if schema == nil {
 		return d
 	}
+	d.Comment = schema.Comment
+	for i := range schema.Columns {
+		if comment := schema.Columns[i].Comment; comment != "" && !schema.Columns[i].Dropped {
+			d.Columns[entryColumns+schema.Visible(i)].Comment = comment
+		}
+	}
 	if schema.Table {
 		d.Hidden = entryColumns + schema.Version
 	}
@@ -26,7 +32,8 @@ func Describe(name string, oid datum.OID, schema *state.Schema) *relation.Desc {
 		d.Columns[entryColumns+version].Internal = schema.VersionName() == state.InternalVersionColumn
 	}
 	if i, ok := schema.CounterIndex(); ok {
-		d.Counter = &relation.Counter{Column: entryColumns + schema.Visible(i), Identity: identities[schema.Counter.Identity], Start: schema.Counter.Start}
+		d.Counter = &relation.Counter{Column: entryColumns + schema.Visible(i), Identity: identities[schema.Counter.Identity], Start: schema.Counter.Start,
+			Name: schema.Counter.Name}
 	}
 	for _, c := range schema.Checks {
 		if !c.Dropped {
@@ -36,7 +43,7 @@ func Describe(name string, oid datum.OID, schema *state.Schema) *relation.Desc {
 	slices.SortFunc(d.Checks, func(a, b relation.Check) int { return cmp.Compare(a.Name, b.Name) }) // the order of PostgreSQL's tests
 	for _, k := range schema.FurtherKeys() {
 		key := relation.FurtherKey{Name: k.Name, Constraint: k.Constraint != state.NotUnique, Primary: k.Constraint == state.PrimaryKey,
-			NotValid: k.NotValid, Building: k.Building}
+			NotValid: k.NotValid, Building: k.Building, Orders: k.Orders, Comment: k.Comment}
 		for _, position := range k.Columns {
 			key.Columns = append(key.Columns, entryColumns+schema.Visible(position-1))
 		}

@@ -13,7 +13,6 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/failure"
 	"github.com/walle-log/walle/query"
-	"github.com/walle-log/walle/query/pgcatalog"
 	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/sequencer"
@@ -135,7 +134,7 @@ func (c *Counters) NoteAppend(d *state.Desc) {
 // sequenceOf returns the name and the greatest number of a table's counter.
 func sequenceOf(d *state.Desc) (name string, greatest int64) {
 	column := d.Schema.Columns[d.Schema.Counter.Column-1]
-	return pgcatalog.SequenceName(d.Name, column.Name), column.CounterMax()
+	return d.Schema.SequenceName(d.Name), column.CounterMax()
 }
 
 // find returns a table with a counter.

@@ -226,8 +226,19 @@ func (r *Resolver) Find(oids []query.OID, names []string) []relation.Relation {
 		for desc := range r.Now().WithConstraint(name) {
 			add(desc, true)
 		}
+		for _, desc := range r.Now().WithSequence(name) {
+			add(desc, true)
+		}
 	}
 	return list
+}
+
+// TablesOfCounter is relation.CounterResolver's.
+func (r *Resolver) TablesOfCounter(name string) (tables []string) {
+	for _, desc := range r.Now().WithSequence(name) {
+		tables = append(tables, desc.Name)
+	}
+	return tables
 }
 
 // streamOwning finds the stream that has an OID, or an index with that OID. isOfStream is false if no stream can have it.

@@ -80,6 +80,10 @@ func (p *Parser) columnDef(n *pg_query.ColumnDef) (def ColumnDef, unique []Uniqu
 		case pg_query.ConstrType_CONSTR_CHECK: // see checksOf
 		case pg_query.ConstrType_CONSTR_ATTR_NOT_DEFERRABLE, pg_query.ConstrType_CONSTR_ATTR_IMMEDIATE:
 		case pg_query.ConstrType_CONSTR_DEFAULT, pg_query.ConstrType_CONSTR_IDENTITY:
+			if name, ok := maybeSequenceName(&def, c.GetRawExpr()); ok && def.Counter.Options == nil {
+				def.Counter.Options = []Option{name}
+				continue
+			}
 			if def.Default != nil || def.Counter != nil {
 				p.failAt(c.GetLocation(), pgerror.Newf(pgerrcode.SyntaxError,
 					"multiple default values specified for column \"%s\"", def.Name))

@@ -1,6 +1,8 @@
 package sql
 
 import (
+	"slices"
+
 	"github.com/jackc/pgerrcode"
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 
@@ -33,8 +35,14 @@ func (p piece) convert(node *pg_query.Node) (Statement, *pgerror.Error) {
 			return p.alterIndex(src, n.AlterTableStmt)
 		}
 	case *pg_query.Node_CreateExtensionStmt:
-		if e := n.CreateExtensionStmt; e.Extname == "pg_stat_statements" || e.Extname == "uuid-ossp" {
+		if e := n.CreateExtensionStmt; slices.Contains([]string{"pg_stat_statements", "uuid-ossp", "pgcrypto", "plpgsql"}, e.Extname) {
 			return &CreateExtension{Source: src, Name: e.Extname, IfNotExists: e.IfNotExists}, nil
+		}
+	case *pg_query.Node_CommentStmt:
+		return comment(src, n.CommentStmt)
+	case *pg_query.Node_RenameStmt:
+		if renamesRelation(n.RenameStmt) {
+			return p.renameRelation(src, n.RenameStmt)
 		}
 	case *pg_query.Node_DropStmt:
 		if n.DropStmt.GetRemoveType() == pg_query.ObjectType_OBJECT_INDEX {

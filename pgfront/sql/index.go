@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/jackc/pgerrcode"
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// CreateIndex is CREATE INDEX. CONCURRENTLY, ASC, DESC and NULLS make no difference.
+// CreateIndex is CREATE INDEX. CONCURRENTLY makes no difference.
 type CreateIndex struct {
 	Source
 	Name        string // "" if the statement gives none
@@ -18,6 +18,7 @@ type CreateIndex struct {
 	Method      string
 	IfNotExists bool
 	Values      []*pg_query.Node
+	Orders      []state.Order  // one for each value, or nil if all are ascending
 	Where       *pg_query.Node // or nil
 	Unique      *UniqueKey     // likewise
 }
@@ -47,7 +48,7 @@ func (p piece) createIndex(src Source, n *pg_query.IndexStmt) (Statement, *pgerr
 		return &Unsupported{Source: src, What: what, Hint: hint}, nil
 	}
 	s := &CreateIndex{Source: src, Name: n.GetIdxname(), Method: n.GetAccessMethod(), IfNotExists: n.GetIfNotExists(),
-		Where: n.GetWhereClause(), Unique: indexedKey(n)}
+		Where: n.GetWhereClause(), Orders: indexOrders(n), Unique: indexedKey(n)}
 	for _, param := range n.GetIndexParams() {
 		elem := param.GetIndexElem()
 		column := pg_query.MakeColumnRefNode([]*pg_query.Node{pg_query.MakeStrNode(elem.GetName())}, -1)
@@ -56,6 +57,20 @@ func (p piece) createIndex(src Source, n *pg_query.IndexStmt) (Statement, *pgerr
 	var err *pgerror.Error
 	s.Stream, err = p.relation(n.GetRelation())
 	return s, err
+}
+
+// indexOrders returns CreateIndex.Orders. Only a B-tree has an order.
+func indexOrders(n *pg_query.IndexStmt) (orders []state.Order) {
+	for _, param := range n.GetIndexParams() {
+		elem := param.GetIndexElem()
+		descending, nulls := elem.GetOrdering() == pg_query.SortByDir_SORTBY_DESC, elem.GetNullsOrdering()
+		orders = append(orders, state.Order{Descending: descending,
+			NullsFirst: nulls == pg_query.SortByNulls_SORTBY_NULLS_FIRST || (descending && nulls != pg_query.SortByNulls_SORTBY_NULLS_LAST)})
+	}
+	if n.GetAccessMethod() != "btree" || !slices.ContainsFunc(orders, func(o state.Order) bool { return o != state.Order{} }) {
+		return nil
+	}
+	return orders
 }
 
 // unsupportedInIndex returns the part of a statement that is not supported, or "", and the nearest form that is.
@@ -104,15 +119,11 @@ func hasOwnOrder(param *pg_query.Node) bool {
 func dropIndex(src Source, n *pg_query.DropStmt) (Statement, *pgerror.Error) {
 	s := &DropIndex{Source: src, IfExists: n.GetMissingOk(), Cascade: n.GetBehavior() == pg_query.DropBehavior_DROP_CASCADE}
 	for _, object := range n.GetObjects() {
-		var parts [3]string
-		items := object.GetList().GetItems()
-		if len(items) > len(parts) {
-			return nil, pgerror.Newf(pgerrcode.SyntaxError, "improper relation name (too many dotted names)")
+		name, err := dottedName(object.GetList().GetItems())
+		if err != nil {
+			return nil, err
 		}
-		for i, item := range items {
-			parts[len(parts)-len(items)+i] = item.GetString_().GetSval()
-		}
-		s.Indexes = append(s.Indexes, Name{Database: parts[0], Schema: parts[1], Name: parts[2], Location: -1})
+		s.Indexes = append(s.Indexes, name)
 	}
 	return s, nil
 }

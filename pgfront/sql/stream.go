@@ -94,17 +94,20 @@ type (
 	AlterColumns struct{ Actions []ColumnAction }
 	// RenameColumn is RENAME [COLUMN] a TO b.
 	RenameColumn struct{ From, To string }
+	// RenameConstraint is RENAME CONSTRAINT a TO b.
+	RenameConstraint struct{ From, To string }
 )
 
-func (SetOptions) alterAction()    {}
-func (ResetOptions) alterAction()  {}
-func (RenameStream) alterAction()  {}
-func (CancelMove) alterAction()    {}
-func (RecoverStream) alterAction() {}
-func (SetOwner) alterAction()      {}
-func (AddColumns) alterAction()    {}
-func (AlterColumns) alterAction()  {}
-func (RenameColumn) alterAction()  {}
+func (SetOptions) alterAction()       {}
+func (ResetOptions) alterAction()     {}
+func (RenameStream) alterAction()     {}
+func (CancelMove) alterAction()       {}
+func (RecoverStream) alterAction()    {}
+func (SetOwner) alterAction()         {}
+func (AddColumns) alterAction()       {}
+func (AlterColumns) alterAction()     {}
+func (RenameColumn) alterAction()     {}
+func (RenameConstraint) alterAction() {}
 
 func (AbandonEntries) alterAction() {}
 
@@ -127,6 +130,8 @@ func (s *AlterStream) Parse(p *Parser) {
 		first := p.Number()
 		p.Expect("to")
 		s.Action = AbandonEntries{First: first, Last: p.Number(), Force: p.Maybe("force")}
+	case p.Maybe("rename", "constraint"):
+		s.Action = RenameConstraint(p.renameColumn())
 	case p.Maybe("rename", "column"), p.Maybe("rename"):
 		s.Action = p.renameColumn()
 	default:

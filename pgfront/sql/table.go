@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	pg_query "github.com/pganalyze/pg_query_go/v5"
+
+	"github.com/walle-log/walle/query/datum"
 )
 
 type (
@@ -98,7 +100,7 @@ func (s *AlterStream) parseTable(p *Parser) {
 	case p.AtList("set"), p.AtList("reset"), rest.beginsWith([]string{"rename", "to"}), rest.beginsWith([]string{"owner", "to"}):
 		s.Action = p.alterAction()
 	case p.Maybe("rename", "constraint"):
-		p.refuse("RENAME CONSTRAINT", "Add the constraint under its new name, and drop the old one.", at)
+		s.Action = RenameConstraint(p.renameColumn())
 	case p.Maybe("set", "schema"):
 		p.refuse("SET SCHEMA", hintFor("CREATE SCHEMA"), at)
 	case p.Maybe("rename", "column"), p.Maybe("rename"):
@@ -136,6 +138,19 @@ func (p *Parser) serial(def *ColumnDef) {
 	}
 	def.Type.Names = []*pg_query.Node{pg_query.MakeStrNode(serialTypes[name])}
 	def.Counter, def.NotNull = &CounterDef{}, true
+}
+
+// maybeSequenceName reads the DEFAULT nextval('name') with which a serial column names its sequence. Only an identity has
+// an option for that.
+func maybeSequenceName(def *ColumnDef, n *pg_query.Node) (o Option, ok bool) {
+	call := n.GetFuncCall()
+	names, args := call.GetFuncname(), call.GetArgs()
+	if def.Counter == nil || def.Counter.Identity != "" || len(names) != 1 || names[0].GetString_().GetSval() != "nextval" || len(args) != 1 {
+		return o, false
+	}
+	o = Option{Name: "sequence_name", Kind: OptionList, Location: call.GetLocation()}
+	o.List, ok = datum.ParseIdent(args[0].GetAConst().GetSval().GetSval())
+	return o, ok && len(o.List) > 0
 }
 
 func (p *Parser) identity(def *ColumnDef, c *pg_query.Constraint) {

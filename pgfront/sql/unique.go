@@ -1,10 +1,15 @@
 package sql
 
-import pg_query "github.com/pganalyze/pg_query_go/v5"
+import (
+	pg_query "github.com/pganalyze/pg_query_go/v5"
+
+	"github.com/walle-log/walle/catalog/state"
+)
 
 // UniqueKey is UNIQUE or PRIMARY KEY, after its column or on its own, or the key of CREATE UNIQUE INDEX.
 type UniqueKey struct {
 	Columns    []string
+	Orders     []state.Order // as in CreateIndex
 	Primary    bool
 	Index      bool   // it is no constraint
 	NullsEqual bool   // NULLS NOT DISTINCT
@@ -42,7 +47,7 @@ func indexedKey(n *pg_query.IndexStmt) *UniqueKey {
 	if !n.GetUnique() {
 		return nil
 	}
-	key := &UniqueKey{Index: true, NullsEqual: n.GetNullsNotDistinct(), Name: n.GetIdxname(), Location: -1}
+	key := &UniqueKey{Index: true, NullsEqual: n.GetNullsNotDistinct(), Name: n.GetIdxname(), Orders: indexOrders(n), Location: -1}
 	for _, param := range n.GetIndexParams() {
 		key.Columns = append(key.Columns, param.GetIndexElem().GetName())
 	}

@@ -89,10 +89,8 @@ func hintFor(what string) string {
 		return "Use a built-in type with a check, such as text CHECK (state IN ('new', 'done'))."
 	case "CREATE TRIGGER":
 		return "DEFAULT and CHECK fill in and test a row. A consumer or LISTEN reacts to new rows."
-	case "COMMENT":
-		return "Comments are not stored. Leave the statement out."
 	case "ALTER INDEX":
-		return "Create the index under its new name, and then drop the old one. Equal indexes share their files."
+		return "An index can be renamed. For another change, create a new index and drop the old one."
 	case "CREATE VIEW", "CREATE MATERIALIZED VIEW":
 		return "Use WITH in the query."
 	case "CREATE DATABASE":
@@ -102,7 +100,7 @@ func hintFor(what string) string {
 	case "CREATE SCHEMA", "DROP SCHEMA":
 		return "Streams and tables live in schema public. Use a prefix in their names instead."
 	case "CREATE EXTENSION", "ALTER EXTENSION", "DROP EXTENSION":
-		return "The only extensions are pg_stat_statements and uuid-ossp. They are built in, as is gen_random_uuid()."
+		return "The only extensions are pg_stat_statements, uuid-ossp, pgcrypto and plpgsql. They are built in, as is gen_random_uuid()."
 	case "LOCK":
 		return "Use CLAIM STREAM name to be its only writer. Only IN ACCESS SHARE MODE is accepted."
 	case "NOTIFY":

@@ -7,7 +7,6 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/query/datum"
-	"github.com/walle-log/walle/query/pgcatalog"
 	"github.com/walle-log/walle/query/pgdata"
 	"github.com/walle-log/walle/query/pgerror"
 )
@@ -49,14 +48,14 @@ func objectVisible(table, schema string) Fn1 {
 }
 
 // objectDescription is obj_description(oid [, catalog]).
-func objectDescription(_ *Call, v []Value) (Value, error) {
+func objectDescription(c *Call, v []Value) (Value, error) {
 	if len(v) == 1 {
-		return pgcatalog.Description("", OID(v[0].Int())), nil
+		return c.Catalog.Description("", OID(v[0].Int())), nil
 	}
 	if v[1].Str() == "" {
 		return Value{}, nil
 	}
-	return pgcatalog.Description(v[1].Str(), OID(v[0].Int())), nil
+	return c.Catalog.Description(v[1].Str(), OID(v[0].Int())), nil
 }
 
 // toReg is to_regclass and the like: null where the cast would find nothing, or more than one. missing is
@@ -131,6 +130,9 @@ func catalogFunctions() map[string]any {
 		"pg_indexam_has_property":      Fn2(amHasProperty), "pg_index_has_property": Fn2(indexHasProperty),
 		"pg_index_column_has_property": Fn3(indexColumnHasProperty),
 		"obj_description(oid,name)":    FnN(objectDescription), "obj_description(oid)": FnN(objectDescription),
+		"col_description(oid,int4)": Fn2(func(c *Call, table, attnum Value) (Value, error) {
+			return c.Catalog.ColumnDescription(OID(table.Int()), int(attnum.Int())), nil
+		}),
 		"pg_describe_object": Fn3(func(c *Call, catalog, object, column Value) (Value, error) {
 			return c.Catalog.DescribeObject(datum.OID(catalog.Int()), datum.OID(object.Int()), int(column.Int()))
 		}),
@@ -171,7 +173,7 @@ func catalogFunctions() map[string]any {
 		"pg_get_triggerdef", "pg_get_triggerdef_ext", "pg_get_ruledef", "pg_get_ruledef_ext", "pg_get_viewdef", "pg_get_viewdef_ext",
 		"pg_get_viewdef_wrap", "pg_get_partkeydef", "pg_get_statisticsobjdef", "pg_get_statisticsobjdef_columns",
 		"pg_get_function_sqlbody", "pg_tablespace_size_oid", "pg_tablespace_size_name", "pg_relation_filenode",
-		"col_description(oid,int4)", "shobj_description(oid,name)",
+		"shobj_description(oid,name)",
 		"pg_get_partition_constraintdef",
 	} {
 		m[name] = FnN(nothing)

@@ -13,8 +13,8 @@ import (
 const (
 	methodProperties = "can_order can_unique can_multi_col can_exclude can_include"
 	indexProperties  = "clusterable index_scan bitmap_scan backward_scan"
-	columnProperties = "asc nulls_last orderable returnable search_array search_nulls" // and not:
-	notOfColumns     = "desc nulls_first distance_orderable"
+	columnProperties = "orderable returnable search_array search_nulls" // and not:
+	notOfColumns     = "distance_orderable"
 )
 
 // propertiesOf lists what the indexes of an access method can.
@@ -45,8 +45,19 @@ func indexHasProperty(c *Call, index, name Value) (Value, error) {
 
 // indexColumnHasProperty is pg_index_column_has_property(index, column, name).
 func indexColumnHasProperty(c *Call, index, column, name Value) (Value, error) {
-	if k, ok := c.Catalog.IndexByOID(OID(index.Int())); !ok || column.Int() < 1 || column.Int() > int64(len(k.Columns)) {
+	k, ok := c.Catalog.IndexByOID(OID(index.Int()))
+	if !ok || column.Int() < 1 || column.Int() > int64(len(k.Columns)) {
 		return Value{}, nil
+	}
+	switch order := k.Order(int(column.Int() - 1)); strings.ToLower(name.Str()) {
+	case "asc":
+		return datum.Bool(!order.Descending), nil
+	case "desc":
+		return datum.Bool(order.Descending), nil
+	case "nulls_first":
+		return datum.Bool(order.NullsFirst), nil
+	case "nulls_last":
+		return datum.Bool(!order.NullsFirst), nil
 	}
 	return property(name, columnProperties, notOfColumns)
 }

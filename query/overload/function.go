@@ -55,8 +55,16 @@ func FindFunction(name string, args []OID, names []string, expanded bool, at int
 }
 
 func ErrNoFunction(name string, args []OID, at int32) *pgerror.Error {
-	return pgerror.Newf(pgerrcode.UndefinedFunction, "function %s does not exist", Signature(name, args)).
-		WithHint("No function matches the given name and argument types. You might need to add explicit type casts.").At(at)
+	hint := "No function matches the given name and argument types. You might need to add explicit type casts."
+	if isOfPgcrypto(strings.TrimPrefix(name, "public.")) {
+		hint = "Of pgcrypto, WALLE has only gen_random_uuid(). Use sha256() or md5(), or compute the value in the client."
+	}
+	return pgerror.Newf(pgerrcode.UndefinedFunction, "function %s does not exist", Signature(name, args)).WithHint("%s", hint).At(at)
+}
+
+func isOfPgcrypto(function string) bool {
+	const names = "digest hmac crypt gen_salt gen_random_bytes encrypt decrypt encrypt_iv decrypt_iv armor dearmor"
+	return strings.HasPrefix(function, "pgp_") || slices.Contains(strings.Fields(names), function)
 }
 
 // functionCandidates lists the overloads that take this number of arguments, counting
@@ -159,7 +167,7 @@ func FunctionName(names []string) (string, bool) {
 		return names[0], true
 	case len(names) == 2 && names[0] == "pg_catalog":
 		return names[1], true
-	case len(names) == 2 && names[0] == "public" && names[1] == "pg_stat_statements_reset": // the schema of its extension
+	case len(names) == 2 && names[0] == "public" && (names[1] == "pg_stat_statements_reset" || names[1] == "gen_random_uuid"): // of extensions
 		return names[1], true
 	case len(names) == 2 && (names[0] == "information_schema" || names[0] == "walle"):
 		return strings.Join(names, "."), true

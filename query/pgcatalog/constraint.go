@@ -65,20 +65,11 @@ func IndexesOf(d *relation.Desc) []Index {
 	}
 }
 
-// PrimaryKeyName names the primary key of a stream.
-func PrimaryKeyName(stream string) string {
-	const suffix = "_pkey"
-	return datum.CutName(stream, datum.NameLen-len(suffix)) + suffix
-}
-
 // VersionKeyName names the rule that each version of a key exists once.
 func VersionKeyName(stream string) string {
 	const suffix = "_version_key"
 	return datum.CutName(stream, datum.NameLen-len(suffix)) + suffix
 }
-
-// UniqueName names UNIQUE on a column.
-func UniqueName(stream, column string) string { return pgname.Derive(stream, column, "_key") }
 
 // Name is that of the index, and of its constraint.
 func (k Index) Name() string {
@@ -88,11 +79,11 @@ func (k Index) Name() string {
 	case k.Columns[0] != k.Stream.EntryID && k.Stream.Key.Name != "":
 		return k.Stream.Key.Name
 	case k.Primary:
-		return PrimaryKeyName(k.Stream.Name)
+		return pgname.PrimaryKey(k.Stream.Name)
 	case len(k.Columns) > 1:
 		return VersionKeyName(k.Stream.Name)
 	case k.Unique:
-		return UniqueName(k.Stream.Name, k.ColumnNames()[0])
+		return pgname.Unique(k.Stream.Name, k.ColumnNames()[0])
 	}
 	return IndexName(k.Stream.Name, k.ColumnNames()[0])
 }
@@ -106,7 +97,13 @@ func (k Index) ColumnNames() (names []string) {
 }
 
 // ColumnList is the columns as SQL, in parentheses.
-func (k Index) ColumnList() string { return "(" + strings.Join(k.ColumnTexts(), ", ") + ")" }
+func (k Index) ColumnList() string {
+	texts := k.ColumnTexts()
+	for i := range texts {
+		texts[i] += k.Order(i).Suffix()
+	}
+	return "(" + strings.Join(texts, ", ") + ")"
+}
 
 // ColumnTexts returns each column or expression as SQL.
 func (k Index) ColumnTexts() []string {
@@ -149,7 +146,7 @@ func (k Index) index() *relation.Desc {
 		columns = append(columns, relation.Column{Name: c.Name, Type: c.Type, Modifier: c.Modifier})
 	}
 	return &relation.Desc{
-		Schema: k.Stream.Schema, Name: k.Name(), OID: k.oid(indexBit), Kind: relation.KindIndex, Method: k.method(),
+		Schema: k.Stream.Schema, Name: k.Name(), OID: k.oid(indexBit), Kind: relation.KindIndex, Method: k.method(), Comment: k.comment(),
 		Columns: columns, EntryID: -1, AppendedAt: -1, Access: rights.Access{Owner: k.Stream.Access.Owner},
 	}
 }
@@ -267,7 +264,7 @@ func listIndexes(cat Catalog) []record {
 				classOf[class] = operatorClass(t, class[1])
 			}
 			collations = append(collations, oidValue(OID(datum.TypeInfo(t).Collation)))
-			classes, options = append(classes, oidValue(classOf[class])), append(options, datum.Int(0))
+			classes, options = append(classes, oidValue(classOf[class])), append(options, indexOption(k.Order(i)))
 		}
 		count := datum.Int(int64(len(k.Columns)))
 		list = append(list, k.withExpressions(record{

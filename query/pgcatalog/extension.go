@@ -11,17 +11,19 @@ const statementsName, statementsOID = "pg_stat_statements", 15001
 // extensions are all built in. They have the versions of PostgreSQL 15, by which monitors choose their columns, and OIDs
 // so low that pg_dump leaves them out.
 var extensions = []struct {
-	oid                    OID
-	name, version, comment string
+	oid                            OID
+	name, schema, version, comment string
 }{
-	{statementsOID, statementsName, "1.10", "statistics of the statements that this node has run"},
-	{15002, "uuid-ossp", "1.1", "uuid_generate_v4(), as another name of gen_random_uuid()"},
+	{statementsOID, statementsName, "public", "1.10", "statistics of the statements that this node has run"},
+	{15002, "uuid-ossp", "public", "1.1", "uuid_generate_v4(), as another name of gen_random_uuid()"},
+	{15003, "pgcrypto", "public", "1.3", "only gen_random_uuid()"},
+	{15004, "plpgsql", "pg_catalog", "1.0", "only its name, which schema files state: there are no procedures"},
 }
 
 func listExtensions(Catalog) (list []record) {
 	for _, e := range extensions {
 		list = append(list, record{"oid": oidValue(e.oid), "extname": text(e.name), "extversion": text(e.version),
-			"extowner": oidValue(OID(rights.Bootstrap)), "extnamespace": oidValue(SchemaOID("public"))})
+			"extowner": oidValue(OID(rights.Bootstrap)), "extnamespace": oidValue(SchemaOID(e.schema))})
 	}
 	return list
 }

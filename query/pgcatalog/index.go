@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/pgname"
 	"github.com/walle-log/walle/query/datum"
 	"github.com/walle-log/walle/query/relation"
@@ -77,6 +78,40 @@ func (k Index) method() string {
 		return k.Created[0].Method
 	}
 	return "btree"
+}
+
+// Order returns how the column at a position of the index was declared.
+func (k Index) Order(position int) state.Order {
+	switch {
+	case k.Further != nil && k.Further.Orders != nil:
+		return k.Further.Orders[position]
+	case k.Created != nil:
+		return k.Created[position].Order
+	}
+	return state.Order{}
+}
+
+// indexOption returns an element of pg_index.indoption.
+func indexOption(o state.Order) Value {
+	const descending, nullsFirst = 1, 2
+	var bits int64
+	if o.Descending {
+		bits |= descending
+	}
+	if o.NullsFirst {
+		bits |= nullsFirst
+	}
+	return datum.Int(bits)
+}
+
+func (k Index) comment() string {
+	switch {
+	case k.Further != nil:
+		return k.Further.Comment
+	case k.Created != nil:
+		return k.Created[0].Comment
+	}
+	return ""
 }
 
 // column returns the column at a position of the index.

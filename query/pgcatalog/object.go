@@ -79,29 +79,3 @@ func (cat Catalog) ObjectVisible(table, schema string, oid OID) (visible, ok boo
 	}
 	return slices.Contains(cat.SearchPath(), schemaName(OID(t.Field(row, schema).Int()))), true
 }
-
-// An objectKey is the OID of an object, and the OID of its catalog table, or 0 for any table.
-type objectKey struct{ table, oid OID }
-
-var descriptions = sync.OnceValue(func() map[objectKey]Value {
-	m := map[objectKey]Value{}
-	t := Objects("pg_description")
-	for _, row := range t.Rows {
-		oid, class, description := OID(t.Field(row, "objoid").Int()), OID(t.Field(row, "classoid").Int()), t.Field(row, "description")
-		m[objectKey{class, oid}], m[objectKey{0, oid}] = description, description
-	}
-	return m
-})
-
-// Description is the comment on an object of a table of pg_catalog, null if it has none. Without a
-// table it is that of any object with the OID.
-func Description(table string, oid OID) Value {
-	if table == "" {
-		return descriptions()[objectKey{0, oid}]
-	}
-	class := systemDescs()[relationKey{"pg_catalog", table}]
-	if class == nil {
-		return Value{}
-	}
-	return descriptions()[objectKey{class.OID, oid}]
-}

@@ -17,7 +17,7 @@ import (
 // currval() of a sequence. So the numbers of a stream's entries count as a sequence, orders_entry_id_seq, by which
 // currval() can be asked. It is in no catalog: a number is only drawn by an append.
 //
-// The sequence of a table with a counter is that counter instead. Its name follows those of the table and the column.
+// The sequence of a table with a counter is that counter instead. It can have any name.
 
 // SequenceColumn returns the index of the column that the sequence of a stream numbers.
 func SequenceColumn(d *relation.Desc) int {
@@ -27,9 +27,11 @@ func SequenceColumn(d *relation.Desc) int {
 	return d.EntryID
 }
 
-// SequenceName names the sequence of a column.
-func SequenceName(stream, column string) string {
-	return pgname.Derive(stream, column, pgname.SequenceSuffix)
+func sequenceName(d *relation.Desc) string {
+	if d.Counter != nil && d.Counter.Name != "" {
+		return d.Counter.Name
+	}
+	return pgname.Derive(d.Name, d.Columns[SequenceColumn(d)].Name, pgname.SequenceSuffix)
 }
 
 // SequenceOf describes the sequence of a stream; nil if the relation is not a stream.
@@ -37,18 +39,19 @@ func SequenceOf(d *relation.Desc) *relation.Desc {
 	if d.EntryID < 0 {
 		return nil
 	}
-	return &relation.Desc{Schema: d.Schema, Name: SequenceName(d.Name, d.Columns[SequenceColumn(d)].Name),
+	return &relation.Desc{Schema: d.Schema, Name: sequenceName(d),
 		OID: d.OID | sequenceBit, Kind: relation.KindSequence, EntryID: -1, AppendedAt: -1}
 }
 
 // sequenceByName finds a sequence, nil if there is none. Renames can give the counters of two tables the same name.
 func (cat Catalog) sequenceByName(schema, name string) (*relation.Desc, error) {
 	var found *relation.Desc
-	for _, d := range cat.streamsOfSequence(schema, name) {
-		switch {
+	for _, d := range slices.Concat(cat.streamsOfSequence(schema, name), cat.tablesOfCounter(schema, name)) {
+		switch s := SequenceOf(d); {
+		case s == nil || s.Name != name || (schema != s.Schema && (schema != "" || !cat.Visible(s))):
 		case found == nil, found.Counter == nil && d.Counter != nil:
 			found = d
-		case d.Counter != nil:
+		case d.Counter != nil && d.OID != found.OID:
 			return nil, pgerror.Newf(pgerrcode.AmbiguousAlias, "the counters of tables \"%s\" and \"%s\" are both called \"%s\"", found.Name, d.Name, name).
 				WithHint("Rename one of the tables, or its column.")
 		}
@@ -59,7 +62,19 @@ func (cat Catalog) sequenceByName(schema, name string) (*relation.Desc, error) {
 	return SequenceOf(found), nil
 }
 
-// streamsOfSequence lists the streams whose sequence has a name.
+// tablesOfCounter lists the tables whose counter has a name.
+func (cat Catalog) tablesOfCounter(schema, name string) (tables []*relation.Desc) {
+	if counters, ok := cat.Resolver.(relation.CounterResolver); ok {
+		for _, table := range counters.TablesOfCounter(name) {
+			if rel := cat.tableOrView(schema, table); rel != nil {
+				tables = append(tables, rel.Desc())
+			}
+		}
+	}
+	return tables
+}
+
+// streamsOfSequence lists the streams from which the name of a sequence may have been derived.
 func (cat Catalog) streamsOfSequence(schema, name string) (streams []*relation.Desc) {
 	both, ok := strings.CutSuffix(name, pgname.SequenceSuffix)
 	if !ok {
@@ -79,10 +94,7 @@ func (cat Catalog) streamsOfSequence(schema, name string) (streams []*relation.D
 		}
 	}
 	if len(name) > datum.NameLen-2*utf8.UTFMax { // the stream's name may have been cut
-		streams = slices.Clone(cat.relations())
+		return cat.relations()
 	}
-	return slices.DeleteFunc(streams, func(d *relation.Desc) bool {
-		s := SequenceOf(d)
-		return s == nil || s.Name != name || (schema != s.Schema && (schema != "" || !cat.Visible(s)))
-	})
+	return streams
 }

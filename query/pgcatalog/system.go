@@ -75,6 +75,9 @@ func (cat Catalog) systemRelation(schema, name string) relation.Relation {
 	if session, ok := cat.Session.(SessionCounters); ok && name == "pg_sequences" {
 		return cat.sequenceStates(desc, session)
 	}
+	if name == "pg_description" {
+		return cat.descriptions(desc)
+	}
 	if list, ok := systemListers()[relationKey{schema, name}]; ok {
 		return &systemTable{desc, cat, list}
 	}

@@ -1,9 +1,11 @@
 package relation
 
 import (
+	"iter"
 	"slices"
 
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/query/datum"
 )
 
@@ -18,6 +20,7 @@ type Column struct {
 	Computed bool   // Default is evaluated for each row
 	Internal bool   // no * includes it, not even that of a tail
 	Added    bool   // ADD COLUMN has made it, so older rows lack it
+	Comment  string
 }
 
 // Typmod is the modifier of the column's type, -1 if it has none.
@@ -50,6 +53,7 @@ type Desc struct {
 	Key        *Key          // of a stream; nil if it has none
 	Indexes    []Index       // of a stream
 	Method     string        // of an index, as in pg_am
+	Comment    string        // of a stream or an index
 	Shared     bool          // a stream that takes appends from every session
 	// ByName says that the first column is a text, and that every scan returns the rows in its order.
 	ByName bool
@@ -74,6 +78,23 @@ type FurtherKey struct {
 	Primary    bool
 	NotValid   bool // rows may violate it
 	Building   bool // even new ones
+
+	Orders  []state.Order // one for each column, or nil
+	Comment string
+}
+
+// Comments yields the comments on d by the attnum of their column, which is 0 for d itself.
+func (d *Desc) Comments() iter.Seq2[int, string] {
+	return func(yield func(int, string) bool) {
+		if d.Comment != "" && !yield(0, d.Comment) {
+			return
+		}
+		for i := range d.Columns {
+			if comment := d.Columns[i].Comment; comment != "" && !yield(d.Attnum(i), comment) {
+				return
+			}
+		}
+	}
 }
 
 // PrimaryColumns returns the columns of the declared PRIMARY KEY, or nil if the rows need not satisfy one.
@@ -95,6 +116,7 @@ type Counter struct {
 	Column   int
 	Identity byte // as pg_attribute.attidentity: 'a', 'd', or 0 for serial
 	Start    int64
+	Name     string // of its sequence, unless that has the default name
 }
 
 // Check is a CHECK constraint.
@@ -126,7 +148,7 @@ type Key struct {
 	Version int
 	Unique  bool
 	Primary bool   // it is Unique, and was declared as PRIMARY KEY
-	Name    string // of the constraint, if its statement has chosen one
+	Name    string // of the constraint, unless it has the default name
 }
 
 // SystemDesc makes the description of a relation in schema walle.

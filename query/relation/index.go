@@ -1,14 +1,19 @@
 package relation
 
-import "github.com/walle-log/walle/query/datum"
+import (
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/query/datum"
+)
 
 // Index is an index that CREATE INDEX has made, or that is derived from a unique key. One on several columns is an Index for
 // each, in a row and with one name.
 type Index struct {
 	ID           uint32
 	Name         string
-	Method       string // as in pg_am
-	Value, Where string // as SQL; Where is "" unless the index is partial
+	Method       string      // as in pg_am
+	Value, Where string      // as SQL; Where is "" unless the index is partial
+	Order        state.Order // only for the catalogs, like Comment
+	Comment      string
 	IndexedValue
 
 	// Hashes says that it finds equal values, and Ranks that it finds ranges.

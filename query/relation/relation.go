@@ -23,6 +23,12 @@ type Resolver interface {
 	Databases() []string
 }
 
+// CounterResolver is implemented by a Resolver whose counters may have any names.
+type CounterResolver interface {
+	// TablesOfCounter names the tables whose counter has a name, even those that the session may not see.
+	TablesOfCounter(name string) []string
+}
+
 // Relation is something rows can be read from.
 type Relation interface {
 	Desc() *Desc

@@ -38,8 +38,8 @@ var harmlessFields = map[string]string{
 		Constraint.Exclusions Constraint.FkAttrs Constraint.FkDelAction Constraint.FkDelSetCols
 		Constraint.FkMatchtype Constraint.FkUpdAction Constraint.Initdeferred Constraint.PkAttrs Constraint.Pktable
 		Constraint.WhereClause CreateSchemaStmt.SchemaElts DefElem.Defaction IntoClause.*
-		OnConflictClause.TargetList OnConflictClause.WhereClause RenameStmt.Behavior RenameStmt.MissingOk
-		RenameStmt.Object RenameStmt.Relation RenameStmt.RelationType TransactionStmt.Gid`,
+		OnConflictClause.TargetList OnConflictClause.WhereClause RenameStmt.Behavior
+		RenameStmt.Object RenameStmt.RelationType TransactionStmt.Gid`,
 	"package sql reads these clauses of CREATE TABLE from the tokens": `
 		CreateStmt.AccessMethod CreateStmt.Constraints CreateStmt.IfNotExists CreateStmt.InhRelations
 		CreateStmt.OfTypename CreateStmt.Oncommit CreateStmt.Options CreateStmt.Partbound CreateStmt.Partspec
@@ -54,7 +54,7 @@ var harmlessFields = map[string]string{
 	"these statements never hold up others, or wait for a lock": `
 		DropStmt.Concurrent IndexStmt.Concurrent LockStmt.Nowait`,
 	"they tune an index, and change no result": `
-		DefElem.Defnamespace IndexElem.NullsOrdering IndexElem.Opclassopts IndexElem.Ordering`,
+		DefElem.Defnamespace IndexElem.Opclassopts`,
 	"the extensions and the schema public always exist, so nothing is created": `
 		CreateExtensionStmt.Options CreateSchemaStmt.Authrole`,
 }

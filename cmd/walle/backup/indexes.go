@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/index"
+	"github.com/walle-log/walle/query/datum"
 )
 
 // nameIndexes handles restored indexes whose names got a numeric suffix, because the original stream's indexes had
@@ -73,10 +75,46 @@ func (r *restore) renameIndex(ctx context.Context, j *job, twin string, parts st
 	if len(slices.Collect(j.Indexes.Grouped())) >= state.IndexesMax || len(j.Indexes)+len(parts) > state.PartsMax {
 		order = []string{drop, create}
 	}
+	if comment := parts[0].Comment; comment != "" {
+		order = append(order, "COMMENT ON INDEX "+pgx.Identifier{"public", parts[0].Name}.Sanitize()+" IS "+literal(comment))
+	}
 	for _, statement := range order {
 		if _, err := r.cluster.Exec(ctx, statement); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// nameKeyAndCounter is nameIndexes for the key and the counter of a table. The counter lacks its name if the original has
+// that. Both lack theirs if ALTER TABLE has renamed an erased copy.
+func (r *restore) nameKeyAndCounter(ctx context.Context, j *job) (err error) {
+	s := j.Schema
+	if !s.IsTable() || j.awaitsSwap() {
+		return nil
+	}
+	if s.IsUnique() && j.erasure != nil {
+		const key = `SELECT conname::text FROM pg_constraint WHERE conrelid = $1::regclass AND pg_get_constraintdef(oid) = $2`
+		err = r.nameRelation(ctx, j, s.OwnKeyName(j.as), key, string(s.Unique)+" ("+datum.QuoteIdent(s.Columns[s.Key-1].Name)+")")
+	}
+	if i, counts := s.CounterIndex(); err == nil && counts && (j.erasure != nil || s.Counter.Name != "") {
+		const sequence = `SELECT relname::text FROM pg_class WHERE oid = pg_get_serial_sequence($1, $2)::regclass::oid`
+		err = r.nameRelation(ctx, j, s.SequenceName(j.as), sequence, s.Columns[i].Name)
+	}
+	return err
+}
+
+// nameRelation gives a name to the index or the sequence that a query finds. Its parameters are the job's table and arg.
+func (r *restore) nameRelation(ctx context.Context, j *job, wanted, query, arg string) error {
+	rows, _ := r.cluster.Query(ctx, query, pgx.Identifier{"public", j.as}.Sanitize(), arg)
+	found, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	if err != nil || len(found) != 1 || found[0] == wanted {
+		return err
+	}
+	_, err = r.cluster.Exec(ctx, "ALTER TABLE "+pgx.Identifier{"public", found[0]}.Sanitize()+" RENAME TO "+pgx.Identifier{wanted}.Sanitize())
+	if hasCode(err, pgerrcode.DuplicateTable) {
+		r.bar.Line(fmt.Sprintf("stream %q: %q is called %q, because its name is taken", j.as, wanted, found[0]))
+		return nil
+	}
+	return err
 }

@@ -43,6 +43,7 @@ func columnsAt(t time.Time, earlier, later *state.Schema, changes []state.NameCh
 	}
 	then.RewindChecks(t, earlier)
 	then.RewindKeys(t)
+	then.RewindLabels(earlier)
 	return then
 }
 

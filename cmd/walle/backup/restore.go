@@ -85,7 +85,7 @@ func (r *restore) run(ctx context.Context, p *plan) error {
 			}
 		}
 		if err == nil && (!exists || j.erasure != nil) {
-			err = r.nameIndexes(ctx, j)
+			err = cmp.Or(r.nameIndexes(ctx, j), r.nameKeyAndCounter(ctx, j))
 		}
 		if err == nil {
 			replicas[j.as] = j.Replicas

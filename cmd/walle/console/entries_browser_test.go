@@ -194,6 +194,21 @@ func testExactValues(u user) {
 	u.sql("DROP STREAM hosts")
 }
 
+// The values of a dropped column must not come back under its name, in a console that has shown them.
+func testReusedName(u user) {
+	u.sql("CREATE TABLE referrals (n int, ref text)", "INSERT INTO referrals VALUES (1, 'former')")
+	u.open("/stream", "stream", "referrals")
+	u.see("#entries", "former")
+	u.sql("ALTER TABLE referrals DROP ref, ADD ref text DEFAULT 'missing'", "INSERT INTO referrals VALUES (2, 'present')")
+	u.open("/stream", "stream", "referrals")
+	u.see("#entries", "missing", "present")
+	u.until(`!document.body.innerText.includes("former")`)
+	if text := u.exported(); strings.Contains(text, "former") || !strings.Contains(text, "missing") {
+		u.Errorf("the export is %q", text)
+	}
+	u.sql("DROP TABLE referrals")
+}
+
 // A key can be quoted as in SQL, and the page says so. It also says what it has taken a time to mean.
 func testSearchHints(u user) {
 	u.sql("CREATE STREAM firms (name text, note text) WITH (writers = 'any', key = 'name')", "SET TimeZone = 'UTC'",

@@ -32,6 +32,7 @@ func TestBrowser(t *testing.T) {
 	w.run(t, "control characters", testControlCharacters)
 	w.run(t, "other origins", testOtherOrigins)
 	w.run(t, "exact values", testExactValues)
+	w.run(t, "reused name", testReusedName)
 	w.run(t, "search hints", testSearchHints)
 	w.run(t, "export", testExport)
 	w.run(t, "writes", testWrites)

@@ -115,6 +115,9 @@ func (p *Plan) restoreStream(ctx context.Context, client Client) (int64, error) 
 	if err != nil {
 		return 0, pgerror.Newf(pgerrcode.InvalidTableDefinition, "the columns cannot be restored: %v", err)
 	}
+	if err := p.fitLabels(ctx, &req); err != nil {
+		return 0, err
+	}
 	restore, err := s.Cluster().Catalog.Statements.BeginRestore(ctx, req, access)
 	if err != nil {
 		return 0, failure.Ended(ctx, err)
@@ -149,6 +152,20 @@ func (p *Plan) restoreStream(ctx context.Context, client Client) (int64, error) 
 	}
 	admin.WarnFewMembers(s.Admin(), restored)
 	return to.entries, nil
+}
+
+// fitLabels gives the counter of a restored table another name if its own is taken, as by the original: nextval() must go on
+// finding that one. It returns an error if the cluster cannot store the labels of the indexes.
+func (p *Plan) fitLabels(ctx context.Context, req *state.CreateRequest) error {
+	s := p.session
+	if req.Schema != nil && req.Schema.Check() == nil {
+		req.Schema = new(*req.Schema)
+		admin.AvoidCounterName(s.Admin(), req)
+	}
+	if p.inheritance.Indexes.HasLabels() {
+		return s.Cluster().Catalog.Versions.RequiresLabels(ctx)
+	}
+	return nil
 }
 
 // restoredAccess returns the owner and grants that the statement names, as far as their roles exist; nil if it names

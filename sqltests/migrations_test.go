@@ -100,7 +100,7 @@ func race(t *testing.T, commands [][]string) (outputs []string, errs []error) {
 	return outputs, errs
 }
 
-const publicTables = "SELECT tablename::text FROM pg_tables WHERE schemaname = 'public'"
+const publicTables = "SELECT quote_ident(tablename) FROM pg_tables WHERE schemaname = 'public'"
 
 func sortedTexts(t *testing.T, conn *pgx.Conn, sql string) []string {
 	t.Helper()
@@ -113,18 +113,23 @@ func sortedTexts(t *testing.T, conn *pgx.Conn, sql string) []string {
 	return list
 }
 
-func wantSameTables(t *testing.T, ours, theirs *pgx.Conn) {
+// wantSameTables compares the catalogs, and the rows in the order of their first column. It ignores the values of some columns.
+func wantSameTables(t *testing.T, ours, theirs *pgx.Conn, ignored ...string) {
 	t.Helper()
 	const public = "relnamespace = 'public'::regnamespace AND relkind = 'r'"
+	const timeOfDay = `\d{4}-\d\d-\d\dT[0-9:.+]+`
 	queries := []string{
-		`SELECT concat_ws(' ', relname, attname, format_type(atttypid, atttypmod), attnotnull, pg_get_expr(adbin, adrelid))
+		`SELECT concat_ws(' ', relname, attname, format_type(atttypid, atttypmod), attnotnull, pg_get_expr(adbin, adrelid),
+			col_description(c.oid, attnum))
 		FROM pg_class c JOIN pg_attribute ON attrelid = c.oid LEFT JOIN pg_attrdef ON adrelid = c.oid AND adnum = attnum
 		WHERE attnum > 0 AND NOT attisdropped AND ` + public,
 		`SELECT concat_ws(' ', relname, conname, pg_get_constraintdef(k.oid)) FROM pg_constraint k JOIN pg_class c ON c.oid = conrelid WHERE ` + public,
-		`SELECT tablename || ' ' || indexname FROM pg_indexes WHERE schemaname = 'public'`,
+		`SELECT replace(indexdef, ' varchar_pattern_ops', '') FROM pg_indexes WHERE schemaname = 'public'`, // all indexes compare bytes
+		`SELECT concat_ws(' ', relname, relkind, obj_description(oid, 'pg_class')) FROM pg_class WHERE relnamespace = 'public'::regnamespace`,
 	}
 	for _, table := range sortedTexts(t, theirs, publicTables) {
-		queries = append(queries, "SELECT (to_jsonb(t) - 'applied')::text FROM (SELECT * FROM "+table+") t") // without Django's time of day
+		queries = append(queries, fmt.Sprintf(`SELECT regexp_replace(coalesce(jsonb_agg(to_jsonb(t) - '{%s}'::text[]), '[]')::text, '%s', 'a time', 'g')
+			FROM (SELECT * FROM %s ORDER BY 1) t`, strings.Join(ignored, ","), timeOfDay, table))
 	}
 	for _, sql := range queries {
 		if got, want := sortedTexts(t, ours, sql), sortedTexts(t, theirs, sql); !slices.Equal(got, want) {

@@ -20,8 +20,9 @@ import (
 //
 // The sequencer tells the sender about a request that it sets aside, so the sender expects that answer out of order.
 
-// aside has the requests that wait for the archive, for another transaction block (marks.go), or behind such a
-// request. Only the sequencer's goroutine uses it. The senders' limits bound it.
+// aside holds the jobs that have been set aside: they wait for the archive, for another transaction block (marks.go),
+// or behind another such job. Only the sequencer's goroutine uses it. Its size is bounded, because each sender limits
+// the bytes that it has outstanding.
 type aside struct {
 	jobs     []*job // in the order of their arrival
 	sessions map[sessionID]bool
@@ -41,13 +42,15 @@ func (j *job) sessionID() sessionID { return sessionID{j.inlet, j.sessionNumber}
 
 // delay is the state of a job that has been set aside.
 type delay struct {
-	ticket  uint64    // identifies the job in its late answer; 0 if the sender was not told that it is aside
-	giveUp  time.Time // when the job fails: before its timeout, so the sender learns that nothing was appended
+	ticket uint64 // identifies the job in its late answer; 0 if the sender was not told that it is aside
+	// giveUp is when the job fails. That is before the request's timeout, so the sender learns that nothing was
+	// appended.
+	giveUp  time.Time
 	traffic archive.Traffic
 
 	fetching bool
-	failure  error       // of its last fetch
-	compared *comparison // the result of its last fetch for a retry
+	failure  error       // the error of the job's last fetch
+	compared *comparison // the result of comparing a retry with archived entries
 }
 
 // blocks reports whether j has to wait because a job of the same session, or a job with one of j's keys, is aside.
@@ -61,11 +64,11 @@ func (a *aside) blocks(j *job) bool {
 // errAside says that a job cannot be decided yet.
 var errAside = errors.New("the request waits for the archive")
 
-// delayed returns the delay of j, which begins now unless it has one.
+// delayed returns j.delay, which it creates on the first call.
 func (j *job) delayed() *delay {
 	if j.delay == nil {
 		j.delay = &delay{giveUp: j.deadline.Add(j.drift - j.Timeout/10)}
-		if time.Since(j.deadline) > j.drift { // it has arrived by a long transfer
+		if time.Since(j.deadline) > j.drift { // a long transfer has made the request late
 			j.delay.giveUp = time.Now().Add(grace / 2)
 		}
 	}
@@ -88,7 +91,7 @@ func (q *sequencer) awaitRival(j *job, until time.Time) error {
 	return q.setAside(j)
 }
 
-// setAside keeps a job for later, or fails it if it has waited in vain.
+// setAside keeps a job for later. It fails the job instead if the job's fetch has failed or its time is up.
 func (q *sequencer) setAside(j *job) error {
 	a, d := &q.aside, j.delayed()
 	a.prepare()
@@ -100,7 +103,7 @@ func (q *sequencer) setAside(j *job) error {
 	if isNext {
 		q.wakeAt(d.giveUp)
 	}
-	if !j.kept { // the memory of its batch is used again
+	if !j.kept { // copy the job, because the batch's memory will be reused
 		j = new(*j)
 		j.parsed, j.kept = slices.Clone(j.parsed), true
 	}
@@ -130,7 +133,7 @@ func (q *sequencer) giveUp(j *job) error {
 		d.Err = &engine.Error{Op: "append", Kind: engine.KindIO,
 			Detail: "The append waits for entries in the archive, which has not returned them in time. Nothing was appended.",
 			Hint:   "Try again, or raise append_timeout. walle.health shows the state of the archive."}
-	case archive.Failure(d.Err) == nil: // as if the sequencer had read for itself
+	case archive.Failure(d.Err) == nil: // not an outage of the archive: handle it like a failed local read
 		return d.Err
 	}
 	q.aside.failed = append(q.aside.failed, j.inlet)
@@ -150,7 +153,7 @@ func (q *sequencer) wakeAt(at time.Time) {
 	a.due = at
 }
 
-// resumeAside considers all jobs that are aside again, if one of them may be able to go on.
+// resumeAside reconsiders all jobs that are aside, if a fetch has finished or the timer is due.
 func (q *sequencer) resumeAside(name string) error {
 	a := &q.aside
 	overdue := !a.due.IsZero() && !time.Now().Before(a.due)
@@ -181,7 +184,7 @@ func (q *sequencer) endFailed() error {
 	return nil
 }
 
-// dropAside forgets all jobs that are aside. The ends of their pipes say that they were not taken.
+// dropAside forgets all jobs that are aside. When their pipes end, the senders learn that these jobs were not taken.
 func (q *sequencer) dropAside() {
 	if q.versions != nil {
 		q.versions.close()

@@ -13,29 +13,32 @@ import (
 //  2. The role sends an INSERT on its old session with B.
 //  3. B wakes up, and forwards the row before its catalog has caught up.
 //
-// So a request says which rights have allowed it. If the sequencer knows newer rights, it checks the privilege again
-// (S18). It uses its own copy of the catalog for that, so an independent stream goes on while the catalog is out of reach.
+// So a request carries the version of the rights under which it was allowed. If the sequencer knows newer rights, it
+// checks the privilege again (S18). It uses its own copy of the catalog for that, so an independent stream goes on
+// while the catalog is out of reach.
 //
 // It would be simpler to refuse every request with old rights. But then each GRANT, to whichever role, would fail the
 // appends that are on their way.
 
-// Authority says in whose name a request is made. The zero value is not checked. It is for the requests that a node makes
-// by itself, and for those whose privileges rest on the changes of their own transaction.
+// Authority identifies the role on whose behalf a request is made. A request with the zero Authority is not checked.
+// The zero value is for a node's internal requests, and for requests whose privileges come from uncommitted changes
+// of their own transaction.
 type Authority struct {
 	User    rights.OID          // the role that has signed in
-	Role    rights.OID          // the role that it acts as
-	Version replication.EntryID // of the rights.State in which the caller has found the privilege
+	Role    rights.OID          // the role that the session acts as
+	Version replication.EntryID // the version of the rights.State that allowed the request
 }
 
-// isRevoked reports whether a catalog has newer rights than a.Version, and these do not allow requests for a log. Those
-// need INSERT on a stream, or USAGE on a consumer and SELECT on its stream.
+// isRevoked reports whether the catalog has rights newer than a.Version that no longer allow requests for the log. A
+// request for a stream needs INSERT. A request for a consumer's log needs USAGE on the consumer and SELECT on its
+// stream.
 func (a Authority) isRevoked(now *state.Snapshot, log replication.StreamID) bool {
 	roles := now.Rights()
 	if a.Role == 0 || roles.Version <= a.Version {
 		return false
 	}
 	d, exists := now.StreamByID(log)
-	if !exists { // the request fails for that reason
+	if !exists { // the request will fail anyway, because the log is gone
 		return false
 	}
 	user, hasUser := roles.Actor(a.User)

@@ -2,29 +2,31 @@ package sequencer
 
 import "github.com/walle-log/walle/replication"
 
-// latest is the newest entry of a key, committed or in flight. It is zero if the key has none.
+// latest describes the newest entry with one value of a key, whether committed or in flight. It is zero if no entry
+// has that value.
 type latest struct {
 	version int64
 	entry   replication.EntryID
 	mark    *mark // the last mark that a transaction block has set on the key, or nil
 	unknown bool  // the key has yet to be looked up, so version and entry mean nothing
 
-	// These are set if entry is the end of an abandoned range: see lost.go.
-	doubt int64 // by how much its version may be higher
+	// doubt is nonzero only if the key's newest entry may have been abandoned. entry is then the end of the abandoned
+	// range (see lost.go).
+	doubt int64 // the true version may be higher than version by this much
 }
 
-// cache remembers the latest entries of the keys that were used recently. It has every key with an entry above its
-// horizon. So the latest entry of any other key is committed, and old enough to be in the index.
+// cache remembers the latest entries of the keys that were used recently. The cache holds every key that has an entry
+// above the horizon. So the latest entry of an uncached key is committed, and old enough to be in the index.
 //
-// It has two generations, and forgets the older one as a whole.
+// The cache has two generations. A turn discards the older generation as a whole, and starts a new one.
 //
 //	entries   1 ............... horizon ........... turned ........... next
 //	          <----- index ----->       <-- older -->      <-- recent -->
 type cache struct {
 	recent, older map[string]*latest
-	bytes         int // of recent
+	bytes         int // the size of recent, without keptBytes
 	olderBytes    int
-	keptBytes     int // of recent too, but not in bytes: see keep
+	keptBytes     int // the size of the records that keep has added to recent
 	horizon       replication.EntryID
 	turned        replication.EntryID // the last entry when recent was begun
 }
@@ -51,7 +53,8 @@ func (c *cache) get(key []byte) (l *latest, known bool) {
 	return l, known
 }
 
-// keep makes a record stay until the second turn from now. It does not count until countKept, since a turn would not free it.
+// keep makes a record stay in the cache until the second turn from now. The record's size does not count towards the
+// limit until countKept is called, because a turn would not free the record.
 func (c *cache) keep(key []byte, l *latest) {
 	c.recent[string(key)] = l
 	c.keptBytes += len(key) + keyOverhead

@@ -6,15 +6,16 @@ import (
 	"time"
 )
 
-// caches keeps the caches of a sequencer's keys within its share of the node's keyMemory. A batch needs all its values in
-// them, however many those are. So they exceed the share until its entries are committed, and shrink then.
+// caches keeps the caches of a sequencer's keys within the sequencer's share of the node's keyMemory. All key values
+// of a batch must be in the caches while the batch is decided, however many there are. So the caches may exceed the
+// share until the batch's entries are committed, and shrink afterwards.
 //
-// Only the sequencer's goroutine uses it.
+// Only the sequencer's goroutine uses caches.
 type caches struct {
 	sequencer *sequencer
 	keys      []*key
-	joined    bool  // it has a share; a sequencer that only serves reads needs none
-	reserved  int64 // for the current batch
+	joined    bool  // whether it has a share; a sequencer that only serves reads needs none
+	reserved  int64 // bytes of work memory reserved for the current batch
 }
 
 func (c *caches) memory() *keyMemory { return c.sequencer.service.memory }
@@ -25,7 +26,8 @@ func (c *caches) close() {
 	}
 }
 
-// firstPart returns the jobs at the start of a batch that are decided together: at least one, unless it is empty.
+// firstPart returns the prefix of a batch that is decided together. The prefix has at least one job, unless the batch
+// is empty.
 func (c *caches) firstPart(batch []job) []job {
 	values := 0
 	for i := range batch {
@@ -58,8 +60,9 @@ func (c *caches) beginBatch(ctx context.Context, batch []job) (values int) {
 	return values
 }
 
-// awaitRoom waits for at most half of the timeout of any job, to leave time for its append. After that the batch goes on
-// without room. The batches that have it may be waiting for their streams' majorities, which must not fail other streams.
+// awaitRoom reserves memory for a large batch. It waits for at most half of any job's timeout, to leave time for the
+// append. After that, the batch proceeds without a reservation: the batches that hold the memory may be waiting for a
+// majority of their own streams, and that must not make appends to other streams fail.
 func (c *caches) awaitRoom(ctx context.Context, batch []job, values int) {
 	patience := batch[0].Timeout
 	for i := range batch {
@@ -83,7 +86,7 @@ func (c *caches) endBatch() {
 	c.reserved = 0
 }
 
-// limit returns the bytes for each key.
+// limit returns the size in bytes that the cache of each key may have.
 func (c *caches) limit() int { return c.memory().share() / len(c.keys) }
 
 func (c *caches) turn() {
@@ -95,8 +98,9 @@ func (c *caches) turn() {
 	}
 }
 
-// shrink forgets what exceeds the share. It must be called between two batches. If appends in flight are in the way, their
-// end wakes the sequencer, which calls shrink again.
+// shrink evicts records until the caches fit into the share. It must be called between two batches. Records of
+// appends in flight cannot be evicted yet. When those appends finish, they wake the sequencer, which calls shrink
+// again.
 func (c *caches) shrink() {
 	limit := c.limit()
 	if slices.ContainsFunc(c.keys, func(k *key) bool { return k.cache.size() > limit }) {

@@ -11,12 +11,13 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// caretaker is the role of a sequencer that exists because of its node's reads: they have started it, or kept it from
-// ending. Without them, the first node to append would have become the sequencer, and saved a round trip on each append.
-// So a caretaker hands the stream over to a member that keeps appending while the caretaker's own node does not.
+// caretaker is the role of a sequencer that exists because of its node's reads: the reads have started the sequencer,
+// or kept it from ending. Without those reads, the first node to append would have become the sequencer, and saved a
+// round trip on each append. So a caretaker hands the stream over to a member that keeps appending while the
+// caretaker's own node does not.
 //
-// The successor is an ordinary sequencer, which stays until it has been idle for Config.IdleAfter. So readers and writers
-// cannot move a stream back and forth faster than that.
+// The successor is an ordinary sequencer, which stays until it has been idle for Config.IdleAfter. So readers and
+// writers cannot move a stream back and forth faster than that.
 type caretaker struct {
 	sequencer *sequencer
 	active    atomic.Bool               // the sequencer has this role
@@ -24,7 +25,8 @@ type caretaker struct {
 	examining atomic.Bool               // a possible successor is being examined
 	successor atomic.Pointer[replication.NodeID]
 
-	appends map[replication.NodeID]streak // since this node last appended; only the sequencer's goroutine uses it
+	// appends counts each node's appends since this node last appended. Only the sequencer's goroutine uses it.
+	appends map[replication.NodeID]streak
 }
 
 // maxAppendPause ends a streak of appends. If a node appends less often, a sequencer on that node would have to renew
@@ -66,7 +68,8 @@ func (c *caretaker) noteAppends(batch []job) {
 	}
 }
 
-// examine makes a node the successor if it can take over. The appends go on meanwhile.
+// examine checks whether a node can take the stream over, and if so makes it the successor. Appends continue
+// meanwhile.
 func (c *caretaker) examine(node replication.NodeID) {
 	defer c.examining.Store(false)
 	q, s := c.sequencer, c.sequencer.service
@@ -103,7 +106,8 @@ func (c *caretaker) maybeMakeWay() *engine.Error {
 	return why
 }
 
-// isWellPlaced reports whether a node is a member that is going to stay, in the region of the majority.
+// isWellPlaced reports whether a node is an active member of the stream, and in the same region as a majority of the
+// members.
 func isWellPlaced(s *state.Snapshot, d state.Desc, node replication.NodeID) bool {
 	isNear := func(n replication.NodeID) bool { return s.Distance(node, n) < state.OtherRegion }
 	stays := slices.Contains(d.Config.Members, node) && s.StateOf(node) == state.NodeActive

@@ -29,17 +29,17 @@ import (
 // The sequencer itself can test a key, NOT NULL, and a check that only refuses nulls. So these need no grace, and only
 // the rows that violate them are refused.
 
-// Planned tells whether rows were made with outdated columns. It is the period from the last change of columns that
-// the statement knew of, until shortly before the statement began. A change within the period is one that the
-// statement should have seen. The zero value is empty.
+// Planned lets the sequencer detect rows that were made with outdated columns. It is a period of time, which starts
+// at the last change of columns that the statement knew of, and ends shortly before the statement began. The
+// statement should have seen any change within that period, but did not. The zero value is an empty period.
 type Planned struct{ after, before int64 } // in microseconds
 
-// PlannedAt returns the period for a statement that has begun at a time of day, and uses these columns.
+// PlannedAt returns the period for a statement that began at the given wall-clock time and uses the given columns.
 func PlannedAt(began time.Time, columns *state.Schema) (p Planned) {
 	if columns == nil {
 		return p
 	}
-	const step = 10_000 // so that a pipe seldom has to send another period
+	const step = 10_000 // round down, so that consecutive requests in a pipe can share a period
 	p.before = began.Add(-catalog.ColumnsGrace).UnixMicro() / step * step
 	p.after = columns.ChangedAt()
 	return p
@@ -64,15 +64,17 @@ func (p Planned) lacks(c state.Check) bool {
 	return !isNotNull
 }
 
-// lacksKeyOf reports whether err is a conflict in a key that the statement did not know. That has to be a failure, which
-// stops the session's later appends (S7): unaware of any key, the session has not waited for this answer.
+// lacksKeyOf reports whether err is a conflict in a key that the statement did not know of. Such a conflict must
+// count as a failure, which stops the session's later appends (S7). The session expected no conflict, so it may have
+// sent later appends without waiting for this answer.
 func (p Planned) lacksKeyOf(err error, columns *state.Schema) bool {
 	conflict, ok := errors.AsType[*VersionError](err)
 	return ok && p != (Planned{}) && conflict.Further > 0 && columns.FurtherKey(conflict.Further).Since > p.after
 }
 
-// isTrialConflict reports whether err is a conflict in a trial key. Its commit may yet be abandoned, so the client must not
-// conclude that its row exists.
+// isTrialConflict reports whether err is a conflict in a trial key, which is a key that a transaction is adding but
+// has not committed yet. That transaction may still be abandoned, so the client must not conclude that its row
+// exists.
 func (q *sequencer) isTrialConflict(err error) bool {
 	conflict, ok := errors.AsType[*VersionError](err)
 	return ok && q.mark.IsTrialKey(conflict.Further)
@@ -95,7 +97,7 @@ func (p Planned) Misses(columns *state.Schema) bool {
 	return false
 }
 
-// misses reports whether a request does not fit the present columns.
+// misses reports whether the request does not fit the stream's current columns.
 func (r *Request) misses(columns *state.Schema) bool {
 	if columns == nil {
 		return false
@@ -142,8 +144,9 @@ func (q *sequencer) changeKeys() error {
 	return nil
 }
 
-// AwaitChecked returns once all rows that were made without a rule of d are either committed or never will be. The
-// version in the signature makes the sequencer catch up with this node's catalog, as for a fence.
+// AwaitChecked returns once every row that was made without one of d's constraints is either committed or can never
+// be. It puts this node's catalog version into the request's signature, which makes the sequencer catch up with that
+// version first, as it does for a fence (writer.go).
 func (s *Service) AwaitChecked(ctx context.Context, d state.Desc) error {
 	known := signature{checked: s.cfg.Catalog.Snapshot().Version()}
 	return s.awaitTaken(ctx, Request{Stream: d.ID, Name: d.Name, Timeout: timeoutDefault, signature: known})

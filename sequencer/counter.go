@@ -16,15 +16,16 @@ import (
 // A session draws the numbers of a table's counter before it makes its rows, with a request of its own. The sequencer
 // answers from a block that it has reserved in the catalog (state.Counted), so a draw writes nothing.
 //
-// Blocks do not overlap, so no number is drawn twice, whatever the clocks do. That a later draw gets a greater number
-// rests on the lease (S14). The sequencer reads its block first, and checks its lease afterwards. Otherwise:
+// Blocks do not overlap, so no number is drawn twice, whatever the clocks do. The guarantee that a later draw gets a
+// greater number depends on the lease (S14). The sequencer reads its block first, and checks its lease afterwards.
+// Otherwise:
 //
 //  1. A finds its lease valid, and stalls. B takes over, and reserves the numbers 1 to 10.
 //  2. A reserves 11 to 20, and hands out 11.
 //  3. B has not heard of that, and hands out 2.
 //
-// What is left of a block is lost when its node stops, or another node takes over unasked. To keep such gaps in
-// proportion, a sequencer reserves only about as many numbers as its node has already handed out.
+// What is left of a block is lost when its node stops, or another node takes over without a handover. To keep such
+// gaps in proportion, a sequencer reserves only about as many numbers as its node has already handed out.
 
 const (
 	// reserveMax is the most numbers that a sequencer reserves beyond those that it was asked for.
@@ -36,8 +37,9 @@ const (
 	reservePatience = 20 * time.Millisecond
 )
 
-// Draw takes count consecutive numbers from the counter of a table, and returns the one before the first. If they would
-// overflow, it takes none. A count of 0 tells where the counter stands. req has no rows.
+// Draw takes count consecutive numbers from a table's counter, and returns the number before the first of them. If
+// the numbers would overflow, Draw takes none. With a count of 0, Draw returns the counter's current value. req must
+// have no rows.
 //
 // After a restore or a recovery, Draw waits beyond the request's timeout while the sequencer searches the table for
 // its greatest number.
@@ -55,8 +57,9 @@ func (s *Service) Draw(ctx context.Context, req Request, count int64) (before in
 	}
 }
 
-// answerDraw answers with one version, which is the result of Draw, or with none if the session has to ask again. Numbers
-// do not depend on the appends in flight, so a copy of the answer overtakes those.
+// answerDraw answers a request of Service.Draw. The answer's Versions holds the result of Draw, or is empty if the
+// session has to ask again. Numbers do not depend on the appends in flight, so a copy of the answer is sent ahead of
+// those appends.
 func (q *sequencer) answerDraw(j *job) error {
 	if q.counter == nil {
 		s := q.service
@@ -77,16 +80,17 @@ func (q *sequencer) answerDraw(j *job) error {
 	return nil
 }
 
-// counter hands out numbers for one claim. Only the sequencer's goroutine uses its variables.
+// counter hands out a table's numbers for the duration of one claim. Only the sequencer's goroutine uses its fields.
 type counter struct {
 	sequencer *sequencer
 	*position
 
 	reserved chan error // gets the outcome of the reservation that is under way; nil if there is none
-	patience time.Time  // until when a draw may wait for that
+	patience time.Time  // until when a draw may wait for the reservation
 }
 
-// draw is Service.Draw, unless the numbers are not there yet.
+// draw implements Service.Draw on the sequencer. ok is false if the numbers are not available yet, and the session
+// has to ask again.
 func (c *counter) draw(count int64) (before int64, ok bool, err error) {
 	q := c.sequencer
 	for {
@@ -184,14 +188,14 @@ func (c *counter) propose(d state.Desc, count int64) (err error) {
 	return refusal(engine.KindNoQuorum, "The table's counter cannot reserve numbers: a majority of the nodes with the catalog does not answer.")
 }
 
-// greatest reads the entries whose numbers a restored or recovered counter may not cover, and returns the greatest
-// value of the counter's column, or 0.
+// greatest reads the entries whose numbers the counter may have forgotten in a restore or a recovery, and returns the
+// greatest value of the counter's column, or 0.
 func (c *counter) greatest(d state.Desc) (greatest int64, err error) {
 	q := c.sequencer
 	_, err = q.service.Scan(q.ctx, d, d.Counted.Sure, func(e *replication.Entry) error {
 		q.stir()
 		if now, _ := q.service.cfg.Catalog.Snapshot().StreamByID(d.ID); now.Counted.Doubted != d.Counted.Doubted {
-			return state.ErrMovedOn // setval has made the search needless
+			return state.ErrMovedOn // a call of setval has made the search unnecessary
 		}
 		greatest = max(greatest, numberOf(d.Schema, e.Data))
 		return nil

@@ -6,11 +6,11 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 )
 
-// LastDrawn returns where the counter of a table stands. No greater number was drawn before the call, unless setval has
-// moved the counter back since. req has no rows.
+// LastDrawn returns the current value of a table's counter. No greater number was drawn before the call, unless
+// setval has moved the counter back since. req must have no rows.
 //
-// pg_dump asks that for every table, and most are idle. To start their sequencers would take a synced write each, so
-// LastDrawn gives the answer that a new sequencer on this node would.
+// pg_dump asks for this value for every table, and most tables are idle. Starting a sequencer for each would cost a
+// synced write, so for an idle table LastDrawn computes the answer that a new sequencer on this node would give.
 func (s *Service) LastDrawn(ctx context.Context, req Request) (int64, error) {
 	if !s.isIdle(ctx, req) {
 		return s.Draw(ctx, req, 0)
@@ -34,8 +34,8 @@ func (s *Service) isIdle(ctx context.Context, req Request) bool {
 	return ok && s.existingSequencer(d.ID) == nil && s.cfg.Engine.Status.IsVacant(ctx, d.ID, d.Config)
 }
 
-// hasSureCounter reports whether the catalog covers all numbers of a table. After a disaster, a sequencer has to read
-// the rows first.
+// hasSureCounter reports whether the catalog's record of the counter covers all numbers in the table. After a restore
+// or a recovery that is not certain, and a sequencer has to read the rows first.
 func hasSureCounter(d state.Desc) bool {
 	_, counts := d.Schema.CounterIndex()
 	return counts && d.Counted.Doubted == 0 && !d.IsRecovering() && !d.Restoring

@@ -11,6 +11,11 @@
 //	Session ─┘      ▲                 inlet ─┘                     │
 //	                └═══════════ answers ◄═══════ flight ◄─────────┘
 //
+// Each node has one sender for the stream, which collects the requests of the node's sessions. A pipe is an ordered
+// connection from a sender to the sequencer, and an inlet is the sequencer's end of a pipe. The sequencer takes a request
+// when it decides the request's outcome; a request that was not taken has had no effect. The flight is the queue of
+// answers that wait for appends to commit. A dry run is a request that is decided, but appends nothing.
+//
 // The rules, which docs/internals/sequencer.md explains:
 //
 //	S1  A decision sees the log up to the claim's tail, and the appends in flight. Its answer leaves when all of that
@@ -118,4 +123,6 @@
 //	dispatcher.go the same pipes and claim for the log of a consumer with workers, which another package decides
 //
 // docs/concepts.md explains the terms.
+//
+// To test it: go test ./sequencer
 package sequencer

@@ -13,9 +13,9 @@ import "slices"
 //
 // The request keeps its place in the pipe, like one that has timed out, and the sender drops its second answer.
 
-// maybeAnswerEarly sends a copy of the answer to j, if j allows that, and the answer waits for appends without need.
-// No copy is sent while an append in flight has exceeded its timeout. The transaction then fails at its INSERT, where
-// the outcome is certain, and not at a COMMIT with an unknown outcome.
+// maybeAnswerEarly sends a copy of j's answer ahead, if j allows that and the answer does not depend on the appends
+// in flight. No copy is sent while an append in flight has exceeded its timeout. The transaction then fails at its
+// INSERT, where the outcome is certain, and not at a COMMIT with an unknown outcome.
 func (q *sequencer) maybeAnswerEarly(j *job, a *answer) {
 	if !j.Early || len(j.parsed) == 0 || j.Unchanged != nil || a.Err != nil || !q.flight.onTime() {
 		return

@@ -72,5 +72,6 @@ func (t *emptyTable) givenVersion(data []byte) int64 {
 	return int64(binary.BigEndian.Uint64(field))
 }
 
-// Knows reports whether the rows were made with all checks that some columns have, and after their last redefinition.
+// Knows reports whether the rows were made after the last change of the given columns, and therefore with all of
+// their checks.
 func (p Planned) Knows(columns *state.Schema) bool { return p.after >= columns.ChangedAt() }

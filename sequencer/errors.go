@@ -8,16 +8,16 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// VersionError is the cause of an error of KindEntryExists or KindHole: a row's version is taken, or is not the next
-// one. Nothing of the request was appended.
+// VersionError is the cause of an error of KindEntryExists or KindHole: a row's version already exists, or would
+// leave a gap. Nothing of the request was appended.
 type VersionError struct {
-	Row     int    // its index in the request
-	Further int    // the number of the further key that is taken; 0 for the stream's key
-	Key     []byte // as it is stored, or the value of the further key
+	Row     int    // the row's index in the request
+	Further int    // the number of the violated further key; 0 for the stream's own key
+	Key     []byte // the key's stored bytes, or the value of the further key
 	Given   int64
-	Current int64 // of the key, without the rows of the request; 0 if the key is unknown
-	Differs bool  // SkipSame has found other data
-	Partial bool  // SkipSame has found the same data, but other rows of the request are new
+	Current int64 // the key's version before the request; 0 if the key has no entry
+	Differs bool  // with SkipSame: the existing entry has different data
+	Partial bool  // with SkipSame: the entry has the same data, but other rows of the request are new
 }
 
 func (e *VersionError) Error() string {
@@ -86,7 +86,8 @@ func asError(err error) *engine.Error {
 	return &engine.Error{Op: "append", Kind: engine.KindInternal, Err: err}
 }
 
-// lasting reports whether another sequencer would fail for the same reason, so that there is no point in waiting.
+// lasting reports whether a failure would also happen to another sequencer, so that waiting for a new one is
+// pointless.
 func lasting(why *engine.Error) bool {
 	return why.Kind == engine.KindDiskFull || why.Kind == engine.KindCorrupt
 }

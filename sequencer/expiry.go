@@ -30,11 +30,13 @@ func tooLate() *engine.Error {
 	return refusal(engine.KindNoQuorum, "An append has reached the stream's sequencer too late.")
 }
 
-// Nodes share no clock, so a deadline travels as the time since the pipe's origin. The sequencer's origin is before it
-// says ready, and the sender's is after it has heard that. So a deadline arrives early, never late. To allow for the
-// drift of clocks, it arrives earlier still as the pipe ages, until a request seems late and a new pipe takes over.
+// Nodes share no clock, so a deadline is sent as the time since the pipe's origin, a moment that each end notes by
+// its own clock. The sequencer notes its origin before it says ready, and the sender notes its origin after it has
+// heard ready. So the sequencer computes a deadline that is too early, never one that is too late. To allow for clock
+// drift, the sequencer moves deadlines earlier still as the pipe ages. Eventually a request seems late, and a new
+// pipe takes over.
 
-// driftShare is the part of a pipe's age by which two clocks may have drifted apart.
+// Two clocks are assumed to drift apart by at most 1/driftShare of a pipe's age.
 const driftShare = 1000
 
 // sinceOrigin returns a deadline as a sender transmits it: as the time since the origin. The first call sets the
@@ -51,8 +53,9 @@ func afterOrigin(origin time.Time, since time.Duration) time.Time {
 	return origin.Add(since - since/driftShare)
 }
 
-// awaitTaken returns once the requests that a sequencer has taken are decided. Their entries may still be on their way
-// to a majority. The answer to req, which has no rows, waits for them (S1), or comes from a newer claim.
+// awaitTaken returns once all requests that a sequencer has taken have their final outcome. Their entries may still
+// be on their way to a majority, so awaitTaken sends req, which has no rows. The answer to req either waits for those
+// entries (S1), or comes from a newer claim.
 func (s *Service) awaitTaken(ctx context.Context, req Request) error {
 	_, err := s.ask(ctx, req)
 	return err

@@ -11,12 +11,12 @@ import (
 // fetchesAtOnce limits the look-ups that one sequencer has under way. Further ones wait.
 const fetchesAtOnce = 64
 
-// fetcher does the look-ups that need the archive, beside the sequencer's goroutine. A look-up that has begun goes on
-// after its request has failed, so the client's next attempt finds the keys in the cache.
+// fetcher does the look-ups that need the archive, in background goroutines. A look-up that has begun goes on after
+// its request has failed, so the client's next attempt finds the keys in the cache.
 type fetcher struct {
 	ctx     context.Context
 	stop    context.CancelFunc
-	wake    chan struct{} // the sequencer's
+	wake    chan struct{} // the sequencer's wake channel
 	slots   chan struct{} // one element for each look-up under way
 	running sync.WaitGroup
 

@@ -1,9 +1,9 @@
 package sequencer
 
-// fifo is a queue that reuses its memory. The zero value is empty.
+// fifo is a queue that reuses its memory. The zero value is an empty queue.
 type fifo[T any] struct {
 	items []T
-	head  int // the items before it are gone
+	head  int // the index of the oldest item; earlier ones have been popped
 }
 
 // keptItems is the largest capacity that an empty fifo keeps.

@@ -18,18 +18,20 @@ type decision struct {
 	refusal *engine.Error // if set, the request is not taken, and the pipe ends here
 }
 
-// flight has the decisions whose answers wait for appends, in their order. A decision without an append waits for the
-// appends before it: it may rest on them (S1).
+// flight is the queue of decisions whose answers wait for appends in flight. Answers leave in the order of the
+// decisions. A decision that appends nothing still waits for the appends before it, because it may depend on them
+// (S1). For example, a row may have been refused as a duplicate of an entry that is never committed.
 //
-// The appends of one claim succeed up to some point, then may be unknown up to another, and the rest is refused.
-// Decisions after the first refusal get no answer, so that the end of their pipe says that they were not taken.
+// The outcomes of a claim's appends form three runs, any of which may be empty: successes, then unknown outcomes,
+// then refusals. Decisions from the first refusal on get no answer. When their pipe ends, the sender learns that
+// those requests were not taken, and sends them again.
 type flight struct {
-	wake chan struct{} // the sequencer's
+	wake chan struct{} // the sequencer's wake channel
 	done func(engine.AppendResult)
 
 	mu        sync.Mutex     // guards what follows, and is held while answers are passed on
 	decisions fifo[decision] // the first decision, if any, waits for its append
-	failure   error          // of the first append that failed
+	failure   error          // the error of the first append that failed
 	doubtful  bool           // an append has had an unknown outcome
 	refused   bool           // an append has been refused
 	emptied   chan struct{}  // closed when there are no decisions; nil unless await is waiting
@@ -85,14 +87,14 @@ func (f *flight) appended(r engine.AppendResult) {
 	f.advanceLocked()
 }
 
-// advanceLocked passes on the answers that wait for nothing.
+// advanceLocked sends the answers at the head of the queue, up to the first decision whose append is still in flight.
 func (f *flight) advanceLocked() {
 	for ; f.decisions.len() > 0; f.decisions.pop() {
 		switch d := &f.decisions.all()[0]; {
 		case d.appends:
 			return
 		case f.refused:
-		case d.inlet == nil: // the record of a Round
+		case d.inlet == nil: // the decision stands for the record of a Round, and has no request
 		case d.refusal != nil:
 			d.inlet.replier.end(d.refusal)
 		case d.aside:
@@ -115,7 +117,8 @@ func (f *flight) advanceLocked() {
 	}
 }
 
-// wakeWhenEmpty wakes the sequencer when the appends that are in flight have their outcomes, if there are any.
+// wakeWhenEmpty arranges for the sequencer to be woken once all appends in flight have finished. It does nothing if
+// none is in flight.
 func (f *flight) wakeWhenEmpty() {
 	f.mu.Lock()
 	defer f.mu.Unlock()

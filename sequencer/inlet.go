@@ -13,8 +13,8 @@ import (
 // opening identifies a pipe.
 type opening struct {
 	stream  replication.StreamID
-	process uint64 // see Service
-	number  uint64 // rises with each pipe of the process
+	process uint64 // see Service.process
+	number  uint64 // increases with each pipe that the process opens
 	detour  detour
 }
 
@@ -24,21 +24,21 @@ type inlet struct {
 	sequencer *sequencer // nil if the pipe was refused
 	from      replication.NodeID
 	replier   replier
-	ended     atomic.Bool // none of its requests is taken any more (S2)
+	ended     atomic.Bool // the sequencer takes no more requests from this pipe (S2)
 	tickets   uint64      // the last ticket of a request that was set aside; only the sequencer's goroutine uses it
 	requests  uint64      // how many requests it has received; the sequencer's mutex guards it
 }
 
-// job is a request that a sequencer has.
+// job is a request that has reached a sequencer, with the state that the sequencer keeps for it.
 type job struct {
 	Request
 	inlet   *inlet
-	number  uint64              // among the requests of its pipe, from 1
-	version replication.EntryID // of the sender's catalog
-	drift   time.Duration       // by how much its deadline has arrived early on purpose
+	number  uint64              // its position among the requests of its pipe, from 1
+	version replication.EntryID // the version of the sender's catalog
+	drift   time.Duration       // how much earlier the deadline was set to allow for clock drift
 
 	parsed []parsed // the keys of its rows: see keysOf
-	delay  *delay   // nil unless it has had to wait for the archive or a rival
+	delay  *delay   // nil unless the job has waited for the archive or another transaction
 	kept   bool     // the job is a copy, which outlives its batch
 }
 
@@ -59,7 +59,7 @@ func (s *Service) attach(from replication.NodeID, open opening, r replier) *inle
 		older = q.admit(in)
 	}
 	if older != nil {
-		time.AfterFunc(farewell, older.replier.abort) // in case the sequencer does not get to endSuperseded
+		time.AfterFunc(farewell, older.replier.abort) // in case the sequencer never reaches endSuperseded
 	}
 	if in.sequencer == nil {
 		r.end(refusal(engine.KindShuttingDown, "The stream's sequencer is being replaced."))
@@ -135,7 +135,7 @@ func (in *inlet) close() {
 	}
 }
 
-// enter moves q to a phase. The pipes that have waited for its claim get ready.
+// enter moves q to the next phase. When q begins to serve, the pipes that have waited for its claim become ready.
 func (q *sequencer) enter(next phase) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -13,15 +13,15 @@ import (
 	"github.com/walle-log/walle/keys"
 )
 
-// key is what a sequencer knows of the stream's key, or of a further one. A further key is a unique key whose rows
-// never give a version.
+// key is a sequencer's state for one key of the stream: either the stream's own key, or a further key. A further key
+// is an additional unique key of a table. It has no version column, so each of its values occurs at most once.
 type key struct {
 	log
 	unique bool       // each value has only version 1
-	target OnConflict // names this key
+	target OnConflict // the OnConflict value that refers to this key
 	cache  cache
 
-	isTrial bool // no row is skipped because of it: see isTrialConflict
+	isTrial bool // the key is not committed yet, so it skips no row: see isTrialConflict
 
 	// The values of a further key are put together in scratch, and then share blocks of memory.
 	scratch   [64]byte
@@ -43,7 +43,8 @@ func newKeys(q *sequencer) (list []*key) {
 	return list
 }
 
-// enforcedOf leaves out the keys that are Building. Without its index, each look-up of a key would scan the table.
+// enforcedOf returns the further keys that the sequencer enforces. It omits the keys whose indexes are still being
+// built, because each look-up of such a key would scan the table.
 func enforcedOf(columns *state.Schema) []*keys.Further {
 	return slices.DeleteFunc(keys.FurtherOf(columns), func(f *keys.Further) bool { return f.Building })
 }
@@ -57,21 +58,21 @@ func haveSameKeys(a, b *state.Schema) bool {
 type parsed struct {
 	of     *key
 	key    []byte
-	given  int64   // its version; 0 if it takes the next one
-	offset int     // of the version in the row
-	latest *latest // of its value; nil if it has none
+	given  int64   // the version that the row asks for; 0 for the next one
+	offset int     // the offset of the version in the row
+	latest *latest // the cache's record for the value; nil if the row has no value
 }
 
 func (p parsed) isUnknown() bool   { return p.latest != nil && p.latest.unknown }
 func (p parsed) isMalformed() bool { return p.latest == nil && p.of.further == nil }
 
-// keysOf returns an element for each key of the stream.
+// keysOf returns the parsed keys of one row, with one element for each key of the stream.
 func (j *job) keysOf(row int) []parsed {
 	n := len(j.parsed) / len(j.Rows)
 	return j.parsed[row*n : (row+1)*n]
 }
 
-// values yields the keys of all rows that are not null, with the indexes of their rows.
+// values yields the non-null key values of all rows, each with the index of its row.
 func (j *job) values() iter.Seq2[int, parsed] {
 	return func(yield func(int, parsed) bool) {
 		for i := range j.Rows {
@@ -142,7 +143,8 @@ func (k *key) unknownValues(rows []parsed) (list [][]byte) {
 	return list
 }
 
-// lookUp finds the unknown values of some rows, until it needs the archive.
+// lookUp looks up the key values of rows that are not in the cache. It does not read the archive: complete is false
+// if a look-up would need it.
 func (k *key) lookUp(ctx context.Context, rows []parsed) (complete bool, err error) {
 	list := k.unknownValues(rows)
 	if list == nil {
@@ -156,7 +158,8 @@ func (k *key) lookUp(ctx context.Context, rows []parsed) (complete bool, err err
 	return true, err
 }
 
-// learn fills in the unknown values of some rows. If the search was complete, those that it has not found are new.
+// learn copies the results of a look-up into the cache's records for rows. If the look-up was complete, a value that
+// it has not found is new.
 func (k *key) learn(rows []parsed, found map[string]latest, complete bool) {
 	for _, p := range rows {
 		if l, ok := found[string(p.key)]; p.of == k && p.isUnknown() && (ok || complete) {

@@ -19,10 +19,11 @@ const ClaimName = "sequencer"
 // quorumTimeout limits each wait for a majority that is not the wait of an append.
 const quorumTimeout = 3 * time.Second
 
-// quorumTimeout is the constant, with more time for slow nodes.
+// quorumTimeout returns the constant quorumTimeout, extended if the nodes are slow.
 func (s *Service) quorumTimeout() time.Duration { return s.cfg.Engine.Patience.ForWrite(quorumTimeout) }
 
-// begin claims the stream. It does not wait for another lease: the error names the node that has it.
+// begin claims the stream. If another node holds the lease, begin does not wait, but returns an error that names that
+// node.
 func (q *sequencer) begin() (err error) {
 	cfg := &q.service.cfg
 	ctx, cancel := progress.WithTimeout(q.ctx, q.service.quorumTimeout())
@@ -100,7 +101,7 @@ func (q *sequencer) described() (state.Desc, error) {
 	return d, err
 }
 
-// review stops a sequencer that serves, if it is no longer eligible. Any goroutine may call it.
+// review stops a serving sequencer if this node is no longer eligible to run it. Any goroutine may call review.
 func (q *sequencer) review() {
 	q.mu.Lock()
 	phase := q.phase
@@ -113,12 +114,13 @@ func (q *sequencer) review() {
 	}
 }
 
-// name returns the stream's name for a batch that has arrived. It first makes sure that the lease is valid (S6), for
-// two reasons: RENAME and DROP wait for this node only during its lease, and only the lease guarantees that no other
-// claim has appended.
+// name returns the stream's current name, against which the requests of a new batch are checked. It first makes sure
+// that the lease is valid (S6), for two reasons: RENAME and DROP wait for this node only during its lease, and only
+// the lease guarantees that no other claim has appended.
 //
-// While a commit has marked the table, the sequencer catches up with every sender. Otherwise a sender could hear of a
-// new key on a new column before the sequencer does, and append duplicates that no trial key refuses.
+// While a commit has marked the table (see state.Mark), the sequencer also catches up with the catalog of every
+// sender. Otherwise a sender could hear of a new key on a new column before the sequencer does, and append duplicates
+// that no trial key refuses.
 func (q *sequencer) name(batch []job) (string, error) {
 	if period, valid := q.claim.Period(); !valid || period != q.period {
 		if err := q.confirm(); err != nil {
@@ -165,9 +167,9 @@ func (q *sequencer) refresh(ctx context.Context) error {
 	return withoutCatalog(err)
 }
 
-// keep renews the lease while there are requests or reads on this node, and for one lease longer. It stops a sequencer
-// that has been idle for long, has lost its claim, or is no longer eligible. Occasional reads count as idleness.
-// Otherwise they would keep the sequencer here, away from a node that reads the stream all the time.
+// keep renews the lease while there are requests, or reads on this node, and for one lease after the last of them. It
+// stops a sequencer that has been idle for long, has lost its claim, or is no longer eligible. Occasional reads count
+// as idleness. Otherwise they would keep the sequencer here, away from a node that reads the stream all the time.
 func (q *sequencer) keep() {
 	lease := q.claim.Lease()
 	timer := time.NewTimer(lease / 4)
@@ -217,9 +219,9 @@ func (q *sequencer) keep() {
 	}
 }
 
-// replaced reports whether a majority of the members has accepted another node's claim. The own claim would notice
-// that too, but after a failed rise it pauses for up to a second. Senders give their pipes up sooner than that (see
-// sender.lost), which would leave their requests in doubt.
+// replaced reports whether a majority of the members has accepted another node's claim. The sequencer's claim would
+// notice that by itself, but it pauses for up to a second after a failed attempt to start a new term. Senders give up
+// their pipes sooner than that (see sender.lost), which would leave their requests in doubt.
 func (q *sequencer) replaced() bool {
 	cfg := &q.service.cfg
 	d, ok := cfg.Catalog.Snapshot().StreamByID(q.stream)
@@ -249,8 +251,8 @@ func (q *sequencer) renew() error {
 	return nil
 }
 
-// handOver ends a sequencer that takes no more requests: it answers those that it has taken, ends the pipes, and
-// releases the claim, so that the next one need not wait.
+// handOver ends a sequencer that takes no more requests. It answers the requests that were taken, and ends the pipes.
+// It then releases the claim, so that the next sequencer need not wait for the lease to expire.
 func (q *sequencer) handOver() {
 	why := refusal(engine.KindShuttingDown, "The stream's sequencer is being replaced.")
 	if cause := context.Cause(q.ctx); cause != context.Canceled {

@@ -21,17 +21,18 @@ type log struct {
 	lost                 state.LostRanges
 }
 
-// request completes a look-up of some values.
+// request returns the keys.Request that looks up the given values of this key.
 func (l *log) request(read engine.ReadRequest, list [][]byte) keys.Request {
 	read.Stream, read.Config = l.sequencer.stream, l.sequencer.desc.Config
 	return keys.Request{ReadRequest: read, Column: l.keyField, Further: l.further, Keys: list}
 }
 
-// visitor gets an entry of a key, and says whether it needs no older one.
+// visitor receives an entry of a key, and returns true if it needs no older entry of that key.
 type visitor func(*replication.Entry, parsed) (done bool)
 
-// walk visits the entries of some keys from a committed entry downwards, each key until visit is done with it. The
-// index only saves time: where it is missing or damaged, package keys scans. It passes over abandoned entries.
+// walk visits the entries that have one of the key values in list, from the committed entry from downwards. It stops
+// visiting a value once visit returns true for it. Abandoned entries are skipped. The index only saves time: where
+// the index is missing or damaged, package keys scans the log.
 func (l *log) walk(ctx context.Context, list [][]byte, from replication.EntryID, visit visitor) error {
 	if len(list) == 0 || from < l.first {
 		return nil
@@ -51,7 +52,7 @@ func (l *log) walk(ctx context.Context, list [][]byte, from replication.EntryID,
 	return nil
 }
 
-// walkRun is walk for entries that can all be read. It removes the keys that are done from wanted.
+// walkRun is walk for a range without abandoned entries. It removes the keys that are done from wanted.
 func (l *log) walkRun(ctx context.Context, list [][]byte, wanted map[string]bool, run state.Run, visit visitor) error {
 	for q, from := l.sequencer, run.Last; len(wanted) > 0 && from >= run.First; {
 		list = slices.DeleteFunc(list, func(key []byte) bool { return !wanted[string(key)] })
@@ -61,7 +62,7 @@ func (l *log) walkRun(ctx context.Context, list [][]byte, wanted map[string]bool
 		// would, the search begins again without the keys that are done.
 		for needless := 0; len(wanted) > 0 && needless <= len(wanted); {
 			if !scan.Next(ctx) {
-				_ = scan.Close() // it has only read
+				_ = scan.Close() // closing a read-only scan cannot lose anything
 				return q.unlessTrimmed(ctx, scan.Err())
 			}
 			e := scan.Entry()
@@ -110,7 +111,8 @@ func (l *log) walkFar(ctx context.Context, list [][]byte, from replication.Entry
 // walker is walk or walkFar.
 type walker func(context.Context, [][]byte, replication.EntryID, visitor) error
 
-// findLatest returns the latest entries of some keys up to a committed one. With an error it returns those found so far.
+// findLatest returns the latest entry of each key value in list, searching downwards from the committed entry from.
+// After an error it also returns what it has found so far.
 func (l *log) findLatest(ctx context.Context, list [][]byte, from replication.EntryID, walk walker) (map[string]latest, error) {
 	found := make(map[string]latest)
 	err := walk(ctx, list, from, func(e *replication.Entry, p parsed) (done bool) {
@@ -134,7 +136,7 @@ type comparison struct {
 	job      Request
 	repeated []int // the indexes of the rows to compare
 	schema   *state.Schema
-	rows     map[keyVersion][]int // those that are still to be compared
+	rows     map[keyVersion][]int // the rows that are still to be compared
 	ahead    map[string][]int64   // the versions of each key that no walk has passed yet, ascending
 	wrong    *conflict
 }
@@ -144,7 +146,7 @@ type keyVersion struct {
 	version int64
 }
 
-// with compares the rows with the key and version of p with data.
+// with compares data, which has the key and version of p, with the job's rows that have the same key and version.
 func (c *comparison) with(data []byte, p parsed) {
 	at := keyVersion{string(p.key), p.given}
 	for _, i := range c.rows[at] {
@@ -155,7 +157,8 @@ func (c *comparison) with(data []byte, p parsed) {
 	delete(c.rows, at)
 }
 
-// visit compares an entry on the way down its key. The walk is done if the next version that is wanted is far away.
+// visit compares one entry during a walk down the versions of a key. It ends the walk for that key if no older
+// version is wanted, or the next wanted version is too far away (see compareFar).
 func (c *comparison) visit(e *replication.Entry, p parsed) (done bool) {
 	c.with(e.Data, p)
 	ahead := c.ahead[string(p.key)]
@@ -164,7 +167,8 @@ func (c *comparison) visit(e *replication.Entry, p parsed) (done bool) {
 	return n == 0 || p.given-ahead[n-1] > keys.Near
 }
 
-// compareFar compares the versions of a key that are far below its latest one. It searches for each run of them.
+// compareFar compares the versions of a key that are far below its latest one. It seeks to each group of nearby
+// versions, instead of walking down to it.
 func (l *log) compareFar(ctx context.Context, c *comparison, key []byte, from replication.EntryID) error {
 	q := l.sequencer
 	h := keys.History{Stream: q.stream, Config: q.desc.Config, Key: key, KeyColumn: l.keyField, VersionColumn: l.countField}
@@ -180,8 +184,9 @@ func (l *log) compareFar(ctx context.Context, c *comparison, key []byte, from re
 	return nil
 }
 
-// compare compares the repeated rows of a job with the rows that the job appends, and with the log. unchecked says that
-// an entry was trimmed or abandoned.
+// compare checks the repeated rows of a job, which are those whose key and version already exist. Each must equal the
+// existing row, which is in the log or among the job's own accepted rows. unchecked is true if an entry could not be
+// compared because it was trimmed or abandoned.
 //
 // While an ALTER is under way, a sender may already use a default that this node has not heard of. So if a row
 // differs, and some sender has a newer catalog, compare refreshes the catalog and compares again.

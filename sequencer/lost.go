@@ -8,8 +8,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// The last entries of a key may be among abandoned ones. The index of keys usually tells how many, and so the key's version.
-// If it does not, there is still a bound, since each lost entry has raised one version by one:
+// The last entries of a key may have been lost, and then abandoned by an operator. The index of keys usually tells
+// how many of the lost entries had the key, and thus the key's version. If the index cannot tell, there is still a
+// bound, since each lost entry has raised one version by one:
 //
 //	entries   … k:7 … | 100 lost | …           the version of k is between 7 and 107
 //

@@ -16,9 +16,11 @@ import (
 const (
 	// valueBytes is about what a value of a key takes while its batch is decided, with its record in the cache.
 	valueBytes = 256
-	// manyValues makes a batch large. A smaller one never waits for memory.
+	// manyValues is the number of key values from which a batch counts as large. A smaller batch never waits for
+	// memory.
 	manyValues = 4096
-	// partValues is the size of the parts in which a batch is decided. A single request may have more.
+	// partValues is the most key values that are decided together. A larger batch is split, but a single request
+	// never is.
 	partValues = 16384
 )
 
@@ -29,8 +31,8 @@ type keyMemory struct {
 	caches                atomic.Int64 // len(wakes)
 
 	mu    sync.Mutex      // guards what follows
-	wakes []chan struct{} // of the sequencers that have a cache
-	known int             // each of them knows that there are at least so many
+	wakes []chan struct{} // the wake channels of the sequencers that have a cache
+	known int             // every sequencer has adjusted its share for at least this many caches
 }
 
 func newKeyMemory(cfg Config) *keyMemory {
@@ -40,8 +42,9 @@ func newKeyMemory(cfg Config) *keyMemory {
 // share returns how many bytes one sequencer may have in its caches.
 func (m *keyMemory) share() int { return m.cacheBytes / max(1, int(m.caches.Load())) }
 
-// join gives a sequencer a share. The idle ones have to give up a part of theirs, so join wakes them whenever their number
-// has grown by an eighth. To wake them each time would be slow among thousands of tables.
+// join gives a sequencer a share of the cache memory. That shrinks the shares of the others, so join wakes them to
+// evict records, but only when the number of caches has grown by an eighth. Waking them each time would be slow with
+// thousands of tables.
 func (m *keyMemory) join(wake chan struct{}) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -63,8 +66,9 @@ func (m *keyMemory) leave(wake chan struct{}) {
 	m.known = min(m.known, len(m.wakes))
 }
 
-// reserve waits until a batch with so many values has room, and returns the bytes to release. A batch that needs more
-// than the limit waits until it is alone. If ctx ends first, nothing is reserved.
+// reserve waits until there is memory for a batch with the given number of key values, and returns the bytes to pass
+// to release. A batch that needs more than the limit waits until no other batch holds memory. If ctx ends first,
+// nothing is reserved.
 func (m *keyMemory) reserve(ctx context.Context, values int) (bytes int64) {
 	bytes = int64(min(values*valueBytes, m.workBytes))
 	if m.work.Acquire(ctx, bytes) != nil {

@@ -20,7 +20,8 @@ import (
 // The sequencer ends the old pipe when it admits the detour, so the end arrives right behind the answers. Meanwhile the
 // later requests of the same session wait (S7), and those of other sessions take the detour.
 
-// leftPipe collects what a pipe says after its sender has left it. The sender's mutex guards it.
+// leftPipe collects the answers that arrive on a pipe after its sender has left it for a detour. The sender's mutex
+// guards it.
 type leftPipe struct {
 	sent    []*request           // in the order of the answers to come
 	aside   map[uint64]*request  // by ticket
@@ -30,7 +31,8 @@ type leftPipe struct {
 	ended, cleanly bool
 }
 
-// leaveLocked is to be called just before p, which must be the sender's pipe, is finished.
+// leaveLocked begins to collect the late answers of p, which must be the sender's current pipe. Call it just before
+// finishing p.
 func (p *pipe) leaveLocked() {
 	d := p.sender
 	l := &leftPipe{
@@ -45,7 +47,7 @@ func (p *pipe) leaveLocked() {
 	time.AfterFunc(maxSilence, p.link.close)
 }
 
-// next returns the request whose turn it is, or nil.
+// next removes and returns the request that the next answer belongs to, or nil.
 func (l *leftPipe) next() (r *request) {
 	if len(l.sent) > 0 {
 		r, l.sent = l.sent[0], l.sent[1:]
@@ -83,7 +85,7 @@ type overdueRequests struct {
 type overdueRequest struct {
 	*request
 	pipe *leftPipe
-	why  *engine.Error // if its outcome stays unknown
+	why  *engine.Error // the error to return if the outcome stays unknown
 }
 
 // undecidedLocked handles a request of p whose outcome the log does not tell, and which the caller has removed from

@@ -9,15 +9,17 @@ import (
 	"github.com/walle-log/walle/replication/grpcnet"
 )
 
-// All pipes between two nodes share a connection, and the buffers along it hold megabytes. On a slow link, a pipe that
-// filled them would delay the appends of all other streams by seconds. So a sender cuts a large message into pieces,
-// follows each piece's worth of bytes with a mark, and waits while too many marks have not been echoed.
+// All pipes between two nodes share a connection, and the buffers along it hold megabytes. On a slow link, a pipe
+// that filled them would delay the appends of all other streams by seconds. So a sender cuts a large message into
+// pieces, and sends an empty message, called a mark, after each piece's worth of bytes. The receiver echoes each
+// mark. The sender waits while too many marks have not been echoed.
 
 const (
 	pieceBytes = 32 << 10
-	// The window counts marks. It grows while their echoes are prompt, so a long and fast link is still filled.
+	// The window is the number of marks that may be awaiting their echoes. It grows while the echoes are prompt, so
+	// that a fast link with high latency is still fully used.
 	minWindow, initialWindow, maxWindow = 2, 4, 512
-	// maxQueueing is by how much a prompt echo may take longer than the quickest.
+	// An echo counts as prompt if it takes at most maxQueueing longer than the quickest echo.
 	maxQueueing = 100 * time.Millisecond
 )
 
@@ -29,7 +31,7 @@ type pacer struct {
 	mu       sync.Mutex      // guards what follows
 	marks    fifo[time.Time] // when each mark without an echo was sent
 	window   int
-	quickest time.Duration // of all echoes; 0 before the first
+	quickest time.Duration // the shortest round trip of a mark; 0 before the first echo
 }
 
 func newPacer() *pacer { return &pacer{echoed: make(chan struct{}, 1), window: initialWindow} }

@@ -31,7 +31,8 @@ type link interface {
 type replier interface {
 	// ready says that the sequencer takes requests. recovered is Config.Recovered of the sequencer's stream.
 	ready(recovered replication.ConfigNumber)
-	// claim tells a term that the sequencer's claim has won, and its commit. It comes before ready, and again now and then.
+	// claim reports a term that the sequencer's claim has won, and the claim's commit. It is called before ready, and
+	// periodically afterwards.
 	claim(term replication.Term, commit replication.EntryID)
 	// answer answers the oldest request that has no answer and is not aside. If a.late is set, it answers the request
 	// with that ticket instead.
@@ -42,11 +43,11 @@ type replier interface {
 	early(number uint64, a *answer)
 	// ring passes on Round.Ring.
 	ring()
-	// advance says that the requests wait for a transfer that has made progress.
+	// advance reports that a large transfer, for which the requests are waiting, has made progress (transfer.go).
 	advance()
 	// end says that the requests without an answer were not taken, and never will be (S4).
 	end(why *engine.Error)
-	// abort ends the pipe without saying what became of them.
+	// abort ends the pipe without reporting the outcome of the unanswered requests.
 	abort()
 }
 
@@ -59,7 +60,7 @@ type answer struct {
 
 type late struct {
 	ticket uint64
-	read   archive.Use // for the request
+	read   archive.Use // what was read from the archive for the request
 }
 
 // pipe is the sender's end of a pipe.
@@ -82,7 +83,7 @@ type pipe struct {
 	advanced time.Time // of the last advance
 	requests uint64    // how many were sent
 	tickets  uint64    // how many requests were set aside
-	answered bool      // at least once
+	answered bool      // the pipe has answered a request other than a barrier
 
 	seen replication.EntryID // the highest answer.seen so far
 
@@ -99,7 +100,7 @@ func (p *pipe) ready(recovered replication.ConfigNumber) {
 
 func (p *pipe) answer(a *answer) {
 	d := p.sender
-	if !p.local() { // otherwise the claim has told the engine
+	if !p.local() { // on the sequencer's node, the claim has already told the engine
 		d.service.cfg.Engine.Acknowledge(d.stream, p.recovered, a.seen)
 	}
 	d.mu.Lock()
@@ -165,8 +166,9 @@ func (p *pipe) finishLocked(why *engine.Error, untaken bool) {
 	}
 	p.why, p.broken = why, !untaken
 	close(p.ended)
-	waitsForCatalog := p.broken && d.why != nil && LacksCatalog(d.why) // such a sequencer only seems unreachable
-	if why.Kind != engine.KindHeld && !waitsForCatalog {               // KindHeld only says where to try next
+	// A sequencer that waits for the catalog only seems unreachable.
+	waitsForCatalog := p.broken && d.why != nil && LacksCatalog(d.why)
+	if why.Kind != engine.KindHeld && !waitsForCatalog { // KindHeld only says where to try next
 		d.why = why
 	}
 	if d.pipe != p {
@@ -207,7 +209,8 @@ func (p *pipe) use() {
 	d.sendLocked(time.Now())
 }
 
-// silence returns how long the pipe has owed an answer or its end. If it owes neither, ok is false, and a request signals wake.
+// silence returns how long the sender has been waiting for an answer from the pipe, or for the pipe's end. If the
+// sender expects neither, ok is false, and the next request will signal sender.wake.
 func (p *pipe) silence() (silence time.Duration, ok bool) {
 	d := p.sender
 	d.mu.Lock()
@@ -218,7 +221,7 @@ func (p *pipe) silence() (silence time.Duration, ok bool) {
 }
 
 // abandoned reports whether all requests in the pipe have timed out. The sender then loses nothing by giving the pipe
-// up. That matters because the pipe's other end may have closed unnoticed, although its node still answers.
+// up, and should do so, because the pipe's other end may have closed unnoticed, although its node still answers.
 func (p *pipe) abandoned() bool {
 	d := p.sender
 	d.mu.Lock()

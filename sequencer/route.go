@@ -13,7 +13,7 @@ import (
 )
 
 // No node is told where a stream's sequencer is. A sender opens a pipe to a member, which tries to claim the stream.
-// Either that makes it the sequencer, or the claim's error names the node that is.
+// If the claim succeeds, that member is the sequencer. Otherwise the claim's error names the sequencer's node.
 
 // run opens one pipe after the other, as long as requests wait for one.
 func (d *sender) run() {
@@ -45,10 +45,11 @@ type route struct {
 	service *Service
 	last    replication.NodeID // the node of the last pipe
 	why     *engine.Error      // why the last pipe has ended
-	broken  int                // how many in a row have not ended cleanly
+	broken  int                // how many consecutive pipes have broken
 
-	misses   map[replication.NodeID]int // for each node, how many pipes to it have broken before they were ready
-	failures map[replication.NodeID]int // and how many have ended since the last answer, without naming another holder
+	misses map[replication.NodeID]int // for each node, how many pipes to it have broken before they were ready
+	// failures counts each node's pipes that have ended since the last answer, unless they named another holder.
+	failures map[replication.NodeID]int
 }
 
 func newRoute(s *Service) *route {
@@ -62,7 +63,7 @@ func newRoute(s *Service) *route {
 type attempt struct {
 	node    replication.NodeID // of the sequencer
 	hop     replication.NodeID // the node to dial; it differs from node for a detour
-	timeout time.Duration      // for a pipe to another node to get ready
+	timeout time.Duration      // how long a pipe to another node may take to become ready
 }
 
 func (r *route) note(p *pipe) {
@@ -91,8 +92,8 @@ func (r *route) note(p *pipe) {
 // claimTurn is how long a member delays its claim for each member that precedes it in the configuration.
 const claimTurn = 20 * time.Millisecond
 
-// turn returns how long this node lets other members go first. When a sequencer dies, all notice that together, and
-// claims that collide take ten times as long.
+// turn returns how long this node waits before it claims the stream, so that earlier members go first. When a
+// sequencer dies, all nodes notice at the same time, and claims that collide take ten times as long.
 func (r *route) turn(stream replication.StreamID) time.Duration {
 	if r.broken == 0 {
 		return 0
@@ -123,7 +124,7 @@ func (r *route) candidate(desc state.Desc) replication.NodeID {
 	cfg := &r.service.cfg
 	isAway := func(n replication.NodeID) bool { return n != cfg.Self && !cfg.Peers.Responsive(n) }
 	members := desc.Config.Nodes()
-	first := cfg.Random() % uint64(len(members)) // among equals
+	first := cfg.Random() % uint64(len(members)) // break ties at random
 	members = slices.Concat(members[first:], members[:first])
 	cfg.Catalog.Snapshot().NearestFirst(cfg.Self, members)
 	return slices.MinFunc(members, func(a, b replication.NodeID) int {
@@ -135,7 +136,8 @@ func (r *route) candidate(desc state.Desc) replication.NodeID {
 	})
 }
 
-// startTrips is how many round trips a pipe needs at most to a sequencer that has to claim its stream first.
+// startTrips is the most round trips that a pipe needs to become ready, if the sequencer has to claim its stream
+// first.
 const startTrips = 6
 
 // serve opens a pipe to a node, and returns it when it has ended.
@@ -179,7 +181,7 @@ const maxSilence = time.Minute
 //
 // A sequencer whose node answers gets one lease to notice that it is replaced. It then ends the pipe cleanly (S4).
 func (d *sender) watch(p *pipe, hop replication.NodeID) {
-	for trusted := time.Now(); ; { // when the sequencer last did not seem lost
+	for trusted := time.Now(); ; { // the last time at which the sequencer seemed alive
 		var again <-chan time.Time
 		switch silence, owes := p.silence(); {
 		case !owes || p.local():
@@ -210,8 +212,9 @@ func (d *sender) watch(p *pipe, hop replication.NodeID) {
 	}
 }
 
-// lost reports whether the sequencer of a silent pipe is gone: the members have turned to another node, or its own
-// node does not answer, and has long stopped renewing its lease. A sequencer that is merely slow keeps its pipes.
+// lost reports whether the sequencer of a silent pipe is gone. It is gone if the members have accepted another node's
+// claim, or if its node does not answer and has long stopped renewing the lease. A sequencer that is merely slow
+// keeps its pipes. answers reports whether the sequencer's node has answered the request for its status.
 func (d *sender) lost(p *pipe) (lost, answers bool) {
 	cfg := &d.service.cfg
 	desc, ok := cfg.Catalog.Snapshot().StreamByID(d.stream)
@@ -233,7 +236,7 @@ func (d *sender) lost(p *pipe) (lost, answers bool) {
 	}), answers
 }
 
-// refuseRenamed fails the waiting requests whose names do not mean the stream any more.
+// refuseRenamed fails the waiting requests whose names no longer refer to the stream.
 func (d *sender) refuseRenamed() {
 	d.refuse(func(r *request) *engine.Error { r.checksName = true; return nil })
 	ctx, cancel := context.WithTimeout(d.service.closing, d.service.quorumTimeout())

@@ -12,9 +12,16 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// sender has the unanswered requests of this node's sessions for one stream, in the order of their arrival: first
-// those in doubt or in the pipe, then those that wait for one. While there is a pipe, a session puts its request in by
-// itself. The sender's goroutine only opens pipes and watches them (route.go).
+// sender holds the unanswered requests of all of this node's sessions for one stream, and keeps them in their order
+// of arrival. There is one sender per node and stream, so the sessions share one pipe and their requests travel in
+// batches.
+//
+// A request starts in waiting. It moves to sent when it enters the pipe, and usually leaves from there with its
+// answer. If the sequencer sets the request aside, it moves to aside. If the pipe breaks, it moves to doubt, and
+// perhaps from there to overdue. If the sequencer turns out not to have taken the request, it returns to waiting.
+//
+// While a pipe is ready, the goroutine of a session puts its request into the pipe directly. The sender's own
+// goroutine only opens pipes and watches them (route.go).
 type sender struct {
 	service *Service
 	stream  replication.StreamID
@@ -27,7 +34,7 @@ type sender struct {
 	aside   asideRequests
 	sent    fifo[*request]
 	waiting []*request
-	bytes   int           // of all requests in the five lists above
+	bytes   int           // the total size of the requests in the five lists above
 	room    chan struct{} // closed when bytes falls; nil while no session waits for that
 	timer   *time.Timer   // calls expire
 	due     time.Time     // when the timer fires; zero if it is not set
@@ -35,7 +42,7 @@ type sender struct {
 	ring    func()        // the latest Request.Ring
 	asleep  bool          // the goroutine waits for wake
 	started bool          // the goroutine runs
-	retired bool          // it has ended, and the service has forgotten the sender
+	retired bool          // the goroutine has ended, and the service has forgotten the sender
 }
 
 var (
@@ -43,7 +50,8 @@ var (
 	errWaited  = errors.New("the sender had no room")
 )
 
-// add takes a request. If there is no room for it, it waits until there may be, and returns errWaited.
+// add accepts a request. If the sender is at its limit of bytes, add waits until some are released, and returns
+// errWaited so that the caller tries again.
 func (d *sender) add(ctx context.Context, r *request) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -154,7 +162,8 @@ func (d *sender) signalRoomLocked() {
 	}
 }
 
-// refuseLocked fails the waiting requests for which reason returns an error, and those behind a failed one.
+// refuseLocked fails the waiting requests for which reason returns an error, and those that follow a failed request
+// of their session.
 func (d *sender) refuseLocked(reason func(*request) *engine.Error) {
 	d.waiting = slices.DeleteFunc(d.waiting, func(r *request) bool {
 		why := reason(r)
@@ -191,7 +200,7 @@ func (d *sender) giveUpLocked(why *engine.Error) {
 	d.refuseLocked(func(*request) *engine.Error { return why })
 }
 
-// expireAtLocked makes sure that expire runs at a time, or before.
+// expireAtLocked makes sure that expire runs no later than at.
 func (d *sender) expireAtLocked(at time.Time) {
 	if !d.due.IsZero() && !at.Before(d.due) {
 		return
@@ -204,7 +213,8 @@ func (d *sender) expireAtLocked(at time.Time) {
 	}
 }
 
-// expire answers the requests whose time is over. Those in sent stay there, since answers are matched by order.
+// expire fails the requests that have timed out. Such requests remain in sent, because answers are matched with
+// requests by their order.
 func (d *sender) expire() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -257,7 +267,7 @@ func (d *sender) retire() bool {
 	if d.service.closing.Err() != nil {
 		d.giveUpLocked(refusal(engine.KindShuttingDown, ""))
 	}
-	// Requests whose clients have gone may have no timeout that would remove them.
+	// Drop the requests whose clients have gone. They may have no timeout that would remove them.
 	d.leaveUnknownLocked((*request).behind)
 	d.refuseLocked(func(*request) *engine.Error { return nil })
 	if len(d.waiting) > 0 || d.doubt != nil || len(d.overdue.list) > 0 {

@@ -11,7 +11,7 @@ import (
 // They have a limit of their own, or else a bulk load of archived keys would take all room from the other sessions.
 type asideRequests struct {
 	byTicket map[uint64]*request
-	sessions map[*Session]int // how many each has
+	sessions map[*Session]int // the number of requests that each session has aside
 	bytes    int
 }
 

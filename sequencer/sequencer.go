@@ -12,37 +12,48 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// sequencer holds one claim of a shared stream. Its goroutine takes all requests that have arrived, from all nodes, and
-// decides and appends them one by one, without waiting for their commits. Its state lasts no longer than the claim.
+// sequencer orders and appends the requests for one shared stream. It holds the stream's claim on behalf of all
+// sessions in the cluster. It goes through three phases: claiming the stream, serving requests, and stopping.
+//
+// The sequencer's goroutine repeatedly takes all requests that have arrived, from all nodes, as one batch. It decides
+// each request, which means that it checks the request and assigns versions, and then starts the append. It does not
+// wait for the commit before it decides the next request, so many appends are in flight at once. The flight holds
+// each answer back until the entries that the decision depends on are committed. A second goroutine, keep, renews the
+// lease.
+//
+// Nothing in a sequencer is durable, and its state lasts no longer than the claim. A successor learns what it needs
+// from the log, the index of keys and the catalog.
 type sequencer struct {
 	service  *Service
 	stream   replication.StreamID
-	ctx      context.Context // ends when it has to stop; the cause says why
+	ctx      context.Context // ends when the sequencer has to stop; the cause says why
 	stop     context.CancelCauseFunc
-	wake     chan struct{} // signals jobs, news for those that are aside, or a failure of the flight
+	wake     chan struct{} // signals new jobs, news for jobs that are aside, or a failed append
 	flight   flight
 	transfer transfer
 
 	caretaker caretaker
 	begun     chan struct{} // closed when its claim has succeeded or failed
 
-	// These are set before it serves.
+	// These fields are set before the sequencer begins to serve.
 	claim *engine.Claim
-	desc  state.Desc // as it was then
+	desc  state.Desc // the stream's description at the time of the claim
 
-	// Only its goroutine uses these.
-	next     replication.EntryID // the id of the next entry
-	period   uint64              // the lease's period in which it last looked the stream up afresh
-	versions *versions           // nil if the stream has no key
+	// Only the sequencer's goroutine uses these fields.
+	next replication.EntryID // the id of the next entry
+	// period is the period of the lease in which the sequencer last confirmed the stream's description (S6).
+	period   uint64
+	versions *versions // nil if the stream has no key
 	aside    aside
 	marks    marks
 	counter  *counter      // nil before the first draw
-	columns  *state.Schema // as they were when the batch had arrived
-	mark     state.Mark    // likewise
+	columns  *state.Schema // the stream's columns when the current batch arrived
+	mark     state.Mark    // the stream's mark when the current batch arrived
 
-	sendersVersion replication.EntryID // the newest catalog that a request has come with; see versions.compare
+	// sendersVersion is the newest catalog version that a request has carried; see versions.compare.
+	sendersVersion replication.EntryID
 
-	// These tell keep that the lease is needed.
+	// These fields tell the goroutine keep that the lease is still needed.
 	deciding atomic.Bool   // the goroutine has a batch or jobs aside, or its Dispatcher has timers
 	worked   atomic.Bool   // the goroutine has had a batch since keep last looked
 	stirred  chan struct{} // signals that worked was set
@@ -115,7 +126,7 @@ func (q *sequencer) serve() error {
 	return err
 }
 
-// nextBatch waits for a signal, and returns the jobs that have arrived. It takes over the previous batch.
+// nextBatch waits for a signal, and returns the jobs that have arrived. It recycles the memory of the previous batch.
 func (q *sequencer) nextBatch(previous []job) (batch []job, err error) {
 	spareJobs.put(previous)
 	select {
@@ -131,7 +142,7 @@ func (q *sequencer) nextBatch(previous []job) (batch []job, err error) {
 	return batch, nil
 }
 
-// continueLog makes the claim's log the state of the sequencer. All of it must be committed.
+// continueLog resets the sequencer's state to the end of the claim's log. All entries of that log must be committed.
 func (q *sequencer) continueLog() {
 	q.next = q.claim.Next()
 	q.versions = newVersions(q)
@@ -160,14 +171,15 @@ func (q *sequencer) beginDeciding() {
 	q.stir()
 }
 
-// stir tells keep that the lease is needed.
+// stir tells the goroutine keep that the lease is still needed.
 func (q *sequencer) stir() {
 	if !q.worked.Swap(true) {
 		signal(q.stirred)
 	}
 }
 
-// decideInParts bounds the memory for the keys of a batch, which may be empty.
+// decideInParts decides a batch, which may be empty. It splits a large batch into parts, to bound the memory for
+// their keys.
 func (q *sequencer) decideInParts(batch []job) error {
 	for {
 		part := batch
@@ -240,7 +252,7 @@ func (q *sequencer) consider(j *job, name string) error {
 	return q.setAside(j)
 }
 
-// refuse returns why j must not be taken for the stream that has this name now, or nil. A refusal ends the whole pipe,
+// refuse returns why j must not be taken, or nil. name is the stream's current name. A refusal ends the whole pipe,
 // so that the session's next request is not taken either.
 func (j *job) refuse(name string) (why *engine.Error) {
 	switch {

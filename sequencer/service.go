@@ -30,11 +30,12 @@ type Config struct {
 	Random   func() uint64
 	Logger   *slog.Logger
 
-	PipeBytes  int           // limit of this node's unanswered requests for one stream; 0 is 8 MiB
-	CacheBytes int           // limit of the versions that this node's sequencers remember together; 0 is 32 MiB
-	WorkBytes  int           // limit of the keys of the large batches that they decide at the same time; 0 is 128 MiB
-	IdleAfter  time.Duration // a sequencer without requests or steady reads ends after this time; 0 is 30 s
-	Steady     Steady        // zero is 16 times, for half a second
+	PipeBytes  int // limit of this node's unanswered requests for one stream; 0 is 8 MiB
+	CacheBytes int // CacheBytes limits the key caches of all of this node's sequencers together; 0 is 32 MiB
+	// WorkBytes limits the memory for the keys of all large batches that are being decided; 0 is 128 MiB.
+	WorkBytes int
+	IdleAfter time.Duration // a sequencer without requests or steady reads ends after this time; 0 is 30 s
+	Steady    Steady        // zero is 16 times, for half a second
 }
 
 // Peers opens pipes to other nodes, where they are passed to Service.Serve.
@@ -44,13 +45,21 @@ type Peers interface {
 	Responsive(replication.NodeID) bool
 }
 
-// Service runs the senders and sequencers of one node. Both exist only while their stream is in use. Any goroutine
-// may call it.
+// Service is the entry point of this package on one node. It has two jobs. For each shared stream to which the node's
+// sessions append, it runs a sender, which gets their requests to the stream's sequencer. For each shared stream
+// whose claim the node holds, it runs that sequencer.
+//
+// For example, a client of node B inserts a row into a table whose sequencer is on node A. The client's Session
+// passes the request to B's sender for the table. The sender forwards the request through a pipe, which A's Service
+// accepts in Serve and attaches to its sequencer. If the table has no sequencer yet, the first pipe starts one.
+//
+// Senders and sequencers are created on demand, and end when their stream is no longer in use, so an idle table costs
+// neither goroutines nor lease renewals. A Service is safe for concurrent use.
 type Service struct {
 	Readers *Readers
 
 	cfg      Config
-	process  uint64        // tells this process's pipes from those of the node's earlier ones
+	process  uint64        // a random id that distinguishes this process's pipes from those before a restart
 	pipes    atomic.Uint64 // how many pipes it has opened
 	sessions atomic.Uint64 // the last number of a Session or a Block
 	memory   *keyMemory
@@ -60,7 +69,8 @@ type Service struct {
 
 	positions keptPositions
 
-	mu         sync.Mutex // guards what follows, and is held while closing ends. No other lock is taken under it
+	// mu guards the fields below, and is held while closing is canceled. No other lock is taken while it is held.
+	mu         sync.Mutex
 	senders    map[replication.StreamID]*sender
 	sequencers map[replication.StreamID]*sequencer
 }
@@ -95,7 +105,8 @@ func (s *Service) followCatalog() {
 		s.mu.Lock()
 		all := slices.Collect(maps.Values(s.sequencers))
 		s.mu.Unlock()
-		slices.SortFunc(all, func(a, b *sequencer) int { return cmp.Compare(a.stream, b.stream) }) // so that a seed repeats its run
+		// Sort, so that simulated runs are repeatable.
+		slices.SortFunc(all, func(a, b *sequencer) int { return cmp.Compare(a.stream, b.stream) })
 		for _, q := range all {
 			q.review()
 		}
@@ -172,7 +183,7 @@ func (s *Service) existingSequencer(id replication.StreamID) *sequencer {
 	return s.sequencers[id]
 }
 
-// nameOf returns the name of a node, for people.
+// nameOf returns the name of a node, for error messages.
 func (s *Service) nameOf(id replication.NodeID) string {
 	n, _ := s.cfg.Catalog.Snapshot().NodeByID(id)
 	return n.Name

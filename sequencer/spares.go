@@ -23,7 +23,8 @@ func (s *spares[T]) take() []T {
 	return nil
 }
 
-// put clears a slice, and takes it over. It drops a very large one, which small batches would keep in use for ever.
+// put clears a slice and keeps it for reuse. It drops a very large slice, which small batches would otherwise keep
+// alive for ever.
 func (s *spares[T]) put(list []T) {
 	if bytes := uintptr(cap(list)) * reflect.TypeFor[T]().Size(); bytes > 0 && bytes <= 4<<20 {
 		clear(list)

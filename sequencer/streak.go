@@ -14,8 +14,8 @@ type streak struct {
 	count       int
 }
 
-// add counts an event. If that makes the streak steady, add returns true, and the next event begins a new streak. So does
-// an event after a pause of more than maxPause.
+// add counts an event, and returns true if the streak has now lasted long enough to be steady. The next event then
+// begins a new streak. An event after a pause of more than maxPause also begins a new streak.
 func (s *streak) add(now time.Time, maxPause time.Duration, steady Steady) bool {
 	if s.count == 0 || now.Sub(s.last) > maxPause {
 		s.first, s.count = now, 0

@@ -7,7 +7,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// confirmTrim returns nil if the keys of the entries below first are free (S17). Hearing of their trim is not enough:
+// confirmTrim returns nil once the trim of the entries below first is durable on a majority. Only then may their keys
+// be used again (S17). It is not enough that the sequencer has heard of the trim:
 //
 //  1. A trim reaches only C, and fails. The sequencer on A hears of it.
 //  2. A client repeats an INSERT whose entry is trimmed on C. The sequencer appends the row again.

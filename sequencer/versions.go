@@ -10,16 +10,19 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// versions decides the requests for a stream with keys. Only the sequencer's goroutine uses it.
+// versions decides the requests for a stream with keys: it assigns versions to rows, and finds conflicts. Each batch
+// is first loaded, which brings the latest entries of its key values into the caches. Each job then updates the
+// caches row by row, and undoes those updates if it has a conflict or is a dry run. Only the sequencer's goroutine
+// uses versions.
 type versions struct {
 	sequencer *sequencer
-	keys      []*key // only the first can have versions above 1, and rows that give theirs
+	keys      []*key // only keys[0] can have versions above 1, or rows that give a version
 	fetcher   *fetcher
 
 	caches caches
 
-	rows []parsed // of all jobs of the current batch
-	undo []change // of the current job
+	rows []parsed // the parsed keys of all jobs of the current batch
+	undo []change // the changes that the current job has made to the caches
 
 	// Small requests share blocks of memory. A block must have no pointers, or it would keep the rows of earlier requests.
 	freeBytes    []byte
@@ -46,8 +49,8 @@ func (v *versions) close() {
 	v.caches.close()
 }
 
-// load parses a batch, and brings all its values into the caches, usually with one look-up for each key. Those that need
-// the archive stay unknown. After an error v is useless.
+// load parses a batch, and brings all its values into the caches, usually with one look-up for each key. Those that
+// need the archive stay unknown. After an error, v must not be used again.
 func (v *versions) load(ctx context.Context, batch []job) error {
 	q := v.sequencer
 	values := v.caches.beginBatch(ctx, batch)
@@ -116,7 +119,8 @@ func (v *versions) decide(ctx context.Context, j *job, result *Result) ([][]byte
 			return nil, err
 		}
 		j.DryRun = j.DryRun || (j.MustCompare && result.Unchecked)
-		// A unique key identifies its row. After a trim, rows of a true retry may look new.
+		// Reject a partial retry, with two exceptions. A unique key identifies its row, so the repeated row is a true
+		// retry. And after a trim, some rows of a true retry may look new.
 		if wrong == nil && len(accepted) > 0 && !v.keys[0].unique && !result.Unchecked {
 			wrong = v.partialRetry(j, repeated)
 		}
@@ -178,8 +182,9 @@ func (v *versions) partialRetry(j *job, repeated []int) *conflict {
 	return nil
 }
 
-// assign gives the rows of a job their versions, in the cache too. repeated lists the rows that are skipped only if
-// their entries have the same data.
+// assign gives the rows of a job their versions, and records those in the caches. repeated lists the rows whose
+// versions already exist. The caller must compare them with their entries, since they are skipped only if the data
+// are equal.
 func (v *versions) assign(j *job, result *Result) (accepted [][]byte, repeated []int, wrong *conflict) {
 	accepted = make([][]byte, 0, len(j.Rows))
 	for i, data := range j.Rows {
@@ -212,9 +217,9 @@ func (v *versions) assign(j *job, result *Result) (accepted [][]byte, repeated [
 	return accepted, repeated, nil
 }
 
-// isSkipped reports whether a row is skipped without a comparison, because one of its keys exists.
-// With SkipSame, a row that gives its version is never skipped here: its client asks whether the row is a retry, and a
-// clash with another row's further key must not look like a yes.
+// isSkipped reports whether a row is skipped without a comparison, because one of its keys exists. With SkipSame, a
+// row that gives its version is never skipped here: the client wants to know whether the row is a retry, and a
+// conflict with another row's further key must not be mistaken for one.
 func isSkipped(keys []parsed, mode OnConflict) bool {
 	anyKey := mode == SkipSame && keys[0].given == 0
 	for _, p := range keys {
@@ -240,7 +245,8 @@ func (p parsed) nextVersion(mode OnConflict) (version int64, refused engine.Kind
 	return cmp.Or(p.given, next), 0
 }
 
-// withVersion returns a copy. The request keeps its row: it goes to another sequencer if the engine refuses this append.
+// withVersion returns a copy of a row with its version filled in. The request keeps the original, because it goes to
+// another sequencer if the engine refuses this append.
 func (v *versions) withVersion(data []byte, offset int, version int64) []byte {
 	out := allocate(&v.freeBytes, len(data), 16<<10)
 	copy(out, data)

@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Witness names a row of a request that no other request has, because a value was generated for it. So the log can show
-// that the request was appended (S15). The zero Witness names none.
+// Witness names a row of a request that no other request has, because a value was generated for it. So the log can
+// show that the request was appended (S15). The zero Witness names no row.
 type Witness struct {
 	Row   int // an index of Request.Rows
 	Value Generated
@@ -30,11 +30,11 @@ const (
 // the beginning of a group.
 type recognizer struct {
 	schema     *state.Schema
-	byFirstRow map[uint64][]*request // by its digest
-	groups     map[*request][]Result // those that equal each request
+	byFirstRow map[uint64][]*request // the requests, by the digest of their first row
+	groups     map[*request][]Result // the groups that equal each request
 
-	group      Result     // the current one, so far; zero between two groups
-	candidates []*request // those that begin with its entries
+	group      Result     // the group being read; zero between two groups
+	candidates []*request // the requests whose first rows equal the entries of group
 }
 
 func newRecognizer(schema *state.Schema) *recognizer {
@@ -87,7 +87,7 @@ func (s search) ownGroups(ctx context.Context, c *recognizer, sentAfter map[*req
 	for r, groups := range c.groups {
 		groups = slices.DeleteFunc(groups, func(g Result) bool { return g.First <= sentAfter[r] || !s.isBrokenTerm(g.Term) })
 		switch {
-		case len(groups) != 1: // of two, one is a copy that a client has made
+		case len(groups) != 1: // if there are two, one is a copy that a client has made
 		case r.Witness.Value == RandomUUID, fresh.DrawnOnce(s.stream, numberOf(c.schema, r.Rows[r.Witness.Row])):
 			own[r] = groups[0]
 		}
@@ -95,8 +95,8 @@ func (s search) ownGroups(ctx context.Context, c *recognizer, sentAfter map[*req
 	return own, nil
 }
 
-// isBrokenTerm reports whether the claim of the broken pipe can have had a term. The claim may have risen to a later
-// term than it has announced, but not to the term of a successor on another node.
+// isBrokenTerm reports whether the claim behind the broken pipe may have written in the given term. That claim may
+// have moved on to a later term than it announced, but not to the term of a successor on another node.
 func (s search) isBrokenTerm(term replication.Term) bool {
 	return s.broken.term.Load() <= uint64(term) && (uint64(term) < s.next.term.Load() || s.next.node == s.broken.node)
 }

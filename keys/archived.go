@@ -9,8 +9,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Each archived candidate costs a request of about 100 ms. A look-up knows its candidates in advance, so it hands them all
-// to the archive, which fetches them in parallel.
+// Reading a candidate from the archive takes about 100 ms. A look-up knows its candidates in advance, so it hands
+// them all to the archive, which fetches them in parallel.
 
 // lastEvicted returns the last entry that this node knows to be only in the archive; 0 if there is none.
 func (x *Index) lastEvicted(id replication.StreamID) replication.EntryID {
@@ -23,7 +23,7 @@ func (x *Index) lastEvicted(id replication.StreamID) replication.EntryID {
 	return min(archived, max(local.First, 1)-1)
 }
 
-// readEvicted moves the first candidates, which are evicted, to received.
+// readEvicted reads the next candidates, which are evicted, from the archive into s.received.
 func (s *scanner) readEvicted(ctx context.Context) error {
 	ids := s.candidates
 	if s.order != descending {
@@ -36,7 +36,8 @@ func (s *scanner) readEvicted(ctx context.Context) error {
 	last := ids[len(ids)-1]
 	entries, err := s.archived.Read(ctx,
 		engine.ArchiveRun{From: min(ids[0], last), To: max(ids[0], last), Descending: s.req.Descending, Only: ids})
-	if engine.KindOf(err) == engine.KindTrimmed && s.req.Pin != nil { // a scan finds hidden entries too
+	// Fall back to a scan, which also finds the trimmed entries that the pin keeps.
+	if engine.KindOf(err) == engine.KindTrimmed && s.req.Pin != nil {
 		s.read(s.nextRun())
 		return nil
 	}
@@ -50,9 +51,9 @@ func (s *scanner) readEvicted(ctx context.Context) error {
 	return nil
 }
 
-// ReadNewest returns the newest entry of each key within bounds, as far as the index on this node tells at once. It
-// may leave out any key, and fails with KindTrimmed after a trim. A descending look-up would find all keys, but on its
-// way to the last of them it would also read the older entries of the others.
+// ReadNewest returns the newest entry of each key within bounds, using only this node's index. It may leave out any
+// key, and fails with KindTrimmed after a trim. A descending look-up would find all keys, but on its way to the last
+// of them it would also read the older entries of the others.
 func (x *Index) ReadNewest(ctx context.Context, req Request, bounds engine.Bounds) engine.Scanner {
 	req.From, req.Descending = bounds.First, true
 	s := x.newScanner(req, req.within(bounds))

@@ -16,11 +16,11 @@ import (
 const pieceBytes = 256 << 10
 
 var (
-	// segmentCall asks for the name of the file of a segment.
+	// segmentCall asks a member for the file name of the segment that covers an entry.
 	segmentCall = rpc.Declare[segmentRequest, string]("index/segment", rpc.Fixed, rpc.Text)
-	// keySegmentCall is segmentCall for the index of a stream's key.
+	// keySegmentCall is like segmentCall, for the index of a stream's key.
 	keySegmentCall = rpc.Declare[segmentPlace, string]("keys/segment", rpc.Fixed, rpc.Text)
-	// fileCall asks for a piece of such a file.
+	// fileCall asks for a piece of a segment's file.
 	fileCall = rpc.Declare[fileRequest, []byte]("keys/file", rpc.AtMost(1<<10, codeFileRequest), rpc.Bytes)
 )
 
@@ -90,7 +90,8 @@ func (x *Index) serveKeySegment(ctx context.Context, place segmentPlace) (string
 	return x.serveSegment(ctx, segmentRequest{Place: place, Index: segment.Key})
 }
 
-// serveSegment answers segmentCall. It checks the segment first, or else the caller would copy a bad one again and again.
+// serveSegment answers segmentCall. It checks the segment first, because otherwise the caller would copy a bad
+// segment again and again.
 func (x *Index) serveSegment(ctx context.Context, req segmentRequest) (string, error) {
 	s, entry, after := x.stream(req.Place.Stream, req.Index), req.Place.Entry, req.Place.After
 	if s == nil {

@@ -10,30 +10,34 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Definition says how an index is derived from entries. This package knows no SQL, so it gets a function.
+// Definition says how an index is derived from entries. This package knows no SQL, so the caller supplies a function
+// that computes each entry's value.
 type Definition struct {
 	// Fingerprint must change with anything that changes the other fields or the evaluator's results. Files and
-	// look-ups name it, so they never mix two definitions.
+	// look-ups carry the fingerprint, so they never mix two definitions.
 	Fingerprint segment.Fingerprint
 	Summarized  int // as in segment.Segment
 	// NewEvaluator returns an evaluator for one goroutine. It is not used again once ctx has ended.
 	NewEvaluator func(ctx context.Context) Evaluator
-	// Plain says that an evaluation only decodes columns, so that a look-up may do it for the newest entries.
+	// Plain says that an evaluation only decodes columns. It is then cheap enough for a look-up to evaluate the
+	// newest entries itself (newest.go).
 	Plain bool
-	// InTurns returns the context in which a part of the index is built, and a function to call afterwards. With nil,
-	// building takes no turns.
+	// InTurns makes the building of the index share the processor with other work (package turn). It returns the
+	// context in which to build one part, and a function to call afterwards. If InTurns is nil, building does not
+	// yield.
 	InTurns func(context.Context) (_ context.Context, done func())
 
-	column int // of the key
+	column int // the key's column; 0 for other indexes
 }
 
-// Evaluator sets v, which is zero, to what an index keeps of an entry. It must not use the entry afterwards.
+// Evaluator computes what an index keeps of an entry, and stores that in v, which is zero at first. It must not
+// retain the entry.
 type Evaluator func(e *replication.Entry, v *segment.Value)
 
 // Definer returns the definitions of a stream's indexes.
 type Definer func(state.Desc) []Definition
 
-// Define begins to build the indexes other than keys. Only the first call counts.
+// Define starts building the indexes other than those of keys. Calls after the first have no effect.
 func (x *Index) Define(define Definer) {
 	x.defined.Do(func() {
 		x.running.Go(func() { x.others.run(x.catalog.Snapshot, define, othersPause) })
@@ -59,7 +63,8 @@ func keyDefinition(column int) Definition {
 	return Definition{column: column, Plain: true, NewEvaluator: func(context.Context) Evaluator { return hash }}
 }
 
-// keyOf returns the stored bytes of an entry's key; nil if the entry is no row with a key, which no writer appends.
+// keyOf returns the stored bytes of an entry's key. It returns nil if the entry is not a row with a key, which no
+// writer should append.
 func keyOf(e *replication.Entry, column int) []byte {
 	key, err := row.Field(e.Data, column)
 	if err != nil {

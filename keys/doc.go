@@ -9,6 +9,8 @@
 //	segments   |-------------------------|----------|---|--|
 //	look-up    <-------------- candidates ----------------> <--- newest --->
 //
+// A candidate is an entry that may have the wanted value. An index may yield too many candidates, but never too few.
+//
 // Two checks make sure that the index hides no entry:
 //
 //   - Each block of a file has a checksum. A damaged segment is discarded with all after it, and built again.
@@ -37,4 +39,6 @@
 //	member.go   a look-up on another node
 //
 // docs/concepts.md explains the terms.
+//
+// To test it: go test ./keys/...
 package keys

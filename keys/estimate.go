@@ -11,8 +11,8 @@ import (
 // estimateTime is how long an estimate waits for a member. A wrong estimate only makes a query slower.
 const estimateTime = time.Second
 
-// Estimate returns about how many candidates the Filter of a request has, and reads none of them. It plans the first part
-// of the look-up, and assumes that the others are like it. If no index tells, all entries are candidates.
+// Estimate returns about how many candidates a request's Filter has, without reading them. It plans the first part of
+// the look-up, and assumes that the other parts are similar. If no index helps, all entries count as candidates.
 func (x *Index) Estimate(ctx context.Context, req Request, bounds engine.Bounds) int64 {
 	s := x.readWithin(req, bounds)
 	defer s.Close()
@@ -28,7 +28,7 @@ func (x *Index) Estimate(ctx context.Context, req Request, bounds engine.Bounds)
 	return int64(float64(found) * float64(s.rest.len()) / float64(max(s.order.upTo(s.rest, s.planned).len(), 1)))
 }
 
-// askForRuns replaces the planned part with that of a member, if one answers.
+// askForRuns asks a member to plan the first part, and uses that plan instead of the local one if the member answers.
 func (s *scanner) askForRuns(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, estimateTime)
 	defer cancel()

@@ -12,9 +12,9 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// The index keeps covering entries that were evicted to the archive. A member that lacks that part, a new one above all,
-// copies it from another member (copy.go), or else reads the archive. Either may take long, so it happens beside the
-// rounds.
+// The index keeps covering entries that were evicted to the archive. A member that lacks that part of the index,
+// typically a new member, copies it from another member (copy.go), or else builds it from the archive. Either may
+// take long, so it happens in a separate goroutine, outside the builder's rounds.
 
 const (
 	// fetchesAtOnce is how many indexes of one builder fetch their evicted part at the same time.
@@ -23,7 +23,7 @@ const (
 	fetchTimeout = 5 * time.Minute
 )
 
-// fetch begins to index some evicted entries. first is the lowest entry that the stream keeps.
+// fetch starts a goroutine that indexes the evicted entries in next. first is the lowest entry that the stream keeps.
 func (s *stream) fetch(next span, first replication.EntryID) {
 	x, b := s.index, s.builder()
 	s.fetching.Store(true)
@@ -39,7 +39,7 @@ func (s *stream) fetch(next span, first replication.EntryID) {
 		} else {
 			s.note(s.build(ctx, next, first, func(run node.ScanRequest) node.Scanner { return s.scanEvicted(ctx, run) }))
 		}
-		if x.stream(s.id, s.fingerprint) != s { // it has left this node meanwhile
+		if x.stream(s.id, s.fingerprint) != s { // the index was removed from this node meanwhile
 			s.retain(func(segment.Segment) bool { return false })
 		}
 	})
@@ -50,7 +50,7 @@ func (s *stream) scanEvicted(ctx context.Context, run node.ScanRequest) node.Sca
 	return boundScanner{s.index.cfg.Engine.ReadWithin(req, engine.Bounds{Commit: run.To}), ctx}
 }
 
-// boundScanner makes a node.Scanner of an engine.Scanner.
+// boundScanner adapts an engine.Scanner to node.Scanner, by binding it to a context.
 type boundScanner struct {
 	engine.Scanner
 	ctx context.Context
@@ -58,8 +58,9 @@ type boundScanner struct {
 
 func (b boundScanner) Next() bool { return b.Scanner.Next(b.ctx) }
 
-// evictedPosition returns the position that the stream has at the evicted end of a segment. It seldom needs the store:
-// only a recovery gives an id to another entry, and an index that is up to date ends where the archive does.
+// evictedPosition returns the stream's position at the last entry of a segment, when that entry has been evicted. It
+// seldom has to read the archive: only a recovery can give an id to another entry, and an index that is up to date
+// ends where the archive does.
 func (s *stream) evictedPosition(ctx context.Context, end replication.Position, archived engine.Archived) (replication.Position, error) {
 	switch lost, abandoned := s.index.lost(s.id).At(end.ID); {
 	case end.ID == archived.Last.ID:

@@ -9,9 +9,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// filterCall asks a member for the next candidates of a filter. The member returns the entries of scattered candidates,
-// as for lookUpCall. For long runs and evicted entries it returns only the runs, because the node that asks reads those
-// faster by itself. A member that lacks an index with the filter's fingerprint names all entries.
+// filterCall asks a member for the next candidates of a filter. The member returns the entries of scattered
+// candidates, as for lookUpCall. For long runs and evicted entries it returns only the runs, because the node that
+// asks reads those faster by itself. A member that lacks an index with the filter's fingerprint returns all entries
+// as candidates.
 var filterCall = rpc.Declare[filterQuestion, memberPart]("index/read", rpc.JSON, codePartWithRuns)
 
 func codePartWithRuns(c *rpc.Coder, p *memberPart) {
@@ -32,7 +33,7 @@ type filterQuestion struct {
 	Descending   bool
 	Most, Stride int // as in filtering
 	Filter       Filter
-	// OnlyRuns asks the member to name all candidates.
+	// OnlyRuns asks the member to return all candidates as runs, and no entries.
 	OnlyRuns bool `json:",omitempty"`
 }
 

@@ -10,16 +10,18 @@ import (
 
 // filtering is the state of a look-up with a Filter.
 type filtering struct {
-	runs []span // of the part, in the order of reading, after its candidates
-	most int    // about how many runs the part may have. It starts small, since the reader may need only a few entries
-	// stride is how many candidates the part may have, while the reader's Cutoff moves; otherwise 0.
+	runs []span // the remaining runs of the current part, in reading order; they follow the candidates
+	// most is about how many runs a part may have. It starts small, since the reader may need only a few entries.
+	most int
+	// stride is how many candidates a part may have, if the request has a Cutoff; otherwise 0. Short parts let the
+	// next part use a stricter cutoff.
 	stride int
 }
 
-// shortRun is the length up to which the entries of a run are picked together with those of other runs.
+// shortRun is the greatest length of a run whose entries are read as single candidates, instead of with a scan.
 const shortRun = 32
 
-// planFiltered is plan for a Filter.
+// planFiltered implements plan for a look-up with a Filter.
 func (s *scanner) planFiltered(ctx context.Context) error {
 	batch, f := s.index.cfg.Batch, *s.req.Filter
 	s.most = min(max(4*s.most, batch/4, 1), searchBatches*batch)
@@ -53,7 +55,7 @@ func (s *scanner) nextStride() int {
 
 func (s *scanner) usualStride() int { return max(s.index.cfg.Batch/4, 1) }
 
-// sift takes the next part from the indexes on this node. It reports whether one of them is so far behind that a
+// sift plans the next part with the indexes on this node. It reports whether one of them is so far behind that a
 // member should be asked instead.
 func (s *scanner) sift(ctx context.Context, f *Filter) (lacks bool) {
 	q := sifting{scan: s, part: s.rest, enough: s.most}
@@ -101,10 +103,10 @@ func (s *scanner) rarestFirst(ctx context.Context, f Filter) *Filter {
 	return &f
 }
 
-// keepRuns makes the part end with its first n runs.
+// keepRuns shortens the current part to its first n runs.
 func (s *scanner) keepRuns(n int) { s.runs, s.planned = s.runs[:n], s.order.end(s.runs[n-1]) }
 
-// takeRuns begins to read the next run, or makes candidates of the next short ones.
+// takeRuns starts a scan of the next run. If the next runs are short, it turns them into candidates instead.
 func (s *scanner) takeRuns() {
 	if s.runs[0].len() > shortRun {
 		s.read(s.runs[0])
@@ -118,7 +120,8 @@ func (s *scanner) takeRuns() {
 	}
 }
 
-// Ahead implements engine.Scanner. A look-up of keys has to compare each entry, so it returns none.
+// Ahead implements engine.Scanner. A look-up by Keys has to compare the key of each entry, so Ahead returns no
+// entries for it.
 func (s *scanner) Ahead() (entries []replication.Entry) {
 	switch {
 	case !s.req.takesAnyKey():
@@ -133,7 +136,7 @@ func (s *scanner) Ahead() (entries []replication.Entry) {
 	return entries
 }
 
-// RangeOf is engine.RangeOf, and also returns the run that a look-up without Keys is scanning.
+// RangeOf is like engine.RangeOf. For a look-up without Keys, it returns the run that the look-up is scanning.
 func RangeOf(scan engine.Scanner) (engine.Range, bool) {
 	if s, ok := scan.(*scanner); ok && s.req.takesAnyKey() {
 		scan = s.reading

@@ -12,14 +12,15 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A look-up that follows has three kinds of parts. It returns to the second whenever its subscription ends.
+// A look-up that follows its stream goes through the three phases below. It returns to the second phase whenever its
+// subscription ends.
 //
 //	entries   ............ commit at the start ............ Subscription.First ............
 //	          <- index and scan ->             <- scan ->                      <- candidates from package fanout ->
 
 // following is the state of a look-up beyond the entries that were committed when it began.
 type following struct {
-	subscription *fanout.Subscription // nil if it has none
+	subscription *fanout.Subscription // nil if the look-up has no subscription
 	// dismissed says that a subscription has ended. The follower reads the next entry by itself before it subscribes
 	// again, because the shared reader may have failed at that entry, and the next reader would too.
 	dismissed bool
@@ -32,7 +33,8 @@ func (f *following) unsubscribe() {
 	}
 }
 
-// follow begins the next part of the new entries, or ends the look-up after its last entry.
+// follow begins the next part among the new entries. It closes the look-up once the request's last entry has been
+// passed.
 func (s *scanner) follow(ctx context.Context) error {
 	wanted := span{s.rest.low, cmp.Or(s.req.To, math.MaxInt64)}
 	switch {
@@ -54,7 +56,7 @@ func (s *scanner) follow(ctx context.Context) error {
 	return nil
 }
 
-// readNew scans entries that need not be committed yet.
+// readNew starts a scan of entries that may not be committed yet. The scan waits for them.
 func (s *scanner) readNew(run span) {
 	req := engine.ReadRequest{Stream: s.req.Stream, Config: s.req.Config, From: run.low, To: run.high, Follow: true,
 		Memory: s.req.Memory, Pin: s.req.Pin}

@@ -8,8 +8,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Further is the index of a further key of a table. It is built and searched like that of the stream's key, but has no
-// record for a row with a null.
+// Further is the index of a further key, which is an additional unique key of a table. It is built and searched like
+// the index of the stream's own key, but has no record for a row with a null in the key.
 type Further struct {
 	state.FurtherKey
 	Fingerprint segment.Fingerprint

@@ -8,11 +8,12 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Import indexes a stream that is being restored into the archive. Its entries never reach a replica, so the index would
-// have to download them all before the first append. The other members copy the result. One goroutine uses an Import.
+// Import indexes a stream that is being restored into the archive. Its entries never reach a replica, so without an
+// Import, the builder would have to download them all before the first append. The other members copy the result. One
+// goroutine uses an Import.
 //
-// It needs no Close: the catalog shows whether the restore has succeeded. After a failure, the rest of the index is
-// built from the archive.
+// An Import needs no Close, because the catalog shows whether the restore has succeeded. After a failure, the rest of
+// the index is built from the archive.
 type Import []*importedKey
 
 type importedKey struct {
@@ -21,7 +22,7 @@ type importedKey struct {
 	open     *segment.Draft
 }
 
-// Import begins the indexes of the keys of an unfinished restore whose entries follow base.
+// Import starts to index the keys of a stream that is being restored. The stream's entries follow the position base.
 func (x *Index) Import(id replication.StreamID, schema *state.Schema, base replication.Position) (all Import) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -47,7 +48,7 @@ func (all Import) Add(e *replication.Entry) {
 	}
 }
 
-// SkipLost passes the next entries, up to end, which are abandoned.
+// SkipLost skips the next entries, up to end, which are abandoned.
 func (all Import) SkipLost(end replication.Position) {
 	for _, k := range all {
 		k.flush()
@@ -58,7 +59,7 @@ func (all Import) SkipLost(end replication.Position) {
 	}
 }
 
-// Flush writes the entries so far. Call it before the stream gets its name, and not afterwards.
+// Flush writes the segments for the entries so far. Call it before the stream gets its name, and not afterwards.
 func (all Import) Flush() {
 	for _, k := range all {
 		k.flush()
@@ -83,7 +84,7 @@ func (k *importedKey) begin(after replication.Position) {
 func (x *Index) snapshotAfterImports() *state.Snapshot {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	snapshot := x.catalog.Snapshot() // under the mutex, so that it knows the restore of each import
+	snapshot := x.catalog.Snapshot() // taken under the mutex, so that it includes the restore of each import
 	maps.DeleteFunc(x.imports, func(id replication.StreamID, list []*stream) bool {
 		if _, named := snapshot.StreamByID(id); !named && snapshot.Has(id) {
 			return false

@@ -16,23 +16,35 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// Config configures an index. All but Logger and the sizes are required.
+// Config configures an Index. All fields except Logger and the sizes are required.
 type Config struct {
 	Self    replication.NodeID
 	Engine  *engine.Engine
-	Storage node.Storage // the engine's; it is only read
-	Dir     segment.Dir  // the index removes all other files from it
+	Storage node.Storage // the engine's storage; the Index only reads it
+	Dir     segment.Dir  // the Index removes any file in it that is not a segment
 	Logger  *slog.Logger
 
-	// Batch is how many new entries of a stream are indexed without delay; 0 is 1024. The other sizes follow from it.
+	// Batch is the number of new entries at which a stream is indexed without delay; 0 is 1024. The package's other
+	// sizes are derived from it.
 	Batch int
 	// CacheBytes is the memory for blocks of the segments; 0 keeps none.
 	CacheBytes int
-	// NewestBytes is the memory for the values of entries that wait for their segment; 0 is 1 MiB.
+	// NewestBytes is the memory for the values of entries that are not in a segment yet; 0 is 1 MiB.
 	NewestBytes int
 }
 
-// Index is all indexes of all streams on one node. Any goroutine may call it.
+// Index maintains and searches all indexes of all streams on one node. It is safe for concurrent use.
+//
+// Two background goroutines, the builders, read newly committed entries and write them into segments. An append never
+// waits for them, so an index is usually a little behind its stream. Look-ups make up for that by examining the newer
+// entries themselves.
+//
+// For example, a look-up of the key 'a' searches the segments for the hash of 'a'. That yields candidates: the ids of
+// the entries that may have the key. The look-up reads those entries from the log, and returns the ones whose key
+// really is 'a'.
+//
+// The log is the only source of truth, so an index needs neither replication nor crash recovery. A segment that is
+// missing, damaged or from another history is discarded and built again, and look-ups are only slower meanwhile.
 type Index struct {
 	cfg     Config
 	catalog *catalog.Catalog
@@ -41,18 +53,18 @@ type Index struct {
 	running sync.WaitGroup
 
 	keys, others *builder
-	defined      sync.Once // starts others
+	defined      sync.Once // starts the builder for other indexes
 
 	blocks      segment.Blocks
 	followers   fanout.Hub
-	newestBytes atomic.Int64 // that the windows of all indexes have reserved
+	newestBytes atomic.Int64 // the memory that the windows of all indexes have reserved
 
 	mu      sync.Mutex                         // guards imports, and the maps of the builders
 	imports map[replication.StreamID][]*stream // see Import
 }
 
-// Open returns an index that keeps the streams which have a key, and of which the catalog makes this node a member.
-// Close it before the engine.
+// Open returns an Index, which starts to index the keys of all streams of which this node is a member. Close it
+// before the engine.
 func Open(cfg Config, c *catalog.Catalog) *Index {
 	x := newIndex(cfg)
 	x.catalog = c
@@ -77,7 +89,7 @@ func (x *Index) Close() {
 	x.running.Wait()
 }
 
-// load takes over the files of the last run, and removes those that are of no use.
+// load adopts the segments from before a restart, and removes the files that are of no use.
 func (x *Index) load() {
 	names, err := x.cfg.Dir.List()
 	if err != nil {
@@ -112,7 +124,7 @@ func (x *Index) builderOf(index segment.Fingerprint) *builder {
 	return x.others
 }
 
-// stream returns nil if this node does not keep such an index of a stream.
+// stream returns one index of a stream, or nil if this node does not keep that index.
 func (x *Index) stream(id replication.StreamID, index segment.Fingerprint) *stream {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -127,7 +139,7 @@ func (x *Index) stream(id replication.StreamID, index segment.Fingerprint) *stre
 	return nil
 }
 
-// wake has all indexes of a stream visited.
+// wake makes the builders visit all indexes of a stream.
 func (x *Index) wake(id replication.StreamID) {
 	x.keys.wake(id)
 	x.others.wake(id)
@@ -135,17 +147,17 @@ func (x *Index) wake(id replication.StreamID) {
 
 // Progress is how far one node has built an index.
 type Progress struct {
-	Indexed  replication.EntryID // the last entry that it covers; 0 if there is none
-	Pending  int                 // the committed entries of the replica after that one
+	Indexed  replication.EntryID // the last entry that the index covers; 0 if there is none
+	Pending  int                 // the number of committed entries in the replica after Indexed
 	Behind   bool                // more entries are pending than usually wait for the next segment
 	Bytes    uint64
-	Trimmed  uint64 // about how many of Bytes are for trimmed entries, in a file that has others too
-	Evicted  uint64 // the same for entries that are only in the archive
+	Trimmed  uint64 // about how many of Bytes are for trimmed entries, in a file that is still needed
+	Evicted  uint64 // about how many of Bytes are for entries that are only in the archive
 	Failed   int    // entries whose value could not be computed
-	Obstacle string // why the last attempt to go on has failed, or ""
+	Obstacle string // why the last attempt to extend the index has failed, or ""
 }
 
-// bytesBefore estimates how much of a segment is for the entries before one.
+// bytesBefore estimates how many bytes of a segment are for the entries below id.
 func bytesBefore(seg segment.Segment, id replication.EntryID) uint64 {
 	if id <= seg.First() {
 		return 0

@@ -8,8 +8,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// The index outlives abandoned entries, and is then the only record of which keys they had. A look-up fails only if it
-// comes to an abandoned candidate. If no member has that part of the index any more, a blind segment takes its place.
+// The index outlives abandoned entries, and is then the only record of which keys they had. A look-up fails only if
+// one of its candidates is abandoned. If no member has that part of the index any more, a blind segment takes its
+// place: an empty file that makes every entry in its range a candidate.
 
 // lost returns the abandoned entries of a stream.
 func (x *Index) lost(id replication.StreamID) state.LostRanges {
@@ -31,8 +32,8 @@ func (s *stream) writeBlind(first replication.EntryID, last replication.Position
 	return nil
 }
 
-// CountLost returns how many entries of an abandoned range have the hash of each key, as far as the index on this node
-// tells. unknown counts the entries of the range that the index does not cover.
+// CountLost returns, for each key, how many entries of an abandoned range have that key's hash, according to this
+// node's index. unknown counts the entries of the range that the index does not cover.
 func (x *Index) CountLost(ctx context.Context, req Request, lost state.LostRange) (counts []int64, unknown int64) {
 	all := span{lost.First, lost.Last}
 	counts, unknown = make([]int64, len(req.Keys)), int64(all.len())
@@ -46,7 +47,7 @@ func (x *Index) CountLost(ctx context.Context, req Request, lost state.LostRange
 			continue
 		}
 		found, err := x.countIn(seg, part, req.Keys)
-		if own.discardDamaged(err) { // or it was merged meanwhile
+		if own.discardDamaged(err) { // the segment was damaged, or has been merged meanwhile
 			return x.CountLost(ctx, req, lost)
 		}
 		if err != nil {

@@ -16,9 +16,11 @@ import (
 )
 
 const (
-	// newestBatches is how far an index may lag before look-ups scan again.
+	// newestBatches is the most batches of unindexed entries whose values are kept in memory. If an index is further
+	// behind, look-ups scan those entries.
 	newestBatches = 4
-	// newestLifetime is how long the values stay in memory. The next look-up reads those of unindexed entries again.
+	// newestLifetime is how long the values stay in memory. After that, the next look-up reads the unindexed entries
+	// again.
 	newestLifetime = 10 * time.Second
 	// windowOverhead is about the memory of a window and its timer, without its values.
 	windowOverhead = 512
@@ -26,29 +28,31 @@ const (
 	noHash segment.Hash = 1
 )
 
-// newest keeps the values of the committed entries that wait for their segment, so that look-ups read each of those
-// entries once, and not each time. Look-ups fill it, so a stream without readers has none. Like a segment it yields only
-// candidates: pins, trims and the reader's comparison decide as they do in a scan.
+// newest caches the index values of the committed entries that are not in a segment yet, so that look-ups do not have
+// to read those entries again and again. Look-ups fill the cache, so it is empty for a stream without readers. Like a
+// segment, it yields only candidates. Pins, trims and the reader's comparison still apply, as they do in a scan.
 type newest struct {
-	now atomic.Pointer[window] // nil while nothing is reserved
+	now atomic.Pointer[window] // nil while no memory is reserved
 
-	mu        sync.Mutex // is held while the window grows; guards what follows
-	reserved  int64      // of Index.newestBytes; a call of forget is pending unless it is 0
+	mu sync.Mutex // is held while the window grows; guards what follows
+	// reserved is this cache's part of Index.newestBytes. Unless it is 0, a call of forgetNewest is scheduled.
+	reserved  int64
 	evaluator idle.Buffer[Evaluator]
 }
 
-// window has the values of some consecutive entries. It never changes, but the next window may share its arrays.
+// window holds the values of a range of consecutive entries. It never changes, but the next window may share its
+// arrays.
 type window struct {
 	edition node.Edition
 	covered span
-	hashes  []segment.Hash  // for each entry
-	values  []segment.Value // likewise, if the index has ranks
+	hashes  []segment.Hash  // the hash of each entry
+	values  []segment.Value // the value of each entry, if the index stores ranks
 }
 
 var noWindow = window{covered: span{1, 0}}
 
-// window returns the values of the last committed entries, which need not include any of wanted. indexed are the entries
-// that have a segment. It never waits for another look-up, and never fails.
+// window returns the values of the last committed entries. The result may be empty, or not overlap wanted. indexed is
+// the range that the segments cover. window never waits for another look-up, and never fails.
 func (s *stream) window(ctx context.Context, req *engine.ReadRequest, indexed, wanted span) window {
 	d := s.plain.Load()
 	replica, hosted := s.index.cfg.Engine.Progress(s.id)
@@ -93,7 +97,8 @@ func windowBytes(entries int, d *Definition) int64 {
 	return windowOverhead + 2*int64(entries)*int64(each)
 }
 
-// reserveLocked reports whether the window may have so many bytes until it is forgotten.
+// reserveLocked tries to reserve memory for a window of the given size, and reports whether it has succeeded. The
+// reservation lasts until forgetNewest.
 func (s *stream) reserveLocked(bytes int64) bool {
 	n, all := &s.newest, &s.index.newestBytes
 	more := bytes - n.reserved
@@ -120,7 +125,8 @@ func (s *stream) forgetNewest() {
 	n.now.Store(nil)
 }
 
-// from returns the present window without the entries below low, or an empty one that is going to begin at low.
+// from returns the current window without the entries below low. If there is no usable window, it returns an empty
+// one that begins at low.
 func (n *newest) from(edition node.Edition, low replication.EntryID) window {
 	w := n.now.Load()
 	if w == nil || w.edition != edition || low > w.covered.high {
@@ -131,7 +137,8 @@ func (n *newest) from(edition node.Edition, low replication.EntryID) window {
 	return window{edition, span{low, w.covered.high}, w.hashes[old:], w.values[min(old, len(w.values)):]}
 }
 
-// extend adds the entries up to one. Those that the picker leaves to a scan become candidates of every look-up.
+// extend adds the entries up to the entry to. An entry that the picker cannot read is recorded as failed, which makes
+// it a candidate of every look-up.
 func (w *window) extend(ctx context.Context, picker *engine.Picker, evaluate Evaluator, to replication.EntryID, ranks bool) {
 	var ids []replication.EntryID
 	for id := w.covered.high + 1; id <= to; id++ {
@@ -165,7 +172,8 @@ func (w *window) add(v *segment.Value, ranks bool) {
 	}
 }
 
-// appendHashed appends those of some entries that may have one of a few hashes, in ascending order.
+// appendHashed appends the entries within among that may have one of the hashes, in ascending order. hashes should be
+// short.
 func (w *window) appendHashed(ids []replication.EntryID, hashes []segment.Hash, among span) []replication.EntryID {
 	for i, h := range w.hashes[among.low-w.covered.low:][:among.len()] {
 		if h == segment.FailedHash || slices.Contains(hashes, h) {
@@ -180,7 +188,7 @@ func (w *window) answers(f *Filter) bool {
 	return !w.covered.empty() && (f.Kind == Equal || len(w.values) > 0)
 }
 
-// find returns the candidates of such a filter among some of the window's entries.
+// find returns the candidates of a filter of the kind Equal or Within. among must lie within the window.
 func (w *window) find(f *Filter, among span) (found []span) {
 	if among.empty() {
 		return nil

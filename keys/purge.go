@@ -8,12 +8,13 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// The first segment of an index outlasts most of its entries, with their hashes and, in its summaries, some of their
-// values. A purge has the builder cut that segment, so that only one goroutine ever writes the files of an index.
-// A blind segment needs no cut, because its file is empty.
+// The first segment of an index usually covers some trimmed entries, and still holds their hashes and, in its
+// summaries, some of their values. A purge removes those by cutting the segment. The builder makes the cut, so that
+// only one goroutine ever writes the files of an index. A blind segment needs no cut, because its file is empty.
 
-// Purge asks for the removal of all that the indexes have of dropped streams, and of the entries below firsts. It does
-// not wait: call it until it returns no stream. An error says why one of them makes no progress.
+// Purge asks the builders to remove all index data about dropped streams, and about each stream's entries below
+// firsts[id]. It does not wait. It returns the streams that are not done yet, so call it until it returns none. An
+// error says why one of those streams makes no progress.
 func (x *Index) Purge(firsts map[replication.StreamID]replication.EntryID) (pending []replication.StreamID, err error) {
 	snapshot := x.catalog.Snapshot()
 	restoring := snapshot.RestoresOn(x.cfg.Self)
@@ -58,8 +59,8 @@ func (x *Index) all() (list []*stream) {
 	return list
 }
 
-// purge cuts the first segment if a purge asks for that. The caller has removed the segments that end before entry
-// oldest, and no segment that is built later begins before that entry.
+// purge cuts the first segment if Purge has asked for that. The caller has removed the segments that end before the
+// entry oldest, and no segment that is built later begins before that entry.
 func (s *stream) purge(oldest replication.EntryID) error {
 	first := min(oldest, replication.EntryID(s.purgeBelow.Load()))
 	if list := s.list(); len(list) > 0 && list[0].First() < first && !list[0].Blind {

@@ -11,7 +11,7 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// span is the entries low..high; none if low > high.
+// span is the range of entries low..high. It is empty if low > high.
 type span struct{ low, high replication.EntryID }
 
 func (s span) empty() bool { return s.low > s.high }
@@ -56,7 +56,7 @@ func (d direction) start(s span) replication.EntryID {
 
 func (d direction) end(s span) replication.EntryID { return (!d).start(s) }
 
-// upTo returns the part of s that ends with id, and after the rest.
+// upTo returns the part of s up to and including id, in reading order. after returns the rest of s.
 func (d direction) upTo(s span, id replication.EntryID) span {
 	if d == descending {
 		return span{max(s.low, id), s.high}
@@ -82,17 +82,17 @@ func (d direction) head(s span, n int) span {
 	return span{s.low, s.low + replication.EntryID(n-1)}
 }
 
-// search is a search for candidates.
+// search holds the input and the result of a search for candidates in the segments.
 type search struct {
 	hashes []segment.Hash // ascending
 	order  direction
 	most   int
-	// ids are all candidates in part, in order. part shrinks so that there are not more than most.
+	// ids are all candidates in part, in reading order. part is shortened as necessary to limit their number to most.
 	part span
 	ids  []replication.EntryID
 }
 
-// committed returns the segments up to an entry, and the entries that they cover.
+// committed returns the segments that end at or before commit, and the entries that they cover.
 func (s *stream) committed(commit replication.EntryID) ([]segment.Segment, span) {
 	list := s.list()
 	for len(list) > 0 && lastOf(list).ID > commit {
@@ -126,8 +126,8 @@ func (s *stream) findVerified(list []segment.Segment, q *search) error {
 	return nil
 }
 
-// comparison says that a replica has a committed entry. That stays true: a replica never replaces committed entries (I5),
-// and one that takes its place after a recovery has another Progress.
+// comparison records that verify has found a committed entry in a replica. That stays true: a replica never replaces
+// committed entries (I5), and a replica that takes its place after a recovery has another Progress.
 type comparison struct {
 	replica *node.Progress
 	entry   replication.Position
@@ -136,7 +136,8 @@ type comparison struct {
 	recovered replication.ConfigNumber
 }
 
-// verify checks that a segment, and with it all before, was made from the entries that the stream has now.
+// verify checks that a segment was made from the entries that the stream has now. Because of the chain, that also
+// verifies all earlier segments. It discards a segment that fails the check.
 func (s *stream) verify(ctx context.Context, seg segment.Segment) error {
 	cfg := &s.index.cfg
 	replica, hosted := cfg.Engine.Progress(s.id)
@@ -164,7 +165,7 @@ func (s *stream) verify(ctx context.Context, seg segment.Segment) error {
 	return nil
 }
 
-// in adds the candidates of a segment.
+// in adds the candidates from one segment to q.
 func (q *search) in(x *Index, seg segment.Segment) error {
 	covered := span{seg.First(), seg.Last.ID}
 	if q.part.within(covered).empty() {
@@ -182,7 +183,7 @@ func (q *search) in(x *Index, seg segment.Segment) error {
 	return r.Close()
 }
 
-// read adds the candidates among some entries of a segment.
+// read adds the candidates from a segment that covers the given entries.
 func (q *search) read(r *segment.Reader, covered span) {
 	for _, h := range q.hashes {
 		if s := q.part.within(covered); !s.empty() {
@@ -195,7 +196,8 @@ func (q *search) read(r *segment.Reader, covered span) {
 	q.cut()
 }
 
-// cut sorts the candidates, and keeps the first ones.
+// cut sorts the candidates in reading order. If there are q.most or more, it keeps the first q.most, and shortens the
+// part to match.
 func (q *search) cut() {
 	slices.Sort(q.ids)
 	if q.order == descending {

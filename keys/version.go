@@ -11,25 +11,28 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Near is about how many entries of a key are read in the time of a few searches.
+// Near is about how many entries of a key can be read in the time of a few searches.
 const Near = 64
 
-// History is the entries of one key of a shared stream. Their versions rise from each to the next: a key begins
-// again at version 1 only after all its entries are trimmed.
+// History identifies the entries of one key in a shared stream. Their versions rise from each entry to the next,
+// since a key begins again at version 1 only after all its entries are trimmed.
 type History struct {
 	Stream        replication.StreamID
 	Config        replication.Configuration
-	Key           []byte // as it is stored
-	KeyColumn     int    // as row.Field counts
+	Key           []byte // as rows store it
+	KeyColumn     int    // numbered as for row.Field
 	VersionColumn int
 	Pin           *engine.Pin // may be nil
 }
 
-// Bracket says where a version is. The key has at most Near entries in After+1..Through.
+// Bracket is the range of entries in which a version of a key lies. The key has at most Near entries in
+// After+1..Through.
 type Bracket struct {
-	// After is 0, or an entry up to which the key has some versions, but none above the one that was sought.
+	// After is an entry up to which the key has at least one version, but none above the version that was sought. It
+	// is 0 if no such entry was found.
 	After replication.EntryID
-	// Through is an entry after which the key has only later versions. It may be below the first entry.
+	// Through is an entry after which the key has only later versions than the one that was sought. It may be below
+	// the stream's first entry.
 	Through replication.EntryID
 }
 
@@ -37,7 +40,8 @@ type Bracket struct {
 // enough for a short history.
 func (x *Index) Seek(ctx context.Context, h History, version int64, within engine.Bounds) (Bracket, error) {
 	found := Bracket{Through: within.Commit}
-	below, above := int64(0), int64(math.MaxInt64) // the versions next to the entries that are left
+	// below and above are the nearest known versions on either side of the remaining entries.
+	below, above := int64(0), int64(math.MaxInt64)
 	left := span{max(within.First, 1), within.Commit}
 	near := int64(Near)
 	if x.lost(h.Stream) != nil { // a loose bracket could include abandoned entries that the caller does not need
@@ -56,7 +60,7 @@ func (x *Index) Seek(ctx context.Context, h History, version int64, within engin
 			left.high, above, found.Through = id-1, v, id-1
 		}
 	}
-	if near == 0 { // the abandoned entries between two neighbours have only versions between theirs
+	if near == 0 { // abandoned entries between two versions can only have versions between those
 		exact := found
 		if below == version {
 			exact.Through = found.After

@@ -18,4 +18,6 @@
 //	    the error if it persists, and may subscribe again.
 //
 // Start at Hub.Subscribe. keys/follow.go is the follower's side.
+//
+// To test it: go test ./keys/...
 package fanout

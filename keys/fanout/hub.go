@@ -10,16 +10,17 @@ import (
 // Topic is what the subscriptions of one reader have in common.
 type Topic struct {
 	Stream replication.StreamID
-	Column int // of the key, as row.Field counts
-	// Config keeps the followers that come after a recovery away from a reader of the former history.
+	Column int // the key's column, numbered as for row.Field
+	// Config is part of the topic so that a follower that starts after a recovery does not share a reader of the
+	// former history.
 	Config replication.ConfigNumber
 }
 
 // Request describes a subscription.
 type Request struct {
 	Topic
-	Keys [][]byte // as they are stored
-	// Last is an entry that is reported whatever its key is, for a follower that ends there; 0 is none.
+	Keys [][]byte // the wanted keys, as rows store them
+	// Last is the entry at which the follower ends, or 0. That entry is reported whatever its key is.
 	Last replication.EntryID
 	// Queue is how many ids may wait for the follower.
 	Queue int
@@ -28,8 +29,8 @@ type Request struct {
 	Open func() engine.Scanner
 }
 
-// Hub has the readers of one node. The zero value is ready, and any goroutine may use it. It needs no Close, because
-// a reader ends with its last subscription.
+// Hub holds the readers of one node. The zero value is ready to use, and is safe for concurrent use. A Hub needs no
+// Close, because a reader ends with its last subscription.
 type Hub struct {
 	mu      sync.Mutex // guards readers; it is locked before the mutex of a reader
 	readers map[Topic]*reader

@@ -9,20 +9,21 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// reader follows one stream on behalf of its subscriptions. Once it has none, it ends, and accepts no new ones.
+// reader follows one stream on behalf of its subscriptions. When its last subscription ends, the reader ends too, and
+// accepts no new ones.
 type reader struct {
 	topic Topic
 	stop  context.CancelFunc
 	done  chan struct{} // closed when the goroutine has ended
 
 	mu     sync.Mutex          // guards what follows, and the queues of the subscriptions
-	passed replication.EntryID // the entries up to it have been offered to all subscriptions
+	passed replication.EntryID // the last entry that has been offered to all subscriptions
 	active set
 	byKey  lookup[string]
 	byLast lookup[replication.EntryID]
 }
 
-// startReader starts a reader with its first subscription. Its goroutine calls ended at the end.
+// startReader starts a reader with its first subscription. The reader's goroutine calls ended before it exits.
 func startReader(first *Subscription, ended func(*reader)) *reader {
 	scan := first.req.Open()
 	ctx, stop := context.WithCancel(context.Background())
@@ -127,7 +128,7 @@ func (r *reader) endLocked(s *Subscription) {
 
 type set map[*Subscription]bool
 
-// lookup finds subscriptions by something that they wait for. It has no empty sets.
+// lookup maps a key or an entry to the subscriptions that wait for it. It holds no empty sets.
 type lookup[K comparable] map[K]set
 
 func (l lookup[K]) add(key K, s *Subscription) {

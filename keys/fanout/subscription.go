@@ -15,12 +15,12 @@ type Subscription struct {
 
 	// The reader's mutex guards these.
 	queue      []replication.EntryID
-	endedAfter replication.EntryID // the last entry that it covers; set once it is not active any more
+	endedAfter replication.EntryID // the last entry that the subscription covers; set when it ends
 }
 
 // News is what a reader has found for a subscription since the previous News.
 type News struct {
-	IDs    []replication.EntryID // ascending; all wanted entries up to Passed
+	IDs    []replication.EntryID // all wanted entries up to Passed, in ascending order
 	Passed replication.EntryID
 	Ended  bool // the subscription covers no entry after Passed
 }
@@ -61,7 +61,8 @@ func (s *Subscription) wake() {
 	}
 }
 
-// Close ends the subscription. The last one of a reader waits for the reader's goroutine, whose scan it has cancelled.
+// Close ends the subscription. If it was the reader's last one, Close cancels the reader's scan and waits for the
+// reader's goroutine.
 func (s *Subscription) Close() {
 	if s.reader.leave(s) {
 		<-s.reader.done

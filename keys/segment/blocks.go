@@ -5,8 +5,9 @@ import (
 	"sync/atomic"
 )
 
-// Blocks keeps blocks that searches have read and checked. A Segment names the content of its file, chains included, so
-// a kept block never becomes wrong. Each block has one slot, and displaces the block in it. Any goroutine may use it.
+// Blocks is a cache of blocks that searches have read and checked. A Segment identifies the content of its file,
+// because it includes the chains, so a cached block never becomes stale. The cache is direct-mapped: each block can
+// go into only one slot, and displaces the block in that slot. It is safe for concurrent use.
 type Blocks []atomic.Pointer[keptBlock]
 
 type keptBlock struct {
@@ -15,14 +16,16 @@ type keptBlock struct {
 	content *block
 }
 
-// NewBlocks returns a cache of at most so many bytes.
+// NewBlocks returns a cache that holds at most the given number of bytes.
 func NewBlocks(bytes int) Blocks { return make(Blocks, bytes/blockBytes) }
 
-// Search is like Open, but opens the file only for a block that is not kept. Close returns any error.
+// Search is like Open, but opens the file only when it needs a block that is not cached. The Reader's Close returns
+// any error.
 func (c Blocks) Search(dir Dir, s Segment) *Reader { return newReader(dir, s, c) }
 
-// slot lays the segments of a stream out side by side, so that the blocks of an index that fits seldom displace each other.
-// The newest segments are too small for that: several of them would share one slot, and every look-up reads them all.
+// slot returns the slot for a block. The segments of an index get adjacent slots, so that the blocks of an index that
+// fits into the cache seldom displace each other. Small segments are scattered instead: several of them would
+// otherwise share one slot, and every look-up reads them all.
 func (c Blocks) slot(s *Segment, number int) *atomic.Pointer[keptBlock] {
 	const (
 		scatter        = 0x9e3779b1
@@ -36,7 +39,7 @@ func (c Blocks) slot(s *Segment, number int) *atomic.Pointer[keptBlock] {
 	return &c[(start+uint64(number))%uint64(len(c))]
 }
 
-// get returns nil if the block is not kept.
+// get returns a block, or nil if it is not cached.
 func (c Blocks) get(s *Segment, number int) *block {
 	if len(c) == 0 {
 		return nil
@@ -48,7 +51,7 @@ func (c Blocks) get(s *Segment, number int) *block {
 }
 
 // add keeps a copy of a block. If the blocks in use do not fit into the cache, copying each one would only make
-// garbage, so a block takes an occupied slot only now and then.
+// garbage, so a block takes an occupied slot only with a probability of 1 in 8.
 func (c Blocks) add(s *Segment, number int, b *block) {
 	const oneIn = 8
 	if len(c) == 0 {

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 )
 
-// cachedFiles is how many files a Cache keeps open: those of two or three large streams.
+// cachedFiles is how many files a Cache keeps open. That is enough for two or three large streams.
 const cachedFiles = 32
 
 // Cache is a Dir that keeps some files open, since opening a segment takes longer than searching it.
@@ -19,7 +19,7 @@ type Cache struct {
 // NewCache returns a cache of the files of dir.
 func NewCache(dir Dir) *Cache { return &Cache{Dir: dir, open: make(map[string]*sharedFile)} }
 
-// sharedFile is closed by the last of its users, of which the cache is one.
+// sharedFile is a reference-counted file. The cache holds one of the references, and the last Close closes the file.
 type sharedFile struct {
 	File
 	users atomic.Int32
@@ -58,7 +58,7 @@ func (c *Cache) shrinkLocked(n int) {
 			return
 		}
 		delete(c.open, name)
-		_ = f.Close() // it was only read
+		_ = f.Close() // closing a read-only file cannot lose anything
 	}
 }
 
@@ -70,7 +70,7 @@ func (c *Cache) Remove(name string) error {
 	delete(c.open, name)
 	c.mu.Unlock()
 	if f != nil {
-		return errors.Join(err, f.Close()) // this frees the space, which takes a while
+		return errors.Join(err, f.Close()) // closing frees the disk space, which is too slow to do under the mutex
 	}
 	return err
 }

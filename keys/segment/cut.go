@@ -11,8 +11,8 @@ import (
 // anyValue is a summary that rules nothing out.
 var anyValue = summary{values: intervals{list: [MaxGaps + 2]interval{{high: MaxRank}}, count: 1}, null: true}
 
-// Cut writes the part of a segment from entry first on, which must lie in it. The new file has no hash and no value of
-// an earlier entry. Cut reads no entries, since they may be archived or abandoned.
+// Cut writes a new segment with the part of whole from the entry first on. first must lie within whole. The new file
+// has no hash and no value of an earlier entry. Cut reads no entries, since they may be archived or abandoned.
 func Cut(ctx context.Context, dir Dir, whole Segment, first replication.EntryID) (rest Segment, err error) {
 	r, err := Open(dir, whole)
 	if err != nil {
@@ -21,7 +21,7 @@ func Cut(ctx context.Context, dir Dir, whole Segment, first replication.EntryID)
 	defer func() { err = errors.Join(r.Close(), err) }()
 	rest = whole
 	rest.After, rest.Records, rest.Failures = replication.Position{ID: first - 1}, 0, Failures{}
-	if whole.Index != Key { // the name has these counts, and the checksums depend on the name
+	if whole.Index != Key { // count first: the file's name has these counts, and seeds the checksums
 		err := r.recordsFrom(ctx, first, func(record uint64) {
 			rest.Records++
 			if offset := record % MaxEntries; whole.Failures.Count > 0 && Hash(record-offset) == FailedHash {
@@ -35,7 +35,8 @@ func Cut(ctx context.Context, dir Dir, whole Segment, first replication.EntryID)
 	// The file is synced however small it is. If it were torn, all later segments would be built again too.
 	return rest, writeFile(dir, rest, true, func(w *writer) error {
 		w.summaries = r.appendSummaries(nil)[whole.summaries()-rest.summaries():]
-		if len(w.summaries) > 0 && int(first)%whole.Summarized != 0 { // its bounds may be values of earlier entries
+		// Reset a summary that was cut, because its bounds may be values of earlier entries.
+		if len(w.summaries) > 0 && int(first)%whole.Summarized != 0 {
 			w.summaries[0] = anyValue
 		}
 		return r.recordsFrom(ctx, first, w.add)

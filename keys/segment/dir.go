@@ -11,13 +11,14 @@ import (
 	"github.com/walle-log/walle/internal/writeback"
 )
 
-// Dir holds the files. Any goroutine may call it, but only one at a time writes a file of the same name.
+// Dir is the directory that holds the segments' files. It is safe for concurrent use, but two goroutines must not
+// write a file of the same name at once.
 type Dir interface {
 	List() ([]string, error)
 	// Open opens a file, which stays readable if it is removed.
 	Open(name string) (File, error)
-	// Write makes a file of what fill writes. It appears at once or not at all. Unless it is durable, a power failure
-	// may damage it.
+	// Write creates a file with the bytes that fill writes. The file appears atomically. Unless durable is set, a
+	// power failure may damage it.
 	Write(name string, durable bool, fill func(io.Writer) error) error
 	Remove(name string) error
 	// Sync makes the removals so far durable.
@@ -30,7 +31,7 @@ type File interface {
 	io.Closer
 }
 
-// Disk is the path of a directory, which is made with its first file.
+// Disk implements Dir for the directory with this path. The directory is created together with its first file.
 type Disk string
 
 func (d Disk) path(name string) string { return filepath.Join(string(d), name) }

@@ -28,7 +28,7 @@ func NewDraft(s Segment, records int) *Draft {
 	return &Draft{Segment: s, records: make([]Hash, 0, records)}
 }
 
-// Add adds the entry after Last. Every entry must have a hash if the index is the key's.
+// Add adds the entry that follows d.Last. In the index of a stream's key, every entry must have a hash.
 func (d *Draft) Add(entry replication.Position, v *Value) {
 	offset := Hash(d.Len())
 	d.Last = entry

@@ -9,24 +9,25 @@ const MaxGaps = 3
 // interval is the ranks low..high.
 type interval struct{ low, high Rank }
 
-// intervals is a set of ranks that includes all that were added. It stays small by closing its narrowest gaps.
+// intervals is a superset of the ranks that were added to it, as a short list of intervals. When the list gets too
+// long, the two intervals with the narrowest gap between them are joined.
 type intervals struct {
-	list  [MaxGaps + 2]interval // ascending and apart; add needs one spare
+	list  [MaxGaps + 2]interval // sorted and disjoint; add needs one spare element
 	count int
 }
 
 func (s *intervals) all() []interval { return s.list[:s.count] }
 
 func (s *intervals) add(added interval) {
-	if s.count > 0 && added.low.isSuccessorOf(&s.list[s.count-1].high) { // as in nearly every row with a serial key
+	if s.count > 0 && added.low.isSuccessorOf(&s.list[s.count-1].high) { // the common case with a serial key
 		s.list[s.count-1].high = added.high
 		return
 	}
-	end := s.count // of those that begin within or before added
+	end := s.count // the end of the intervals that begin within or before added
 	for end > 0 && added.high.below(&s.list[end-1].low) {
 		end--
 	}
-	begin := end // of those that overlap it
+	begin := end // the first interval that overlaps added
 	for begin > 0 && !s.list[begin-1].high.below(&added.low) {
 		begin--
 	}
@@ -40,7 +41,7 @@ func (s *intervals) add(added interval) {
 	s.limit(MaxGaps)
 }
 
-// limit closes the narrowest gaps until at most so many are left.
+// limit closes the narrowest gaps until at most the given number are left.
 func (s *intervals) limit(gaps int) {
 	for s.count > gaps+1 {
 		at, narrowest := 1, MaxRank
@@ -58,7 +59,7 @@ func (s *intervals) replace(begin, end int, with interval) {
 	s.list[begin] = with
 }
 
-// isSuccessorOf reports whether r would be the rank of the next integer after that of o.
+// isSuccessorOf reports whether o and r could be the ranks of two consecutive integers.
 func (r *Rank) isSuccessorOf(o *Rank) bool { return r[0] != 0 && r[0]-1 == o[0] && r[1]|o[1] == 0 }
 
 func (r *Rank) minus(o *Rank) (difference Rank) {

@@ -22,29 +22,29 @@ type DamagedError struct {
 func (e *DamagedError) Error() string { return fmt.Sprintf("file %s: %v", e.Segment.Name(), e.Err) }
 func (e *DamagedError) Unwrap() error { return e.Err }
 
-// Reader searches one segment. After an error its results mean nothing, and Close returns the error.
+// Reader searches one segment. After an error its results are meaningless, and Close returns the error.
 type Reader struct {
 	segment   Segment
 	dir       Dir
 	kept      Blocks
-	file      File // nil until a block is read from it
+	file      File // nil until a block has to be read from the file
 	seed      uint64
-	levels    []level // the records first
+	levels    []level // the levels of the tree, starting with the records
 	summaries level
 	buffers   [maxLevels + 1]block
 	err       error
 }
 
-// maxLevels is enough for MaxEntries.
+// maxLevels is the height of a tree with MaxEntries records.
 const maxLevels = 3
 
 // level is a level of the tree, or the summaries.
 type level struct {
 	start   int // the number of its first block in the file
 	records int
-	loaded  int    // which of its blocks is in memory; -1: none
-	content *block // of that block
-	buffer  *block // for a block that is not kept
+	loaded  int    // the index of the level's block that is in memory, or -1
+	content *block // the content of that block
+	buffer  *block // holds a block that is not in the cache
 }
 
 var readers = sync.Pool{New: func() any { return new(Reader) }}
@@ -85,7 +85,7 @@ func (r *Reader) openFile() bool {
 	return true
 }
 
-// Close returns the first error of the reader, which must not be used afterwards.
+// Close closes the reader, and returns its first error. The reader must not be used afterwards.
 func (r *Reader) Close() error {
 	defer readers.Put(r)
 	err := r.err
@@ -98,8 +98,8 @@ func (r *Reader) Close() error {
 	return &DamagedError{r.segment, err}
 }
 
-// Append appends up to most of the entries from..to whose keys have a hash: the first ones, or the last ones.
-// It appends them in ascending order. from and to must lie in the segment.
+// Append appends to ids the entries from..to whose keys have the hash h, in ascending order. It appends no more than
+// most entries: the first ones, or the last ones if last is set. from and to must lie in the segment.
 func (r *Reader) Append(ids []replication.EntryID, h Hash, from, to replication.EntryID,
 	most int, last bool) []replication.EntryID {
 	first := r.segment.First()
@@ -114,7 +114,7 @@ func (r *Reader) Append(ids []replication.EntryID, h Hash, from, to replication.
 	return ids
 }
 
-// Count returns how many of the entries from..to have a hash, and the first and the last of them.
+// Count returns how many of the entries from..to have the hash h, and the first and the last of them.
 func (r *Reader) Count(h Hash, from, to replication.EntryID) (count int, first, last replication.EntryID) {
 	base := r.segment.First()
 	begin := r.search(func(record uint64) bool { return record >= uint64(h)|uint64(from-base) })
@@ -155,7 +155,7 @@ func ReadPiece(dir Dir, s Segment, offset, size uint64) (piece []byte, err error
 // search returns the index of the first record that satisfies reached, as sort.Search does.
 func (r *Reader) search(reached func(record uint64) bool) (index int) {
 	for l := len(r.levels) - 1; l >= 0 && r.levels[l].records > 0; l-- {
-		n := max(index-1, 0) // the last block that begins with a record before the one that is sought
+		n := max(index-1, 0) // the last block whose first record precedes the one that is sought
 		b, before := r.load(&r.levels[l], n), n*blockRecords
 		index = before + sort.Search(min(blockRecords, r.levels[l].records-before), func(i int) bool {
 			return reached(b.record(i))

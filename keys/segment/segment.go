@@ -15,6 +15,8 @@
 // Blocks with summaries may follow, which answer ranges of values: see summary.go.
 //
 // All else is in the file's name, which also seeds the checksums, together with the block's number.
+//
+// To test it: go test ./keys/segment
 package segment
 
 import (
@@ -51,17 +53,18 @@ const Key Fingerprint = 0
 // LastKey is the greatest fingerprint of a further key.
 const LastKey Fingerprint = 1<<42 - 1
 
-// FurtherKey returns the fingerprint of a further key with a checksum. Keys on the same columns share their files.
+// FurtherKey returns the fingerprint of a further key, given the checksum of the key's definition. Keys on the same
+// columns get the same fingerprint, and so share their files.
 func FurtherKey(sum uint64) Fingerprint { return 1<<41 | Fingerprint(sum)&LastKey }
 
-// IsKey reports whether f is that of a stream's key, or of a further one.
+// IsKey reports whether f is the fingerprint of a stream's own key or of a further key.
 func (f Fingerprint) IsKey() bool { return f == Key || (FurtherKey(0) <= f && f <= LastKey) }
 
-// Failures are the entries of a segment whose values could not be computed. A timeout may strike other entries when the
-// segment is built again. Sum tells the two files apart, so that a search never mixes their blocks.
+// Failures summarizes the entries of a segment whose values could not be computed. If the segment is built again, a
+// timeout may hit other entries. Sum distinguishes the two files, so that a search never mixes their blocks.
 type Failures struct {
 	Count int
-	Sum   uint64 // of the hashes of their ids
+	Sum   uint64 // the sum of the hashes of the entries' ids
 }
 
 func failureOf(id replication.EntryID) Failures {
@@ -70,15 +73,16 @@ func failureOf(id replication.EntryID) Failures {
 
 func (f Failures) plus(o Failures) Failures { return Failures{f.Count + o.Count, f.Sum + o.Sum} }
 
-// Segment describes a file, which covers the entries after After up to Last.
+// Segment describes a file that covers the entries from After.ID+1 to Last.ID.
 type Segment struct {
 	Stream replication.StreamID
 	Index  Fingerprint
-	Column int // of the key; 0 for other indexes
-	// The chains tie the segment to one history of the stream. That of After is 0 if it was not known.
+	Column int // the key's column; 0 for other indexes
+	// The chains in After and Last tie the segment to one history of the stream. After.Chain is 0 if it was not
+	// known.
 	After, Last replication.Position
-	// Blind says that the entries were lost before they were indexed, so each is a candidate for every key. Its file is
-	// empty, and it is never merged.
+	// Blind says that the entries were lost before they were indexed, so each entry is a candidate for every key. A
+	// blind segment has an empty file, and is never merged.
 	Blind bool
 
 	// These are zero for the key, which has a record for each entry, and nothing else.
@@ -151,7 +155,8 @@ func (b *block) record(i int) uint64 { return binary.LittleEndian.Uint64(b[8*i:]
 
 func (b *block) set(i int, record uint64) { binary.LittleEndian.PutUint64(b[8*i:], record) }
 
-// checksum returns what must follow the records of a file's block with a number. seed is the hash of the file's name.
+// checksum returns the checksum to store at the end of a block. number is the block's number in the file, and seed is
+// the hash of the file's name.
 func (b *block) checksum(seed uint64, number int) uint64 {
 	return xxhash.Sum64(b[:8*blockRecords]) ^ (seed + uint64(number))
 }

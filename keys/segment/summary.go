@@ -84,7 +84,7 @@ func (r *Range) Has(v *Value) bool {
 type summary struct {
 	values intervals
 	null   bool
-	sparse bool // one of the summaries below it has no values
+	sparse bool // at least one summary below this one has no values
 }
 
 func (s *summary) add(v *Value) {
@@ -112,7 +112,7 @@ func (s *summary) isWithin(r *Range) bool {
 	return !s.sparse && !slices.ContainsFunc(s.values.all(), exceeds)
 }
 
-// summaries returns how many summaries the first level has.
+// summaries returns the number of summaries in level 0.
 func (s Segment) summaries() int {
 	if s.Summarized == 0 || s.Blind {
 		return 0
@@ -122,11 +122,12 @@ func (s Segment) summaries() int {
 
 // summaryLevel is a level of the summaries in a file.
 type summaryLevel struct {
-	start, count int // among the summaries of all levels
-	entries      int // that each of them covers
+	start, count int // the level's range among the summaries of all levels
+	entries      int // how many entries each of its summaries covers
 }
 
-// summaryLevels returns the levels from the first to the one with a single summary, and the total of their summaries.
+// summaryLevels returns the levels from level 0 up to the one with a single summary, and the total number of
+// summaries.
 func (s Segment) summaryLevels() (levels []summaryLevel, total int) {
 	for count, entries := s.summaries(), s.Summarized; ; count, entries = (count+fanOut-1)/fanOut, entries*fanOut {
 		levels, total = append(levels, summaryLevel{total, count, entries}), total+count
@@ -180,7 +181,7 @@ func (w *writer) addSummary(s *summary) {
 	w.add(flags)
 }
 
-// summary reads the summary with a number.
+// summary reads summary number n.
 func (r *Reader) summary(n int) (s summary) {
 	start, words := r.segment.summaryStart(n), r.segment.summaryWords()
 	word := func(i int) uint64 { return r.word(&r.summaries, start+i) }
@@ -198,7 +199,8 @@ func (r *Reader) summary(n int) (s summary) {
 	return s
 }
 
-// appendSummaries appends the first level of summaries to that of the segment before.
+// appendSummaries appends the segment's summaries of level 0 to list, which holds those of the preceding segment. It
+// joins the two summaries at the boundary if they belong to the same run of entries.
 func (r *Reader) appendSummaries(list []summary) []summary {
 	for n := range r.segment.summaries() {
 		s := r.summary(n)

@@ -10,8 +10,8 @@ import (
 	"github.com/walle-log/walle/internal/turn"
 )
 
-// durableEntries is the size from which a segment is synced. A smaller one is made again faster than that, and its
-// sync would delay those of the store.
+// durableEntries is the number of entries from which a segment's file is synced. A smaller segment is quicker to
+// rebuild than to sync, and its sync would delay those of the store.
 const durableEntries = 1 << 20
 
 // sortByHash is a radix sort, which is five times as fast as slices.Sort here. It keeps the order of equal hashes.
@@ -36,7 +36,7 @@ func sortByHash(records []Hash) []Hash {
 	return records
 }
 
-// Merged returns the segment that covers parts, which follow each other.
+// Merged returns the segment that results from merging parts, which must be consecutive.
 func Merged(parts []Segment) Segment {
 	s := parts[0]
 	for _, part := range parts[1:] {
@@ -69,9 +69,9 @@ func Merge(ctx context.Context, dir Dir, parts []Segment) error {
 // input is a segment that is being merged.
 type input struct {
 	reader *Reader
-	shift  uint64 // from its offsets to those of the result
+	shift  uint64 // converts this segment's offsets into those of the merged segment
 	at     int
-	head   uint64 // the record at that index, shifted
+	head   uint64 // the record at index at, with shift added
 }
 
 func (w *writer) merge(ctx context.Context, inputs []input) error {
@@ -106,8 +106,8 @@ type writer struct {
 	out     io.Writer
 	seed    uint64
 	block   block
-	filled  int      // records in block
-	written int      // blocks in the file
+	filled  int      // the number of records in block
+	written int      // the number of blocks written so far
 	firsts  []uint64 // the first record of each block of this level
 	err     error
 

@@ -8,17 +8,18 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Archived says which entries of a stream are in the archive. Package archive has the rules, A1 to A9. It is never
-// changed in place.
+// Archived says which entries of a stream are in the archive. The rules A1 to A9, which comments here cite, are in
+// package archive. An Archived is never changed in place.
 type Archived struct {
 	Extent
 	Location LocationID // where the objects are: see Snapshot.LocationOf
-	// Revision rises whenever the stream's record in the archive has to be written again. Recorded is the revision of
-	// the last record that was written, RecordedAt its location, and Bytes the size of the objects then.
+	// Revision rises whenever the stream's record, its description in the archive, has to be written again. Recorded
+	// is the revision of the last record that was written, and RecordedAt is that record's location. Bytes is the
+	// size of the stream's objects at that time.
 	Revision, Recorded uint64
 	RecordedAt         LocationID
 	Bytes              int64
-	// While the archive moves, the objects up to entry Copied are at CopiedTo as well.
+	// While the archive moves to another location, the objects up to entry Copied also exist at location CopiedTo.
 	Copied   replication.EntryID
 	CopiedTo LocationID
 	// Floor is what Last was at the stream's last recovery. The stream has continued after that entry (A6). Join says
@@ -28,7 +29,7 @@ type Archived struct {
 	Lost  LostRanges
 }
 
-// Extent is the archived entries First..Last; none if First is above Last.
+// Extent is the range First..Last of archived entries. It is empty if First is above Last.
 type Extent struct {
 	First replication.EntryID // the entries below it are trimmed
 	Last  api.Mark
@@ -56,8 +57,9 @@ func (s *Snapshot) Archived() iter.Seq[Desc] {
 	}
 }
 
-// StreamArchived changes a stream's Archived. It has no effect if the stream was recovered after Recovered, since the
-// ids may belong to other entries then, or if it does not follow the present state.
+// StreamArchived changes a stream's Archived. It has no effect if it does not fit the stream's current state. Nor
+// does it have an effect if the stream has had a recovery later than Recovered, since the ids may then belong to
+// other entries.
 type StreamArchived struct {
 	ID        replication.StreamID
 	Recovered replication.ConfigNumber
@@ -69,13 +71,14 @@ type StreamArchived struct {
 	Bytes    int64
 }
 
-// ArchiveStep says what has happened, and which fields of a StreamArchived count. The numbers are part of the format.
+// ArchiveStep says what has happened, and thus which fields of a StreamArchived are used. The numbers are part of the
+// format.
 type ArchiveStep uint8
 
 const (
-	ArchiveExtended  ArchiveStep = iota + 1 // verified objects at Location have Extent, and follow the object Prev
+	ArchiveExtended  ArchiveStep = iota + 1 // verified objects at Location hold Extent, and follow the object Prev
 	ArchiveTrimmed                          // the entries below First are trimmed
-	ArchiveRecorded                         // the record of Revision is at Location, and its objects have Bytes
+	ArchiveRecorded                         // the record for Revision is at Location, and the objects take Bytes
 	ArchiveCopied                           // verified objects at Location have the entries First..Last.ID as well
 	ArchiveAbandoned                        // the entries First..Last are lost for good; it needs Version8
 )
@@ -91,12 +94,12 @@ func (f *Fold) archiveStream(e *replication.Entry, c *StreamArchived) Outcome {
 	d, a := *old, *old.Archived
 	switch c.Step {
 	case ArchiveExtended:
-		if a.Empty() { // so nothing that is kept was evicted, and the entries before c.First were trimmed or abandoned
+		if a.Empty() { // no kept entry was evicted, so those before c.First were trimmed or abandoned
 			lost, _ := a.Lost.At(c.First - 1)
 			a.First = max(a.First, cmp.Or(lost.First, c.First))
 		}
 		a.Last, a.Head, a.Location, a.Revision = c.Last, c.Head, c.Location, f.revisionAfter(a.Revision)
-		f.now.archive.Timelines.advance(a.Revision) // spares the record an entry of its own
+		f.now.archive.Timelines.advance(a.Revision) // saves a separate AdvanceTimeline entry for the record
 	case ArchiveAbandoned:
 		a.Lost, a.Revision = a.Lost.With(c.First, c.Last), f.revisionAfter(a.Revision)
 	case ArchiveTrimmed:
@@ -116,7 +119,7 @@ func (f *Fold) archiveStream(e *replication.Entry, c *StreamArchived) Outcome {
 	return Outcome{Desc: d}
 }
 
-// admits reports whether c follows the present state of a stream.
+// admits reports whether c fits the current state of a stream.
 func (s *Snapshot) admits(d Desc, c *StreamArchived) bool {
 	a := d.Archived
 	switch c.Step {
@@ -142,8 +145,8 @@ func (a *Archived) NextToCopy(to LocationID) replication.EntryID {
 // Revision returns a number that rises with each change, also across a recovery of the catalog.
 func (s *Snapshot) Revision() uint64 { return uint64(s.unseen+s.skipped) + uint64(s.version) }
 
-// revisionAfter returns the next revision of a stream's record. The last one may be from a history of the catalog that
-// a recovery has abandoned.
+// revisionAfter returns the next revision of a stream's record. It is always above last, which may come from a
+// history of the catalog that a recovery has abandoned.
 func (f *Fold) revisionAfter(last uint64) uint64 {
 	return max(f.now.Revision(), last+1, f.now.archive.Timelines.Reach+1)
 }

@@ -2,12 +2,14 @@ package state
 
 import "slices"
 
-// Branches tell the records of a copy of a cluster from those of its original, within timeline 0. In release 0.4, a
-// cluster that may be a copy commits a random number after its start, and all its later records list that number.
+// Branches distinguish the archive records of a cloned cluster from those of the original, within timeline 0. In
+// release 0.4, a cluster that may be a clone commits a random number after its start, and all its later records list
+// that number.
 type Branches struct {
 	List []Branch // the oldest first
-	// Committed is the last number that was added twice. A recovery may commit an entry that only its survivor had, and
-	// that the other nodes went on without. The second entry shows that the first is no such entry.
+	// Committed is the last number that was added by two entries. One entry is not enough: a recovery may commit an
+	// entry that only its survivor had, and that the other nodes went on without. The second entry proves that the
+	// first was really committed.
 	Committed uint64
 }
 
@@ -25,7 +27,7 @@ func (b Branches) with(next Branch) Branches {
 	return Branches{append(slices.Clip(kept), next), b.Committed}
 }
 
-// Numbers returns what a record lists.
+// Numbers returns the numbers of the branches, as a record in the archive lists them.
 func (b Branches) Numbers() (numbers []uint64) {
 	for _, branch := range b.List {
 		numbers = append(numbers, branch.Number)
@@ -33,7 +35,7 @@ func (b Branches) Numbers() (numbers []uint64) {
 	return numbers
 }
 
-// MayLeadTo reports whether a catalog with these branches can have the given Numbers later.
+// MayLeadTo reports whether later can be the result of Numbers in a future version of this catalog.
 func (b Branches) MayLeadTo(later []uint64) bool {
 	own := b.Numbers()
 	at := slices.Index(own, b.Committed)

@@ -7,24 +7,27 @@ import (
 	"time"
 )
 
-// Archive is where a cluster keeps the older entries of its streams. Its lists are never changed in place.
+// Archive describes where a cluster keeps the older entries of its streams. Its lists are never changed in place.
 type Archive struct {
 	// Locations has the current location, those from which objects are still being moved, and one that is being
 	// introduced, in the order of their ids.
 	Locations []Location
 	Current   LocationID // 0 if there is none
-	// Newest is the last id that was issued. While it is 0 on any node, no entry has been evicted anywhere (A4).
+	// Newest is the last LocationID that was issued. As long as it is 0 on any node, no node has evicted an entry
+	// (A4).
 	Newest LocationID
 	// DeleteAfter is how long objects stay after a trim or a drop; 0 is DeleteAfterDefault.
 	DeleteAfter time.Duration
 	Timelines   Timelines
-	// Rival names what another history of the cluster has written to the archive, until an operator settles that (A8).
+	// Rival names what another history of the cluster, such as a clone, has written to the archive. It stays set
+	// until an operator resolves the conflict (A8).
 	Rival string
 	// Contested is the last location that has or may have had a rival. That location and all earlier ones may hold
 	// objects of the other history.
 	Contested LocationID
 
-	// Nodes of release 0.4 tell histories apart by these. They are kept up to date for a node that goes back to it.
+	// Release 0.4 used these fields to tell histories apart, and they remain part of the stored format. Branches is
+	// still used to judge the archive's records from timeline 0.
 	Signatures []uint64
 	Signed     LocationID
 	Disputes   uint64
@@ -38,7 +41,7 @@ type LocationID uint32
 type Location struct {
 	ID       LocationID
 	URL      string
-	Endpoint string // of an S3 store; "" takes it from each node's environment
+	Endpoint string // the endpoint of an S3 store; "" takes it from each node's environment
 }
 
 const (
@@ -82,7 +85,8 @@ func (s *Snapshot) LocationOf(d Desc) (Location, bool) {
 		if l, ok := s.archive.Location(d.Archived.Location); ok {
 			return l, true
 		}
-		if d.Archived.Location != 0 && s.archive.Current != 0 { // ForceLocation has put the oldest one in its place
+		// if the stream's location is gone, ForceLocation has replaced it with the oldest one.
+		if d.Archived.Location != 0 && s.archive.Current != 0 {
 			return s.archive.Locations[0], true
 		}
 	}
@@ -104,34 +108,35 @@ type ArchiveChanged struct {
 	Action      ArchiveAction
 	Location    Location
 	DeleteAfter time.Duration
-	Signature   uint64 // or the number of a branch
+	Signature   uint64 // for AddBranch, the number of the branch
 	Rival       string
-	Timeline    Timeline // the current one, unless it is proposed
+	Timeline    Timeline // the new timeline for ProposeTimeline, and otherwise the current one
 	Revision    uint64
 	Missed      Missed
 }
 
-// ArchiveAction says what to do, and which fields of an ArchiveChanged count. The numbers are part of the format.
+// ArchiveAction says what to do, and thus which fields of an ArchiveChanged are used. The numbers are part of the
+// format.
 type ArchiveAction uint8
 
 const (
-	IntroduceLocation ArchiveAction = iota + 1 // add Location, which has the next id
+	IntroduceLocation ArchiveAction = iota + 1 // add Location, which must have the next id
 	UseLocation                                // make Location the current one
-	ForceLocation                              // the same, and give up all others without moving their objects
+	ForceLocation                              // like UseLocation, but drop all others without moving their objects
 	RetireLocations                            // forget the earlier locations, once all streams have left them
 	RemoveArchive                              // forget all locations, if no stream needs one
 	SetDeleteAfter
-	AddSignature // only by release 0.4
-	SetRival     // at Location, or nowhere
+	AddSignature // written only by release 0.4
+	SetRival     // record that Location has a rival, or that there is none
 	Contest      // Location may have objects of a clone
-	AddBranch    // only by release 0.4
+	AddBranch    // written only by release 0.4
 
 	// These need Version8.
 	ProposeTimeline // add Timeline, if its Parent is the current one
 	BeginTimeline
-	AdoptTimeline      // BeginTimeline, for an operator who has settled all rivalry
+	AdoptTimeline      // like BeginTimeline, but also clears Rival on an operator's word
 	AdvanceTimeline    // let the records up to Revision be written
-	FollowTimeline     // a recovery that has read all locations up to Location goes on with Missed
+	FollowTimeline     // a recovery has read all locations up to Location, and continues with Missed
 	ContradictTimeline // see Timelines.Contradicted
 )
 
@@ -149,7 +154,7 @@ func (f *Fold) changeArchive(c *ArchiveChanged) Outcome {
 	case UseLocation:
 		a.Current = c.Location.ID
 	case ForceLocation:
-		if a.Contested >= a.Locations[0].ID { // it has the same objects, or a copy of them
+		if a.Contested >= a.Locations[0].ID { // the new location has the same objects, or a copy of them
 			a.Contested = c.Location.ID
 		}
 		if a.Timelines.Current() != 0 { // the nodes find the rival again if it is there too
@@ -212,8 +217,9 @@ func (f *Fold) contest(at LocationID) {
 	}
 }
 
-// reviseContested has the records at contested locations written again, so that they warn a restore. A stream in a
-// recovery still needs its revision to judge its record, and is revised when it resumes.
+// reviseContested causes the records at contested locations to be written again, so that they carry a warning for a
+// later restore. A stream that is being recovered still needs its old revision to judge its record, so it is revised
+// when it resumes.
 func (f *Fold) reviseContested() {
 	for _, d := range slices.Collect(f.now.Archived()) {
 		if at, _ := f.now.LocationOf(d); at.ID <= f.now.archive.Contested && !d.IsRecovering() {
@@ -261,7 +267,7 @@ func (s *Snapshot) checkArchiveUnused() error {
 	return nil
 }
 
-// checkArchived returns an error if a change of options would archive a log that cannot be.
+// checkArchived returns an error if a change of options would turn on archiving for a log that cannot be archived.
 func (s *Snapshot) checkArchived(change Options, consumer *Consumer) error {
 	switch {
 	case change.Local.Age <= 0 && change.Local.Bytes <= 0:

@@ -6,13 +6,13 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Garbage says which objects of a stream may be deleted from the archive. Nothing else allows that (A3).
+// Garbage says which objects of a stream may be deleted from the archive. No object is deleted without it (A3).
 //
-// Retention trims every few minutes, so only two trims are remembered. Objects therefore go between one and two
-// periods of Archive.Grace after their trim.
+// Retention trims every few minutes, so only two trims are remembered. Objects are therefore deleted between one and
+// two periods of Archive.Grace after their trim.
 type Garbage struct {
 	Stream       replication.StreamID
-	Next, Latest Cut // the trim whose objects go next, and the last one
+	Next, Latest Cut // the trim whose objects are deleted next, and the most recent trim
 }
 
 // Cut is a committed trim or drop.
@@ -21,7 +21,7 @@ type Cut struct {
 	At    int64 // in µs since 1970
 }
 
-// everything is Below of a drop.
+// everything is the value of Cut.Below for a drop.
 const everything = math.MaxUint64
 
 // IsDrop reports whether the stream was dropped.
@@ -52,7 +52,7 @@ func (f *Fold) limitGarbage(id replication.StreamID, below replication.EntryID) 
 	}
 }
 
-// GarbageDeleted says that the objects of a stream's Garbage.Next are gone.
+// GarbageDeleted says that the objects for a stream's Garbage.Next have been deleted.
 type GarbageDeleted struct {
 	Stream replication.StreamID
 	Cut    Cut

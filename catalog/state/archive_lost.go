@@ -7,14 +7,15 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// LostRange is the entries First..Last of an archived stream, which an operator has abandoned. Reads of them fail,
-// whatever the archive has. Its other fields are what objects, indexes and backups need in order to continue after the
-// range. Backups store it as JSON.
+// LostRange is a range First..Last of entries of an archived stream that an operator has abandoned. Reads of these
+// entries fail, whatever the archive contains. The other fields let objects, indexes and backups continue after the
+// range. Backups store a LostRange as JSON.
 type LostRange struct {
 	First, Last replication.EntryID
-	Chain       replication.Chain `json:",string"` // of entry Last
-	Until       int64             // none of the entries was appended later, in µs since 1970
-	// Grown says that some of the entries may have been appended after earlier ones were abandoned.
+	Chain       replication.Chain `json:",string"` // the chain value of entry Last
+	Until       int64             // an upper bound on the entries' append times, in µs since 1970
+	// Grown says that the range was extended, so some of its entries may have been appended after its earlier entries
+	// were abandoned.
 	Grown bool `json:",omitempty"`
 }
 
@@ -23,7 +24,8 @@ func (r LostRange) End() api.Mark {
 	return api.Mark{Position: replication.Position{ID: r.Last, Chain: r.Chain}, AppendedAt: r.Until}
 }
 
-// LostRanges are in order, do not touch each other, and have no trimmed entries. They are never changed in place.
+// LostRanges is a sorted list of ranges that neither overlap nor touch, and contain no trimmed entries. It is never
+// changed in place.
 type LostRanges []LostRange
 
 // LostRangesMax limits the LostRanges of a stream.
@@ -37,7 +39,7 @@ func (d Desc) Lost() LostRanges {
 	return d.Archived.Lost
 }
 
-// With adds the entries from first up to last.
+// With returns the ranges with the entries first..last added.
 func (l LostRanges) With(first replication.EntryID, last api.Mark) LostRanges {
 	var before, after LostRanges
 	added := LostRange{First: first, Last: last.ID, Chain: last.Chain, Until: last.AppendedAt}
@@ -57,7 +59,7 @@ func (l LostRanges) With(first replication.EntryID, last api.Mark) LostRanges {
 	return slices.Concat(before, LostRanges{added}, after)
 }
 
-// From leaves out the entries below first.
+// From returns the ranges without the entries below first.
 func (l LostRanges) From(first replication.EntryID) (kept LostRanges) {
 	for _, r := range l {
 		if r.First = max(r.First, first); r.First <= r.Last {
@@ -77,7 +79,7 @@ func (l LostRanges) endingBy(last replication.EntryID) (kept LostRanges) {
 	return kept
 }
 
-// Among returns the first range that has one of the entries first..last.
+// Among returns the first range that overlaps the entries first..last.
 func (l LostRanges) Among(first, last replication.EntryID) (LostRange, bool) {
 	for _, r := range l {
 		if max(r.First, first) <= min(r.Last, last) {
@@ -87,7 +89,7 @@ func (l LostRanges) Among(first, last replication.EntryID) (LostRange, bool) {
 	return LostRange{}, false
 }
 
-// At returns the range that has an entry.
+// At returns the range that contains an entry.
 func (l LostRanges) At(id replication.EntryID) (LostRange, bool) { return l.Among(id, id) }
 
 // Has reports whether an entry is abandoned.
@@ -104,8 +106,9 @@ func (l LostRanges) Count(first, last replication.EntryID) (n int64) {
 	return n
 }
 
-// Reach returns how far a read of the entries first..last should go: it ends before an abandoned range, so that the
-// reader gets the entries on the way. If first is abandoned itself, the read has to fail, and Reach returns last.
+// Reach returns the entry at which a read of first..last should stop. The read stops before an abandoned range, so
+// that the reader still gets the entries that precede the range. If first is itself abandoned, the read has to fail,
+// and Reach returns last.
 func (l LostRanges) Reach(first, last replication.EntryID) replication.EntryID {
 	if r, ok := l.Among(first, last); ok && r.First > first {
 		return r.First - 1
@@ -135,7 +138,7 @@ func (l LostRanges) Runs(first, last replication.EntryID) (runs []Run) {
 	return runs
 }
 
-// IsAbandoned reports whether the entries first..last are abandoned, as far as they are not trimmed.
+// IsAbandoned reports whether all of the entries first..last are abandoned, apart from those that are trimmed.
 func (d Desc) IsAbandoned(first, last replication.EntryID) bool {
 	r, ok := d.Lost().At(last)
 	return ok && r.First <= max(first, d.Archived.First)

@@ -8,12 +8,14 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Recorded is what a stream's record in the archive tells a recovered catalog, which has missed it (A6).
+// Recorded is what a stream's record in the archive contributes to a recovery. The recovered catalog may have missed
+// the changes that led to this record (A6).
 type Recorded struct {
 	Extent
-	Location      LocationID
-	Contested     bool                // that location may have objects of another history
-	Unproven      replication.EntryID // the entries up to it may have been trimmed or archived by another copy of the cluster (A9)
+	Location  LocationID
+	Contested bool // that location may have objects of another history
+	// Unproven is the last entry that another copy of the cluster may have trimmed or archived (A9).
+	Unproven      replication.EntryID
 	Revision      uint64
 	Term          replication.Term         // the stream's next terms must be greater
 	Recovered     replication.ConfigNumber // as in the stream's configuration
@@ -27,7 +29,7 @@ type Recorded struct {
 	Counter       SavedCounter
 }
 
-// completedBy returns d as its record completes it; r may be nil.
+// completedBy returns d, updated with the information from its record in the archive. r may be nil.
 func (d Desc) completedBy(r *Recorded) Desc {
 	if r == nil {
 		return d
@@ -51,7 +53,7 @@ func (d Desc) completedBy(r *Recorded) Desc {
 // contradicts reports whether the archive ends with an entry from after a recovery that a copy has missed. That recovery
 // has issued the ids of the copy's last entries again.
 func (r *Recorded) contradicts(c api.Copy) bool {
-	missed := r.Recovered // the first one that it has missed
+	missed := r.Recovered // the first recovery that the copy has missed
 	for _, rewind := range r.Rewinds {
 		if rewind.From > c.Config.Recovered {
 			missed = min(missed, rewind.From)
@@ -60,7 +62,7 @@ func (r *Recorded) contradicts(c api.Copy) bool {
 	return c.Config.Recovered < missed && firstNumber(r.Last.Term) > missed
 }
 
-// beside returns a copy of the remains in which the copies that the archive contradicts are void.
+// beside returns a clone of found in which each copy that contradicts the archive's record is marked as void.
 func (found Remains) beside(r *Recorded) Remains {
 	judged := make(Remains)
 	for _, n := range found.nodes() {
@@ -72,12 +74,13 @@ func (found Remains) beside(r *Recorded) Remains {
 	return judged
 }
 
-// join says how the survivors' logs go on with an archive that ends with last. members are those of Resume.
+// join decides how the survivors' logs are joined to an archive that ends with the entry last. members are the
+// members that Resume has chosen.
 func (l logs) join(members []replication.NodeID, last api.Mark) (j api.Join) {
 	if last.ID == 0 {
 		return j
 	}
-	best := l[slices.MinFunc(members, l.betterFirst)] // a claim would choose it
+	best := l[slices.MinFunc(members, l.betterFirst)] // the log that a claim would choose
 	if best.Commit < last.ID && (best.Tail < last.ID || best.History.TermAt(last.ID) != last.Term) {
 		return api.Join{After: last, GivenUp: last.ID, Alone: len(l) == 0}
 	}
@@ -89,7 +92,7 @@ func (l logs) join(members []replication.NodeID, last api.Mark) (j api.Join) {
 
 // unproven returns the last entry that the survivors may lose because of a record that another copy of the cluster
 // wrote, or 0 (A9). An earlier recovery may have adopted such a record. That doubt remains for as long as a survivor
-// still holds the entries that it was to give up. r may be nil.
+// still holds the entries that it was supposed to give up. r may be nil.
 func (l logs) unproven(d Desc, r *Recorded) (last replication.EntryID) {
 	if r != nil {
 		last = r.Unproven
@@ -105,8 +108,9 @@ func (l logs) unproven(d Desc, r *Recorded) (last replication.EntryID) {
 	return last
 }
 
-// resumeArchive makes the archive one more survivor of a recovery (A6). An earlier trim may have gone beyond the
-// entries that have survived. The ids of the lost entries are issued again, so the trim must not apply to them.
+// resumeArchive updates a stream's Archived when the stream resumes after a recovery. The archive counts as one more
+// survivor (A6). An earlier trim may have gone beyond the entries that have survived. The ids of the lost entries are
+// issued again, so that trim must not apply to them.
 func (f *Fold) resumeArchive(d *Desc, c *StreamResumed) {
 	if d.Archived == nil {
 		return
@@ -120,7 +124,8 @@ func (f *Fold) resumeArchive(d *Desc, c *StreamResumed) {
 	if c.Recorded != nil && c.Recorded.Contested {
 		f.contest(c.Recorded.Location)
 	}
-	if _, ok := f.now.archive.Location(a.Location); ok { // a recovered catalog may have missed that it was put to use
+	// A recovered catalog may have missed that the location came into use.
+	if _, ok := f.now.archive.Location(a.Location); ok {
 		f.now.archive.Current = max(f.now.archive.Current, a.Location)
 	}
 }

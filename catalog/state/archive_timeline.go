@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// TimelineID is a random number. Timeline 0 is all that was archived before Version8.
+// TimelineID is a random number that identifies a Timeline. Timeline 0 covers everything that was archived before
+// Version8.
 type TimelineID uint64
 
 func (id TimelineID) String() string { return fmt.Sprintf("%016x", uint64(id)) }
@@ -17,46 +18,50 @@ type Timeline struct {
 	Began      int64  // in µs since 1970; only for operators
 }
 
-// Timelines is what the catalog knows of its own history.
+// Timelines is what the catalog knows about the cluster's own timelines.
 type Timelines struct {
-	Line  []Timeline // the latest ones, the oldest first
+	Line  []Timeline // the most recent timelines, oldest first
 	Phase TimelinePhase
-	// Reach is the revision up to which records may be written. Only a node that may write to the current timeline raises
-	// it. So it stands still in a copy of the cluster, whatever else changes there, and marks the point of the fork.
+	// Reach is the highest revision for which records may be written. Only a node that may write to the current
+	// timeline raises it. So in a clone of the cluster it stays the same, whatever else changes there, and marks the
+	// point of the fork.
 	Reach uint64
-	// Missed is set during a recovery of the catalog, and joins Line when the next timeline is proposed.
+	// Missed is set during a recovery of the catalog. Its timelines are appended to Line when the next timeline is
+	// proposed.
 	Missed Missed
-	// Contradicted says that a survivor has other entries than Missed. The cluster then forks where its catalog ended.
+	// Contradicted says that a survivor's entries differ from those of the history in Missed. The cluster then forks
+	// where its catalog ended.
 	Contradicted bool
 }
 
 // TimelinePhase is the state of the last timeline. The numbers are part of the format.
 //
-// A timeline takes two entries. A recovery may commit an entry that only its survivor had, and that the other nodes went
-// on without. The second entry shows that the first is no such entry.
+// Starting a timeline takes two entries: one proposes it, and one begins it. A recovery may commit an entry that only
+// its survivor had, and that the other nodes went on without. The second entry proves that the first was really
+// committed.
 type TimelinePhase uint8
 
 const (
-	TimelineEnded TimelinePhase = iota // by a recovery of the catalog; or there is none yet
+	TimelineEnded TimelinePhase = iota // a recovery of the catalog has ended it, or there is no timeline yet
 	TimelineProposed
 	TimelineBegun
 )
 
-// Missed is how the history went on after the last change that a recovered catalog has.
+// Missed describes the timelines that followed the last change that a recovered catalog has.
 type Missed struct {
 	Choice Choice
 	Line   []Timeline
 	Reach  uint64 // the last revision on the last timeline
 }
 
-// Choice says how a recovery has come by its timeline. The numbers are part of the format.
+// Choice says how a recovery has chosen its timeline. The numbers are part of the format.
 type Choice uint8
 
 const (
 	Unchosen Choice = iota
 	Evident         // the archive left no doubt
-	Named           // by an operator
-	Forced          // by an operator, who also gives up what is missing or in doubt
+	Named           // an operator has named it
+	Forced          // an operator has named it, and gives up what is missing or in doubt
 )
 
 // timelinesKept limits Timelines.Line. The archive has the earlier ones.
@@ -90,7 +95,7 @@ func (f *Fold) proposeTimeline(next Timeline) {
 	next.Parent, next.Fork = t.Current(), t.Reach
 	kept := t.Line[max(0, len(t.Line)+1-timelinesKept):]
 	*t = Timelines{Line: append(slices.Clip(kept), next), Phase: TimelineProposed, Reach: t.Reach}
-	if f.now.archive.Rival != "" { // there may be one more, which has replaced the records again
+	if f.now.archive.Rival != "" { // another rival may have replaced the records again
 		f.reviseContested()
 	}
 }
@@ -102,7 +107,7 @@ func (t *Timelines) advance(revision uint64) {
 	}
 }
 
-// end is called by a recovery of the catalog.
+// end ends the current timeline, or removes it if it was only proposed. A recovery of the catalog calls it.
 func (t *Timelines) end() {
 	if t.Phase == TimelineProposed {
 		t.Line = slices.Concat(t.Line[:len(t.Line)-1])
@@ -110,7 +115,7 @@ func (t *Timelines) end() {
 	t.Phase, t.Missed = TimelineEnded, Missed{}
 }
 
-// admitsTimeline reports whether a change of the timelines follows the present state.
+// admitsTimeline reports whether a change of the timelines fits the current state.
 func (s *Snapshot) admitsTimeline(c *ArchiveChanged) bool {
 	t := &s.archive.Timelines
 	_, recovering := s.AwaitsRemaining()

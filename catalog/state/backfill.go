@@ -7,15 +7,15 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Backfill is the last phase of a change of members, or of a recovery. The new members decide alone as soon as one of
-// them has a full copy, because a configuration with a dead old member tolerates no further failure. But the other
-// copies are needed until every member holds every entry, and the members have verified them
-// (scrub.Verifier.MembersVerified).
+// Backfill is the last phase of a change of members, or of a recovery. In this phase, the new members fetch the older
+// entries that they lack. They form majorities without the old members as soon as one of them has a full copy,
+// because a configuration with a dead old member tolerates no further failure. But the other copies are needed until
+// every member holds every entry, and the members have verified them (scrub.Verifier.MembersVerified).
 //
 // The catalog only records where to look for entries, and what operators may rely on. A closed Backfill does not make
 // a node delete its copy: the node first asks the members itself (engine.DeleteCopied).
 type Backfill struct {
-	Open bool // it has not been seen yet that all members are complete
+	Open bool // not all members have been seen to be complete yet
 	// Guessed says that Sources lists all other nodes, because the change is from before Version6. Most such changes
 	// ended long ago, so the members need not verify their entries.
 	Guessed bool
@@ -27,7 +27,7 @@ func (h Backfill) lists(n replication.NodeID) bool {
 	return slices.Contains(h.Former, n) || slices.Contains(h.Lost, n)
 }
 
-// nextBackfill returns h when configuration next follows old.
+// nextBackfill returns the Backfill that replaces h when the configuration changes from old to next.
 func (f *Fold) nextBackfill(h Backfill, old, next replication.Configuration) Backfill {
 	if f.now.cluster < Version6 {
 		return Backfill{}
@@ -140,12 +140,12 @@ func (s *Snapshot) Awaiting(id replication.NodeID) (names []string) {
 	return names
 }
 
-// Drained reports whether a node that is being drained has nothing any more that the cluster needs.
+// Drained reports whether a node is being drained, and no longer holds anything that the cluster needs.
 func (s *Snapshot) Drained(id replication.NodeID) bool {
 	return s.StateOf(id) == NodeDraining && s.Replicas(id) == 0 && len(s.StillNeeded(id)) == 0
 }
 
-// Sources returns the nodes that may have a copy of d beside its members, without those that were dropped.
+// Sources returns the nodes, other than its members, that may have a copy of d. Dropped nodes are left out.
 func (s *Snapshot) Sources(d Desc) api.Sources {
 	return api.Sources{Former: Except(d.Backfill.Former, s.dropped), Lost: Except(d.Backfill.Lost, s.dropped)}
 }

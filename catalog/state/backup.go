@@ -11,15 +11,15 @@ import (
 // DefaultMaxBackupAge lets a daily backup take up to a day.
 const DefaultMaxBackupAge = 48 * time.Hour
 
-// LastBackup is what a cluster knows of its backups. It is no part of a Dump: a restored cluster has no backup yet.
+// LastBackup is what a cluster knows of its backups. It is not part of a Dump: a restored cluster has no backup yet.
 type LastBackup struct {
 	// AsOf is when the newest complete backup began, in µs since 1970; 0 if there is none. That backup has all that was
 	// acknowledged by then.
 	AsOf int64
 	// MaxAge is the option max_backup_age: 0 if it is not set, or NoLimit.
 	MaxAge time.Duration
-	// Directories are the paths to which the latest backups were written, each once, and the newest last. If one of them
-	// has no backup now, its volume may be missing.
+	// Directories are the paths to which the latest backups were written, without duplicates and with the newest
+	// last. If one of them contains no backup now, its volume may not be mounted.
 	Directories []string
 }
 
@@ -32,7 +32,7 @@ const (
 // LastBackup returns what the cluster knows of its backups.
 func (s *Snapshot) LastBackup() LastBackup { return s.backup }
 
-// Limit returns the age at which the backup is overdue, or NoLimit.
+// Limit returns the age at which the last backup counts as overdue, or NoLimit.
 func (b LastBackup) Limit() time.Duration { return cmp.Or(b.MaxAge, DefaultMaxBackupAge) }
 
 // IsRequired reports whether an operator has asked for backups, by setting a limit.
@@ -49,11 +49,12 @@ func (b LastBackup) IsOverdue(now time.Time) bool {
 // BackupRecorded says that a backup is complete.
 type BackupRecorded struct {
 	AsOf      int64  // as in LastBackup
-	Directory string // "" if the backup is elsewhere. It needs Version14
+	Directory string // "" if the backup is not in a directory; needs Version14
 }
 
-// recordBackup keeps the later time, because a long run may end after a short one that began later. But it replaces a
-// time in the future, or one run during a jump of the clocks would hide all later ones.
+// recordBackup records a completed backup. It keeps the later of the two times, because a long backup may end after a
+// short one that began later. But it replaces a time that is in the future. Otherwise one backup during a jump of the
+// clocks would hide all later backups.
 func (f *Fold) recordBackup(e *replication.Entry, c *BackupRecorded) Outcome {
 	if last := f.now.backup.AsOf; c.AsOf > last || last > e.AppendedAt {
 		f.now.backup.AsOf = c.AsOf

@@ -7,12 +7,12 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// RequestID identifies one request for a change, so that an entry counts once even if a
-// retry has appended it twice. It is random.
+// RequestID is a random number that identifies one request for a change. It lets the fold apply the change only once,
+// even if a retry has appended it twice.
 type RequestID uint64
 
-// Change is the content of one entry of the system stream. The structs below are its
-// kinds.
+// Change is the content of one entry of the system stream. Each kind of change is a struct that implements this
+// interface. A Change is only a request: Fold.Apply decides whether it takes effect.
 type Change interface {
 	kind() byte
 	format(*coder)
@@ -22,7 +22,7 @@ type Change interface {
 // new.
 type NodeAnnounced struct{ Node Node }
 
-// StreamCreated creates a stream. The stream's id follows from that of the entry: see ids.go.
+// StreamCreated creates a stream. The stream's id is derived from the entry's id: see ids.go.
 type StreamCreated struct {
 	Name    string
 	Members []replication.NodeID
@@ -30,7 +30,7 @@ type StreamCreated struct {
 	Pinned   bool       // as in Desc
 	Regions  []string   // as in Desc
 	Follows  Follows    // as in Desc
-	Replicas int        // how many it should have, if there are too few nodes for them now; otherwise 0
+	Replicas int        // the wanted number of replicas, if there are too few nodes for them now; otherwise 0
 	Owner    rights.OID // 0 is rights.Bootstrap
 	Schema   *Schema    // as in Desc
 	Shared   bool       // as in Desc
@@ -46,23 +46,23 @@ func (c *StreamCreated) owner() rights.OID { return cmp.Or(c.Owner, rights.Boots
 // stream has another name by then, because the statement meant the stream with that name.
 type StreamDropped struct {
 	ID    replication.StreamID
-	Named string // "" matches any name: written before VersionNames
+	Named string // the stream's name; "" matches any name, in entries from before VersionNames
 	// Cascade drops the stream's consumers too. Without it, the change has no effect if there are any.
 	Cascade bool
-	Commit  CommitID // that it publishes, or 0
+	Commit  CommitID // the prepared commit that this change publishes, or 0
 }
 
 // StreamAltered changes a stream's name or options. It has no effect if the stream no
 // longer has the name by which the statement found it.
 type StreamAltered struct {
 	ID   replication.StreamID
-	Name string // "" keeps it
+	Name string // the new name; "" keeps the old one
 	Options
 	Named   string        // as in StreamDropped
-	Place   *PlaceAltered // nil keeps where the replicas are
-	Hold    Switch        // of a consumer
-	Retries Retries       // of a consumer with Workers
-	Flow    Flow          // likewise
+	Place   *PlaceAltered // nil leaves the replicas where they are
+	Hold    Switch        // only for a consumer
+	Retries Retries       // only for a consumer with Workers
+	Flow    Flow          // only for a consumer with Workers
 	Confirm bool          // such a consumer is no longer Unconfirmed
 	Commit  CommitID      // as in StreamDropped
 	// KeepsNames says that the key and the counter of a table do not follow its new Name. It needs Version14.
@@ -78,11 +78,12 @@ func (c *StreamAltered) onlyMoves() bool {
 // stream's configuration has number From.
 type PlaceAltered struct {
 	From    replication.ConfigNumber
-	Members []replication.NodeID // nil keeps them
+	Members []replication.NodeID // nil keeps the current members
 	Pinned  bool                 // as in Desc
 	Regions []string             // as in Desc
 	Follows Follows              // as in Desc
-	// Replicas is how many the stream should have, even if the change is reverted. It is stored from Version6 on.
+	// Replicas is how many replicas the stream should have, even if the move is reverted. It is stored from Version6
+	// on.
 	Replicas int
 }
 
@@ -131,7 +132,7 @@ func (*CommitAbandoned) kind() byte  { return 42 }
 func (*TrialEnforced) kind() byte    { return 43 }
 func (*IndexLabeled) kind() byte     { return 44 }
 
-// blanks has the function that makes an empty change of each kind; nil for an unknown kind.
+// blanks maps the number of each kind to a function that returns an empty change of that kind. Unknown kinds are nil.
 var blanks = [256]func() Change{
 	1: blank[NodeAnnounced], 2: blank[StreamCreated], 3: blank[StreamDropped],
 	4: blank[StreamAltered], 5: blank[StreamMoved], 6: blank[NodeChanged],

@@ -10,8 +10,9 @@ import (
 
 // ClusterChanged creates, changes, renames or drops the name of a cluster.
 type ClusterChanged struct {
-	Name string  // its name so far; "" creates it
-	To   Cluster // without a Name: drops it; without Addresses: keeps those, and the Number
+	Name string // the cluster's current name; "" creates a new cluster
+	// To is the new value. An empty Name drops the cluster, and nil Addresses keep the addresses and the Number.
+	To Cluster
 	// Found means that no statement made the change: a node has reached the cluster, and reports its Number. Such a
 	// change has no effect if the cluster has other addresses, or a number, by then.
 	Found bool
@@ -55,14 +56,14 @@ func (f *Fold) changeCluster(c *ClusterChanged) Outcome {
 // Cluster is a cluster that clients reach by its name: another one, or this one itself.
 type Cluster struct {
 	Name      string
-	Addresses []string // where its nodes listen for other nodes, as a statement gave them; of this cluster none
+	Addresses []string // the peer addresses of its nodes, as a statement gave them; empty for this cluster
 	// Number identifies the cluster, and is 0 until one of its nodes has been reached. After that, another cluster
 	// that answers at the same addresses is refused. Otherwise two nodes could relay the same name to different
 	// clusters.
 	Number uint64
 }
 
-// IsSelf reports whether the name means the cluster that has it in its catalog.
+// IsSelf reports whether the name refers to the local cluster.
 func (c *Cluster) IsSelf() bool { return len(c.Addresses) == 0 }
 
 // Clusters lists the clusters that have a name, in the order of their names. The caller must not change it.

@@ -12,8 +12,8 @@ import (
 var ErrMalformed = errors.New("malformed catalog bytes")
 
 // coder either writes fields or reads them. A format is one function that passes each field's address to a coder, so
-// both directions always agree. Reading fills in a zero value. Writing must not store through those addresses, because
-// goroutines share what a Snapshot holds.
+// both directions always agree. Reading expects the destination to be a zero value. Writing must not store through
+// those addresses, because goroutines share what a Snapshot holds.
 type coder struct {
 	as      ClusterVersion // the version whose format the bytes have
 	reading bool
@@ -21,14 +21,14 @@ type coder struct {
 	out     []byte
 }
 
-// encode returns the bytes of a format.
+// encode runs a format function in the writing direction, and returns the bytes.
 func encode(as ClusterVersion, format func(*coder)) []byte {
 	c := &coder{as: as}
 	format(c)
 	return c.out
 }
 
-// decode reads all of buf in a format.
+// decode runs a format function in the reading direction. It fails unless that consumes all of buf.
 func decode(as ClusterVersion, buf []byte, format func(*coder)) error {
 	c := &coder{as: as, reading: true, in: codec.NewDecoder(buf)}
 	format(c)
@@ -38,7 +38,8 @@ func decode(as ClusterVersion, buf []byte, format func(*coder)) error {
 	return nil
 }
 
-// store sets a field whose encoded form is another value. It does nothing while c writes.
+// store sets a field while c is reading, and does nothing while c is writing. It is for a field that is encoded
+// through a temporary value.
 func store[T any](c *coder, field *T, v T) {
 	if c.reading {
 		*field = v
@@ -60,7 +61,7 @@ func uvarint[T ~int | ~int64 | ~uint8 | ~uint16 | ~uint32 | ~uint64](c *coder, v
 	}
 }
 
-// fixed64 is little endian.
+// fixed64 reads or writes v as eight bytes, little endian.
 func fixed64[T ~int64 | ~uint64](c *coder, v *T) {
 	if c.reading {
 		*v = T(c.in.Fixed64())
@@ -77,7 +78,7 @@ func fixed8[T ~uint8 | ~uint32](c *coder, v *T) {
 	}
 }
 
-// flag writes v as 1 or 0 and returns it, or else returns the flag that it reads.
+// flag writes v as 1 or 0, and returns v. If c is reading, flag ignores v and returns the value that it has read.
 func (c *coder) flag(v bool) bool {
 	var b byte
 	if v {
@@ -89,7 +90,7 @@ func (c *coder) flag(v bool) bool {
 
 func (c *coder) bool(v *bool) { store(c, v, c.flag(*v)) }
 
-// string is the length as a uvarint, and the bytes.
+// string reads or writes a string: its length as a uvarint, followed by its bytes.
 func (c *coder) string(s *string) {
 	if c.reading {
 		*s = string(c.in.Bytes())
@@ -98,15 +99,15 @@ func (c *coder) string(s *string) {
 	}
 }
 
-// time is a uvarint, in µs since 1970.
+// time reads or writes a time as a uvarint, in µs since 1970.
 func (c *coder) time(t *time.Time) {
 	micros := t.UnixMicro()
 	uvarint(c, &micros)
 	store(c, t, time.UnixMicro(micros).UTC())
 }
 
-// repeated is the length of a list as a uvarint, and its items. Each item takes at least size bytes, which bounds what
-// a damaged length can allocate. Reading an empty list leaves it as it is.
+// repeated reads or writes a list: its length as a uvarint, followed by its items. Each item takes at least size
+// bytes, which bounds what a damaged length can allocate. Reading an empty list leaves *list unchanged.
 func repeated[List ~[]T, T any](c *coder, list *List, size int, item func(*T)) {
 	if !c.reading {
 		c.out = binary.AppendUvarint(c.out, uint64(len(*list)))
@@ -118,7 +119,7 @@ func repeated[List ~[]T, T any](c *coder, list *List, size int, item func(*T)) {
 	}
 }
 
-// optional is a flag, and then the value unless it is nil.
+// optional reads or writes a pointer: a flag, followed by the value unless the pointer is nil.
 func optional[T any](c *coder, v **T, format func(*T)) {
 	if !c.flag(*v != nil) {
 		return

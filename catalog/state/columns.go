@@ -9,10 +9,11 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// ColumnRename gives a column another name. The zero value renames none.
+// ColumnRename gives a column another name. The zero value renames nothing.
 type ColumnRename struct{ From, To string }
 
-// TagOf returns the Tag of a new column. A value's place in a row does not say whose it is:
+// TagOf returns the Tag of a new column. The tag is needed because a value's position in a row does not identify its
+// column:
 //
 //  1. Column a is added, and rows get values for it.
 //  2. The catalog is recovered from a node that had not heard of a.
@@ -23,7 +24,7 @@ func TagOf(c Column) uint32 {
 	return max(crc32.ChecksumIEEE(fmt.Appendf(nil, "%d %d %s", c.Type, c.Typmod, c.Name)), 1)
 }
 
-// ColumnsAltered is the entry of a ColumnsRequest.
+// ColumnsAltered adds columns to a stream, or renames one. It is the change for a catalog.ColumnsRequest.
 type ColumnsAltered struct {
 	ID     replication.StreamID
 	Named  string // as in StreamDropped

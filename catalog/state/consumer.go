@@ -18,22 +18,23 @@ import (
 // acknowledged (position.go). Such a log is claimed, placed, repaired and recovered like any stream, but Snapshot.Stream
 // and Snapshot.Streams leave it out. A Consumer is never changed in place.
 type Consumer struct {
-	// Stream is the stream that is read. It is 0 until a slot is bound. A slot may outlive its stream. Any other
-	// consumer does so only if a recovery of the catalog loses the stream.
+	// Stream is the stream that the consumer reads. For a replication slot, it is 0 until the slot is bound to a
+	// stream. A slot may outlive its stream. Any other consumer outlives its stream only if a recovery of the catalog
+	// loses the stream.
 	Stream replication.StreamID
-	Hold   bool     // Retention.Age waits for it: see control/retention
+	Hold   bool     // Retention.Age does not trim what it has not read: see control/retention
 	Plugin string   // the output plugin of a replication slot; "" for other consumers
-	Start  Position // where it was created, bound or restarted
-	// StartID rises with each Start. Acknowledgements that name an earlier one do not count.
+	Start  Position // the position at which it was created, bound or restarted
+	// StartID rises with each new Start. Acknowledgements with an earlier StartID are ignored.
 	StartID   uint64
 	StartedAt time.Time
 	NamedAt   time.Time // when it was created or last renamed
 	// Unconfirmed says that a recovery of the catalog or a restore may have lost a later Start, so that the position may be
 	// ahead of the reader's work. The consumer cannot be claimed until it is restarted.
 	Unconfirmed bool
-	// FormerNames are the names that its stream has lost. No other stream can get them: see former_names.go.
+	// FormerNames are the earlier names of the consumer's stream. No other stream can get them: see former_names.go.
 	FormerNames []string
-	Workers     *Workers // nil if it has one reader
+	Workers     *Workers // nil if the consumer has a single reader
 }
 
 // child is a consumer of a stream.
@@ -63,7 +64,8 @@ func (s *Snapshot) ConsumersOf(stream replication.StreamID) iter.Seq[Desc] {
 	}
 }
 
-// Logs yields all that has replicas, except the system stream: the nameless tables, the streams, and then the consumers.
+// Logs yields everything that has replicas, except the system stream: first the nameless tables of prepared commits,
+// then the streams, and then the consumers.
 func (s *Snapshot) Logs() iter.Seq[Desc] {
 	return func(yield func(Desc) bool) {
 		for _, d := range s.nameless() {
@@ -80,7 +82,7 @@ func (s *Snapshot) Logs() iter.Seq[Desc] {
 	}
 }
 
-// ConsumerStarted is the entry of StartConsumer.
+// ConsumerStarted gives a consumer a new start position. It is the change for catalog.Statements.StartConsumer.
 type ConsumerStarted struct {
 	ID     replication.StreamID
 	Stream replication.StreamID
@@ -110,7 +112,7 @@ func (f *Fold) startConsumer(e *replication.Entry, c *ConsumerStarted) Outcome {
 // addConsumer makes a new stream the log of a consumer.
 func (f *Fold) addConsumer(d *Desc, c Consumer) {
 	c.StartID, c.StartedAt, c.NamedAt = uint64(d.ID), d.CreatedAt, d.CreatedAt
-	for _, name := range c.FormerNames { // it is too late to reserve one that another stream has
+	for _, name := range c.FormerNames { // it is too late to reserve a name that another stream has
 		if other, taken := f.now.Stream(name); taken && other.ID != c.Stream {
 			c.Unconfirmed = true
 		}
@@ -123,7 +125,8 @@ func (f *Fold) addConsumer(d *Desc, c Consumer) {
 	}
 }
 
-// doubtPosition makes a consumer Unconfirmed. A slot needs no mark: any recovery of its stream ends it.
+// doubtPosition makes a consumer Unconfirmed. A slot is left as it is, because any recovery of its stream invalidates
+// the slot anyway.
 func (d *Desc) doubtPosition() {
 	if d.Consumer != nil && d.Consumer.Plugin == "" {
 		d.Consumer = new(*d.Consumer)
@@ -131,7 +134,8 @@ func (d *Desc) doubtPosition() {
 	}
 }
 
-// checkStart returns an error if the stream of a consumer is not what it was when the statement chose the Start.
+// checkStart returns an error if a consumer's stream has been dropped or recovered since the statement chose the
+// Start, or if its columns do not suit the consumer.
 func (s *Snapshot) checkStart(c *Consumer) error {
 	if c == nil || c.Stream == 0 {
 		return nil
@@ -146,7 +150,7 @@ func (s *Snapshot) checkStart(c *Consumer) error {
 	}
 }
 
-// rename gives a stream or a consumer the name that e asks for.
+// rename gives a stream or a consumer a new name. e is the entry that renames it.
 func (d *Desc) rename(e *replication.Entry, name string) {
 	d.Name, d.Named = name, e.ID
 	if d.Consumer != nil {
@@ -164,7 +168,8 @@ func (d *Desc) hold(hold Switch) {
 	}
 }
 
-// MayDropTogether returns the error of a drop without CASCADE if one of some streams has a consumer that is not among them.
+// MayDropTogether checks whether the listed streams can be dropped without CASCADE. It returns an error if one of
+// them has a consumer that is not in the list.
 func (s *Snapshot) MayDropTogether(list []rights.Stream) error {
 	dropped := make(map[replication.StreamID]bool)
 	for _, stream := range list {
@@ -182,7 +187,7 @@ func (s *Snapshot) MayDropTogether(list []rights.Stream) error {
 // consumersShown is how many consumers an error names.
 const consumersShown = 5
 
-// errConsumed is the outcome of a drop of a stream that has these consumers.
+// errConsumed returns the error for a drop of a stream that still has the given consumers.
 func errConsumed(stream *Desc, consumers []Desc) error {
 	var names []string
 	for _, d := range consumers[:min(len(consumers), consumersShown)] {
@@ -196,8 +201,8 @@ func errConsumed(stream *Desc, consumers []Desc) error {
 	return err
 }
 
-// dropConsumers drops the consumers of a stream, and returns them. A slot stays: its subscriber has to learn that it is
-// lost, and expects to drop it.
+// dropConsumers drops the consumers of a stream, and returns them. Replication slots are kept: a subscriber has to
+// learn that its slot is lost, and expects to drop the slot itself.
 func (f *Fold) dropConsumers(consumers []Desc) []Desc {
 	dropped := slices.DeleteFunc(consumers, func(d Desc) bool { return d.Consumer.Plugin != "" })
 	for i := range dropped {

@@ -7,9 +7,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Counter says that a column of a table is serial, or an identity.
+// Counter says that a column of a table is a serial or an identity column.
 type Counter struct {
-	Column   int      // its position, from 1. Its fields are integers, big endian
+	Column   int      // the column's position, from 1. Its values are big-endian integers
 	Identity Identity `json:",omitempty"`
 	Start    int64    // the first number
 	Name     string   `json:",omitempty"` // of its sequence, unless that has the default name: see labels.go
@@ -23,7 +23,7 @@ func (c *Counter) continues(old *Counter) bool {
 	return c.Column == old.Column && c.Identity == old.Identity && c.Start == old.Start
 }
 
-// Identity is how a counter was declared, in the words of SQL.
+// Identity says how a counter was declared. The values are SQL's keywords.
 type Identity string
 
 const (
@@ -65,7 +65,7 @@ func (s *Schema) checkCounter() error {
 	return nil
 }
 
-// CheckOptions returns an error if a stream with these columns cannot have some options.
+// CheckOptions returns an error if the options o are not allowed for a stream with these columns.
 func (s *Schema) CheckOptions(o Options) error {
 	if _, counts := s.CounterIndex(); counts && o.Independent == On {
 		return Invalid("A table with a serial or identity column cannot be independent: its numbers come from the catalog.",
@@ -74,24 +74,27 @@ func (s *Schema) CheckOptions(o Options) error {
 	return nil
 }
 
-// Counted is how far a table's counter has got. The numbers in (Base, Last] are a block, which only its Owner may hand
-// out. sequencer/counter.go has the rules.
+// Counted is the state of a table's counter. The catalog does not record each number that is drawn. Instead, a
+// sequencer reserves a block, the numbers in (Base, Last], and hands them out from memory. Only the block's Owner may
+// do so. sequencer/counter.go has the rules.
 type Counted struct {
 	Base, Last int64
-	Owner      uint64              // a random number that one node has in memory; 0 if there is no block
-	Block      replication.EntryID // the version at which the block began
+	Owner      uint64              // a random id that only the owning process knows; 0 if there is no block
+	Block      replication.EntryID // the catalog version at which the block began
 	// Announced is the number that START or setval(…, false) has named as the next one, or 0.
 	Announced int64
-	// Doubted is the version of a restore or a recovery since which rows may have numbers above Last, or 0.
+	// Doubted is nonzero if rows may have numbers above Last, because of a restore or a recovery. It is the catalog
+	// version of that event. The sequencer must then search the rows before it reserves a block.
 	Doubted replication.EntryID
 
-	// These are 0 before Version12.
-	Sure        replication.EntryID // a doubt does not concern the entries up to here: see counter_saved.go
+	// The remaining fields are 0 before Version12.
+	Sure        replication.EntryID // the counter covers the entries up to this one: see counter_saved.go
 	Spent       int64               // the greatest Last of a block that a setval or a recovery has ended
 	Interrupted uint64              // the Snapshot.Revision of the last setval, restore or recovery
 }
 
-// DrawnOnce reports whether the counter of a table cannot have handed out a number twice. After a setval it may have.
+// DrawnOnce reports whether it is certain that a table's counter has handed out the given number at most once. After
+// a setval that moved the counter back, a number may be handed out twice.
 func (s *Snapshot) DrawnOnce(table replication.StreamID, number int64) bool {
 	d, ok := s.StreamByID(table)
 	return ok && s.cluster >= Version12 && number > d.Counted.Spent
@@ -105,7 +108,7 @@ func (s *Schema) uncounted() Counted {
 	return Counted{Last: s.Counter.Start - 1, Announced: s.Counter.Start}
 }
 
-// interrupted returns a counter without its block, for a setval, a restore or a recovery.
+// interrupted returns n with its block ended, as a setval, a restore or a recovery requires.
 func (s *Snapshot) interrupted(n Counted) Counted {
 	if n.Owner != 0 {
 		n.Spent = max(n.Spent, n.Last)
@@ -117,12 +120,14 @@ func (s *Snapshot) interrupted(n Counted) Counted {
 	return n
 }
 
-// NumbersReserved extends the block of an owner, or ends that of another and begins a new one. It needs Version11.
+// NumbersReserved reserves Count more numbers. If Owner already owns the block, the block is extended. Otherwise the
+// old block ends and a new one begins. It needs Version11.
 type NumbersReserved struct {
 	ID    replication.StreamID
 	Owner uint64
 	Count int64
-	// Doubted must still be that of the counter. Unless it is 0, Greatest is the greatest number after Counted.Sure.
+	// Doubted must still equal Counted.Doubted. If it is not 0, Greatest is the greatest number in the entries after
+	// Counted.Sure.
 	Doubted  replication.EntryID
 	Greatest int64
 }
@@ -130,16 +135,16 @@ type NumbersReserved struct {
 // NumbersReturned shortens a block whose owner will never draw again, so that the next block leaves no gap. It needs Version12.
 type NumbersReturned struct {
 	ID    replication.StreamID
-	Block replication.EntryID // must still be that of the counter, like Owner
+	Block replication.EntryID // Block and Owner must still match the counter's
 	Owner uint64
 	Last  int64 // the owner has handed out no greater number of the block
 }
 
-// CounterSet is setval. It ends the block, and needs Version11.
+// CounterSet is the change for setval. It ends the current block, and needs Version11.
 type CounterSet struct {
 	ID     replication.StreamID
 	Value  int64 // positive
-	Called bool  // the next number is the one after Value, and not Value itself
+	Called bool  // the next number is Value+1, instead of Value
 }
 
 func (f *Fold) reserveNumbers(c *NumbersReserved) Outcome {
@@ -173,7 +178,7 @@ func (f *Fold) setCounter(c *CounterSet) Outcome {
 	})
 }
 
-// Applied returns a counter with the new value.
+// Applied returns n after the setval.
 func (c CounterSet) Applied(n Counted) Counted {
 	n.Last, n.Announced, n.Doubted = c.Value, 0, 0
 	if !c.Called {
@@ -191,7 +196,8 @@ func (f *Fold) changeCounter(id replication.StreamID, change func(*Counted) erro
 	if err := change(&d.Counted); err != nil {
 		return Outcome{Desc: d, Err: err}
 	}
-	// The archive's record can do without a reservation, since its entries have none of those numbers.
+	// An ordinary reservation does not need a new record in the archive, because no archived entry has one of the
+	// reserved numbers.
 	if f.now.cluster >= Version12 && (old.Doubted != 0 || old.Interrupted != d.Counted.Interrupted) {
 		f.revise(&d)
 	}

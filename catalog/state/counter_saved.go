@@ -6,21 +6,23 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A number is reserved before its row is made. So if a counter is read after an entry was committed, the counter is at
-// least as high as the number in that entry. The counter is then called sure up to that entry.
+// A number is reserved before its row is made. So if a counter is read after an entry was committed, the counter is
+// at least as high as the number in that entry. The counter is then called sure up to that entry.
 //
 //	entries   1 ………………………… Sure │ …………………… end
 //	          the counter is trusted │ the first draw after a disaster reads these, and continues above every number
 //
-// A backup reads the counter after all its entries. The catalog learns of entries when they are archived, so a disaster
-// makes no counter read the archive.
+// A backup reads the counter after it has read all entries, so the counter is sure for the whole backup. The catalog
+// learns of entries when they are archived, so its counter is sure for those. The search after a disaster therefore
+// never has to read the archive.
 
-// SavedCounter is a counter outside of its catalog. The names of its fields are part of the formats of backups and of the
-// archive. Before Version12 it has at most Counted.
+// SavedCounter is the state of a counter as backups and the archive store it. The names of its fields are part of
+// their formats. Before Version12, only Counted is set.
 type SavedCounter struct {
-	Counted      int64               `json:",omitempty"` // Counted.Last
-	CounterSure  replication.EntryID `json:",omitempty"` // as in Counted
-	CounterSpent int64               `json:",omitempty"` // likewise; an earlier state of the table may have numbers up to it
+	Counted     int64               `json:",omitempty"` // Counted.Last
+	CounterSure replication.EntryID `json:",omitempty"` // Counted.Sure
+	// CounterSpent is Counted.Spent. An earlier state of the table may have numbers up to this one.
+	CounterSpent int64 `json:",omitempty"`
 }
 
 // SaveCounter returns the counter of d. committed is an entry that was committed before s was read, or 0.
@@ -35,8 +37,9 @@ func (s *Snapshot) SaveCounter(d *Desc, committed replication.EntryID) SavedCoun
 	return SavedCounter{Counted: n.Last, CounterSure: n.Sure, CounterSpent: n.Spent}
 }
 
-// recoverCounter ends the block of a table that resumes as d. The next block begins above all that the catalog and the
-// archive's record know, and above the numbers of the entries that neither is sure of.
+// recoverCounter ends the block of a table that resumes as d after a recovery. The next block will begin above the
+// counters in the catalog and in the archive's record, and above the numbers in the entries that neither counter
+// covers.
 func (f *Fold) recoverCounter(old, d *Desc, c *StreamResumed) {
 	if _, counts := d.Schema.CounterIndex(); !counts {
 		return

@@ -9,22 +9,23 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// StreamDefined is the entry of CREATE OR ALTER, from Version9 on. It changes the columns, the options and the placement
-// of a stream or a consumer, all or none.
+// StreamDefined is the entry of CREATE OR ALTER, from Version9 on. It changes the columns, the options and the
+// placement of a stream or a consumer, atomically.
 //
 // The entry has no effect unless the stream still has the definition that the statement has compared. Otherwise:
 //
-//  1. A stream keeps its entries for 7 days. Program A states 30 days, and program B states 90.
-//  2. Each finds that it lengthens the retention.
+//  1. A stream keeps its entries for 7 days. Program A asks for 30 days, and program B for 90.
+//  2. Each program finds that it lengthens the retention.
 //  3. The entry of A comes second, and shortens the retention.
 type StreamDefined struct {
-	Altered StreamAltered // without a new name
+	Altered StreamAltered // must not rename
 	From    uint64        // the DefinitionSum of the stream that was compared
-	Columns *Schema       // nil keeps them
+	Columns *Schema       // nil keeps the columns
 }
 
-// DefinitionSum identifies the columns and the options of d. The members have the number of their
-// configuration for that purpose. Entries contain the sum, so it must not depend on a node or its release.
+// DefinitionSum returns a checksum of the columns and the options of d. It leaves out the members, whose changes are
+// detected by the configuration's number. Entries contain the sum, so it must be the same on all nodes and in all
+// releases.
 func (d Desc) DefinitionSum() uint64 {
 	defined := StreamCreated{Schema: d.Schema, Options: Options{}.with(d.Options), Regions: d.Regions}
 	if d.Consumer != nil {
@@ -74,7 +75,7 @@ func (s *Snapshot) Stated(d Desc) CreateRequest {
 	if d.Pinned {
 		standIns := Except(d.Config.Members, slices.Concat(d.intendedMembers(), s.dropped))
 		for _, id := range d.intendedMembers() {
-			if s.StateOf(id) == NodeDropped && len(standIns) > 0 { // it never returns, so its stand-in stays
+			if s.StateOf(id) == NodeDropped && len(standIns) > 0 { // the node never returns, so its stand-in stays
 				id, standIns = standIns[0], standIns[1:]
 			}
 			if n, ok := s.NodeByID(id); ok {
@@ -85,7 +86,8 @@ func (s *Snapshot) Stated(d Desc) CreateRequest {
 	return req
 }
 
-// intendedMembers returns the members that d has once its move has ended, and its stand-ins have left.
+// intendedMembers returns the members that d will have once its move has ended and any stand-ins have left (see
+// pins.go).
 func (d *Desc) intendedMembers() []replication.NodeID {
 	switch {
 	case d.PendingMove.Members != nil:
@@ -104,7 +106,7 @@ func (req CreateRequest) DefaultLease() time.Duration {
 	return LeaseDefault
 }
 
-// Inherited returns the parts of its placement that d would get without stating them.
+// Inherited reports which parts of its placement d would get by default, if a statement did not specify them.
 func (s *Snapshot) Inherited(d Desc) Follows {
 	follows := d.Follows
 	if d.Consumer != nil && s.cluster < Version9 {

@@ -8,12 +8,13 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// SQL finds a stream by its OID, and a table by the name of its counter. Both are derived from a Desc, and several
-// streams may share a key in their indexes: a slot after a recovery or from before Version12, and a name after a rename.
-// A third index has the names of checks and keys, which only have to differ within a table.
+// SQL finds a stream by its OID, and a table by the name of its counter. Both are derived from the Desc, and a
+// Snapshot keeps an index for each: bySlot and bySequence. Several streams may share a key in those indexes. They can
+// share an OID slot after a recovery or if they predate Version12, and a counter's name after a rename. A third
+// index, byRuleName, has the names of checks and keys, which need only be unique within a table.
 
-// SequenceName returns the name that the counter of a table with these columns has; "" if there is none,
-// or the table is nameless.
+// SequenceName returns the name of the counter of a table with this schema. It returns "" if there is no counter, or
+// the table has no name yet.
 func (s *Schema) SequenceName(table string) string {
 	if i, counts := s.CounterIndex(); counts && table != "" {
 		return cmp.Or(s.Counter.Name, pgname.Derive(table, s.Columns[i].Name, pgname.SequenceSuffix))
@@ -21,7 +22,7 @@ func (s *Schema) SequenceName(table string) string {
 	return ""
 }
 
-// WithSequence lists the tables whose counter has a name.
+// WithSequence lists the tables whose counter has the given name.
 func (s *Snapshot) WithSequence(name string) (tables []Desc) {
 	ids, _ := s.bySequence.Get(name)
 	for _, id := range ids {
@@ -31,7 +32,8 @@ func (s *Snapshot) WithSequence(name string) (tables []Desc) {
 	return tables
 }
 
-// listDerived adds d to these indexes, in place of its previous description, which byID must still have.
+// listDerived adds d to the derived indexes, and removes its previous description from them. byID must still hold
+// that previous description.
 func (f *Fold) listDerived(d *Desc) {
 	if old, ok := f.now.byID.Get(d.ID); ok && old.Name == d.Name && old.Schema == d.Schema {
 		return
@@ -76,7 +78,7 @@ func (s *Schema) ruleNames() (names []string) {
 	return slices.Compact(names)
 }
 
-// streamIDs is sorted, and never changed in place.
+// streamIDs is a sorted list, which is never changed in place.
 type streamIDs = []replication.StreamID
 
 func addID[K cmp.Ordered](index sortedMap[K, streamIDs], key K, id replication.StreamID) {

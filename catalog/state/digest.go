@@ -7,8 +7,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Digest sums up what decides the result of a read of a stream, apart from its log; 0 if there is no such stream. Nodes
-// compare digests to find out whether a read has to wait for a newer catalog. A needless difference costs only that wait.
+// Digest returns a hash of everything in the catalog that affects the result of reading a stream, or 0 if there is no
+// such stream. Nodes compare digests to find out whether a read has to wait for a newer catalog. A needless
+// difference costs only that wait.
 func (s *Snapshot) Digest(id replication.StreamID) uint64 {
 	d, exists := s.byID.Get(id)
 	if !exists {

@@ -21,8 +21,8 @@ func (n Node) HostName() string {
 	return strings.Trim(host, "[]")
 }
 
-// Distance says how far two nodes are apart. A lower value is nearer. Wherever any of several peers can do a job, this
-// order chooses among them.
+// Distance says how far apart two nodes are. A lower value is nearer. Wherever any of several peers could do a job,
+// the nearest is preferred.
 type Distance int
 
 const (
@@ -33,8 +33,8 @@ const (
 	OtherRegion
 )
 
-// DistanceTo returns how far another node is from n. A zone lies within its region, and a host within its zone, so the
-// same name in two regions means two places. A missing label counts as one more name.
+// DistanceTo returns how far another node is from n. A zone lies within its region, and a host within its zone, so
+// the same name in two regions means two places. An empty label is treated like any other name.
 func (n Node) DistanceTo(other Node) Distance {
 	switch {
 	case n.ID == other.ID:
@@ -49,7 +49,7 @@ func (n Node) DistanceTo(other Node) Distance {
 	return SameHost
 }
 
-// Distance returns how far two nodes are apart. A node that s does not know is as far away as any.
+// Distance returns how far apart two nodes are. For a node that s does not know, it returns OtherRegion.
 func (s *Snapshot) Distance(from, to replication.NodeID) Distance {
 	i, j := s.nodeIndex(from), s.nodeIndex(to)
 	switch {
@@ -69,7 +69,7 @@ func (s *Snapshot) NearestFirst(from replication.NodeID, nodes []replication.Nod
 	})
 }
 
-// Nearness returns the same order for the layers below the catalog.
+// Nearness returns the distances from a node to all others, in the form that the packages below the catalog use.
 func (s *Snapshot) Nearness(from replication.NodeID) replication.Nearness {
 	near := make(replication.Nearness, len(s.nodes))
 	for i := range s.nodes {

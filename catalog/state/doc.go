@@ -1,5 +1,5 @@
-// Package state is the content of the catalog, and the rules by which it changes: nodes, streams with their options and
-// members, consumers, roles, and the names of other clusters. docs/concepts.md explains these words.
+// Package state is the content of the catalog, and the rules by which it changes: nodes, streams with their options
+// and members, consumers, roles, and the names of other clusters. docs/concepts.md explains these words.
 //
 // The package is pure, like package replication: it has no clock, randomness, goroutines, locks or I/O, and
 // tools/checks enforces that. From package engine it takes only errors and plain values. Package catalog feeds it the
@@ -10,7 +10,7 @@
 //	                                  Snapshot ──Plan, Place, Resume──▶ the next Change
 //
 // A change is judged when it is applied, not when it is proposed, and in the same way on every node. So two nodes may
-// propose at the same time.
+// propose at the same time. The state that results from applying all changes in order is called the fold.
 //
 //	desc.go, snapshot.go     a stream, and the whole catalog at one version                   start here
 //	change.go, fold.go       the kinds of changes, and their effects
@@ -28,8 +28,8 @@
 //	archive*.go              where the archive is, which entries it has, and which objects may be deleted
 //	recover*.go              the loss of a majority; survivors.go decides how a stream resumes
 //
-// A new kind of change needs a type and a number in change.go, a format in format_change.go, a case in fold.go,
-// a place in the saved fold (saved.go), and a cluster version from which it may be written (version.go).
+// A new kind of change needs a type and a number in change.go, a format in format_change.go, a case in fold.go, a
+// place in the saved fold (saved.go), and a cluster version from which it may be written (version.go).
 //
 // # The phases of a stream
 //
@@ -55,6 +55,9 @@
 // Appends and reads go on in every phase but Recovering. Two flags of a Desc hold back claims in any phase: LeaseWait
 // after a recovery, and Restoring until a restored stream has its replicas.
 //
-// When a node is drained, Snapshot.Plan gives each of its streams another member (plan.go). The stream is Moving until
-// the new members hold a full copy, and Backfilling until each of them does. Then the drained node deletes its copy.
+// When a node is drained, Snapshot.Plan gives each of its streams another member (plan.go). The stream is Moving
+// until the new members hold a full copy, and Backfilling until each of them does. Then the drained node deletes its
+// copy.
+//
+// To test it: go test ./catalog/state
 package state

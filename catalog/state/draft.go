@@ -9,36 +9,43 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Draft is what an open transaction has done to tables and rights. It is immutable, and nil has no changes.
+// Draft records what an open transaction has done to tables and rights. It is immutable, and a nil Draft has no
+// changes.
 //
 //	Snapshot ── Try(change) ──▶ view ── Try(change) ──▶ view ── Draft() ──▶ Draft ── Entry() ──▶ TablesChanged
 //	                                                      ▲                   │
 //	                                                      └─ On(newer Snapshot)
 //
-// A view is a Snapshot that only its transaction sees. Try applies an ordinary change to it, with the fold's own rules,
-// and notes what has become of the table.
+// A view is a Snapshot that only its transaction sees. Try applies an ordinary change to a view, with the fold's own
+// rules, and returns a new view with a new Draft. So a statement in a transaction is checked exactly like one
+// outside, and a savepoint is just a pointer to an earlier view.
+//
+// A Draft keeps the net effect of the statements, not a list of them: for each table, the description before the
+// transaction and the description now. A table that is created, altered and renamed is committed as one creation. A
+// table that is created and dropped leaves nothing. The net effect is what On reapplies when the catalog moves on,
+// and what Entry turns into the single entry that commits the transaction.
 type Draft struct {
 	tables draftTables
-	rights *draftRights // nil if no statement has changed any
+	rights *draftRights // nil if no statement has changed rights
 
-	lastNew replication.StreamID // the provisional id that was given last
-	changes int                  // that Try has applied
-	bytes   int                  // of the entries of those changes
+	lastNew replication.StreamID // the last provisional id that was assigned
+	changes int                  // the number of changes that Try has applied
+	bytes   int                  // the encoded size of those changes
 }
 
 // DraftTable is a table that a Draft changes.
 type DraftTable struct {
-	Before *Desc // nil if it is new
-	After  *Desc // nil if it is dropped
-	// Cascade is that of its DROP.
+	Before *Desc // nil if the table is new
+	After  *Desc // nil if the table is dropped
+	// Cascade says that the table was dropped with CASCADE.
 	Cascade bool
 
-	by         rights.OID     // the role of its last statement
-	created    *StreamCreated // if it is new
+	by         rights.OID     // the role that ran the last statement on the table
+	created    *StreamCreated // nil unless the table is new
 	entryBytes int            // its share of Draft.EntryBytes
 }
 
-// ID is provisional if the table is new.
+// ID returns the table's id, which is provisional if the table is new.
 func (t DraftTable) ID() replication.StreamID { return t.latest().ID }
 
 func (t DraftTable) latest() *Desc {
@@ -69,42 +76,45 @@ func (t DraftTable) IsRedefined() bool {
 }
 
 type draftRights struct {
-	before       *rights.State
-	change       rights.Change                                // without Streams
-	streams      sortedMap[replication.StreamID, draftAccess] // existing ones
+	before *rights.State
+	change rights.Change // without Streams
+	// streams has the new access of streams that existed before the transaction.
+	streams      sortedMap[replication.StreamID, draftAccess]
 	withinQuotas bool
 }
 
 type draftAccess struct {
 	access rights.Access
-	name   string // by which the statement has found the stream
+	name   string // the name by which the statement found the stream
 }
 
-// The provisional ids of new tables count down from endProvisional. No stream's id gets near them, and their OIDs are the
-// last that streams would get.
+// A table that a draft creates has a provisional id until the commit gives it a real one. Provisional ids count down
+// from endProvisional. Real ids never get near them, and their OIDs are the last ones that real streams would get.
 const (
 	firstProvisional = OIDPeriod << 24
 	endProvisional   = firstProvisional + OIDPeriod
 )
 
-// IsProvisional reports whether an id is that of a table which only a Draft has.
+// IsProvisional reports whether an id belongs to a table that exists only in a Draft.
 func IsProvisional(id replication.StreamID) bool {
 	return id >= firstProvisional && id < endProvisional
 }
 
-// Draft returns the changes that a view has beyond the catalog. It returns nil for any other snapshot.
+// Draft returns the uncommitted changes that a view contains. It returns nil if s is not a view.
 func (s *Snapshot) Draft() *Draft { return s.draft }
 
-// Edition identifies the content of a snapshot. A Version does not, since a view has that of the catalog below it.
+// Edition identifies the content of a snapshot. Version is not enough for that, because a view has the same version
+// as the snapshot that it is based on.
 type Edition struct {
 	version replication.EntryID
 	draft   *Draft
 }
 
-// Edition is equal for snapshots with the same content.
+// Edition returns a value that is equal for two snapshots only if they have the same content.
 func (s *Snapshot) Edition() Edition { return Edition{s.version, s.draft} }
 
-// Bytes is about the memory of the draft and of all earlier ones, which savepoints may keep.
+// Bytes estimates the memory that the draft takes, together with all earlier drafts of its transaction, which
+// savepoints may keep alive.
 func (d *Draft) Bytes() int64 {
 	const changeBytes, expansion = 4 << 10, 4
 	if d == nil {
@@ -113,7 +123,8 @@ func (d *Draft) Bytes() int64 {
 	return int64(changeBytes*d.changes + expansion*d.bytes)
 }
 
-// HasCreated reports whether the draft has given a provisional id to a table, which it may have dropped since.
+// HasCreated reports whether id is a provisional id that the draft has assigned. The table may have been dropped
+// since.
 func (d *Draft) HasCreated(id replication.StreamID) bool { return d != nil && id >= d.lastNew }
 
 // ChangesRights reports whether a statement has changed roles or privileges.
@@ -122,14 +133,15 @@ func (d *Draft) ChangesRights() bool { return d != nil && d.rights != nil }
 // IsEmpty reports whether there is nothing to commit.
 func (d *Draft) IsEmpty() bool { return len(d.Tables()) == 0 && !d.ChangesRights() }
 
-// fork returns a fold that begins with s, and makes the views of a draft.
+// fork returns a fold that starts from s, and whose snapshots are views of the draft d.
 func (s *Snapshot) fork(d *Draft) *Fold {
 	f := &Fold{now: s.copied(true)}
 	f.now.draft, f.now.base = d, cmp.Or(s.base, s)
 	return f
 }
 
-// Try returns the view with one more change, which a role has asked for. It returns s if the change fails, or has no effect.
+// Try applies a change on behalf of the role by, and returns the resulting view. It returns s itself if the change
+// fails or has no effect.
 func (s *Snapshot) Try(ch Change, by rights.OID) (*Snapshot, Outcome) {
 	d := &Draft{lastNew: endProvisional}
 	if s.draft != nil {
@@ -174,7 +186,7 @@ func (s *Snapshot) newProvisional() replication.StreamID {
 	return d.lastNew
 }
 
-// noteTable records what a change has made of a table, and reports whether that is another one than before.
+// noteTable records the effect of a change on a table, and reports whether the table has actually changed.
 func (d *Draft) noteTable(before, after *Snapshot, t DraftTable, ch Change, id replication.StreamID) bool {
 	t.Before, _ = before.byID.Get(id)
 	t.After, _ = after.byID.Get(id)
@@ -189,7 +201,7 @@ func (d *Draft) noteTable(before, after *Snapshot, t DraftTable, ch Change, id r
 	}
 	if earlier, ok := d.Table(id); ok {
 		t.Before, t.created = earlier.Before, earlier.created
-	} else { // the view may differ from the catalog already: the drop of another table passes the names of keys on
+	} else { // use the base: in the view, dropping another table may have renamed this one's indexes
 		t.Before, _ = after.base.byID.Get(id)
 	}
 	d.tables.set(id, t)
@@ -220,7 +232,8 @@ func (d *Draft) noteRights(before, after *Snapshot, ch *RightsChanged) {
 	d.rights = &r
 }
 
-// noteAccess gives a table the access that it has in a view, if it is a new one.
+// noteAccess copies a new table's access from a view into the draft. It ignores tables that existed before the
+// transaction.
 func (d *Draft) noteAccess(view *Snapshot, id replication.StreamID) {
 	if t, ok := d.Table(id); ok && t.Before == nil {
 		t.After, _ = view.byID.Get(id)
@@ -228,9 +241,9 @@ func (d *Draft) noteAccess(view *Snapshot, id replication.StreamID) {
 	}
 }
 
-// MeansSame reports whether the draft's statements, if they ran again on base, would find the existing streams that they
-// have changed. It is false for a draft that drops or renames a table, a column or a role: its name may now belong to one
-// that the client has never seen.
+// MeansSame reports whether it is safe to run the draft's statements again on base: their names must still refer to
+// the streams that they changed the first time. It returns false for a draft that drops or renames a table, a column
+// or a role, because that name may now belong to an object that the client has never seen.
 func (d *Draft) MeansSame(base *Snapshot) bool {
 	hasName := func(id replication.StreamID, name string) bool {
 		now, exists := base.byID.Get(id)
@@ -256,7 +269,8 @@ func (d *Draft) MeansSame(base *Snapshot) bool {
 	return len(d.rights.change.Dropped) == 0 && !slices.ContainsFunc(d.rights.change.Roles, isRenamed)
 }
 
-// On returns the view of the draft on a snapshot of the catalog, or the reason why it does not fit that.
+// On applies the draft to a snapshot of the catalog, and returns the resulting view. It returns an error if the draft
+// conflicts with that snapshot.
 func (d *Draft) On(base *Snapshot) (*Snapshot, error) {
 	if d == nil {
 		return base, nil
@@ -271,8 +285,8 @@ func (d *Draft) On(base *Snapshot) (*Snapshot, error) {
 	return &f.now, nil
 }
 
-// checkOwners returns an error if a role has lost the right to what its statement has done. A draft that changes rights
-// needs no such check, since it fits no other rights than those that it has found.
+// checkOwners returns an error if a role has lost the privilege that its statement needed. A draft that changes
+// rights needs no such check, because any other change of rights makes that draft conflict anyway.
 func (d *Draft) checkOwners(base *Snapshot) error {
 	if d.rights != nil {
 		return nil
@@ -290,8 +304,8 @@ func (d *Draft) checkOwners(base *Snapshot) error {
 	return nil
 }
 
-// CheckUser returns an error if a signed-in user is no longer a member of a role in whose name it has changed a table. As for
-// checkOwners, a draft that changes rights needs no such check.
+// CheckUser returns an error if a signed-in user is no longer a member of a role on whose behalf the draft has
+// changed a table. As in checkOwners, a draft that changes rights needs no such check.
 func (d *Draft) CheckUser(base *Snapshot, user rights.OID) error {
 	if d.ChangesRights() {
 		return nil
@@ -305,7 +319,8 @@ func (d *Draft) CheckUser(base *Snapshot, user rights.OID) error {
 	return nil
 }
 
-// netEffect has the provisional ids and dates of the view.
+// netEffect returns all changes of the draft as one TablesChanged, which still has the view's provisional ids and
+// timestamps.
 func (d *Draft) netEffect() *TablesChanged {
 	all := new(TablesChanged)
 	for _, t := range d.Tables() {
@@ -322,7 +337,7 @@ func (d *Draft) netEffect() *TablesChanged {
 	return all
 }
 
-// change is the part of netEffect for one table. r is nil if the draft changes no rights.
+// change returns the part of netEffect that concerns one table. r is nil if the draft changes no rights.
 func (t DraftTable) change(r *draftRights) TableChange {
 	c := TableChange{ID: t.ID(), Name: t.latest().Name, Dropped: t.After == nil, Cascade: t.Cascade}
 	if t.After != nil {
@@ -344,15 +359,15 @@ func (t DraftTable) change(r *draftRights) TableChange {
 	return c
 }
 
-// Creation returns the new table as CommitPrepared asks for it.
+// Creation returns the element of CommitPrepared.Tables that creates this new table without a name.
 func (t DraftTable) Creation() StreamCreated {
 	created := *t.created
 	created.Name, created.Schema = "", t.After.Schema.undated(new(Schema))
 	return created
 }
 
-// Entry returns the change that commits a draft which is not empty. commit is 0 unless it was prepared, and nameless has
-// the ids of the tables that it has prepared, by their provisional ids.
+// Entry returns the change that commits the draft, which must not be empty. commit is 0 unless the commit was
+// prepared. nameless maps the provisional id of each prepared table to its real id.
 func (d *Draft) Entry(commit CommitID, nameless map[replication.StreamID]replication.StreamID) *TablesChanged {
 	all := d.netEffect()
 	all.Commit = commit
@@ -368,7 +383,7 @@ func (d *Draft) Entry(commit CommitID, nameless map[replication.StreamID]replica
 	return all
 }
 
-// undated returns a copy of s without the dates that it has got since old. It is the inverse of dated.
+// undated returns a copy of s in which the changes since old have no timestamps. It is the inverse of dated.
 func (s *Schema) undated(old *Schema) *Schema {
 	s = s.clone()
 	for i := range s.Columns {

@@ -8,21 +8,23 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// draftTables are the tables of a Draft. Each statement makes a new Draft, so a copy shares all that it does not change.
-// Otherwise the cost of a transaction would grow with the square of its statements.
+// draftTables holds the tables of a Draft. Each statement makes a new Draft, so a copy shares everything that it does
+// not change with the original. Otherwise the cost of a transaction would grow with the square of the number of its
+// statements.
 type draftTables struct {
-	byPlace    sortedMap[replication.StreamID, *DraftTable] // see draftPlace; nil while there has been no table
+	byPlace    sortedMap[replication.StreamID, *DraftTable] // keyed by draftPlace; nil until the first table is added
 	latest     *changedTable
-	entryBytes int // what all of them take in a TablesChanged
+	entryBytes int // the encoded size of all tables in a TablesChanged
 }
 
-// changedTable is an element of a list of all changes so far, the latest first.
+// changedTable is an element of a linked list of all changes so far, latest first.
 type changedTable struct {
 	id      replication.StreamID
 	earlier *changedTable
 }
 
-// draftPlace sorts the existing tables before the new ones, and those in the order of their creation.
+// draftPlace returns a table's sort key. Existing tables sort first, followed by new tables in the order of their
+// creation.
 func draftPlace(id replication.StreamID) replication.StreamID {
 	if IsProvisional(id) {
 		return firstProvisional + (endProvisional - id)
@@ -39,7 +41,7 @@ func copyOrNewMap[V any](m sortedMap[replication.StreamID, V]) sortedMap[replica
 	return copyMap(m, true)
 }
 
-// set adds or replaces a table. It removes one that the draft has both created and dropped.
+// set adds or replaces a table. It removes a table that the draft has both created and dropped.
 func (all *draftTables) set(id replication.StreamID, t DraftTable) {
 	all.byPlace, all.latest = copyOrNewMap(all.byPlace), &changedTable{id, all.latest}
 	if old, ok := all.byPlace.Delete(draftPlace(id)); ok {
@@ -54,7 +56,8 @@ func (all *draftTables) set(id replication.StreamID, t DraftTable) {
 	all.byPlace.Set(draftPlace(id), &t)
 }
 
-// Tables lists the tables in the order of TablesChanged. Its cost grows with them, so it is for the commit.
+// Tables lists the tables in the order that TablesChanged needs. It takes time in proportion to their number, so
+// avoid calling it for each statement.
 func (d *Draft) Tables() (list []DraftTable) {
 	if d != nil && d.tables.byPlace != nil {
 		for _, t := range d.tables.byPlace.Values() {
@@ -74,8 +77,8 @@ func (d *Draft) Table(id replication.StreamID) (DraftTable, bool) {
 	return DraftTable{}, false
 }
 
-// ChangedSince yields the tables that have changed since an earlier draft of the same transaction, which may be nil. It may
-// yield a table several times, and one that is no longer among the Tables.
+// ChangedSince yields the tables that have changed since an earlier draft of the same transaction, which may be nil.
+// It may yield a table several times, and may yield one that is no longer among the Tables.
 func (d *Draft) ChangedSince(earlier *Draft) iter.Seq[replication.StreamID] {
 	return func(yield func(replication.StreamID) bool) {
 		for c := d.latestChange(); c != nil && c != earlier.latestChange() && yield(c.id); {
@@ -91,7 +94,7 @@ func (d *Draft) latestChange() *changedTable {
 	return d.tables.latest
 }
 
-// EntryBytes is about the size of the draft's entry, without its changes of rights.
+// EntryBytes estimates the size of the draft's entry, without its changes of rights.
 func (d *Draft) EntryBytes() int {
 	if d == nil {
 		return 0

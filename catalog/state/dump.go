@@ -19,11 +19,12 @@ type Dump struct {
 
 // ClusterDump is the part of a Dump that is not about a single stream.
 type ClusterDump struct {
-	Began time.Time // the dump has every change that was acknowledged before
+	Began time.Time // the dump has every change that was acknowledged before this time
 	// Nodes has the identities of all nodes that the cluster has ever had. The founders stay on the list, so two
-	// dumps are of one cluster if they share a node.
+	// dumps come from the same cluster if they share a node.
 	Nodes []string
-	// Settled is an id up to which no stream can appear any more: one that is not in the dump was dropped.
+	// Settled is an id up to which no new stream can appear. If a stream with such an id is not in the dump, it was
+	// dropped.
 	Settled     replication.StreamID `json:",omitempty"`
 	NameChanges []NameChange         `json:",omitempty"`
 	Rights      *rights.Dump         `json:",omitempty"`
@@ -57,10 +58,11 @@ type StreamDump struct {
 
 	Abandoned LostRanges `json:",omitempty"`
 
-	// A whole Dump leaves RemovedRetention out: walle backup takes it from RemovedRetentions.
+	// RemovedRetention is not set by Snapshot.Dump. "walle backup" gets it from RemovedRetentions instead.
 	RemovedRetention Retention `json:",omitzero"`
 
-	// DumpStream leaves the counter out. A whole Dump has only its Counted, so that release 0.8 can still make backups.
+	// DumpStream does not set the counter. Snapshot.Dump sets only its field Counted, so that release 0.8 can still
+	// make backups.
 	SavedCounter
 }
 
@@ -79,7 +81,7 @@ func (s *Snapshot) Dump(began time.Time) *Dump {
 		d.Settled = min(d.Settled, r.id-1)
 	}
 	s.byID.Scan(func(_ replication.StreamID, desc *Desc) bool {
-		if desc.IsNameless() { // it may appear later
+		if desc.IsNameless() { // the table may be published later
 			d.Settled = min(d.Settled, desc.ID-1)
 		} else if desc.Consumer == nil {
 			stream := s.DumpStream(desc)
@@ -91,7 +93,7 @@ func (s *Snapshot) Dump(began time.Time) *Dump {
 	return d
 }
 
-// RemovedRetentions completes a Dump.
+// RemovedRetentions returns the RemovedRetention of each stream that has one. A Dump leaves these out.
 func (s *Snapshot) RemovedRetentions() map[replication.StreamID]Retention {
 	all := make(map[replication.StreamID]Retention)
 	for d := range s.Streams() {

@@ -6,15 +6,16 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Factor returns how many replicas a stream should have. After a recovery, that is more than it has. For a stream that
-// was created while there were too few nodes, the factor rises only as nodes are added.
+// Factor returns a stream's replication factor: how many replicas it should have. After a recovery, the stream has
+// fewer than that. For a stream that was created while there were too few nodes, the factor rises only as nodes are
+// added.
 func (s *Snapshot) Factor(d Desc) int {
 	wanted := d.Recovery.TargetReplicas
 	switch {
 	case d.ID == replication.SystemStream && s.widest > 0 && s.widest <= s.nodesFor(&d):
 		wanted = s.widest
 	case wanted == 0:
-	case d.ID == replication.SystemStream: // it does with three if the cluster stays smaller than it was
+	case d.ID == replication.SystemStream: // three are enough if the cluster stays smaller than it was
 		wanted = min(wanted, cmp.Or(s.widest, replicasDefault))
 	case d.Recovery.Survivors == nil && !d.PendingMove.Reverted:
 		wanted = min(wanted, s.nodesFor(&d))
@@ -22,7 +23,8 @@ func (s *Snapshot) Factor(d Desc) int {
 	return max(wanted, len(d.Config.Members))
 }
 
-// nodesFor returns how many nodes may have a replica of d. Drained ones count, or a drain would hide a missing one.
+// nodesFor returns how many nodes are in the regions of d. Drained nodes are counted, because otherwise draining a
+// node would lower the Factor and hide a missing replica.
 func (s *Snapshot) nodesFor(d *Desc) (nodes int) {
 	for i := range s.nodes {
 		if n := &s.nodes[i]; n.state != NodeDropped && d.within(n.Region) {
@@ -42,8 +44,8 @@ func (s *Snapshot) ActiveNodes() (nodes int) {
 	return nodes
 }
 
-// lacking lists the streams that have fewer replicas than their Factor or a reverted PendingMove, and that do not move yet.
-// It leaves out those that evacuate lists.
+// lacking returns the next moves for the streams that are not moving, but have fewer replicas than their Factor or a
+// reverted PendingMove. It leaves out the streams that evacuate lists.
 func (t *topology) lacking() (moves []Move) {
 	s := t.snapshot
 	lacks := func(d *Desc) bool {
@@ -63,8 +65,8 @@ func (t *topology) lacking() (moves []Move) {
 	return moves
 }
 
-// refill begins to give streams the replicas that they lack since a recovery, or since they were made while there were too
-// few nodes, and tries reverted moves again. placeSystem does so for the system stream.
+// refill starts moves that add missing replicas, and retries reverted moves. A stream lacks replicas after a
+// recovery, or if it was created while there were too few nodes. placeSystem does the same for the system stream.
 func (t *topology) refill(from *replication.StreamID) {
 	t.resume(t.snapshot.fewer, from, func(d *Desc) {
 		move, retries := t.refilled(d)
@@ -78,8 +80,8 @@ func (t *topology) refill(from *replication.StreamID) {
 	})
 }
 
-// refilled returns the next move of d, and whether that is another try of its PendingMove. If there is room for only some
-// of the missing replicas, the move adds these.
+// refilled returns the next move of d, and whether that move retries d's PendingMove. If there is room for only some
+// of the missing replicas, the move adds those.
 func (t *topology) refilled(d *Desc) (move Move, retries bool) {
 	move.Desc = *d
 	if d.PendingMove.Reverted {

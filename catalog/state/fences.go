@@ -10,23 +10,24 @@ import (
 // WriterID is a hash of the name under which a session appends to shared streams. 0 stands for no name.
 type WriterID uint64
 
-// Fences records which writers of a shared stream have been settled, and when. It is part of the catalog because it
-// must outlast the stream's sequencer. sequencer/writer.go has the rules.
+// Fences records which writer names of a shared stream have been settled, and at which catalog version. Settling a
+// name fences the earlier sessions that used it. Fences is part of the catalog because it must outlast the stream's
+// sequencer. sequencer/writer.go has the rules.
 type Fences struct {
 	list      []fence             // one for each writer, the oldest first; never changed in place
-	forgotten replication.EntryID // the version of the last fence that has made room for a newer one
+	forgotten replication.EntryID // the version of the newest fence that was evicted from the full list
 }
 
 type fence struct {
 	writer  WriterID
-	version replication.EntryID // of the catalog
+	version replication.EntryID // the catalog version at which the writer was settled
 }
 
 // FencesMax is how many writers a stream remembers.
 const FencesMax = 1024
 
-// Last returns the version of the catalog at which a writer was last settled. If the writer is not listed, version is
-// the latest at which that can have happened.
+// Last returns the catalog version at which a writer was last settled. If the writer is not listed, its fence may
+// have been evicted, and version is an upper bound.
 func (f Fences) Last(writer WriterID) (version replication.EntryID, listed bool) {
 	for _, fence := range f.list {
 		if fence.writer == writer {

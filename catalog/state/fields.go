@@ -8,7 +8,8 @@ import (
 	"github.com/walle-log/walle/internal/row"
 )
 
-// TagSize is the size of the Tag in the field of an added column. The byte after it says that a value follows.
+// TagSize is the size of the Tag at the start of an added column's field. If the value is not null, a marker byte and
+// the value follow.
 const TagSize = 4
 
 // Value returns the bytes of the value in a field of c, or nil for null. docs/internals/rows.md has the format.
@@ -32,16 +33,18 @@ func (c *Column) Missing() []byte {
 	return c.Default
 }
 
-// IsNull reports whether a row has no value in the column with an index.
+// IsNull reports whether a row is null in the column with the given index.
 func (s *Schema) IsNull(data []byte, column int) bool {
 	field, _ := row.Field(data, column)
 	return s.Columns[column].Value(field) == nil
 }
 
-// Repeats reports whether the rows stored and retry may come from the same INSERT, under any columns that the stream
-// has had. given is the columns for which the statement gave values; the zero Set stands for all, since older nodes
-// send none. Dropped columns are ignored. A column that is not given may have any of its past defaults in stored, or
-// any value at all if it is generated.
+// Repeats reports whether the rows stored and retry may come from the same INSERT, under any of the schemas that the
+// stream has had.
+//
+// given is the set of columns for which the statement gave values. The zero Set stands for all columns, because older
+// nodes do not send the set. Dropped columns are ignored. For a column that is not given, stored may have any of the
+// column's past defaults, or any value at all if the default is generated.
 func (s *Schema) Repeats(stored, retry []byte, given row.Set) bool {
 	if same := bytes.Equal(stored, retry); same || !(s.IsRedefined() || s.HasRules()) {
 		return same
@@ -69,8 +72,9 @@ func (c *Column) hasHadDefault(value []byte) bool {
 	return has(c.Current()) || slices.ContainsFunc(c.Former, has)
 }
 
-// sameValue compares bytes, with one exception. A numeric(10,2) stores 1.5 as 1.50, but not once it has lost its
-// modifier. The two differ only in the scale in their header.
+// sameValue compares two values byte for byte, with one exception. A numeric(10,2) column stores 1.5 as 1.50, but
+// stores it as 1.5 once the column has lost its modifier. These two values differ only in the scale in their headers,
+// and count as equal.
 func (c *Column) sameValue(a, b []byte) bool {
 	const numericOID, scaleAt, digitsAt = 1700, 6, 8
 	if c.Type == numericOID && c.Typmod < 0 && c.First().Typmod >= 0 && min(len(a), len(b)) >= digitsAt {

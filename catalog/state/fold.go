@@ -19,27 +19,36 @@ import (
 // Lower ids are reserved for the system's own streams.
 const firstStream = 15
 
-// Fold builds a Snapshot from the entries of the system stream. The effect of an entry
-// depends only on the entries before it, so all nodes get the same result. An entry that
-// is not valid at its place, such as one that creates a name which the entry before has
-// taken, has no effect on any node. One goroutine owns a fold.
+// Fold is the catalog's state machine. It applies the entries of the system stream in order, and the result is a
+// Snapshot. The name comes from functional programming, where a fold reduces a list to a single value.
+//
+// The effect of an entry depends only on the entries before it, so all nodes get the same result without talking to
+// each other. That includes failures. If two entries create a stream with the same name, every node applies the first
+// and refuses the second. A refused entry stays in the log, and its Outcome says why it had no effect. For the same
+// reason, the fold must never read a clock or depend on the order of a Go map, and a new release must treat old
+// entries exactly as the old release did.
+//
+// A Fold also remembers the most recent request ids, so that a change takes effect only once even if a retry has
+// appended it twice.
+//
+// One goroutine owns a Fold. Other goroutines use the immutable copies that Snapshot returns.
 type Fold struct {
-	now   Snapshot          // not shared: Snapshot copies its trees
-	chain replication.Chain // of the last entry; 0 if it is not known
+	now   Snapshot          // the current state; Snapshot copies its trees before sharing them
+	chain replication.Chain // the chain value of the last entry; 0 if it is not known
 	seen  seenRequests
 }
 
 // Outcome is the effect of an entry.
 type Outcome struct {
-	Desc    Desc  // the stream that it created, changed or dropped
-	Err     error // an *api.Error if it had no effect
+	Desc    Desc  // the stream that the entry created, changed or dropped
+	Err     error // why the entry had no effect, usually an *api.Error
 	Repeats bool  // the request was seen before, so the entry had no effect
 
-	Consumers []Desc          // those that were dropped with the stream
-	Pending   []PendingChange // the marks that it has set or renewed
-	Tables    []Outcome       // of TablesChanged and CommitPrepared: one for each of its tables
+	Consumers []Desc          // the consumers that were dropped with the stream
+	Pending   []PendingChange // the pending changes that the entry has created or extended
+	Tables    []Outcome       // for TablesChanged and CommitPrepared: the outcome for each table
 
-	Abandoned []replication.StreamID // the nameless tables that it has dropped
+	Abandoned []replication.StreamID // the nameless tables that the entry has dropped
 }
 
 // NewFold returns the fold before the first entry: it has only the founders.
@@ -79,7 +88,7 @@ func NewFold(founders []Node) *Fold {
 // Now returns the current catalog without copying it. It changes with the next Apply, so it must not be kept.
 func (f *Fold) Now() *Snapshot { return &f.now }
 
-// Position is the last entry that was applied. Its Chain is 0 if that is not known.
+// Position returns the last entry that was applied. The result's Chain is 0 if the chain value is not known.
 func (f *Fold) Position() replication.Position {
 	return replication.Position{ID: f.now.version, Chain: f.chain}
 }
@@ -87,7 +96,7 @@ func (f *Fold) Position() replication.Position {
 // Snapshot returns an immutable copy of the current catalog.
 func (f *Fold) Snapshot() *Snapshot { return new(f.now.copied(false)) }
 
-// copied returns s with trees of its own. shared is as for copyMap.
+// copied returns s with its own copy-on-write copies of all trees. See copyMap for shared.
 func (s Snapshot) copied(shared bool) Snapshot {
 	s.byName = copyMap(s.byName, shared)
 	s.byID = copyMap(s.byID, shared)
@@ -123,12 +132,14 @@ func (f *Fold) Clone() *Fold {
 	return c
 }
 
-// Encodable returns a copy that can only be encoded. Unlike Clone, it takes constant time.
+// Encodable returns a copy that is good only for encoding. Unlike Clone, it takes constant time.
 func (f *Fold) Encodable() *Fold {
 	return &Fold{now: *f.Snapshot(), chain: f.chain, seen: seenRequests{list: f.seen.inOrder()}}
 }
 
-// Apply applies one entry, which must be the next.
+// Apply applies the next entry of the system stream. If the fold refuses the change, the reason is in Outcome.Err.
+// The error result means something worse: the entry is out of order, cannot be decoded, or belongs to another
+// history.
 func (f *Fold) Apply(e *replication.Entry) (RequestID, Change, Outcome, error) {
 	if e.ID != f.now.version+1 {
 		return 0, nil, Outcome{}, fmt.Errorf("catalog at version %d got entry %d", f.now.version, e.ID)
@@ -147,8 +158,8 @@ func (f *Fold) Apply(e *replication.Entry) (RequestID, Change, Outcome, error) {
 	return req, c, f.changeUnlessMarked(e, c), nil
 }
 
-// ErrDiverged means that the catalog was recovered without changes that this node knows. The node has to
-// read it anew, which it does at its start.
+// ErrDiverged means that the catalog was recovered without changes that this node knows. The node has to reread the
+// catalog, which it does at its next start.
 var ErrDiverged = errors.New("the catalog was recovered from another node, without changes that this node knows: start this node again")
 
 func (f *Fold) change(e *replication.Entry, c Change) Outcome {
@@ -364,7 +375,7 @@ func (f *Fold) drop(e *replication.Entry, c *StreamDropped) Outcome {
 	return Outcome{Desc: *d, Consumers: consumers, Pending: marks}
 }
 
-// remove takes d off all lists.
+// remove removes d from the catalog and from all its indexes.
 func (f *Fold) remove(d *Desc) {
 	if d.Consumer != nil {
 		f.now.children.Delete(child{d.Consumer.Stream, d.ID})
@@ -442,7 +453,7 @@ func (f *Fold) replace(old, d *Desc) {
 	if d.Name != old.Name {
 		f.now.namespace(old.Ref()).Delete(old.Name)
 	}
-	if d.Config.Number != old.Config.Number { // it has other members
+	if d.Config.Number != old.Config.Number { // the members have changed
 		f.load(old, -1)
 		f.load(d, 1)
 		d.Backfill = f.nextBackfill(old.Backfill, old.Config, d.Config)
@@ -488,7 +499,7 @@ func (f *Fold) put(d *Desc) {
 	list(f.now.recovering, d, d.IsRecovering())
 }
 
-// list puts d on a list of streams, or takes it off.
+// list adds d to an index of streams if on is true, and removes it otherwise.
 func list(streams sortedMap[replication.StreamID, *Desc], d *Desc, on bool) {
 	if on {
 		streams.Set(d.ID, d)
@@ -497,7 +508,7 @@ func list(streams sortedMap[replication.StreamID, *Desc], d *Desc, on bool) {
 	}
 }
 
-// load counts the replicas of d on their nodes: by is 1, or -1 if they leave.
+// load updates the number of replicas on each of d's nodes. by is 1 to add d's replicas, and -1 to remove them.
 func (f *Fold) load(d *Desc, by int) {
 	for _, m := range d.Config.Nodes() {
 		f.now.streams.Set(m, f.now.StreamsOn(m)+by)
@@ -509,9 +520,8 @@ func (f *Fold) load(d *Desc, by int) {
 	}
 }
 
-// seenMax is how many requests are remembered. A retry is recognized as long as fewer
-// other changes lie between it and the first try. That is many more than can be under way
-// at a time.
+// seenMax is how many requests the fold remembers. A retry is recognized as long as fewer than seenMax changes lie
+// between it and the first attempt. That is many more than can be in progress at a time.
 const seenMax = 8192
 
 // seenRequests holds the most recent requests.

@@ -11,10 +11,10 @@ import (
 // the stream's placement changes, the planner moves the consumer as a statement would. It is stored from Version9 on.
 type Follows struct {
 	Regions  bool
-	Replicas bool // three, or as many as the stream has if those are more
+	Replicas bool // the consumer has as many replicas as its stream, but at least three
 }
 
-// after returns f after a statement about the members of the consumer d.
+// after returns the Follows of the consumer d after a statement has changed its placement.
 func (f Follows) after(d *Desc, to Placement) Follows {
 	if to.Members != nil {
 		return Follows{}
@@ -39,11 +39,11 @@ func (d *Desc) seemsToFollow(stream *Desc) Follows {
 	}
 }
 
-// guessFollows sets the Follows of all consumers, when the cluster gets Version9.
+// guessFollows sets the Follows of all consumers. It runs when the cluster reaches Version9.
 func (f *Fold) guessFollows() {
 	for _, old := range f.now.consumers.Values() {
 		d := *old
-		stream, _ := f.now.StreamByID(d.Consumer.Stream) // a slot may have none
+		stream, _ := f.now.StreamByID(d.Consumer.Stream) // a slot may have no stream
 		d.Follows = d.seemsToFollow(&stream)
 		f.put(&d)
 	}
@@ -55,10 +55,11 @@ func sameRegions(a, b []string) bool {
 	return len(a) == len(b) && !slices.ContainsFunc(a, func(r string) bool { return !slices.Contains(b, r) })
 }
 
-// regionsToFollow returns the regions for a consumer of a stream. For a pinned stream these are the regions of the
-// named nodes, unless those regions have too few nodes for the replicas, or include all nodes anyway. No statement has
-// confined the consumer to those regions, so it gets a further region while too many of their nodes are drained or
-// absent.
+// regionsToFollow returns the regions for a consumer that follows a stream. Normally these are the stream's regions.
+//
+// For a pinned stream they are the regions of the named nodes, unless those regions have too few nodes for the
+// replicas, or include all nodes anyway. No statement has confined the consumer to those regions, so the consumer
+// gets an additional region while too many of their nodes are drained or absent.
 func (t *topology) regionsToFollow(stream *Desc, replicas int) []string {
 	s := t.snapshot
 	if !stream.Pinned || s.cluster < Version9 {
@@ -95,7 +96,8 @@ func (t *topology) stayingIn(d *Desc) (nodes int) {
 	return nodes
 }
 
-// inherit gives a new consumer those parts of its stream's placement that req leaves open.
+// inherit fills in the parts of a new consumer's placement that req leaves open, from the placement of the consumer's
+// stream.
 func (s *Snapshot) inherit(req *CreateRequest, v View) Follows {
 	if req.Consumer == nil || req.Members != nil || req.Regions != nil {
 		return Follows{}
@@ -122,8 +124,8 @@ func (s *Snapshot) followedNow(c *Consumer, replicas int, fallback []string, v V
 	return regions
 }
 
-// following returns the change that gives a consumer the placement of its stream; nil if it has that placement. ok is
-// false if there are too few nodes for the change.
+// following returns the change that gives a consumer the placement of its stream; or nil if the consumer already has
+// that placement. ok is false if there are too few nodes for the change.
 func (t *topology) following(d *Desc) (p *PlaceAltered, ok bool) {
 	if d.Consumer == nil || d.Config.Old != nil || d.IsRecovering() {
 		return nil, false
@@ -142,10 +144,10 @@ func (t *topology) following(d *Desc) (p *PlaceAltered, ok bool) {
 	if sameRegions(next.Regions, d.Regions) && wanted == d.wantedReplicas() {
 		return nil, false
 	}
-	// Like a new consumer, it does with fewer replicas in regions that have fewer nodes, but never with fewer than its
+	// Like a new consumer, this one accepts fewer replicas in regions with too few nodes, but never fewer than its
 	// stream has.
 	replicas := min(wanted, max(t.snapshot.nodesFor(&next), len(stream.Config.Members)))
-	if replicas < wanted && !d.Follows.Replicas { // its own number does not fit there
+	if replicas < wanted && !d.Follows.Replicas { // the number that a statement asked for does not fit there
 		return nil, false
 	}
 	members, _ := t.place(request{Desc: &next, replicas: replicas, margin: growthMargin})

@@ -8,7 +8,7 @@ import (
 )
 
 // Move is a change of members that has not begun. Desc is the stream as it will be while it moves. If the move cannot
-// begin, Config.Old is nil: there is a Shortage, or else no node for a replica.
+// begin, Config.Old is nil. The reason is then either the Shortage, or that no node is available for a replica.
 type Move struct {
 	Desc
 	Shortage Shortage
@@ -21,8 +21,8 @@ func (d *Desc) moveTo(members []replication.NodeID, shortage Shortage) Move {
 	return Move{Desc: d.with(members, d.Config.Members)}
 }
 
-// Waiting lists the streams that do not move yet, but have a member that has to leave its node, or too few members,
-// and the consumers that have to follow their streams.
+// Waiting lists the moves that are needed but have not begun. They are for the streams with a member that has to
+// leave its node, the streams with too few members, and the consumers that have to follow their streams.
 func (s *Snapshot) Waiting(v View) []Move {
 	t := s.topology(v)
 	moves := slices.Concat(t.lacking(), t.evacuate())
@@ -43,7 +43,8 @@ func (s *Snapshot) Waiting(v View) []Move {
 	return moves
 }
 
-// evacuate returns the moves of all streams that have to leave a node, the system stream first, and counts them as made.
+// evacuate returns the moves of all streams that have to leave a node, the system stream first, and adds their effect
+// to the loads in t.
 func (t *topology) evacuate() (moves []Move) {
 	if d := t.snapshot.SystemDesc(); d.Config.Old == nil && t.leaves(&d) {
 		d, _ = t.placeSystem()
@@ -76,25 +77,25 @@ func (t *topology) assumeReplaced(d *Desc) Move {
 	return move
 }
 
-// Forecast is what the planner would do with the replicas of some nodes. It names streams by their labels.
+// Forecast predicts what the planner would do with the replicas of some nodes. It names streams by their labels.
 type Forecast struct {
-	Moves    []Desc   // as the streams will be while they move
-	Narrowed []string // those of the moves that cost spread, because no node is left that would keep it
+	Moves    []Desc   // the streams as they will be while they move
+	Narrowed []string // streams whose spread gets worse, because no remaining node would keep it
 	Stopped  []string // streams that cannot move, because they have no majority
 	NoNode   []string // streams that stay, because no other node is allowed
 	NoRoom   []string // streams that stay for lack of room
-	Missing  uint64   // the sum of all Fills' Missing
-	Fills    []Fill   // of the remaining nodes that have told their space, by name
+	Missing  uint64   // the sum of Missing over Fills
+	Fills    []Fill   // for each remaining node that has reported its space, sorted by name
 }
 
-// Fill is how full the disk of a node is, from 0 to 1.
+// Fill says how full the disk of a node is, from 0 to 1, now and after the moves.
 type Fill struct {
 	Node       replication.NodeID
 	Now, After float64
-	Missing    uint64 // free bytes that the node would need in addition, for its part of Forecast.NoRoom
+	Missing    uint64 // the additional free bytes that the node would need for its share of Forecast.NoRoom
 }
 
-// AfterDrain tells what happens if a node is drained.
+// AfterDrain predicts what happens if a node is drained.
 func (s *Snapshot) AfterDrain(v View, id replication.NodeID) Forecast {
 	drained := *s
 	drained.nodes = slices.Clone(s.nodes)
@@ -102,7 +103,7 @@ func (s *Snapshot) AfterDrain(v View, id replication.NodeID) Forecast {
 	return drained.topology(v).forecast([]replication.NodeID{id})
 }
 
-// AfterLoss tells what happens if nodes fail, and stay away.
+// AfterLoss predicts what happens if the given nodes fail and do not return.
 func (s *Snapshot) AfterLoss(v View, lost []replication.NodeID) Forecast {
 	after := v
 	after.Away = func(n replication.NodeID) bool { return slices.Contains(lost, n) || v.isAway(n) }

@@ -59,7 +59,7 @@ func (c *coder) desc(d *Desc) {
 	} else {
 		store(c, &d.Access.Owner, rights.Bootstrap)
 	}
-	store(c, &d.Options, Options{}.with(d.Options)) // the defaults of those that this version lacks
+	store(c, &d.Options, Options{}.with(d.Options)) // fill in the defaults of the options that this version lacks
 	if c.as < Version6 {
 		return
 	}
@@ -121,7 +121,8 @@ func (c *coder) retention(r *Retention) {
 	}
 }
 
-// pinned is true for a stream from before VersionMembership: a statement may have named its members.
+// pinned reads or writes Desc.Pinned. A stream from before VersionMembership counts as pinned, because a statement
+// may have named its members.
 func (c *coder) pinned(v *bool) {
 	if c.as >= VersionMembership {
 		c.bool(v)

@@ -126,7 +126,7 @@ func (c *coder) placeAltered(p *PlaceAltered) {
 	}
 }
 
-// named is the name by which a statement found a stream.
+// named reads or writes the name by which a statement found a stream.
 func (c *coder) named(name *string) {
 	if c.as >= VersionNames {
 		c.string(name)

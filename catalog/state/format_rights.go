@@ -28,7 +28,7 @@ func (c *coder) access(a *rights.Access) {
 	c.acl(&a.ACL)
 }
 
-// acl tells nil, which is the default, from an empty list.
+// acl reads or writes an ACL. It keeps nil, which is the default ACL, distinct from an empty list.
 func (c *coder) acl(list *rights.ACL) {
 	if !c.flag(*list != nil) {
 		return
@@ -60,8 +60,8 @@ func (c *coder) rightsChange(ch *rights.Change) {
 	})
 }
 
-// rights is the change that leads from rights.Initial to s, so a later release can have more predefined roles.
-// Before it is read, s must be rights.Initial.
+// rights reads or writes a rights.State. The state is stored as its difference from rights.Initial, so that a later
+// release can add predefined roles. For reading, *s must be rights.Initial.
 func (c *coder) rights(s **rights.State) {
 	var ch rights.Change
 	if !c.reading {

@@ -8,16 +8,16 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Programs keep names, together with positions or rows that make sense only for the stream or column that had the
+// Programs store names, together with positions or rows that make sense only for the stream or column that had the
 // name. After a rename, the old name causes an error, which does no harm. The harm comes when the name is given to
 // something else:
 //
 //  1. Consumer c reads stream a, which is renamed. A new stream gets the name a.
-//  2. The reader of c goes on reading a, and acknowledges the ids of the new stream. Entries of its own are skipped.
+//  2. The reader of c goes on reading a, and acknowledges the ids of the new stream. So c skips entries of its real stream.
 //
 // Fencing the reader would not help, because it may claim again and use the same name. So the fold refuses step 1.
 
-// formerName is a name that the stream of a consumer has had.
+// formerName is an earlier name of a consumer's stream.
 type formerName struct {
 	name string
 	log  replication.StreamID // the consumer
@@ -27,7 +27,8 @@ func (a formerName) before(b formerName) bool {
 	return a.name < b.name || a.name == b.name && a.log < b.log
 }
 
-// reserveName keeps the name that a stream is losing, for as long as one of its present consumers exists.
+// reserveName reserves the name that a stream is losing. The reservation lasts as long as any of the stream's current
+// consumers exists.
 func (f *Fold) reserveName(stream *Desc) {
 	for _, d := range slices.Collect(f.now.ConsumersOf(stream.ID)) {
 		if !slices.Contains(d.Consumer.FormerNames, stream.Name) {
@@ -38,7 +39,8 @@ func (f *Fold) reserveName(stream *Desc) {
 	}
 }
 
-// checkReserved returns an error if a name is reserved for a stream other than taker, which is 0 for a new one.
+// checkReserved returns an error if a name is reserved for a stream other than taker. taker is the stream that wants
+// the name, or 0 for a new stream.
 func (s *Snapshot) checkReserved(op string, r Ref, taker replication.StreamID) (err error) {
 	if err := s.checkPendingName(op, r, taker); err != nil || r.Consumer {
 		return err

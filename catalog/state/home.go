@@ -6,9 +6,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// With two regions, one of them has the majority of each stream. Either choice spreads the replicas equally well, but
-// appends are fast only in that region, and the stream stops without it. If the load decided, an empty second region would
-// take the majorities away from the programs. So each stream has a home, which ranks below the spread and above the load.
+// With two regions, one of them holds the majority of each stream's replicas. Either choice spreads the replicas
+// equally well. But appends are fast only in the region with the majority, and the stream stops if that region is
+// lost. If load decided, adding an empty second region would move the majorities away from the clients. So each
+// stream has a home region. In the choice of nodes, the home counts for less than spread, and for more than load.
 
 // HomeSet sets the cluster's home region. The planner then moves the majorities there.
 type HomeSet struct {
@@ -20,7 +21,7 @@ func (f *Fold) setHome(c *HomeSet) Outcome {
 	return Outcome{}
 }
 
-// HomeRegion returns the region that a statement has chosen for the majorities; "" if none has.
+// HomeRegion returns the region that a statement has chosen for the majorities, or "" if there is none.
 func (s *Snapshot) HomeRegion() string { return s.home }
 
 // NewHome returns the change that sets the home region, or an error if that region has no node.
@@ -31,8 +32,9 @@ func (s *Snapshot) NewHome(region string) (*HomeSet, error) {
 	return &HomeSet{Region: region}, s.checkRegions([]string{region})
 }
 
-// homeOf returns the region that should have the majority of d, if any region has it; 0 if that does not matter. A new
-// stream or consumer joins the log that it depends on, so that the loss of the other region stops neither.
+// homeOf returns the region that should hold the majority of d's replicas, or 0 if there is no preference. A new
+// consumer goes to the region of its stream's majority, and a new stream to that of the system stream's, so that the
+// loss of the other region stops neither.
 func (t *topology) homeOf(d *Desc) domain {
 	if t.home != 0 && d.within(t.snapshot.home) {
 		return t.home
@@ -45,7 +47,7 @@ func (t *topology) homeOf(d *Desc) domain {
 	return cmp.Or(home, t.majorityRegion(t.snapshot.system.Members))
 }
 
-// majorityRegion returns the region that has a majority of some members; 0 if none has.
+// majorityRegion returns the region that holds a majority of the given members, or 0 if there is none.
 func (t *topology) majorityRegion(members []replication.NodeID) domain {
 	for _, m := range members {
 		region, count := t.site(m).region, 0
@@ -61,13 +63,14 @@ func (t *topology) majorityRegion(members []replication.NodeID) domain {
 	return 0
 }
 
-// keepsMajority reports whether some members have their majority in the same region as those of d.
+// keepsMajority reports whether members have their majority in the same region as d's current members.
 func (t *topology) keepsMajority(d *Desc, members []replication.NodeID) bool {
 	return t.majorityRegion(members) == t.majorityRegion(d.Config.Members)
 }
 
-// broughtHome returns the members of d with their majority in its home, if another region has it now. The move needs the
-// room of a move for balance, so that a replica which has left a full node does not return at once.
+// broughtHome returns new members for d that have their majority in d's home region, if another region has the
+// majority now. The move needs as much free space as a move for balance, so that a replica that has left a full node
+// does not return at once.
 func (t *topology) broughtHome(d *Desc) (members []replication.NodeID, ok bool) {
 	if t.home == 0 {
 		return nil, false

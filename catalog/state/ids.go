@@ -12,11 +12,13 @@ import (
 // clash with those of an existing one.
 
 const (
-	// FirstOID is PostgreSQL's first OID of what users make. The relations of schema walle are below it.
+	// FirstOID is the first OID that PostgreSQL assigns to user objects. The relations of schema walle have lower
+	// OIDs.
 	FirstOID = 16384
 	// OIDPeriod is the first id whose OID wraps around. It leaves the upper three bits of an OID free.
 	OIDPeriod = 1<<29 - FirstOID
-	// oidSlots is how many streams all derived OIDs can tell apart: that of a default keeps only 21 bits of its table's.
+	// oidSlots is how many streams can have distinct derived OIDs. The OID of a column's default keeps only 21 bits
+	// of its table's OID. Those bits are called the table's slot.
 	oidSlots = 1 << 21
 )
 
@@ -36,12 +38,12 @@ func (s *Snapshot) StreamByOID(oid uint32) (Desc, bool) {
 	return Desc{}, false
 }
 
-// lastID returns the id that belongs to the last change. No stream has a higher one.
+// lastID returns the stream id that corresponds to the last change. No stream has a higher id.
 func (s *Snapshot) lastID() replication.StreamID {
 	return replication.StreamID(s.Revision()) + firstStream
 }
 
-// newID returns the id for a stream that the present change makes.
+// newID returns the id for a stream that the current change creates.
 func (f *Fold) newID() replication.StreamID {
 	s := &f.now
 	if s.draft != nil {
@@ -54,7 +56,7 @@ func (f *Fold) newID() replication.StreamID {
 	return s.lastID()
 }
 
-// nextID is newID for a change that makes several streams.
+// nextID is like newID, for a change that creates several streams.
 func (f *Fold) nextID() replication.StreamID {
 	for f.now.Has(f.now.lastID()) {
 		f.now.skipped++
@@ -67,7 +69,7 @@ func (s *Snapshot) isSlotTaken(slot uint32) bool {
 }
 
 // IDsSkipped keeps the ids up to UpTo from being given to new streams. While a recovery searches for lost streams, it
-// also lets that find the ones with these ids. It needs Version12.
+// also allows the search to find streams with these ids. It needs Version12.
 //
 // The skipped ids are counted in Snapshot.skipped, and not in Snapshot.unseen. A recovery derives terms from unseen,
 // and a term has no room for a number of this size.
@@ -78,16 +80,17 @@ func (ch *IDsSkipped) format(c *coder) { uvarint(c, &ch.UpTo) }
 func (f *Fold) skipIDs(c *IDsSkipped) Outcome {
 	s := &f.now
 	s.skipped += c.UpTo - min(c.UpTo, s.lastID())
-	if _, searching := s.Searching(); searching { // later, a missing stream may have been created and dropped
+	// Only during the search: afterwards, a missing stream may have been created and dropped.
+	if _, searching := s.Searching(); searching {
 		s.lastLost = max(s.lastLost, c.UpTo)
 	}
 	return Outcome{}
 }
 
-// IsBeyondGap reports whether a recovery has found a stream whose id is above all that it has skipped. No stream is
-// created while the nodes search, so such an id comes from the changes that the catalog has missed.
+// IsBeyondGap reports whether a stream that a recovery has found has an id above all ids that the recovery has
+// skipped. No stream is created while the nodes search, so such an id comes from changes that the catalog has missed.
 func (s *Snapshot) IsBeyondGap(id replication.StreamID) bool {
-	const implausible = 1 << 52 // such as the name of a stray folder in the archive
+	const implausible = 1 << 52 // a higher id may be the name of a stray folder in the archive
 	if id <= s.lastLost || id >= implausible || s.Has(id) {
 		return false
 	}

@@ -6,10 +6,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A node that needs to know whether a name still means a stream asks a majority of the catalog's replicas. For an
-// independent stream it asks a majority of the stream's own members instead, and each of them answers from its own
-// snapshot. That is safe because no change of such a stream counts as made before a majority of the members knows it:
-// see pending_change.go.
+// A node that needs to know whether a name still refers to a stream normally asks a majority of the catalog's
+// replicas. For an independent stream it asks a majority of the stream's own members instead, and each of them
+// answers from its own snapshot. That is safe because no change of such a stream counts as made before a majority of
+// the members knows it: see pending_change.go.
 
 // IsIndependent reports whether d is a stream with the option Independent, or a consumer of such a stream.
 func (s *Snapshot) IsIndependent(d Desc) bool {
@@ -19,8 +19,9 @@ func (s *Snapshot) IsIndependent(d Desc) bool {
 	return d.Independent == On
 }
 
-// Witnesses returns the logs whose members can confirm what s says about some names: a stream's own log, and for a
-// consumer also that of its stream, which has the option. ok is false if only the catalog can confirm one of the names.
+// Witnesses returns the logs whose members can confirm what s says about the given names. For a stream that is its
+// own log. For a consumer it is the consumer's log and that of its stream, because the option Independent belongs to
+// the stream. ok is false if one of the names can be confirmed only by the catalog.
 func (s *Snapshot) Witnesses(names ...Ref) (logs []Desc, ok bool) {
 	for _, name := range names {
 		d, exists := s.Find(name)
@@ -41,8 +42,8 @@ func (s *Snapshot) Witnesses(names ...Ref) (logs []Desc, ok bool) {
 	return logs, true
 }
 
-// Lineage identifies the last recovery of the catalog, like SameRecovery. Versions can be compared only within one
-// lineage, because a recovered catalog issues the versions of its lost changes again.
+// Lineage is a hash that identifies the last recovery of the catalog: see SameRecovery. Versions can be compared only
+// within one lineage, because a recovered catalog issues the versions of its lost changes again.
 type Lineage uint64
 
 // Lineage returns the lineage of the snapshot's Version.
@@ -55,8 +56,8 @@ func (s *Snapshot) Lineage() Lineage {
 	return Lineage(h.Sum64())
 }
 
-// ChangedSince reports whether s knows that a log, which was independent at a version of the same lineage, has been
-// redefined, dropped or stopped for a recovery since.
+// ChangedSince reports whether s shows that a log has been redefined, dropped, or stopped for a recovery after the
+// given version. The log must have been independent at that version, and the version must belong to the lineage of s.
 func (s *Snapshot) ChangedSince(log replication.StreamID, version replication.EntryID) bool {
 	if s.version <= version {
 		return false

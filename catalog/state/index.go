@@ -15,7 +15,8 @@ import (
 
 // Index is what CREATE INDEX has defined. The catalog does not interpret its expressions. Backups store it as JSON.
 //
-// An index on several columns is an Index for each of them, its parts. They have one name, and come and go together.
+// An index on several columns is stored as one Index for each column. These are called its parts. The parts share one
+// name, and are created and dropped together.
 type Index struct {
 	ID   IndexID `json:"-"`
 	Name string  // unique among the indexes of all streams
@@ -24,8 +25,8 @@ type Index struct {
 	Method    IndexMethod
 	Value     Expression
 	Where     Expression `json:",omitempty"` // nil unless the index is partial
-	// Exempt says that the index was created before Version11, and so counts for no quota. Otherwise an upgrade could
-	// stop the appends of its owner.
+	// Exempt says that the index was created before Version11, and so does not count towards any quota. Otherwise an
+	// upgrade could stop the appends of its owner.
 	Exempt bool `json:"-"`
 	// Key is the number of the further key from which the fold has derived the index, or 0. It needs Version12.
 	Key int `json:"-"`
@@ -38,33 +39,34 @@ type Index struct {
 // IndexID is unique among the indexes that exist, and below IndexIDs.
 type IndexID uint32
 
-// IndexMethod says what an index keeps, in the words of SQL.
+// IndexMethod says what an index stores. The values are the names that SQL uses.
 type IndexMethod string
 
 const (
 	Hash  IndexMethod = "hash"  // a hash of each value
 	BRIN  IndexMethod = "brin"  // the least and the greatest value of each block of entries
-	BTree IndexMethod = "btree" // both
+	BTree IndexMethod = "btree" // what Hash and BRIN store
 )
 
 // Limits of indexes.
 const (
-	IndexesMax    = 16      // of a stream
-	PartsMax      = 32      // of all indexes of a stream
+	IndexesMax    = 16      // indexes on one stream
+	PartsMax      = 32      // parts in all indexes of one stream
 	ExpressionMax = 2000    // bytes of an Expression, in which a column counts as one
 	IndexIDs      = 1 << 30 // leaves two bits of an OID free
 )
 
-// Expression is SQL that names columns by their numbers, so that it follows renames.
+// Expression is SQL text in which columns are stored as numbers, so that the expression survives renames.
 type Expression []Fragment
 
-// Fragment is a text, followed by a column unless that is 0.
+// Fragment is a piece of an Expression: some text, followed by a column unless Column is 0.
 type Fragment struct {
 	Text   string `json:",omitempty"`
-	Column int    `json:",omitempty"` // as Schema.NameOf counts
+	Column int    `json:",omitempty"` // numbered as for Schema.NameOf
 }
 
-// ColumnIndex returns the index in Schema.Columns of the fragment's column; ok is false if it has no declared one.
+// ColumnIndex returns the index in Schema.Columns of the fragment's column. ok is false if the fragment has no
+// column, or a built-in one such as entry_id.
 func (f Fragment) ColumnIndex() (i int, ok bool) {
 	return f.Column - entryColumns - 1, f.Column > entryColumns
 }
@@ -81,7 +83,7 @@ func (e Expression) Text(s *Schema, quote func(name string) string) string {
 	return b.String()
 }
 
-// entryColumns precede those of a Schema.
+// entryColumns is the number of built-in columns, such as entry_id, that precede the columns of a Schema.
 const entryColumns = 3
 
 // NameOf returns the name of a column by its number in SQL, where entry_id is 1; "" if it is dropped or never existed.
@@ -98,7 +100,7 @@ func (s *Schema) NameOf(number int) string {
 	return ""
 }
 
-// Indexes are those of one stream, the oldest first. They are never changed in place.
+// Indexes lists the indexes of one stream, oldest first. The list is never changed in place.
 type Indexes []Index
 
 // Created returns a new list without the indexes of further keys.
@@ -127,7 +129,7 @@ func (list Indexes) Grouped() iter.Seq[Indexes] {
 	}
 }
 
-// Fit reports whether a schema has all columns of the indexes.
+// Fit reports whether a schema has all columns that the indexes refer to.
 func (list Indexes) Fit(s *Schema) bool {
 	lacks := func(f Fragment) bool { return f.Column != 0 && s.NameOf(f.Column) == "" }
 	return !slices.ContainsFunc(list, func(x Index) bool {
@@ -135,7 +137,7 @@ func (list Indexes) Fit(s *Schema) bool {
 	})
 }
 
-// Sum identifies the content of the list.
+// Sum returns a checksum of the list.
 func (list Indexes) Sum() uint64 {
 	if len(list) == 0 {
 		return 0
@@ -174,24 +176,24 @@ func (e Expression) size() (bytes int) {
 	return bytes
 }
 
-// StreamOfIndex finds the stream that has an index with a name.
+// StreamOfIndex finds the stream that has the index with the given name.
 func (s *Snapshot) StreamOfIndex(name string) (Desc, bool) { return found(s.indexNames.Get(name)) }
 
-// StreamOfIndexID finds the stream that has an index with an id.
+// StreamOfIndexID finds the stream that has the index with the given id.
 func (s *Snapshot) StreamOfIndexID(id IndexID) (Desc, bool) { return found(s.indexIDs.Get(id)) }
 
-// IndexCreated adds an index to a stream, from Version10 on. The fold gives it its ID.
+// IndexCreated adds an index to a stream, from Version10 on. The fold assigns the index's ID.
 type IndexCreated struct {
 	ID    replication.StreamID
 	Named string // as in StreamDropped
 	Index Index
-	More  Indexes // its other parts, from Version11 on
+	More  Indexes // the index's other parts, from Version11 on
 }
 
 // IndexDropped removes an index, if the stream has it.
 type IndexDropped struct {
 	ID   replication.StreamID
-	Name string // of the index
+	Name string // the name of the index
 }
 
 // IndexLabeled renames an index of CREATE INDEX, or changes its comment. It needs Version14.
@@ -260,8 +262,9 @@ func (f *Fold) setIndexes(d Desc, list Indexes) Outcome {
 	return Outcome{Desc: d}
 }
 
-// listIndexes registers the indexes of a stream's next description. It leaves out those whose columns are gone. A stream
-// that was restored or found may bring names and ids that other streams have by now, so such an index gets new ones.
+// listIndexes registers the indexes of a stream's new description. It removes the indexes whose columns have been
+// dropped. A restored or recovered stream may have an index whose name or id another stream has taken meanwhile. Such
+// an index gets a new name or id.
 func (f *Fold) listIndexes(d *Desc) {
 	f.unlistIndexes(d.ID)
 	d.deriveIndexes()
@@ -287,8 +290,8 @@ func (f *Fold) listIndexes(d *Desc) {
 	d.Indexes = kept
 }
 
-// firstIndexID is where the search for a free id begins. All changes of a draft have the same version, so each of its indexes
-// would have to pass all earlier ones.
+// firstIndexID returns the id at which the search for a free index id begins. All changes of a draft have the same
+// version, so a draft adds an offset. Otherwise each of its new indexes would have to search past all earlier ones.
 func (s *Snapshot) firstIndexID() IndexID {
 	if s.draft != nil {
 		return IndexID(s.version) + IndexID(s.indexIDs.Len())
@@ -305,7 +308,7 @@ func (f *Fold) unlistIndexes(id replication.StreamID) {
 	}
 }
 
-// FreeName returns name, with a number at its end if it is taken.
+// FreeName returns name if it is not taken, and otherwise name with the lowest number appended that makes it free.
 func FreeName(name string, taken func(string) bool) string {
 	free := name
 	for n := 1; taken(free); n++ {

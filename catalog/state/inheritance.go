@@ -6,11 +6,13 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Inheritance is what a restored stream gets from its original, and a new stream cannot have.
+// Inheritance is the state that a restored stream takes over from its original, and that CREATE cannot give to a new
+// stream.
 type Inheritance struct {
 	FormerColumns []FormerColumn `json:",omitempty"`
 	Indexes       Indexes        `json:",omitempty"`
-	// These are as in SavedCounter. CounterTrusted says that no entry follows CounterSure. Before Version12, only Counted counts.
+	// Counted and CounterSure are as in SavedCounter. CounterTrusted says that no entry follows CounterSure. Before
+	// Version12, only Counted is used.
 	Counted        int64               `json:",omitempty"`
 	CounterSure    replication.EntryID `json:",omitempty"`
 	CounterTrusted bool                `json:",omitempty"`
@@ -22,7 +24,7 @@ type Inheritance struct {
 	RemovedRetention Retention `json:",omitzero"`
 }
 
-// Check returns an error unless a stream with a schema can have i.
+// Check returns an error unless i is valid for a stream with the schema s.
 func (i Inheritance) Check(s *Schema) error {
 	limit := ListError{"former names of a stream's columns", FormerNamesMax, "List fewer names."}
 	if err := limit.check(len(i.FormerColumns)); err != nil {

@@ -9,14 +9,15 @@ import (
 	"github.com/walle-log/walle/internal/row"
 )
 
-// UniqueKey declares a further key: a unique key of a table other than Schema.Key. Rows store nothing for it, and one
-// with a null in any of its columns is exempt. A dropped key stays in its Schema, like a Check.
+// UniqueKey declares a further key, which is any unique key of a table other than Schema.Key. Rows store nothing
+// extra for a further key. A row with a null in any of the key's columns is exempt from it. A dropped key stays in
+// its Schema, as a dropped Check does.
 type UniqueKey struct {
 	Name    string
-	Columns []int // their positions in the Schema, from 1
+	Columns []int // the columns' positions in the Schema, from 1
 	// Constraint is NotUnique for a key of CREATE UNIQUE INDEX, which SQL does not count as a constraint.
 	Constraint Uniqueness `json:",omitempty"`
-	NotValid   bool       `json:",omitempty"` // not all rows have been tested
+	NotValid   bool       `json:",omitempty"` // the existing rows have not all been validated
 	// Building is the first state of a NotValid key: the members index it, but the sequencer does not enforce it yet.
 	// It needs Version13.
 	Building bool `json:",omitempty"`
@@ -41,11 +42,11 @@ const (
 // FurtherKey is a UniqueKey together with its table's columns.
 type FurtherKey struct {
 	*UniqueKey
-	Number int // its position in Schema.Keys, from 1
+	Number int // the key's position in Schema.Keys, from 1
 	schema *Schema
 }
 
-// FurtherKey returns the key with a number.
+// FurtherKey returns the further key with the given number.
 func (s *Schema) FurtherKey(number int) FurtherKey { return FurtherKey{&s.Keys[number-1], number, s} }
 
 // FurtherKeys returns the keys that are not dropped, the oldest first.
@@ -58,12 +59,12 @@ func (s *Schema) FurtherKeys() (list []FurtherKey) {
 	return list
 }
 
-// EnforcedKeys is FurtherKeys without those that are Building.
+// EnforcedKeys is like FurtherKeys, but omits the keys that are Building.
 func (s *Schema) EnforcedKeys() []FurtherKey {
 	return slices.DeleteFunc(s.FurtherKeys(), func(k FurtherKey) bool { return k.Building })
 }
 
-// ValidKeys is FurtherKeys without those that are NotValid.
+// ValidKeys is like FurtherKeys, but omits the keys that are NotValid.
 func (s *Schema) ValidKeys() []FurtherKey {
 	return slices.DeleteFunc(s.FurtherKeys(), func(k FurtherKey) bool { return k.NotValid })
 }
@@ -73,7 +74,7 @@ func (s *Schema) HasFurtherKeys() bool {
 	return s != nil && slices.ContainsFunc(s.Keys, func(k UniqueKey) bool { return !k.Dropped })
 }
 
-// HasUniqueKey reports whether the stream's key is unique, or it has a further one.
+// HasUniqueKey reports whether the stream's own key is unique, or the stream has a further key.
 func (s *Schema) HasUniqueKey() bool { return s.IsUnique() || s.HasFurtherKeys() }
 
 // KeyNamed finds a further key that is not dropped.
@@ -99,10 +100,10 @@ func (s *Schema) PrimaryColumns() []int {
 	return nil
 }
 
-// Column returns the key's column with an index.
+// Column returns the key's column number i, counting from 0.
 func (k FurtherKey) Column(i int) *Column { return &k.schema.Columns[k.Columns[i]-1] }
 
-// ColumnNames are not quoted.
+// ColumnNames returns the names of the key's columns, without quotes.
 func (k FurtherKey) ColumnNames() (names []string) {
 	for i := range k.Columns {
 		names = append(names, k.Column(i).Name)
@@ -110,8 +111,8 @@ func (k FurtherKey) ColumnNames() (names []string) {
 	return names
 }
 
-// Value returns the key of a row: a row of the values that a reader finds in its columns. It is nil if one of them is
-// null, or data is malformed. The result may use the memory of scratch.
+// Value returns the key's value in a row. The result is itself encoded as a row, with one field for each column of
+// the key. It is nil if one of those columns is null, or data is malformed. The result may use the memory of scratch.
 func (k FurtherKey) Value(data, scratch []byte) []byte {
 	b := row.NewBuilder(scratch[:0])
 	for i, position := range k.Columns {
@@ -145,7 +146,7 @@ func (s *Schema) KeyValues(data []byte) (list []KeyValue) {
 	return list
 }
 
-// Sum covers all that Value depends on.
+// Sum returns a checksum of everything in the key's definition that Value depends on.
 func (k FurtherKey) Sum() uint64 {
 	var text []byte
 	for i, position := range k.Columns {
@@ -179,7 +180,7 @@ func hasKeyNamed(keys []UniqueKey, name string) bool {
 	return slices.ContainsFunc(keys, func(k UniqueKey) bool { return k.Name == name && !k.Dropped })
 }
 
-// checkKeys is the part of Check for this file.
+// checkKeys is the part of Check that validates the further keys.
 func (s *Schema) checkKeys() error {
 	for i, k := range s.Keys {
 		if !s.Table || !k.fits(s) || len(k.Columns) > PartsMax || !slices.Contains(uniquenesses, k.Constraint) {
@@ -201,7 +202,7 @@ func (s *Schema) checkKeys() error {
 	return ListError{"present and former unique keys of a table", KeyNumberMax, "Create the table anew."}.check(len(s.Keys))
 }
 
-// dateKeys is like dateChecks.
+// dateKeys sets the timestamps of the keys that were added or dropped since old, as dateChecks does for checks.
 func (s *Schema) dateKeys(old *Schema, now int64) {
 	for i := range s.Keys {
 		k := &s.Keys[i]
@@ -214,7 +215,8 @@ func (s *Schema) dateKeys(old *Schema, now int64) {
 	}
 }
 
-// RewindKeys undoes the changes of further keys after t, in a copy of a schema that has the columns of that time.
+// RewindKeys undoes the changes of further keys that were made after t. s must be a private copy, whose columns have
+// already been rewound to t.
 func (s *Schema) RewindKeys(t time.Time) {
 	later := s.Keys
 	s.Keys = nil
@@ -247,7 +249,8 @@ func (c *coder) key(k *UniqueKey) {
 	uvarint(c, &k.Until)
 }
 
-// validity is a byte: 0 for a valid key, 1 for one that is NotValid, and 2 if it is also Building.
+// validity reads or writes one byte: 0 for a valid key, 1 for a key that is NotValid, and 2 for one that is also
+// Building.
 func (c *coder) validity(k *UniqueKey) {
 	var b uint8
 	if k.Building {

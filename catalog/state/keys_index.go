@@ -2,11 +2,12 @@ package state
 
 import "slices"
 
-// The fold gives each further key an ordinary Index on its columns. That serves queries, and holds the key's OID and its
-// place among the names of relations.
+// The fold gives each further key an ordinary Index on its columns. That index serves queries, provides the key's
+// OID, and reserves the key's name among the names of relations.
 //
-// A table that is restored beside its original finds those names taken, so its indexes get others. Its keys keep theirs,
-// which programs rely on, and the indexes take them back when the original is dropped.
+// If a table is restored next to its original, those names are taken, so the restored table's indexes get other
+// names. Its keys keep their names, which programs rely on. The indexes take the names back when the original is
+// dropped.
 
 // deriveIndexes gives d exactly one index for each further key, except for trial keys and those of a nameless table.
 func (d *Desc) deriveIndexes() {
@@ -38,8 +39,9 @@ func (d *Desc) renameKeyIndexes(old *Schema) {
 	}
 }
 
-// passKeyNames gives the name of each dropped index of a key to the index of another table's key with that name. It is
-// not part of put, because put also loads a saved fold one stream at a time, when any name may look free.
+// passKeyNames is called after the indexes in former may have been dropped. If another table has a key with the name
+// of such an index, that key's index gets the freed name. This is not part of put, because put also loads a saved
+// fold one stream at a time, and any name may look free then.
 func (f *Fold) passKeyNames(former Indexes) {
 	for _, x := range former {
 		if x.Key == 0 || has(f.now.indexNames, x.Name) {
@@ -54,8 +56,8 @@ func (f *Fold) passKeyNames(former Indexes) {
 	}
 }
 
-// ListedSchema returns the schema for a list of relations, in which each further key has the name of its index. It has no
-// trial rules.
+// ListedSchema returns the schema as lists of relations show it: each further key has the name of its index, and
+// trial rules are left out.
 func (d *Desc) ListedSchema() *Schema {
 	s := d.SchemaWithoutTrial()
 	for _, x := range d.Indexes {

@@ -6,21 +6,20 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// After a recovery, a writer may still rely on a lease that only the lost replicas granted. The
-// survivors cannot wait for a lease that they have never heard of. So the stream has a
-// lease wait: sessions cannot claim it for the time of Desc.LeaseBound. The claims of the nodes
-// themselves, which move replicas and append nothing, do not wait.
+// After a recovery, a writer may still rely on a lease that only the lost replicas granted. The survivors cannot wait
+// for a lease that they have never heard of. So the stream has a lease wait: sessions cannot claim it for the time of
+// Desc.LeaseBound. The claims of the nodes themselves, which move replicas and append nothing, do not wait.
 //
-// Each node counts from the moment when it hears of the recovery, so no clocks are compared.
-// The first node whose time is over ends the lease wait in the catalog. Otherwise a node would
-// wait again after each restart.
+// Each node times the wait from the moment when it hears of the recovery, so no clocks are compared. The first node
+// whose time is over ends the lease wait in the catalog. Otherwise a node would wait again after each restart.
 
 // LeaseBound is the longest lease that the stream has ever had as its option, or that LeaseNoted has recorded. A
 // writer relies on a longer lease only as far as every member has granted it (engine.Claim.Assured). Any survivor of a
 // recovery then knows that lease, and waits for it.
 func (d Desc) LeaseBound() time.Duration { return max(d.Lease, d.FormerLease) }
 
-// keepLeases records in d which leases may outlast its change from the stream's present description.
+// keepLeases records in d, a stream's new description, that leases from before the change may still be running. That
+// is the case if the lease was shortened, or the stream was recovered.
 func (f *Fold) keepLeases(d *Desc) {
 	old, ok := f.now.byID.Get(d.ID)
 	if !ok {
@@ -54,7 +53,8 @@ type RecoveryID struct {
 	Recovered replication.ConfigNumber
 }
 
-// LeaseWaitsEnded ends lease waits. It has no effect on a stream that has been recovered again.
+// LeaseWaitsEnded ends the lease waits of the listed recoveries. It has no effect on a stream that has been recovered
+// again since.
 type LeaseWaitsEnded struct{ Over []RecoveryID }
 
 func (f *Fold) endLeaseWaits(c *LeaseWaitsEnded) Outcome {

@@ -7,17 +7,17 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Left is what remains of a cluster without some nodes.
+// Left describes what remains of a cluster after some of its nodes are lost.
 type Left struct {
 	Nodes   []replication.NodeID
 	Catalog bool     // a majority of the nodes with the catalog is left
 	Partial []string // streams that can go on, perhaps without the entries that the remaining replicas lack
-	Gone    []string // streams without a replica
+	Gone    []string // streams with no remaining replica
 	// LeaseWait is the longest time for which claims of a stream wait after the recovery.
 	LeaseWait time.Duration
 }
 
-// Without returns what remains without lost nodes.
+// Without returns what would remain of the cluster if the given nodes were lost.
 func (s *Snapshot) Without(lost []replication.NodeID) Left {
 	left := func(n replication.NodeID) bool { return !slices.Contains(lost, n) }
 	l := Left{Nodes: Except(s.Remaining(), lost), Catalog: s.system.Majority(left)}

@@ -10,9 +10,10 @@ import (
 // Every node keeps the whole catalog in memory, so the lists of names in a Desc have limits. Statements check them, and
 // the fold does not: it must treat an entry as earlier releases do.
 const (
-	// FormerNamesMax limits the former names of a consumer's stream, and those of the columns of a stream.
+	// FormerNamesMax limits the number of former names of a consumer's stream, and of a stream's columns.
 	FormerNamesMax = 10_000
-	// RenamesMax is how many of them renames may add. It leaves room for restores, which add one each.
+	// RenamesMax is how many former names may come from renames. The rest is room for restores, which add one name
+	// each.
 	RenamesMax = FormerNamesMax / 2
 	// AwaitedMax limits the consumers that a restore brings back with one stream.
 	AwaitedMax = 100_000
@@ -20,7 +21,7 @@ const (
 
 // ListError is the cause of an error about a list that would be too long.
 type ListError struct {
-	Of   string // what it lists
+	Of   string // what the list contains, for the message
 	Most int
 	Hint string
 }
@@ -35,7 +36,8 @@ func (e ListError) check(items int) error {
 	return &api.Error{Op: "check", Kind: api.KindInvalid, Detail: e.Error(), Hint: e.Hint, Err: &e}
 }
 
-// CheckNames returns an error unless list has valid names, and not too many.
+// CheckNames returns an error if list has an invalid name, or more than most names. of describes the list in the
+// error.
 func CheckNames(list []string, of string, most int) error {
 	err := ListError{of, most, "List fewer names."}.check(len(list))
 	for i := 0; i < len(list) && err == nil; i++ {

@@ -7,44 +7,45 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// load is what a node has to carry.
+// load measures how much a node holds, in two dimensions.
 type load struct {
 	replicas float64
-	fill     float64 // the used part of its disk
+	fill     float64 // the used fraction of the node's disk
 }
 
-// burden is what a node carries when the moves under way have ended.
+// burden is what a node will hold once the moves in progress have ended.
 type burden struct {
 	replicas float64
-	bytes    float64 // of these replicas
+	bytes    float64 // the total size of those replicas
 	capacity float64 // how many bytes of replicas the node can have
 	load     load    // as a multiple of the mean
-	coming   float64 // replicas that are copied to it, by effortOf
+	coming   float64 // the replicas that are being copied to the node, weighted by effortOf
 
-	measured   bool    // the node has told what follows
-	free       float64 // a replica that leaves frees nothing until it is deleted, which may take long
+	measured   bool    // the node has reported the figures below
+	free       float64 // free bytes; a leaving replica is not counted, since its deletion may take long
 	reserve    float64
-	nearlyFull bool // now, whatever the moves under way add or free
+	nearlyFull bool // the disk is nearly full now, regardless of the moves in progress
 }
 
 const (
-	// replicasMargin and fillMargin are how much more than the mean a move has to gain, so that nodes that
-	// are about equal do not exchange replicas. The sizes of replicas are estimates, and bytes cost more.
+	// replicasMargin and fillMargin are the least that a move for balance has to gain, as a fraction of the mean
+	// load. They keep nodes with about equal loads from exchanging replicas. fillMargin is larger because the sizes
+	// of replicas are estimates, and moving bytes costs more.
 	replicasMargin = 0.05
 	fillMargin     = 0.1
-	// bytesMin is how many bytes a node has on average before they count.
+	// bytesMin is the average number of bytes per node below which placement ignores how full the disks are.
 	bytesMin = 64 << 20
-	// copyWeight is what a copy under way adds to a node's load. So the replicas of a lost node go to
-	// many others, and are there sooner.
+	// copyWeight is what a copy in progress adds to a node's load. It spreads the replicas of a lost node over many
+	// other nodes, so that they are rebuilt sooner.
 	copyWeight = 0.01
 	// busyWeight ranks a node last while it is already receiving copiesAtOnce replicas.
 	busyWeight = 1e6
-	// A replica of up to smallBytes counts as smallEffort of a large one.
+	// Copying a replica of up to smallBytes counts as the fraction smallEffort of copying a large one.
 	smallBytes  = 1 << 20
 	smallEffort = 1.0 / 16
 )
 
-// weigh computes the loads of all nodes. Replicas that leave a node count no more.
+// weigh computes the loads of all nodes. Replicas that are leaving a node are not counted.
 func (t *topology) weigh() {
 	var measured, room float64
 	for i := range t.sites {
@@ -60,7 +61,7 @@ func (t *topology) weigh() {
 		}
 	}
 	for i := range t.sites {
-		if s := &t.sites[i]; !s.measured { // a node that is only slow must not look full
+		if s := &t.sites[i]; !s.measured { // a node that is slow to answer must not look full
 			s.capacity = s.bytes + max(room, 1)/max(measured, 1)
 		}
 	}
@@ -77,7 +78,7 @@ func (t *topology) weigh() {
 	t.average()
 }
 
-// average compares the nodes that take replicas with each other.
+// average computes the mean load of the nodes that accept replicas, and each node's load relative to that mean.
 func (t *topology) average() {
 	var nodes, bytes float64
 	for i := range t.sites {
@@ -112,8 +113,8 @@ func (t *topology) setLoad(s *site) {
 	}
 }
 
-// weight says how unwelcome a replica with a share is on a node: a large one where the disk is full, a small one
-// where there are many.
+// weight returns the cost of putting a replica on a node. share is the replica's contribution to the load. The cost
+// is high for a large replica on a full disk, and for a small replica on a node that already has many.
 func (s *site) weight(share load) float64 {
 	busy := copyWeight * s.coming
 	if s.coming >= copiesAtOnce {
@@ -122,8 +123,8 @@ func (s *site) weight(share load) float64 {
 	return share.replicas*(s.load.replicas+busy) + share.fill*(s.load.fill+busy)
 }
 
-// effortOf returns how much the copy of a stream counts towards copiesAtOnce. The change of a small stream hardly does
-// anything but wait for round trips, and the next plan.
+// effortOf returns how much copying a stream counts towards copiesAtOnce. A small stream counts for little, because
+// its move mostly waits for round trips and for the next plan.
 func (t *topology) effortOf(d *Desc) float64 {
 	if size, known := t.sizes.Of[d.ID]; known && size <= smallBytes {
 		return smallEffort
@@ -140,7 +141,7 @@ func (t *topology) shareOf(d *Desc) load {
 	return share
 }
 
-// expect counts a move that begins.
+// expect updates the nodes' loads for a move of d to members, which is about to begin.
 func (t *topology) expect(d *Desc, members []replication.NodeID) {
 	size := t.sizes.Of[d.ID]
 	for _, m := range Except(d.Config.Members, members) {
@@ -157,24 +158,25 @@ func (t *topology) expect(d *Desc, members []replication.NodeID) {
 	}
 }
 
-// book counts bytes that a node is going to get.
+// book adds bytes that a node is going to receive to its load.
 func (t *topology) book(s *site, bytes float64) {
 	s.bytes += bytes
 	s.free -= bytes
 	t.setLoad(s)
 }
 
-// relieved returns the members of a stream after a move of one replica to a node with less load. ok
-// is false if no move gains enough.
+// relieved returns the members of a stream after a move of one replica to a node with less load. ok is false if no
+// move gains enough.
 //
-// A gain is a smaller sum of the squares of all loads, where both the replicas and the fill of a node
-// count. Every move makes that sum smaller, and none makes the spread worse, so the moves come to an
-// end while the streams stay as they are. Rejected: to move for one of the two loads, whatever the
-// other one becomes. The next plan could move the replica back.
+// A move has a gain if it lowers the sum of the squares of all loads, counting both the replicas and the fill of each
+// node. Every move lowers that sum, and none makes the spread worse, so the moves come to an end as long as the
+// streams stay as they are. It would be simpler to move a replica whenever one of the two loads improves, but then
+// the next plan could move it back for the sake of the other.
 //
-// A node that has grown into its margin hands over large replicas without a gain. They do not come back, since balance
-// leaves a wider margin. Small replicas free no space, so they stay until the node is about to refuse their appends. Only
-// these urgent moves may take a majority to another region, or begin while the nodes are slow.
+// Some moves are urgent, and need no gain. A node whose replicas have grown into its margin of free space hands over
+// large replicas. Those do not come back, since a move for balance requires a wider margin. Small replicas free no
+// space, so they stay until the node is about to refuse their appends. Only urgent moves may take a majority to
+// another region, or begin while the nodes are slow.
 func (t *topology) relieved(d *Desc) (members []replication.NodeID, ok bool) {
 	share, large := t.shareOf(d), t.sizes.Of[d.ID] > smallBytes
 	for _, m := range d.Config.Members {
@@ -207,16 +209,16 @@ func (s *site) isOvergrown() bool {
 	return s.measured && s.capacity < (beginReserves-1)*s.reserve+float64(1+growthMargin)*s.bytes
 }
 
-// movedOff returns the members of d with another node in place of one. ok is false if no node has room for the replica
-// without a loss of spread.
+// movedOff returns the members of d with the node from replaced by another. ok is false if no node has room for the
+// replica without making the spread worse.
 func (t *topology) movedOff(d *Desc, from replication.NodeID, m margin) (members []replication.NodeID, ok bool) {
 	r := request{Desc: d, replicas: len(d.Config.Members), keep: true, without: []replication.NodeID{from}, margin: m}
 	members, shortage := t.place(r)
 	return members, len(members) == r.replicas && !shortage.Exists() && t.keepsSpread(d, members)
 }
 
-// gainOf returns what it is worth to move a share of the load from one site to another. It adds more
-// to a small disk than to a large one.
+// gainOf returns the gain of moving a share of the load from one site to another. The same bytes change the fill of a
+// small disk more than that of a large one.
 func (t *topology) gainOf(share load, from, to *site) float64 {
 	disks := (t.capacity/from.capacity + t.capacity/to.capacity) / 2
 	return gain(share, from.load, to.load, load{share.replicas, share.fill * disks})

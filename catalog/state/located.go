@@ -1,7 +1,8 @@
 package state
 
-// Located is like Nodes, but a node that lacks a region or a zone has that of the other nodes on its host, if they agree.
-// The labels are easily forgotten for a second disk, and that disk would then pass for another site.
+// Located is like Nodes, but fills in missing labels. A node without a region or a zone gets that of the other nodes
+// on its host, if those agree. It is easy to forget the labels when starting a node for a second disk, and that node
+// would then seem to be at another site.
 func (s *Snapshot) Located() []Node {
 	nodes := s.Nodes()
 	type host struct{ region, name string }

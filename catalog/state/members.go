@@ -9,15 +9,15 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// StreamMoved decides the next configuration of a stream. It has no effect unless the present one
-// has number From, so two nodes may propose the same step.
+// StreamMoved sets the next configuration of a stream. It has no effect unless the current configuration has the
+// number From, so it is safe for two nodes to propose the same step.
 type StreamMoved struct {
 	ID      replication.StreamID
 	Named   string // as in StreamDropped; "" for the later steps of a change
 	From    replication.ConfigNumber
 	Members []replication.NodeID
 	Old     []replication.NodeID
-	Pinned  bool // as in Desc; for the first step of a change
+	Pinned  bool // as in Desc; used only in the first step of a change
 }
 
 // NodeChanged changes the state of a node.
@@ -30,12 +30,12 @@ type NodeChanged struct {
 type NodeState uint8
 
 const (
-	NodeActive   NodeState = iota // it gets its share
-	NodeDraining                  // its replicas move to other nodes; it can become active again
-	NodeDropped                   // its data count as lost: its replicas are replaced, and it must never come back
-	nodeRemoved                   // it has no replicas any more, and leaves the catalog
-	// NodeDroppedIfUnused is only in changes, from Version6 on. It means NodeDropped, unless the node has got a
-	// replica since the statement checked that.
+	NodeActive   NodeState = iota // the node gets its share of replicas
+	NodeDraining                  // its replicas move to other nodes; the node can become active again
+	NodeDropped                   // its data count as lost and are replaced; the node must never come back
+	nodeRemoved                   // the node has no replicas any more, and leaves the catalog
+	// NodeDroppedIfUnused occurs only in changes, from Version6 on. It is like NodeDropped, but fails if the node has
+	// got a replica since the statement checked.
 	NodeDroppedIfUnused
 )
 
@@ -43,13 +43,14 @@ func (s NodeState) String() string {
 	return [...]string{"active", "draining", "dropped", "removed"}[min(s, nodeRemoved)]
 }
 
-// ErrMovedOn is the outcome of a step that another one has overtaken.
+// ErrMovedOn is the outcome of a change that was computed from a state that another change has since replaced.
 var ErrMovedOn = &api.Error{Op: "alter", Kind: api.KindMoving, Detail: "Another change began at the same time.", Hint: "Look at walle.changes, and try again."}
 
-// errRecovering is the outcome of a step while the stream's true members are not known.
+// errRecovering is the outcome of a change of members during a recovery, when the stream's true members are not
+// known.
 var errRecovering = &api.Error{Op: "alter", Kind: api.KindMoving, Detail: "The stream is being recovered.", Hint: "walle.changes shows what the recovery waits for."}
 
-// follows returns an error unless members can be the next ones of d, after configuration from.
+// follows returns an error unless d still has the configuration with the number from, and can move to members.
 func (f *Fold) follows(d *Desc, from replication.ConfigNumber, members []replication.NodeID) error {
 	for _, m := range members {
 		if f.now.nodeIndex(m) < 0 {
@@ -138,12 +139,12 @@ func (f *Fold) changeNode(c *NodeChanged) Outcome {
 // SystemName stands for the system stream in lists of streams.
 const SystemName = "(catalog)"
 
-// SystemDesc describes the system stream like any other.
+// SystemDesc returns a Desc for the system stream, so that it can be handled like any other stream.
 func (s *Snapshot) SystemDesc() Desc {
 	return Desc{ID: replication.SystemStream, Name: SystemName, Config: s.system, Options: Options{Lease: LeaseDefault}, Recovery: s.recovery, Backfill: s.backfill}
 }
 
-// Moving lists the streams whose members change, the system stream among them.
+// Moving lists the streams whose members are changing, including the system stream.
 func (s *Snapshot) Moving() []Desc {
 	var list []Desc
 	if s.system.Old != nil {

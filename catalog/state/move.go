@@ -10,8 +10,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// PlaceChange returns the change from d to next, which a statement has asked for with to, and whether it changes anything.
-// Unless the statement gives the number of replicas, a stream that has too few still gets more when there are nodes.
+// PlaceChange returns the change that leads from d to next, and reports whether it changes anything. to is the
+// placement that the statement asked for. Unless to gives a number of replicas, a stream with too few replicas keeps
+// its target, and gets more replicas when nodes are available.
 func PlaceChange(d, next Desc, to Placement) (p *PlaceAltered, changes bool) {
 	p = &PlaceAltered{From: d.Config.Number, Pinned: next.Pinned, Regions: next.Regions, Follows: next.Follows}
 	if next.Config.Number != d.Config.Number {
@@ -29,16 +30,16 @@ func PlaceChange(d, next Desc, to Placement) (p *PlaceAltered, changes bool) {
 	return p, resizes || repins || p.Members != nil || next.Follows != d.Follows || !slices.Equal(next.Regions, d.Regions)
 }
 
-// givesWay reports whether d moves only to balance the nodes, or to spread it better. No statement has asked for that
-// move, and the stream is well on its old members.
+// givesWay reports whether a statement may override the move of d that is in progress. That is so if the planner has
+// started the move only for balance or spread, and the stream could just as well stay on its old members.
 func (s *Snapshot) givesWay(d Desc, v View) bool {
 	mustLeave := func(n replication.NodeID) bool { return s.StateOf(n) != NodeActive || v.isDown(n) }
 	return s.cluster >= Version6 && d.PendingMove.Members == nil && !d.IsRecovering() &&
 		len(d.Config.Old) == len(d.Config.Members) && !slices.ContainsFunc(d.Config.Old, mustLeave)
 }
 
-// Moved returns d after a statement about its members. If d is moving and there is no error, that move gives way to
-// the statement, and the caller has to take it back first.
+// Moved returns d as it would be after a statement that asks for the placement to. If d is already moving and Moved
+// returns no error, the statement overrides that move, and the caller has to revert the move first.
 func (s *Snapshot) Moved(d Desc, to Placement, v View) (Desc, error) {
 	if s.givesWay(d, v) {
 		d = d.with(d.Config.Old, nil)
@@ -49,7 +50,8 @@ func (s *Snapshot) Moved(d Desc, to Placement, v View) (Desc, error) {
 	}
 	next := d
 	if d.Follows.Regions {
-		if stream, _ := s.StreamByID(d.Consumer.Stream); stream.Pinned { // the regions of its pins restrict no statement
+		// The regions inherited from the stream's pins do not restrict a statement.
+		if stream, _ := s.StreamByID(d.Consumer.Stream); stream.Pinned {
 			next.Regions = stream.Regions
 		}
 	}
@@ -77,7 +79,7 @@ func (s *Snapshot) Moved(d Desc, to Placement, v View) (Desc, error) {
 	return next.with(members, d.Config.Members), nil
 }
 
-// MovedBack returns d with the members that it had before the change under way.
+// MovedBack returns d with the members that it had before the move in progress.
 func (s *Snapshot) MovedBack(d Desc) (Desc, error) {
 	if d.Config.Old == nil && d.PendingMove.Reverted {
 		return d.with(d.Config.Members, nil), nil
@@ -89,7 +91,7 @@ func (s *Snapshot) MovedBack(d Desc) (Desc, error) {
 	return d.with(d.Config.Old, nil), nil
 }
 
-// with returns d with the next configuration.
+// with returns d with a new configuration, which has the next number and the given members.
 func (d Desc) with(members, old []replication.NodeID) Desc {
 	d.Config = replication.Configuration{Number: d.Config.Number + 1, Members: members, Old: old, Recovered: d.Config.Recovered}
 	return d
@@ -100,7 +102,7 @@ func (d Desc) Step(named string) *StreamMoved {
 	return &StreamMoved{ID: d.ID, Named: named, From: d.Config.Number - 1, Members: d.Config.Members, Old: d.Config.Old, Pinned: d.Pinned}
 }
 
-// NodeNames lists nodes for a message.
+// NodeNames returns the sorted names of nodes, separated by commas, for use in a message.
 func (s *Snapshot) NodeNames(nodes []replication.NodeID) string {
 	var names []string
 	for _, id := range nodes {

@@ -24,7 +24,7 @@ func (s *Snapshot) Refusal(n Node) error {
 	return nil
 }
 
-// CheckUnused returns an error if the cluster needs anything that a node has.
+// CheckUnused returns an error if the cluster still needs any data on a node.
 func (s *Snapshot) CheckUnused(n Node) *api.Error {
 	if len(s.Awaiting(n.ID)) > 0 {
 		return &api.Error{Op: "drop", Kind: api.KindNodeInUse, Name: n.Name,
@@ -45,7 +45,7 @@ func (s *Snapshot) CheckUnused(n Node) *api.Error {
 	return nil
 }
 
-// Replicas returns how many replicas a node has, with that of the system stream.
+// Replicas returns how many replicas a node has, including a replica of the system stream.
 func (s *Snapshot) Replicas(id replication.NodeID) int {
 	if s.system.Has(id) {
 		return s.StreamsOn(id) + 1
@@ -78,7 +78,7 @@ func (s *Snapshot) Held(id replication.NodeID) iter.Seq[Desc] {
 	}
 }
 
-// As returns n as a catalog of a cluster version has it.
+// As returns n without the fields that cluster version v cannot store.
 func (n Node) As(v ClusterVersion) Node {
 	if v < VersionPlacement {
 		n.Region, n.Zone = "", ""
@@ -94,8 +94,8 @@ func EncodeNode(as ClusterVersion, n Node) []byte {
 	return encode(as, func(c *coder) { c.node(&n) })
 }
 
-// DecodeNode is the inverse of EncodeNode, for any version: the sender may not know that the cluster's has risen. Each
-// format only adds fields to the previous one, so at most one of them fits.
+// DecodeNode is the inverse of EncodeNode, for any version: the sender may not know that the cluster's version has
+// risen. Each format only adds fields to the previous one, so at most one of them fits.
 func DecodeNode(buf []byte) (Node, error) {
 	for _, as := range []ClusterVersion{Version9, VersionPlacement, VersionFirst} {
 		var n Node
@@ -106,7 +106,7 @@ func DecodeNode(buf []byte) (Node, error) {
 	return Node{}, ErrMalformed
 }
 
-// NodeIDs lists all nodes, also the dropped ones that still have replicas.
+// NodeIDs lists all nodes, including the dropped ones that still have replicas.
 func (s *Snapshot) NodeIDs() (ids []replication.NodeID) {
 	for _, n := range s.nodes {
 		ids = append(ids, n.ID)

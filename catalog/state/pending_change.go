@@ -21,43 +21,44 @@ import (
 // statement does not succeed, and the fold refuses to give a lost name to another stream. Package control/enforcer
 // clears the mark once a majority of the members, and then the writer's node, know of the change.
 
-// PendingChange has the changes of one log that its members may not know yet. It is never changed in place.
+// PendingChange marks a log that has changes of which its members may not know yet. It is never changed in place.
 type PendingChange struct {
 	ID       replication.StreamID
 	Last     replication.EntryID // the version of the newest of these changes
 	Enforced replication.EntryID // the changes up to this version are no longer pending
 
 	name   Ref                       // the last name of the log
-	config replication.Configuration // of the log at Last, for when it is dropped
-	owner  rights.OID                // likewise
+	config replication.Configuration // the log's configuration at Last, kept in case the log is dropped
+	owner  rights.OID                // the log's owner, kept for the same reason
 	lost   []lostName
 }
 
-// lostName is a name that the change of a version has taken away.
+// lostName is a name that a log has lost, with the version of the change that took the name away.
 type lostName struct {
 	Ref
 	version replication.EntryID
 }
 
-// Concerns reports whether the log has a name, or keeps it reserved.
+// Concerns reports whether the log has the given name, or has lost it and keeps it reserved.
 func (p PendingChange) Concerns(name Ref) bool {
 	return p.name == name || slices.ContainsFunc(p.lost, func(l lostName) bool { return l.Ref == name })
 }
 
-// PendingChanges lists the marks of all logs.
+// PendingChanges lists the pending changes of all logs.
 func (s *Snapshot) PendingChanges() []PendingChange { return s.pending.Values() }
 
-// PendingChange returns the mark of a log, if it has one.
+// PendingChange returns the pending change of a log, if it has one.
 func (s *Snapshot) PendingChange(log replication.StreamID) (PendingChange, bool) {
 	return s.pending.Get(log)
 }
 
-// PendingFor lists the marks that concern a name.
+// PendingFor lists the pending changes that concern a name.
 func (s *Snapshot) PendingFor(name Ref) []PendingChange {
 	return slices.DeleteFunc(s.PendingChanges(), func(p PendingChange) bool { return !p.Concerns(name) })
 }
 
-// LogOf describes the log of a mark. Of a dropped log, only the name, the owner and the last members are left.
+// LogOf describes the log of a pending change. If the log was dropped, the result has only its id, name, owner and
+// last members.
 func (s *Snapshot) LogOf(p PendingChange) Desc {
 	if d, exists := s.StreamByID(p.ID); exists {
 		return d
@@ -79,7 +80,7 @@ func (s *Snapshot) DroppedOn(node replication.NodeID) (logs []Desc) {
 	return logs
 }
 
-// PendingDetail tells a client what a mark waits for.
+// PendingDetail explains to a client what a pending change is waiting for.
 func (s *Snapshot) PendingDetail(p PendingChange) string {
 	return fmt.Sprintf("A majority of the members (%s) and the writer's node have yet to confirm the change.",
 		s.NodeNames(Except(s.LogOf(p).Config.Nodes(), s.dropped)))
@@ -106,8 +107,8 @@ func (s *Snapshot) checkPendingName(op string, name Ref, taker replication.Strea
 	return nil
 }
 
-// mayBeConfirmed reports whether some node may ask the members of d instead of the catalog. That stays true after the
-// option is turned off, for as long as that change is pending.
+// mayBeConfirmed reports whether some node may ask the members of d to confirm its definition, instead of asking the
+// catalog. After the option Independent is turned off, that stays true for as long as that change is pending.
 func (s *Snapshot) mayBeConfirmed(d *Desc) bool {
 	stream := d.ID
 	if d.Consumer != nil {
@@ -137,7 +138,8 @@ func (f *Fold) markPending(d *Desc, lost ...Ref) []PendingChange {
 	return []PendingChange{p}
 }
 
-// markAltered is markPending for the entry of an ALTER. A mere change of members has its own protocol, and needs no mark.
+// markAltered calls markPending for the entry of an ALTER. A change that only moves replicas has its own protocol,
+// and needs no mark.
 func (f *Fold) markAltered(c *StreamAltered, old, d *Desc) []PendingChange {
 	switch {
 	case d.Name != old.Name:
@@ -148,8 +150,8 @@ func (f *Fold) markAltered(c *StreamAltered, old, d *Desc) []PendingChange {
 	return f.markPending(d)
 }
 
-// markDropped is markPending for a log that is dropped with its consumers. Their marks have the stream's
-// name too, so that a repeated DROP … CASCADE finds them.
+// markDropped calls markPending for a dropped log and for the consumers that are dropped with it. The consumers'
+// marks also list the stream's name, so that a repeated DROP … CASCADE finds them.
 func (f *Fold) markDropped(d Desc, consumers []Desc) []PendingChange {
 	marks := f.markPending(&d, d.Ref())
 	for _, c := range consumers {

@@ -11,12 +11,12 @@ import (
 // new members do not answer, so that appends do not wait. But the statement was acknowledged, and an operator relies on it.
 // So the PendingMove stays, walle.changes lists it, and the planner tries again, until it is complete or cancelled.
 type PendingMove struct {
-	Members  []replication.NodeID // nil: there is none. Unless the stream is pinned, only their number counts
-	Reverted bool                 // it is not under way now
+	Members  []replication.NodeID // nil if no move is pending. Unless the stream is pinned, only the length matters
+	Reverted bool                 // the move was reverted, and waits for another attempt
 	before   placement            // what CANCEL restores
 }
 
-// placement are the fields of a Desc that a statement about its members sets.
+// placement holds the fields of a Desc that a statement about the stream's members sets.
 type placement struct {
 	replicas int // Recovery.TargetReplicas
 	pinned   bool
@@ -31,7 +31,8 @@ func (d Desc) placement() placement {
 // RetryAfter is the time between two tries of a PendingMove. Appends may wait a moment in each try that fails.
 const RetryAfter = 10 * time.Second
 
-// asked returns d after a statement about its members, or after another try of its PendingMove.
+// asked returns d with a PlaceAltered applied. That change comes from a statement, or from a retry of d's
+// PendingMove.
 func (d Desc) asked(p *PlaceAltered, cluster ClusterVersion) Desc {
 	before, fewest := d.placement(), len(d.Config.Members)
 	if d.PendingMove.Members != nil {
@@ -58,7 +59,8 @@ func (d Desc) asked(p *PlaceAltered, cluster ClusterVersion) Desc {
 	return d
 }
 
-// afterStep returns d with what a step from configuration old means for its PendingMove.
+// afterStep returns d with its PendingMove updated, after a step from the configuration old. stated says that a
+// statement made the step.
 func (d Desc) afterStep(old replication.Configuration, stated bool) Desc {
 	switch r := d.PendingMove; {
 	case r.Members == nil || d.Config.Old != nil:
@@ -90,7 +92,7 @@ func (t *topology) requested(d *Desc) []replication.NodeID {
 	return members
 }
 
-// retry returns the change that tries the PendingMove of d again, with members.
+// retry returns the change that retries the PendingMove of d with the given members.
 func (d Desc) retry(members []replication.NodeID) *StreamAltered {
 	return &StreamAltered{ID: d.ID, Place: &PlaceAltered{
 		From: d.Config.Number, Members: members, Pinned: d.Pinned, Regions: d.Regions, Follows: d.Follows,

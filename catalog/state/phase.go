@@ -10,18 +10,18 @@ const (
 	// PhaseMoving means that the members are changing from Config.Old to Config.Members. An append needs a majority
 	// of both.
 	PhaseMoving
-	// PhaseBackfilling means that the members decide alone, but may still need entries from the copies that Backfill
-	// lists.
+	// PhaseBackfilling means that the new members form majorities on their own, but may still need entries from the
+	// copies that Backfill lists.
 	PhaseBackfilling
 	// PhasePending means that the stream needs a move that is not under way: its PendingMove was reverted, or it has
 	// fewer than Recovery.TargetReplicas. The planner starts that move when there are nodes for it.
 	PhasePending
-	// PhaseRecovering means that the stream has lost a majority, and stands still while the remaining copies are
+	// PhaseRecovering means that the stream has lost a majority, and is stopped while the remaining copies are
 	// compared.
 	PhaseRecovering
 )
 
-// Phase returns the phase of the stream. Where several descriptions fit, the first case counts.
+// Phase returns the phase of the stream. If several phases apply, the first case of the switch wins.
 func (d Desc) Phase() Phase {
 	switch {
 	case d.IsRecovering():

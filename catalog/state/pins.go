@@ -6,14 +6,15 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A pinned member whose node is drained or absent for long gets a stand-in: the nearest node that is allowed
-// (rank.distance). Desc.Pins remembers the named nodes meanwhile, so that the replica can return.
+// If the node of a pinned replica is drained, or is absent for a long time, another node takes the replica
+// temporarily. That node is called a stand-in, and is the nearest node that is allowed (rank.distance). Desc.Pins
+// remembers the named nodes meanwhile, so that the replica can return.
 
 // nextPins returns the Pins of d, whose configuration follows that of old.
 func (f *Fold) nextPins(old, d *Desc) []replication.NodeID {
 	pins := d.Pins
 	switch {
-	case f.now.cluster < Version9 || d.PendingMove.Members != nil: // CANCEL may need the present ones
+	case f.now.cluster < Version9 || d.PendingMove.Members != nil: // CANCEL may need the current pins
 		return pins
 	case !d.Pinned:
 		return nil

@@ -13,9 +13,9 @@ import (
 // Placement says which nodes should hold the replicas of a stream.
 type Placement struct {
 	Members  []string  // names of nodes; nil lets the catalog choose
-	Replicas int       // how many; 0 is as many as before, or the default for a new stream
-	Reset    bool      // as many as by default: three, or as many as there are nodes if those are fewer
-	Regions  *[]string // where the replicas may be: nil is as before, and none is everywhere
+	Replicas int       // 0 keeps the number, or is the default for a new stream
+	Reset    bool      // use the default number: three, or fewer if there are fewer nodes
+	Regions  *[]string // where the replicas may be; nil keeps the regions, and an empty list means anywhere
 }
 
 // replicasDefault is the default number of a stream's replicas.
@@ -77,8 +77,8 @@ func (s *Snapshot) named(d Desc, to Placement) ([]replication.NodeID, error) {
 	return members, nil
 }
 
-// chosen lets the topology choose the members of d. A number that the statement gives is refused if the active nodes
-// are too few. The default number is not: drained nodes make up for them.
+// chosen lets the topology choose the members of d. If the statement gives a number of replicas and there are too few
+// active nodes, chosen fails. With the default number it does not fail, but uses drained nodes as well.
 func (s *Snapshot) chosen(d Desc, to Placement, v View) ([]replication.NodeID, error) {
 	replicas := cmp.Or(to.Replicas, len(d.Config.Members))
 	byDefault := replicas == 0 || to.Reset
@@ -86,7 +86,7 @@ func (s *Snapshot) chosen(d Desc, to Placement, v View) ([]replication.NodeID, e
 	t := s.topology(v)
 	usable := t.usable(&d)
 	if byDefault {
-		if usable == 1 { // one disk alone must not acknowledge entries: appends rather wait for an absent node
+		if usable == 1 { // a single disk must not acknowledge entries; better to wait for an absent node
 			v.Away = nil
 			t = s.topology(v)
 			usable = t.usable(&d)
@@ -102,11 +102,12 @@ func (s *Snapshot) chosen(d Desc, to Placement, v View) ([]replication.NodeID, e
 		return nil, Invalid(fmt.Sprintf("%s, and %d%s can take them.",
 			plural.Count(replicas, "replica needs a node", "replicas need as many nodes"), usable, where), s.NodesHint())
 	}
-	members, _ := t.place(request{Desc: &d, replicas: replicas, margin: growthMargin}) // no statement fails for room
+	// A statement never fails for lack of room.
+	members, _ := t.place(request{Desc: &d, replicas: replicas, margin: growthMargin})
 	return members, nil
 }
 
-// NodesHint names the nodes that take replicas.
+// NodesHint returns a hint for an error, which lists the active nodes.
 func (s *Snapshot) NodesHint() string {
 	var names []string
 	for _, n := range s.nodes {
@@ -117,7 +118,7 @@ func (s *Snapshot) NodesHint() string {
 	return fmt.Sprintf("The active nodes are %s.", cmp.Or(strings.Join(names, ", "), "none"))
 }
 
-// regionsHint names the regions that have nodes.
+// regionsHint returns a hint for an error, which lists the regions that have nodes.
 func (s *Snapshot) regionsHint() string {
 	var names []string
 	for _, n := range s.nodes {

@@ -8,23 +8,23 @@ import (
 )
 
 const (
-	// copiesAtOnce is how many replicas a node may get at a time, so that copying leaves room for
-	// appends. Small ones count less: see effortOf.
+	// copiesAtOnce is how many replicas may be copied to a node at a time, so that copying leaves capacity for
+	// appends. Small replicas count less: see effortOf.
 	copiesAtOnce = 8
-	// extraAtOnce is the same for moves that only improve the spread or the balance.
+	// extraAtOnce is like copiesAtOnce, for moves that only improve the spread or the balance.
 	extraAtOnce = 4
-	// lookedAt is how many streams a plan tries to improve, and choicesMax how often each part of it looks for nodes.
-	// The next plan continues after these streams.
+	// These two limit the work of one plan. lookedAt is how many streams the plan tries to improve. choicesMax is how
+	// often each part of the plan may choose nodes. The next plan continues where this one stopped.
 	lookedAt   = 2000
 	choicesMax = 400
 )
 
-// PlanCursor is where a plan ended, so that the next one continues there.
+// PlanCursor is the position at which a plan stopped, so that the next plan can continue there.
 type PlanCursor struct {
 	repair repairCursor
-	fewer  replication.StreamID // in the streams that lack replicas
-	all    replication.StreamID // in all streams
-	rounds [3]int               // how often each of these three has reached its end
+	fewer  replication.StreamID // the position among the streams that lack replicas
+	all    replication.StreamID // the position among all streams
+	rounds [3]int               // how often each of the three positions above has wrapped around
 }
 
 // HasLapped reports whether the plans since an earlier position have made a whole round over all streams.
@@ -41,8 +41,8 @@ func (c PlanCursor) atBeginning() [3]bool {
 	return [3]bool{c.repair.after == placed{}, c.fewer == 0, c.all == 0}
 }
 
-// Plan returns the next changes of members. It depends only on the snapshot, the view, and where the plan before ended.
-// The more urgent changes come first, and get the room.
+// Plan returns the next changes of members. The result depends only on the snapshot, the view, and the cursor of the
+// previous plan. More urgent changes are planned first, so they get the free space first.
 func (s *Snapshot) Plan(v View, from *PlanCursor) []Change {
 	t := s.topology(v)
 	for _, d := range s.Moving() {
@@ -81,8 +81,8 @@ func (t *topology) begin(d *Desc, members []replication.NodeID, atOnce float64) 
 	return admitted
 }
 
-// admit counts a move as begun, and reports whether it may begin. It refuses if the stream is already in the plan, is
-// recovering or was tried a moment ago, or if a new member is already receiving atOnce replicas.
+// admit reports whether a move may begin, and if so adds its effect to the loads. It refuses if the stream is already
+// in the plan, is recovering or was tried a moment ago, or if a new member is already receiving atOnce replicas.
 func (t *topology) admit(d *Desc, members []replication.NodeID, atOnce float64) bool {
 	busy := t.where(members, func(s *site) bool { return s.coming >= atOnce && !d.Config.Has(s.id) })
 	if busy != nil || t.planned[d.ID] || d.IsRecovering() || !t.view.Resting[d.ID].IsZero() {
@@ -93,10 +93,12 @@ func (t *topology) admit(d *Desc, members []replication.NodeID, atOnce float64) 
 	return true
 }
 
-// redirected returns a change under way with other nodes in place of the members that are dropped or absent for long:
-// those will never have a copy. If there are no others, the change is taken back. ok is false if it goes on as it is.
+// redirected handles a move in progress to members that are dropped or have long been absent, and so will never have
+// a copy. It returns the move with other nodes in their place. If there are no other nodes, it returns the move
+// reverted. ok is false if the move continues unchanged.
 //
-// The old members stay the same, so every majority of the next configuration meets every one of the present.
+// The old members stay the same, so every majority of the next configuration intersects every majority of the current
+// one.
 func (t *topology) redirected(d Desc) (next Desc, ok bool) {
 	gone := t.where(d.Config.Members, (*site).isGone)
 	if gone == nil {
@@ -113,7 +115,8 @@ func (t *topology) redirected(d Desc) (next Desc, ok bool) {
 	return d.with(d.Config.Old, nil), true
 }
 
-// narrowsByChoice reports whether other new members would turn a move that nothing forces into a loss of spread.
+// narrowsByChoice reports whether the move of d is optional, and redirecting it to members would leave the stream
+// with a worse spread than before the move.
 func (t *topology) narrowsByChoice(d *Desc, members []replication.NodeID) bool {
 	old := d.Config.Old
 	forced := d.PendingMove.Members != nil || len(old) != len(members) || t.where(old, (*site).isLeft) != nil
@@ -135,7 +138,7 @@ func (t *topology) resume(streams sortedMap[replication.StreamID, *Desc], from *
 	})
 }
 
-// improve moves consumers after their streams, and other replicas wherever improved finds a better node.
+// improve moves consumers to follow their streams, and moves other replicas wherever improved finds a better node.
 func (t *topology) improve(from *replication.StreamID) {
 	t.resume(t.snapshot.byID, from, func(d *Desc) {
 		if p, ok := t.following(d); ok {
@@ -148,13 +151,13 @@ func (t *topology) improve(from *replication.StreamID) {
 	})
 }
 
-// improved returns better members for a stream that could also stay where it is.
+// improved returns better members for a stream that does not have to move.
 func (t *topology) improved(d *Desc) (members []replication.NodeID, ok bool) {
 	if d.Config.Old != nil || d.PendingMove.Reverted || !t.wellOn(d.Config.Members) {
 		return nil, false
 	}
-	// An absent member leaves before its successor has copied the entries. If that copy runs short of room, there is
-	// no move to take back, so the replica moves on.
+	// An absent member is removed before its successor has copied the entries. If the successor then runs short of
+	// room, there is no move left to revert, so the replica moves on to another node.
 	if short := t.view.RunsShort(d); short.Exists() {
 		return t.movedOff(d, short.Node, growthMargin)
 	}
@@ -170,17 +173,18 @@ func (t *topology) improved(d *Desc) (members []replication.NodeID, ok bool) {
 	return t.relieved(d)
 }
 
-// wellOn reports whether all of some nodes are connected, and keep their replicas.
+// wellOn reports whether all given nodes are connected, and may keep their replicas.
 func (t *topology) wellOn(nodes []replication.NodeID) bool {
 	return t.where(nodes, (*site).isClosed) == nil
 }
 
-// keepsSpread reports whether some members are spread at least as well as those of d.
+// keepsSpread reports whether members are spread at least as well as d's current members.
 func (t *topology) keepsSpread(d *Desc, members []replication.NodeID) bool {
 	return t.spread(d, members).compare(t.spread(d, d.Config.Members)) <= 0
 }
 
-// spreadOut returns the members of d with the best spread for which there is room, if that is better than now.
+// spreadOut returns the members with the best spread for which there is room. ok is false unless that spread is
+// better than d's current one.
 func (t *topology) spreadOut(d *Desc) (members []replication.NodeID, ok bool) {
 	now := t.spread(d, d.Config.Members)
 	if now == (spread{}) || t.bestSpread(d).compare(now) >= 0 {

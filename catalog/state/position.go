@@ -7,12 +7,13 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// NextNeeded returns the next entry that a consumer needs, in a stream that begins with first. That is below first only
-// for a lost reader, which holds nothing. These need the remaining entries even if they are lost:
+// NextNeeded returns the next entry that a consumer needs, in a stream whose first entry is first. The result is
+// below first only for a lost reader, which is one whose next entry has been trimmed. Such a reader holds back no
+// trims. In two cases, a consumer needs the remaining entries although it is lost:
 //
-//   - Workers, because one trimmed job does not make the others worthless.
-//   - Any consumer after a recovery, which can move a position back to entries that were acknowledged and trimmed. It
-//     has then missed nothing, but that cannot be told from a real loss by TRIM.
+//   - It has workers, because one trimmed job does not make the others worthless.
+//   - There has been a recovery, which can move a position back to entries that were acknowledged and trimmed. The
+//     consumer has then missed nothing, but that cannot be distinguished from a real loss by TRIM.
 func (s *Snapshot) NextNeeded(p Progress, first replication.EntryID) replication.EntryID {
 	if p.Log.Consumer != nil && p.Log.Consumer.Unconfirmed {
 		return first
@@ -25,22 +26,22 @@ func (s *Snapshot) NextNeeded(p Progress, first replication.EntryID) replication
 	return next
 }
 
-// Position is how far a consumer has come in its stream. A recovery of the stream may lose entries, and give their ids
-// to new ones, so an id alone does not say what was read.
+// Position says how far a consumer has read its stream. A recovery of the stream may lose entries and reuse their
+// ids, so an id alone does not say what was read.
 type Position struct {
-	Entry     replication.EntryID      // the last one that is acknowledged; 0 if none is
+	Entry     replication.EntryID      // the last acknowledged entry; 0 if there is none
 	Recovered replication.ConfigNumber // Config.Recovered of the stream when Entry was read
 }
 
-// Rewind is what a recovery of a stream means for positions in it.
+// Rewind records how far a recovery of a stream moves the positions of its consumers back.
 type Rewind struct {
 	From replication.ConfigNumber // Config.Recovered before the recovery
-	// Kept is the last entry that the survivors knew to be committed. They may have further ones, but those can be from
-	// a writer that was fenced, and other than what a consumer has read under their ids.
+	// Kept is the last entry that the survivors knew to be committed. Survivors may hold later entries from a fenced
+	// writer. A consumer may have read different entries under those ids.
 	Kept replication.EntryID
 }
 
-// rewound returns p as a position in the stream as it is now.
+// rewound translates p into a position in the stream's current history, by applying the recoveries since p was read.
 func (d Desc) rewound(p Position) Position {
 	if p.Recovered == d.Config.Recovered {
 		return p
@@ -66,7 +67,8 @@ func (d Desc) Surviving(p Position) replication.EntryID { return d.rewound(p).En
 type Ack struct {
 	StartID uint64 // as in Consumer
 	Position
-	// Skipped says that a slot was advanced here, and its subscriber has not confirmed these entries. It needs Version7.
+	// Skipped says that a slot was advanced to this position without its subscriber confirming the entries. It needs
+	// Version7.
 	Skipped bool
 	Backlog // zero unless the entry is a Dispatch
 }
@@ -103,18 +105,18 @@ func DecodeAck(data []byte) (a Ack, err error) {
 	return a, err
 }
 
-// Progress is where a consumer stands.
+// Progress is a consumer's current position, together with the descriptions of the consumer and its stream.
 type Progress struct {
 	Log    Desc // the consumer
 	Stream Desc // zero if the consumer is not bound yet, or has outlived its stream
 	// Ack is the last acknowledgement, or else the Start, as a position in Stream.
 	Ack
-	AckedAt time.Time // of the log's last entry; zero if there is none since the Start
+	AckedAt time.Time // the time of the log's last entry; zero if there is none since the Start
 	Rewound bool      // the stream was recovered after that entry, so its Backlog may count lost entries
 }
 
-// IsLost reports whether a consumer cannot go on in a stream that begins with first. Workers do without the entries that
-// they have tried.
+// IsLost reports whether a consumer cannot continue because entries that it needs have been trimmed. first is the
+// stream's first entry. Workers do not need the entries that they have already tried.
 func (p Progress) IsLost(first replication.EntryID) bool { return max(p.Entry+1, p.Needed) < first }
 
 // LastAck returns when an entry was last acknowledged; zero if none was since the Start. The log of workers also records
@@ -129,20 +131,21 @@ func (p Progress) LastAck() time.Time {
 	return time.UnixMicro(int64(p.FinishedAt))
 }
 
-// StartOf returns the last entry before the Start of a consumer, in its stream as that is now.
+// StartOf returns the last entry before a consumer's Start, adjusted for any recoveries of the stream since.
 func (s *Snapshot) StartOf(c *Consumer) replication.EntryID {
 	stream, _ := s.StreamByID(c.Stream)
 	return stream.rewound(c.Start).Entry
 }
 
-// Progress returns where a consumer stands whose log ends with ack. ok is false if it was dropped.
+// Progress returns the progress of a consumer whose log ends with ack, which was appended at the time at. ok is false
+// if the consumer was dropped.
 func (s *Snapshot) Progress(log replication.StreamID, ack Ack, at time.Time) (p Progress, ok bool) {
 	if p.Log, ok = s.StreamByID(log); !ok {
 		return p, false
 	}
 	c := p.Log.Consumer
 	p.Ack = Ack{StartID: c.StartID, Position: c.Start}
-	if ack.StartID >= c.StartID { // a later start is one that a recovered catalog has lost
+	if ack.StartID >= c.StartID { // a higher StartID comes from a start that a recovered catalog has lost
 		p.Ack, p.AckedAt = ack, at
 	}
 	if stream, exists := s.StreamByID(c.Stream); exists {

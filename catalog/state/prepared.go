@@ -10,34 +10,46 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Some commits have work to do before other sessions may see them: they fill new tables, validate new rules, or make sure
-// that a stream has no leader. Package commit takes those steps, and the catalog keeps what they need meanwhile:
+// Some commits have work to do before other sessions may see them: they fill new tables, validate new rules, or make
+// sure that a stream has no leader. Package commit takes those steps, and the catalog keeps what they need meanwhile:
 //
 //	                     ┌─▶ TablesChanged, StreamDropped or StreamAltered, with the id of the commit
 //	CommitPrepared ──────┤
 //	  nameless tables    └─▶ CommitAbandoned
 //	  marks, trial rules
 //
-// Of the two endings only the first counts. So it is always safe to abandon a commit, even one whose last entry may be
-// on its way. All of this needs Version14.
+// If both endings are appended, only the earlier entry takes effect. So it is always safe to abandon a commit, even
+// one whose last entry may be on its way. All of this needs Version14.
 
-// CommitID identifies one attempt to commit. It is random, and 0 is none.
+// CommitID is a random number that identifies one attempt to commit. 0 means no commit.
 type CommitID uint64
 
 // Preparation is a commit between its CommitPrepared and its ending. It is never changed in place.
 type Preparation struct {
 	Commit CommitID
-	Node   replication.NodeID // that runs it
+	Node   replication.NodeID // the node that runs the commit
 
-	streams []replication.StreamID // the nameless and the marked ones
+	streams []replication.StreamID // the commit's nameless tables, and the streams that it has marked
 }
 
-// Mark says that a stream or a consumer belongs to a Preparation. Other changes of its definition have to wait.
+// Mark is a lock that a prepared commit holds on a stream or a consumer. While the mark is set, the fold refuses
+// other changes of the stream's definition with a *MarkedError, and their statements wait. Reads, appends and moves
+// of replicas continue.
+//
+// For example, a transaction adds a CHECK to a table. Its commit marks the table and adds the check on trial, so that
+// new rows are tested. The commit then validates the existing rows, which may take minutes, and finally publishes the
+// check. The mark guarantees that no other statement changes the table's columns in between.
+//
+// The mark is in the catalog, and not in the memory of the commit's node, because every node has to respect it, and
+// because another node has to clean up if that node dies. It is removed when the commit is published or abandoned.
+// The zero Mark means that the stream is not marked.
 type Mark struct {
 	Commit CommitID
-	// Leaving says that the commit takes its name. Claims give way, and it gets no new consumers.
+	// Leaving says that the commit is going to drop or rename the stream. New claims give way to the commit, and the
+	// stream gets no new consumers.
 	Leaving bool
-	// Checks and Keys count the rules that its Schema had before. Any behind those are trial rules: see trial.go.
+	// Checks and Keys are the numbers of checks and further keys that the Schema had before the mark. Any later ones
+	// are trial rules: see trial.go.
 	Checks, Keys int
 }
 
@@ -49,31 +61,33 @@ func (d *Desc) setMark(commit CommitID, leaving bool) {
 	}
 }
 
-// IsSet is false for the mark of a stream that belongs to no Preparation.
+// IsSet reports whether a commit holds the mark.
 func (m Mark) IsSet() bool { return m.Commit != 0 }
 
-// IsNameless reports whether d is a new table that its commit has not published yet. It has replicas and a sequencer like
-// any other, but no owner, indexes or retention, and no session can find it.
+// IsNameless reports whether d is a new table that its commit has not published yet. Such a table has replicas and a
+// sequencer like any other, so that the commit can fill it. But it has no owner, indexes or retention, and no session
+// can find it.
 func (d *Desc) IsNameless() bool { return d.Name == "" && d.Mark.IsSet() }
 
-// CommitPrepared begins a Preparation. The fold applies all of it, or nothing. Outcome.Tables has the nameless tables.
+// CommitPrepared begins a Preparation. The fold applies all of it, or nothing. Outcome.Tables returns the nameless
+// tables that it has created.
 type CommitPrepared struct {
 	Commit CommitID
 	Node   replication.NodeID
-	Tables []StreamCreated // only their columns, placements and leases count
+	Tables []StreamCreated // the nameless tables; only their columns, placements and leases are used
 	Marks  []Marking
 }
 
 // Marking asks for the Mark of one stream or consumer.
 type Marking struct {
 	ID      replication.StreamID
-	From    uint64 // the tableSum that the commit has found
+	From    uint64 // the stream's tableSum when the commit looked at it
 	Leaving bool
-	Checks  []Check // the trial rules. The fold dates those whose Since is 0
+	Checks  []Check // the trial rules. The fold sets Since where it is 0
 	Keys    []UniqueKey
 }
 
-// MarkingOf returns a Marking without rules, which has no effect if d is redefined first.
+// MarkingOf returns a Marking for d without trial rules. The Marking fails if d is redefined before it is applied.
 func MarkingOf(d *Desc, leaving bool) Marking {
 	return Marking{ID: d.ID, From: d.tableSum(), Leaving: leaving}
 }
@@ -81,17 +95,18 @@ func MarkingOf(d *Desc, leaving bool) Marking {
 // CommitAbandoned ends a Preparation: it drops the nameless tables and the trial rules, and removes the marks.
 type CommitAbandoned struct{ Commit CommitID }
 
-// ErrAbandoned is in the chain of the error for an entry whose Preparation has ended.
+// ErrAbandoned is wrapped by the error for an entry whose Preparation has already ended.
 var ErrAbandoned = errors.New("the commit was abandoned")
 
-// Abandoned returns an error with ErrAbandoned.
+// Abandoned returns an error that wraps ErrAbandoned.
 func Abandoned() error {
 	return &api.Error{Op: "change", Stream: replication.SystemStream, Kind: api.KindNoQuorum, Err: ErrAbandoned,
 		Detail: "The change was given up, because other nodes could not reach this one for a while.",
 		Hint:   "Nothing was changed. Repeat it, on another node if walle.nodes shows this one as absent."}
 }
 
-// MarkedError is the outcome of a change that has to wait until a stream has lost its Mark.
+// MarkedError is the outcome of a change that is refused because another commit has marked the stream. The change can
+// be proposed again once the Mark is gone.
 type MarkedError struct{ Stream replication.StreamID }
 
 func (e *MarkedError) Error() string { return "another commit is changing the stream" }
@@ -106,7 +121,8 @@ func (s *Snapshot) preparationIndex(commit CommitID) int {
 	return slices.IndexFunc(s.preparations, func(p Preparation) bool { return p.Commit == commit })
 }
 
-// markedBy lists the streams that have the mark of a Preparation. The entry that publishes it may have dropped some.
+// markedBy lists the streams that still have the mark of a Preparation. The entry that publishes the commit may have
+// dropped some of its streams.
 func (s *Snapshot) markedBy(p Preparation) (list []Desc) {
 	for _, id := range p.streams {
 		if d, _ := s.StreamByID(id); d.Mark.Commit == p.Commit {
@@ -124,7 +140,8 @@ func (s *Snapshot) nameless() (list []Desc) {
 	return list
 }
 
-// changeUnlessMarked makes a change that no mark holds back, and ends the Preparation that the change publishes.
+// changeUnlessMarked applies a change, unless another commit's mark holds it back. If the change publishes a commit,
+// that commit's Preparation ends.
 func (f *Fold) changeUnlessMarked(e *replication.Entry, c Change) Outcome {
 	own := publishedBy(c)
 	if own != 0 && !f.now.IsPrepared(own) {
@@ -169,7 +186,7 @@ func (s *Snapshot) checkUnmarked(c Change, own CommitID) error {
 	return nil
 }
 
-// gainsConsumer returns the stream to which a change gives a consumer, or 0.
+// gainsConsumer returns the stream to which a change adds a consumer, or 0.
 func (s *Snapshot) gainsConsumer(c Change) replication.StreamID {
 	switch c := c.(type) {
 	case *StreamCreated:
@@ -190,7 +207,7 @@ func redefinedBy(c Change) (ids []replication.StreamID) {
 	case *StreamDropped:
 		ids = append(ids, c.ID)
 	case *StreamAltered:
-		if !c.onlyMoves() { // a planner that waited for one stream would repair no other meanwhile
+		if !c.onlyMoves() { // moves pass the mark: a planner that waited for one stream would repair no other
 			ids = append(ids, c.ID)
 		}
 	case *StreamDefined:
@@ -217,7 +234,7 @@ func redefinedBy(c Change) (ids []replication.StreamID) {
 	return ids
 }
 
-// prepare leaves f useless after an error.
+// prepare applies a CommitPrepared. After an error, f is partly changed and must be discarded.
 func (f *Fold) prepare(e *replication.Entry, c *CommitPrepared) (all Outcome) {
 	if f.now.cluster < Version14 || c.Commit == 0 || f.now.IsPrepared(c.Commit) {
 		return Outcome{Err: Invalid("The commit cannot be prepared.", "")}
@@ -241,9 +258,9 @@ func (f *Fold) prepare(e *replication.Entry, c *CommitPrepared) (all Outcome) {
 	return all
 }
 
-// mark marks one stream. The members of an independent one have to learn of that, since they confirm its definition to
-// claims and sequencers. A leaving stream that no client can claim is the exception: its mark only keeps new consumers
-// away, which the fold does by itself.
+// mark marks one stream. If the stream is independent, the mark is a pending change, because the members confirm the
+// stream's definition to claims and sequencers. The exception is a Leaving mark on a stream that no client can claim.
+// Such a mark only keeps new consumers away, which the fold does by itself.
 func (f *Fold) mark(e *replication.Entry, commit CommitID, m Marking) (out Outcome) {
 	d, exists := f.now.StreamByID(m.ID)
 	if !exists || d.Mark.IsSet() || d.tableSum() != m.From {
@@ -274,7 +291,7 @@ func (f *Fold) addNameless(e *replication.Entry, commit CommitID, c StreamCreate
 	return Outcome{Desc: *d}
 }
 
-// giveName makes an ordinary table of a nameless one. It keeps its columns, and the members that it has by now.
+// giveName turns a nameless table into an ordinary one. The table keeps its columns and its current members.
 func (f *Fold) giveName(e *replication.Entry, c *StreamCreated, id replication.StreamID, commit CommitID) Outcome {
 	d, _ := f.now.StreamByID(id)
 	if !d.IsNameless() || d.Mark.Commit != commit {
@@ -312,8 +329,8 @@ func (f *Fold) endPreparation(commit CommitID) (dropped []replication.StreamID) 
 	return dropped
 }
 
-// recoverPreparations ends all Preparations at a recovery of the catalog. It keeps their tables: a change that is lost may
-// have published them, and they may have taken appends since.
+// recoverPreparations ends all Preparations at a recovery of the catalog. It keeps their nameless tables, under
+// generated names: a lost change may have published those tables, and they may have taken appends since.
 func (f *Fold) recoverPreparations() {
 	for _, d := range f.now.nameless() {
 		d.Name = FreeName(foundName(d.ID), func(name string) bool { return has(f.now.byName, name) })
@@ -340,7 +357,7 @@ func (ch *CommitPrepared) format(c *coder) {
 
 func (ch *CommitAbandoned) format(c *coder) { fixed64(c, &ch.Commit) }
 
-// commit is the last field of a change that can publish one.
+// commit reads or writes a CommitID, which is the last field of each change that can publish a commit.
 func (c *coder) commit(id *CommitID) {
 	if c.as >= Version14 {
 		uvarint(c, id)
@@ -353,7 +370,7 @@ func (c *coder) preparation(p *Preparation) {
 	repeated(c, &p.streams, 1, func(id *replication.StreamID) { uvarint(c, id) })
 }
 
-// commitMark follows the schema of d.
+// commitMark reads or writes the Mark of d. The schema of d must have been read before.
 func (c *coder) commitMark(d *Desc) {
 	m := &d.Mark
 	c.commit(&m.Commit)

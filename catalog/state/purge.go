@@ -9,10 +9,11 @@ import (
 
 // PurgeIntervalSet sets how often each node purges its files: see package control/purge. It needs Version11.
 type PurgeIntervalSet struct {
-	Interval time.Duration // 0: only on request
+	Interval time.Duration // 0 means only on request
 }
 
-// NodePurged says that a node's files have nothing that was trimmed or dropped before a time. It needs Version11.
+// NodePurged says that a node's files no longer contain anything that was trimmed or dropped before UpTo. It needs
+// Version11.
 type NodePurged struct {
 	Node replication.NodeID
 	UpTo int64 // in µs since 1970
@@ -20,24 +21,25 @@ type NodePurged struct {
 
 // purgeTimes is what the catalog keeps of a node's purges, in µs since 1970.
 type purgeTimes struct {
-	upTo  int64 // 0 if the node has never completed one
-	since int64 // the node's deadline counts from here: upTo, or when it joined, or when the interval changed
+	upTo  int64 // as in NodePurged; 0 if the node has never completed a purge
+	since int64 // the start of the node's deadline: upTo, or when it joined, or when the interval changed
 }
 
-// Purged is how far a node is purged.
+// Purged is the state of a node's purges.
 type Purged struct {
 	Node     Node
-	UpTo     time.Time // zero if it has never completed a purge
-	Deadline time.Time // for the end of its next purge; zero without an interval
+	UpTo     time.Time // zero if the node has never completed a purge
+	Deadline time.Time // when the next purge must have ended; zero if no interval is set
 }
 
 // IsLate reports whether the node has missed its deadline.
 func (p Purged) IsLate(now time.Time) bool { return !p.Deadline.IsZero() && now.After(p.Deadline) }
 
-// PurgeInterval returns the time between two purges of a node; 0 if there are none but on request.
+// PurgeInterval returns the time between two purges of a node; 0 if nodes purge only on request.
 func (s *Snapshot) PurgeInterval() time.Duration { return s.purgeInterval }
 
-// Purges lists the nodes that are not dropped, by name. A purge begins within one interval, and has another one to end.
+// Purges lists the state of each node that is not dropped, sorted by name. The deadline allows two intervals: one
+// until the purge begins, and one for the purge itself.
 func (s *Snapshot) Purges() (list []Purged) {
 	for _, n := range s.nodes {
 		if n.state == NodeDropped {
@@ -56,7 +58,7 @@ func (s *Snapshot) Purges() (list []Purged) {
 }
 
 func (f *Fold) setPurgeInterval(e *replication.Entry, c *PurgeIntervalSet) Outcome {
-	if c.Interval == f.now.purgeInterval { // a script that repeats the statement must not put off the alert
+	if c.Interval == f.now.purgeInterval { // a script that repeats the statement must not postpone the alert
 		return Outcome{}
 	}
 	f.now.purgeInterval, f.now.nodes = c.Interval, slices.Clone(f.now.nodes)
@@ -66,7 +68,7 @@ func (f *Fold) setPurgeInterval(e *replication.Entry, c *PurgeIntervalSet) Outco
 	return Outcome{}
 }
 
-// announceAt is announce, and gives a node that joins the full time for its first purge.
+// announceAt is like announce, but also starts the deadline for a new node's first purge.
 func (f *Fold) announceAt(e *replication.Entry, c *NodeAnnounced) Outcome {
 	joins := f.now.nodeIndex(c.Node.ID) < 0
 	out := f.announce(c)
@@ -76,7 +78,8 @@ func (f *Fold) announceAt(e *replication.Entry, c *NodeAnnounced) Outcome {
 	return out
 }
 
-// notePurge also takes an earlier time than the last one, which may be from a clock that was ahead.
+// notePurge records a purge. It accepts a time before the recorded one, because the recorded time may come from a
+// clock that was ahead.
 func (f *Fold) notePurge(c *NodePurged) Outcome {
 	f.setPurgeTimes(c.Node, purgeTimes{upTo: c.UpTo, since: c.UpTo})
 	return Outcome{}
@@ -96,7 +99,7 @@ func (ch *NodePurged) format(c *coder) {
 	uvarint(c, &ch.UpTo)
 }
 
-// purges is their part of a saved fold.
+// purges reads or writes the interval and the times of purges in a saved fold.
 func (c *coder) purges(s *Snapshot, nodes []stateNode) {
 	uvarint(c, &s.purgeInterval)
 	for i := range nodes {

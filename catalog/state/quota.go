@@ -9,8 +9,8 @@ import (
 	"github.com/walle-log/walle/internal/quote"
 )
 
-// The fold enforces a role's max_streams, so two nodes cannot both use the last free place. A quota only refuses
-// statements. It never drops a stream, and does not keep a recovery from bringing one back.
+// The fold enforces a role's max_streams, so that statements on two nodes cannot together exceed it. A quota only
+// refuses statements. It never drops a stream, and does not keep a recovery from bringing one back.
 
 // Owned returns how many streams and consumers a role owns.
 func (s *Snapshot) Owned(role rights.OID) int {
@@ -27,7 +27,7 @@ func (f *Fold) countOwned(role rights.OID, more int) {
 	}
 }
 
-// checkQuota returns an error if a role may not own so many more streams.
+// checkQuota returns an error if owning more additional streams would exceed a role's quota.
 func (s *Snapshot) checkQuota(role rights.OID, more int) error {
 	r, ok := s.rights.ByOID(role)
 	if !ok || more <= 0 || r.MaxStreams() == rights.NoLimit || s.Owned(role)+more <= r.MaxStreams() {

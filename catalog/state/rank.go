@@ -9,28 +9,31 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Every choice of nodes is a call of place: for CREATE, ALTER and a restore, for a drain, a repair and balance, and for
-// their EXPLAIN. It takes one node at a time, each time the one with the best rank. Hosts lie in zones, and zones in
-// regions, so these greedy steps arrive at the best spread.
+// Every choice of nodes is a call of place: for CREATE, ALTER and a restore, for a drain, a repair and balance, and
+// for their EXPLAIN. place picks one node at a time, each time the one with the best rank. Hosts lie within zones,
+// and zones within regions, so this greedy method finds the best spread.
 
 // request asks for the members of a stream.
 type request struct {
 	*Desc
 	replicas int
-	keep     bool                 // members stay even where another node would spread the replicas better
+	keep     bool                 // keep the current members, even if another node would improve the spread
 	without  []replication.NodeID // members to replace, whatever the state of their nodes
 	margin   margin
 }
 
-// rank says how well a node suits the next replica of a stream. Less is better, and the fields count in their order.
+// rank says how well a node suits the next replica of a stream. Ranks are compared field by field, and the lower one
+// is better.
 type rank struct {
 	class    class
-	distance Distance // from the pinned member that the replica stands in for
-	crowd    int      // the chosen replicas in the node's region, then in its zone, then on its host
+	distance Distance // the distance from the pinned member for which the node would stand in
+	crowd    int      // how many chosen replicas are in the node's region, zone and host, packed in that order
 	abroad   bool     // the replica would give the majority to another region than the stream's home
 	fit      fit
 	weight   float64 // the node's load, or the bytes that it lacks
-	lot      uint64  // from the names, so that streams which are placed at the same time get different nodes
+	// lot breaks ties. It is a hash of the names, so that streams that are placed at the same time get different
+	// nodes.
+	lot uint64
 }
 
 func (a *rank) less(b *rank) bool {
@@ -51,22 +54,22 @@ func (a *rank) less(b *rank) bool {
 	return a.lot < b.lot
 }
 
-// class says whether a node is allowed to have a replica, and how reluctantly.
+// class says whether a node may hold a replica of a stream. After never, the classes are in order of preference.
 type class uint8
 
 const (
 	never       class = iota
-	member            // it has a replica, which may stay
-	other             // it takes a new replica
-	unlocated         // its labels seem forgotten, so it may fail together with any other member
-	lastResort        // its replica should leave it, or it is not connected
-	full              // it has no room for the replica
-	drained           // it should have no replicas
-	drainedDown       // and is not connected either
+	member            // the node has a replica, which may stay
+	other             // the node can take a new replica
+	unlocated         // the node's labels seem to be missing, so it may fail together with any member
+	lastResort        // the replica should leave the node, or the node is not connected
+	full              // the node has no room for the replica
+	drained           // the node should have no replicas
+	drainedDown       // the node is drained, and not connected
 )
 
-// place returns the members that a stream should have, sorted; too few if there are not enough nodes. If it also
-// returns a shortage, the move to these members has to wait for room.
+// place returns the members that a stream should have, sorted; fewer than requested if there are not enough nodes. If
+// it also returns a shortage, the move to these members has to wait for room.
 //
 // Room ranks above spread, but a lack of room must not cost a stream the spread that it has. Otherwise a full zone
 // would silently turn into majorities in the other zones.
@@ -89,7 +92,7 @@ func (t *topology) place(r request) ([]replication.NodeID, Shortage) {
 // members have room.
 func (t *topology) canSettleFor(r request, members, best []replication.NodeID) bool {
 	if r.keep && len(Except(members, r.Config.Nodes())) < len(Except(best, r.Config.Nodes())) {
-		return false // they include a node that has to be left, which flatters their spread
+		return false // members include a node that must be left, so their spread looks too good
 	}
 	for _, m := range members {
 		sameRegion := func(b replication.NodeID) bool { return t.site(b).region == t.site(m).region }
@@ -102,7 +105,8 @@ func (t *topology) canSettleFor(r request, members, best []replication.NodeID) b
 	return then.compare(now) <= 0 || then.compare(t.spread(r.Desc, best)) <= 0
 }
 
-// choose takes the nodes with the best ranks. Unless roomFirst is set, room only decides among nodes of equal spread.
+// choose returns the nodes with the best ranks. Unless roomFirst is set, free space decides only among nodes with
+// equal spread.
 func (t *topology) choose(r request, roomFirst bool) []replication.NodeID {
 	t.choices++
 	t.classify(r)
@@ -144,8 +148,8 @@ func (t *topology) choose(r request, roomFirst bool) []replication.NodeID {
 	return members
 }
 
-// trustUnlocated lets the unlocated nodes compete like others, and reports whether there are any. A node that may share
-// a zone with a member is better than one that certainly shares a host.
+// trustUnlocated moves the nodes of class unlocated into class other, and reports whether there were any. A node that
+// may share a zone with a member is better than one that certainly shares a host.
 func (t *topology) trustUnlocated() (found bool) {
 	for i, c := range t.class {
 		if c == unlocated {
@@ -155,7 +159,8 @@ func (t *topology) trustUnlocated() (found bool) {
 	return found
 }
 
-// pick returns the index of the node with the best rank; -1 if none is left. near may be nil.
+// pick returns the index of the node with the best rank, or -1 if no node is left. near is the pinned member to stand
+// in for, or nil.
 func (t *topology) pick(r request, near *site, roomFirst bool) int {
 	name, share, need := xxhash.Sum64String(r.Name), t.shareOf(r.Desc), t.needOf(r.Desc, r.margin)
 	home := t.homeOf(r.Desc)
@@ -173,7 +178,7 @@ func (t *topology) pick(r request, near *site, roomFirst bool) int {
 		}
 		next.crowd = t.chosenIn[s.region]<<20 | t.chosenIn[s.zone]<<10 | t.chosenIn[s.host]
 		next.abroad = home != 0 && s.region != home && t.chosenIn[s.region] >= r.replicas/2
-		if best.less(&next) { // what follows can only make the rank worse
+		if best.less(&next) { // the remaining fields can only make the rank worse
 			continue
 		}
 		next.fit, next.weight = need.fitOn(s)
@@ -202,12 +207,12 @@ func (t *topology) classify(r request) {
 	for _, m := range r.without {
 		t.class[t.index(m)] = never
 	}
-	for _, m := range r.Config.Old { // the change under way has a reason to leave them
+	for _, m := range r.Config.Old { // the move in progress has a reason to leave these nodes
 		if i := t.index(m); !t.sites[i].gone {
 			t.class[i] = lastResort
 		}
 	}
-	shrinks := r.replicas < len(r.Config.Members) // then the members that are down leave first
+	shrinks := r.replicas < len(r.Config.Members) // when a stream shrinks, the members that are down leave first
 	for _, m := range r.Config.Members {
 		i := t.index(m)
 		s := &t.sites[i]
@@ -237,7 +242,8 @@ func (t *topology) usable(d *Desc) (usable int) {
 	return usable
 }
 
-// spread says how far the replicas of a stream are apart. Less is better, the first field above all.
+// spread measures how well the replicas of a stream are separated. Spreads are compared field by field, and the lower
+// one is better.
 type spread struct {
 	outside    int // replicas outside of the stream's regions
 	sameRegion int // pairs of replicas in one region

@@ -6,22 +6,22 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// ClusterRecovered lets a cluster go on that has lost a majority of the nodes with the catalog for good.
-// One node's copy of the catalog counts from now on. Changes that only the lost nodes had are lost.
+// ClusterRecovered lets a cluster continue after it has permanently lost a majority of the nodes with the catalog.
+// From then on, one surviving node's copy of the catalog is the valid one. Changes that this copy lacks are lost.
 type ClusterRecovered struct {
-	Survivor replication.NodeID       // the node whose copy of the system stream counts
-	System   replication.ConfigNumber // the configuration in which it is alone
+	Survivor replication.NodeID       // the node whose copy of the system stream is used
+	System   replication.ConfigNumber // the number of the configuration in which Survivor is the only member
 	Lost     []replication.NodeID     // nodes that must never come back
-	// ComparesCopies makes each stream wait for the copies of all remaining nodes. Entries from before Version6 trust
-	// the members that this catalog knows.
+	// ComparesCopies makes each stream wait until the copies on all remaining nodes have been compared. It is false
+	// in entries from before Version6, which trust the members that the recovered catalog lists.
 	ComparesCopies bool
 	Joined         []Node // remaining nodes that have joined since the last change that the survivor knows
 	// Archives are the locations that the archive has had since the survivor's last change, in order. They need Version8.
 	Archives []Location
 }
 
-// EncodeRecovery is EncodeChange in the oldest format that has all of ch. The entry may continue the stored log of any
-// release, before the cluster's version can rise.
+// EncodeRecovery is like EncodeChange, but uses the oldest format that can store all of ch. The entry may be appended
+// to a log that any release has written, before the cluster's version can rise.
 func EncodeRecovery(req RequestID, ch *ClusterRecovered) []byte {
 	if len(ch.Archives) > 0 {
 		return EncodeChange(Version8, req, ch)
@@ -29,18 +29,20 @@ func EncodeRecovery(req RequestID, ch *ClusterRecovered) []byte {
 	return EncodeChange(Version6, req, ch)
 }
 
-// PredatesArchives reports whether a stored catalog is too old for ClusterRecovered.Archives: its saved form has none.
+// PredatesArchives reports whether a stored catalog is too old for ClusterRecovered.Archives, because its format
+// cannot store an archive.
 func (s *Snapshot) PredatesArchives() bool { return s.cluster < Version7 }
 
 // RecoveryGap is how far a recovery raises the ids of streams and the numbers of configurations. The lost nodes may
-// have issued some that the survivor does not know, and other nodes may hold data under them. No stream has that many
-// configurations. But the survivor may have missed more changes than that, so a search that finds a higher id skips
-// further (IDsSkipped).
+// have issued some that the survivor does not know, and other nodes may hold data under them. No stream goes through
+// that many configurations. But the survivor may have missed more changes than that, so a search that finds a higher
+// id skips further (IDsSkipped).
 const RecoveryGap = 1 << 20
 
 func (f *Fold) recoverCluster(c *ClusterRecovered) Outcome {
 	for _, n := range c.Joined {
-		if n.ID == c.Survivor && f.now.nodeIndex(n.ID) < 0 { // it has never saved a catalog, and knows only the founders
+		// A survivor that has never saved a catalog knows only the founders, so add it.
+		if n.ID == c.Survivor && f.now.nodeIndex(n.ID) < 0 {
 			f.announce(&NodeAnnounced{Node: n})
 		}
 	}
@@ -53,7 +55,7 @@ func (f *Fold) recoverCluster(c *ClusterRecovered) Outcome {
 	}
 	f.now.cluster = max(f.now.cluster, written)
 	survivor, _ := f.now.NodeByID(c.Survivor)
-	survivor.Newest = max(survivor.Newest, written) // it has written this, and its announcement may be lost
+	survivor.Newest = max(survivor.Newest, written) // it has written this entry, but its announcement may be lost
 	f.putNode(survivor)
 	f.now.unseen += RecoveryGap
 	f.now.archive.Timelines.end()
@@ -76,7 +78,7 @@ func (f *Fold) recoverCluster(c *ClusterRecovered) Outcome {
 		}
 	}
 	if c.ComparesCopies {
-		f.now.restoring = nil // a change that is lost may have ended a restore: its node must not abandon the stream
+		f.now.restoring = nil // a lost change may have finished a restore, so its node must not abandon the stream
 		f.now.unsearched = f.now.Remaining()
 		f.now.lastLost = f.now.lastID()
 	}
@@ -89,7 +91,7 @@ func (f *Fold) recoverCluster(c *ClusterRecovered) Outcome {
 				d.FormerRetention.Age = formerLimit(d.FormerRetention.Age, d.Retention.Age, 0)
 				d.FormerRetention.Bytes = formerLimit(d.FormerRetention.Bytes, d.Retention.Bytes, 0)
 			}
-			d.Retention = Retention{} // a change that is lost may have raised it
+			d.Retention = Retention{} // a lost change may have raised the limits
 			d.doubtPosition()
 			f.beginRecovery(d, remaining, true)
 			continue
@@ -100,7 +102,7 @@ func (f *Fold) recoverCluster(c *ClusterRecovered) Outcome {
 	return Outcome{}
 }
 
-// without returns d as it goes on after the loss of nodes. If it has no replica on the others, it keeps
+// without returns d as it continues after the given nodes are lost. If d has no replica on any other node, it keeps
 // its members, and can only be dropped.
 func (d Desc) without(lost []replication.NodeID) Desc {
 	left := func(n replication.NodeID) bool { return !slices.Contains(lost, n) }
@@ -115,9 +117,11 @@ func (d Desc) without(lost []replication.NodeID) Desc {
 
 // DroppedSince lists the streams that were dropped between an older snapshot and s. It considers the streams of the
 // older snapshot, and those with a replica on this node: the node may have created a replica after it saved that
-// snapshot, and then crashed. If s includes the entry that created a stream but lacks the stream, the stream was
-// dropped. The exception is a stream that a recovery of the catalog may have lost. Such a stream counts as dropped
-// only if the older snapshot lists it and follows the same recovery.
+// snapshot, and then crashed.
+//
+// If s includes the entry that created a stream but lacks the stream, the stream was dropped. The exception is a
+// stream that a recovery of the catalog may have lost. Such a stream counts as dropped only if the older snapshot
+// lists it and follows the same recovery.
 func (s *Snapshot) DroppedSince(old *Snapshot, hosted []replication.StreamID) (dropped []replication.StreamID) {
 	for _, d := range old.byID.Values() {
 		hosted = append(hosted, d.ID)
@@ -141,8 +145,8 @@ func (s *Snapshot) SameRecovery(o *Snapshot) bool {
 	return s.system.Recovered == o.system.Recovered && slices.Equal(s.recovery.Survivors, o.recovery.Survivors)
 }
 
-// VoidsSystem reports whether a replica of the system stream is from before its last recovery. The survivor's own is not: it has
-// promised a term in order to write the recovery.
+// VoidsSystem reports whether a replica of the system stream predates that stream's last recovery. The survivor's own
+// replica does not, because it has promised a term in order to write the recovery.
 func (s *Snapshot) VoidsSystem(replica replication.State) bool {
 	return replica.Config.Number < s.system.Recovered
 }

@@ -8,13 +8,13 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A stream that has lost a majority of its replicas for good goes on with the remaining ones, its
-// survivors. Entries that only the others had are lost. So the next configuration need not share a
-// majority with the one before, and all other replicas are void: one that comes back must not count,
-// because its entries and promises contradict those of the survivors.
+// A stream that has permanently lost a majority of its replicas continues with the remaining ones, which are called
+// its survivors. Entries that only the other replicas had are lost. The next configuration need not share a majority
+// with the previous one. So all other replicas are void: if one comes back, it must not take part, because its
+// entries and promises contradict those of the survivors.
 
-// StreamRecovered begins the recovery of a stream from its survivors. Before Version6 it makes them
-// the members at once. As StreamMoved, it has no effect unless the present configuration has number From.
+// StreamRecovered begins the recovery of a stream from its survivors. Before Version6 it makes the survivors the
+// members at once. Like StreamMoved, it has no effect unless the current configuration has number From.
 type StreamRecovered struct {
 	ID        replication.StreamID
 	Named     string // as in StreamDropped
@@ -26,8 +26,8 @@ type StreamRecovered struct {
 // replicas still count, and the number of replicas to grow back to. A stream that was created with too few nodes has a
 // TargetReplicas too.
 type Recovery struct {
-	Survivors      []replication.NodeID // nil: never
-	TargetReplicas int                  // how many the stream should have, while it has fewer; otherwise 0
+	Survivors      []replication.NodeID // nil if the stream was never recovered
+	TargetReplicas int                  // the wanted number of replicas, while the stream has fewer; otherwise 0
 }
 
 func (f *Fold) recoverStream(c *StreamRecovered) Outcome {
@@ -47,11 +47,12 @@ func (f *Fold) recoverStream(c *StreamRecovered) Outcome {
 	return Outcome{Desc: d}
 }
 
-// SurvivorsMax is how many survivors a stream can go on with. All of them have to take part in its first
-// claim, because each may be the only one with an acknowledged entry. Of two, a majority is both.
+// SurvivorsMax is the most survivors with which a stream can continue. All survivors have to take part in the
+// stream's first claim, because each may be the only one with some acknowledged entry. With at most two members, a
+// majority is all of them.
 const SurvivorsMax = 2
 
-// survivedBy returns d as it goes on with its survivors.
+// survivedBy returns d with its survivors as the only members, in a configuration with the given number.
 func (d Desc) survivedBy(survivors []replication.NodeID, number replication.ConfigNumber) Desc {
 	d.Recovery = Recovery{Survivors: survivors, TargetReplicas: max(d.Recovery.TargetReplicas, len(d.Config.Members))}
 	d.Config = replication.Configuration{Number: number, Members: slices.Sorted(slices.Values(survivors)), Recovered: number}
@@ -59,24 +60,24 @@ func (d Desc) survivedBy(survivors []replication.NodeID, number replication.Conf
 	return d
 }
 
-// Voids reports whether a replica that node n has from before the recovery must not count.
+// Voids reports whether node n's replica from before the recovery is void, because n is not among the survivors.
 func (r Recovery) Voids(n replication.NodeID) bool {
 	return r.Survivors != nil && !slices.Contains(r.Survivors, n)
 }
 
-// after returns r after the stream got configuration c, from a statement or not.
+// after returns r updated for the stream's new configuration c. stated says that a statement asked for c.
 func (r Recovery) after(c replication.Configuration, stated bool) Recovery {
 	switch {
 	case r.TargetReplicas == 0:
 	case c.Old == nil && len(c.Members) >= r.TargetReplicas:
 		r.TargetReplicas = 0
-	case c.Old != nil && stated: // if this is taken back, the stream shall still get as many
+	case c.Old != nil && stated: // the stream must still get this many if the move is reverted
 		r.TargetReplicas = len(c.Members)
 	}
 	return r
 }
 
-// Survivors finds the nodes that a statement names.
+// Survivors returns the ids of the nodes that a statement names as survivors.
 func (s *Snapshot) Survivors(names []string) (members []replication.NodeID, err error) {
 	for _, name := range names {
 		n, ok := s.Node(name)

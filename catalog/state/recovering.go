@@ -9,23 +9,24 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Recovering is the first half of a recovery. The stream stands still: all nodes set their replicas aside, so that
-// these do not change while they are compared (control/recovery). A StreamResumed ends it.
+// Recovering describes a recovery in progress. The stream is stopped: all nodes set their replicas aside, so that the
+// replicas do not change while package control/recovery compares them. A StreamResumed ends this state.
 type Recovering struct {
-	Since replication.EntryID  // the version of the catalog at which it began; 0: there is none
-	Nodes []replication.NodeID // whose copies count
-	// Recoveries counts the recoveries of the catalog since the stream last went on.
+	Since replication.EntryID  // the catalog version at which the recovery began; 0 if there is none
+	Nodes []replication.NodeID // the nodes whose copies are compared
+	// Recoveries counts the recoveries of the catalog since the stream was last running.
 	Recoveries uint32
 }
 
-// Stale reports whether the catalog was recovered, so that the stream may have had later configurations than it knows.
+// Stale reports whether the catalog itself was recovered. The stream may then have had later configurations than the
+// catalog knows.
 func (g Recovering) Stale() bool { return g.Recoveries > 0 }
 
-// IsRecovering reports whether d waits for the end of a recovery.
+// IsRecovering reports whether a recovery of d is in progress.
 func (d Desc) IsRecovering() bool { return d.Recovering.Since > 0 }
 
-// StreamResumed lets a stream go on with what its nodes have. It has no effect unless the stream's recovery began
-// at Since.
+// StreamResumed ends the recovery of a stream, which continues with the entries that its nodes have. It has no effect
+// unless the stream's recovery began at Since.
 type StreamResumed struct {
 	ID       replication.StreamID
 	Since    replication.EntryID
@@ -42,7 +43,7 @@ type StreamResumed struct {
 type StreamFound struct {
 	ID   replication.StreamID
 	Node replication.NodeID
-	Was  *Desc // from the catalog that the node had before the recovery; nil if that does not have the stream either
+	Was  *Desc // the description in the node's catalog from before the recovery, or nil
 }
 
 // beginRecovery begins the recovery of a stream.
@@ -89,7 +90,7 @@ func (f *Fold) resume(c *StreamResumed) Outcome {
 	return Outcome{Desc: d}
 }
 
-// knows reports whether all of some nodes are in the catalog.
+// knows reports whether all given nodes are in the catalog.
 func (s *Snapshot) knows(nodes []replication.NodeID) bool {
 	return !slices.ContainsFunc(nodes, func(n replication.NodeID) bool { return s.nodeIndex(n) < 0 })
 }
@@ -105,7 +106,7 @@ func (f *Fold) found(e *replication.Entry, c *StreamFound) Outcome {
 			return out
 		}
 		d = f.beginRecovery(out.Desc, f.now.Remaining(), true).Desc
-	case c.Was != nil && f.now.Undescribed(c.ID): // a node that knew less has found it first
+	case c.Was != nil && f.now.Undescribed(c.ID): // a node without a description has reported the stream first
 		d = *old
 	default:
 		return Outcome{Err: ErrMovedOn}
@@ -118,15 +119,16 @@ func (f *Fold) found(e *replication.Entry, c *StreamFound) Outcome {
 
 func foundName(id replication.StreamID) string { return fmt.Sprintf("lost_and_found_%d", id) }
 
-// Undescribed reports whether a stream was found with nothing but its entries, and has not been usable since.
+// Undescribed reports whether a recovery has found a stream's entries but no description of it, and the stream has
+// not been usable since.
 func (s *Snapshot) Undescribed(id replication.StreamID) bool {
 	d, ok := s.byID.Get(id)
 	return ok && d.IsRecovering() && d.Config.Recovered == 0 && d.Name == foundName(id) &&
 		d.Schema == nil && !d.Shared && d.Consumer == nil
 }
 
-// describe gives a found stream the columns or the consumer that it had in was. The stream of a consumer may be found
-// later, by another node, or never.
+// describe gives a found stream the columns, or the consumer, from its earlier description was. For a consumer, the
+// stream that it reads may be found later by another node, or never.
 func (f *Fold) describe(d, was *Desc) {
 	f.remove(d)
 	d.Schema, d.Shared, d.FormerColumns = was.schemaAfterAbandon(), was.Shared, was.FormerColumns
@@ -141,12 +143,12 @@ func (f *Fold) describe(d, was *Desc) {
 	f.load(d, 1)
 }
 
-// MayHaveLost reports whether the catalog does not know a stream, and may have lost it in a recovery.
+// MayHaveLost reports whether a stream is missing from the catalog, and has an id that a recovery may have lost.
 func (s *Snapshot) MayHaveLost(id replication.StreamID) bool {
 	return firstStream < id && id <= max(s.unseen+firstStream, s.lastLost) && !s.Has(id)
 }
 
-// Has reports whether the catalog has a stream, perhaps one that is being restored.
+// Has reports whether the catalog has a stream, including a stream that is still being restored.
 func (s *Snapshot) Has(id replication.StreamID) bool {
 	_, ok := s.Describe(id)
 	return ok || slices.ContainsFunc(s.restoring, func(r restoring) bool { return r.id == id })

@@ -11,8 +11,9 @@ import (
 )
 
 // Definition is the part of a Column that ALTER COLUMN and DROP COLUMN change. No change rewrites a row, so a column
-// keeps its former definitions: the first one says what stored bytes mean, a retry may have been sent under any of
-// them, and a restore goes back to the one of its time.
+// keeps its former definitions, for three reasons. The first definition says what the stored bytes mean. A retried
+// INSERT may have been sent under any of the definitions. And a restore goes back to the definition that applied at
+// its point in time.
 type Definition struct {
 	Type        uint32
 	Typmod      int32
@@ -53,7 +54,8 @@ func (c *Column) set(d Definition) {
 	c.Type, c.Typmod, c.NotNull, c.Default, c.DefaultText = d.Type, d.Typmod, d.NotNull, d.Default, d.DefaultText
 }
 
-// Redefine gives c a definition, unless it has that already. The caller has checked that all rows fit it.
+// Redefine gives c a new definition, unless the current one is equivalent. The caller must have checked that all rows
+// fit the new definition.
 func (c *Column) Redefine(d Definition) {
 	if !d.alike(c.Current()) {
 		c.Former = c.History()
@@ -61,7 +63,7 @@ func (c *Column) Redefine(d Definition) {
 	}
 }
 
-// Drop hides c. It keeps its field, which is null in later rows.
+// Drop hides the column. Rows keep a field for it, which is null in rows that are made later.
 func (c *Column) Drop() {
 	c.Former, c.Dropped, c.Comment = c.History(), true, ""
 	c.set(Definition{Type: c.Type, Typmod: c.Typmod})
@@ -75,7 +77,7 @@ func (c *Column) Rewind(t time.Time) {
 	}
 }
 
-// continues reports whether c is the column old, after any number of changes.
+// continues reports whether c can result from the column old by any number of changes.
 func (c Column) continues(old Column) bool {
 	n := len(old.Former)
 	switch {
@@ -106,19 +108,20 @@ func (s *Schema) clone() *Schema {
 	return &clone
 }
 
-// checksum identifies the content of s.
+// checksum returns a hash of the content of s.
 func (s *Schema) checksum() uint64 {
 	h := fnv.New64a()
 	h.Write(encode(Version8, func(c *coder) { c.schema(&s) }))
 	return h.Sum64()
 }
 
-// ColumnsRedefined replaces the columns of a stream, from Version8 on. The fold knows no types, so the statement has
-// judged the change, and the entry has no effect unless the stream still has the columns that the statement saw.
+// ColumnsRedefined replaces the columns of a stream, from Version8 on. The fold knows nothing about types, so it
+// relies on the statement's checks. The entry therefore has no effect unless the stream still has the columns that
+// the statement saw.
 type ColumnsRedefined struct {
 	ID    replication.StreamID
 	Named string // as in StreamDropped
-	From  uint64 // the checksum of those columns
+	From  uint64 // the checksum of the columns that the statement saw
 	To    *Schema
 }
 
@@ -147,7 +150,7 @@ func (f *Fold) redefineColumns(e *replication.Entry, c *ColumnsRedefined) Outcom
 	return f.setColumns(e, old, c.To.dated(old.Schema, e.AppendedAt))
 }
 
-// dated returns a copy of s in which the changes since old have a time, in µs since 1970.
+// dated returns a copy of s in which the changes since old have the timestamp now, in µs since 1970.
 func (s *Schema) dated(old *Schema, now int64) *Schema {
 	to := s.clone()
 	for i := range to.Columns {

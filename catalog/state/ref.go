@@ -9,7 +9,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Ref is the name of a stream or of a consumer. Each of the two has a namespace of its own.
+// Ref is the name of a stream or of a consumer. Streams and consumers have separate namespaces.
 type Ref struct {
 	Name     string
 	Consumer bool
@@ -18,7 +18,7 @@ type Ref struct {
 // Ref returns the name by which d is found.
 func (d Desc) Ref() Ref { return Ref{Name: d.Name, Consumer: d.Consumer != nil} }
 
-// consumerLabel begins the Label of a consumer.
+// consumerLabel is the prefix of a consumer's Label.
 const consumerLabel = "consumer "
 
 // Label names d in a list that has both streams and consumers.
@@ -32,7 +32,7 @@ func (d Desc) Label() string {
 	return d.Name
 }
 
-// Named is api.Named for a Ref.
+// Named returns err with the name r filled in, unless err already names something. It is like api.Named.
 func (r Ref) Named(err error) error {
 	e, ok := errors.AsType[*api.Error](err)
 	if !ok || e.Name != "" {
@@ -43,7 +43,7 @@ func (r Ref) Named(err error) error {
 	return &with
 }
 
-// ErrorOf returns an error of some kind about r.
+// ErrorOf returns an error of the given kind about r.
 func (r Ref) ErrorOf(op string, kind api.Kind) *api.Error {
 	return &api.Error{Op: op, Kind: kind, Name: r.Name, Consumer: r.Consumer}
 }
@@ -58,8 +58,8 @@ func (s *Snapshot) namespace(r Ref) sortedMap[string, *Desc] {
 	return s.byName
 }
 
-// DescribeAny describes a stream of which a node may keep a copy: the system stream too, or one that is nameless or that the
-// catalog has lost, whose name is then made of its id.
+// DescribeAny describes any stream of which a node may keep a copy. That includes the system stream, nameless tables,
+// and streams that the catalog has lost. The last two get a name that is made from the id.
 func (s *Snapshot) DescribeAny(id replication.StreamID) Desc {
 	d, _ := s.Describe(id)
 	if d.Name == "" {

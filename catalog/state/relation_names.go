@@ -6,14 +6,14 @@ import (
 	"github.com/walle-log/walle/engine/api"
 )
 
-// Tools expect one row of pg_class for a name. So no statement gives a stream the name of an index, an index that of a
-// stream, or the counter of a new table that of another counter. Each statement checks that itself, but two may race, so
-// from Version13 on the fold decides.
+// Tools expect each name to occur once in pg_class. So no statement may give a stream the name of an index, or an
+// index the name of a stream, or a new table's counter the name of another counter. Each statement checks that
+// itself, but two statements may race, so from Version13 on the fold checks too.
 //
-// A restore may bring such names all the same. So only the names that a change gives are checked.
+// A restore may still bring in duplicate names. So the fold checks only the names that a change introduces.
 
-// checkNames returns an error if after has a name that before lacks, and another relation has. For a new stream, before is
-// the zero value.
+// checkNames returns an error if a change from before to after introduces a name that another relation already has.
+// For a new stream, before is the zero Desc.
 func (s *Snapshot) checkNames(op string, before, after *Desc) error {
 	if s.cluster < Version13 || after.Consumer != nil {
 		return nil
@@ -32,8 +32,8 @@ func (s *Snapshot) checkNames(op string, before, after *Desc) error {
 	return nil
 }
 
-// checkNewCounters returns an error if, in a view, the counter of d shares its name with that of another table, and one of
-// the two is new. A rename can cause that, and the entry of the draft would then never fit.
+// checkNewCounters returns an error if, in a view, the counter of d shares its name with that of another table, and
+// one of the two is new. A rename can cause that, and the fold would then always refuse the draft's entry.
 func (s *Snapshot) checkNewCounters(d *Desc) error {
 	counter := d.Schema.SequenceName(d.Name)
 	if ids, _ := s.bySequence.Get(counter); len(ids) > 1 && slices.ContainsFunc(ids, IsProvisional) {

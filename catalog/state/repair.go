@@ -8,12 +8,13 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// repairCursor is a position in a round over the streams that have to leave a node. A round has one pass for each number
-// of live members, the lowest first, so that scarce room goes to the streams that are closest to a loss.
+// repairCursor is a position in a round over the streams that have to leave a node. A round consists of passes. Each
+// pass handles the streams with a certain number of live members, lowest number first, so that scarce space goes to
+// the streams that are closest to losing data.
 type repairCursor struct {
-	live  int    // the number of this pass
+	live  int    // the number of live members that this pass handles
 	next  int    // the lowest number above live that this pass has seen; 0 if none
-	after placed // the last stream of this pass
+	after placed // the last stream that this pass has visited
 	// booked has the bytes of the moves that this round has put off because their nodes were busy. Later streams must not
 	// get that room. The map is never changed in place.
 	booked map[replication.NodeID]float64
@@ -42,8 +43,8 @@ func (t *topology) repair(from *repairCursor) {
 	}
 }
 
-// leaving yields the rest of a round, without the streams that move already. It advances the cursor, and resets it at
-// the end of the round.
+// leaving yields the streams in the rest of the current round, except those that are already moving. It advances the
+// cursor, and resets it at the end of the round.
 func (t *topology) leaving(from *repairCursor) iter.Seq[*Desc] {
 	return func(yield func(*Desc) bool) {
 		nodes := t.where(t.snapshot.NodeIDs(), (*site).isLeft)
@@ -100,8 +101,9 @@ func (t *topology) replaced(d *Desc) Move {
 	return d.moveTo(members, shortage)
 }
 
-// restoresLostDisk reports whether new members replace dropped ones, and end up not much fuller than the others. Such
-// a copy needs no margin. Otherwise a cluster that is nearly full could not replace a dead disk with an equal one.
+// restoresLostDisk reports whether a move only replaces dropped members, and leaves the new members not much fuller
+// than the remaining ones. Such a copy needs no margin of free space. Otherwise a cluster that is nearly full could
+// not replace a dead disk with one of the same size.
 func (t *topology) restoresLostDisk(d *Desc, members []replication.NodeID) bool {
 	if t.where(Except(d.Config.Members, members), func(s *site) bool { return !s.lost }) != nil {
 		return false
@@ -114,8 +116,9 @@ func (t *topology) restoresLostDisk(d *Desc, members []replication.NodeID) bool 
 	return t.keepsSpread(d, members) && t.where(Except(members, d.Config.Members), tooFull) == nil
 }
 
-// replacedOne returns the members of d after one of several has left its node, if there is room for that. The spread
-// decides which member that is, and then an absent one comes first. A dropped one cannot stay.
+// replacedOne handles a stream with several members that have to leave, when there is no room to replace them all. It
+// returns the members after one of them is replaced, if there is room for that. It picks the member whose replacement
+// gives the best spread, and prefers an absent member among equals. A dropped member cannot be among those that stay.
 func (t *topology) replacedOne(d *Desc) (members []replication.NodeID, ok bool) {
 	leaving := t.where(d.Config.Members, (*site).isLeft)
 	gone := t.where(leaving, (*site).isGone)
@@ -138,8 +141,8 @@ func (t *topology) replacedOne(d *Desc) (members []replication.NodeID, ok bool) 
 // leaves reports whether a member of d has to leave its node.
 func (t *topology) leaves(d *Desc) bool { return t.where(d.Config.Members, (*site).isLeft) != nil }
 
-// canChange reports whether d has the majority that a change of its members needs. Without it, a move would only hold
-// room and a turn that other streams can use.
+// canChange reports whether d has the majority that a change of its members needs. Without it, a move would only
+// reserve space and copying capacity that other streams could use.
 func (t *topology) canChange(d *Desc) bool {
 	return d.Config.Majority(func(n replication.NodeID) bool { return !t.site(n).gone })
 }

@@ -19,25 +19,25 @@ import (
 //  4. Until they have taken over, the stream is Restoring, and cannot be claimed. The change may be taken back, and
 //     a writer would then go on with one disk.
 //
-// If anything fails before step 3, RestoreAbandoned makes the node delete what it has. Of RestoreDone and
-// RestoreAbandoned only the first counts. So a node that has crashed, and does not know whether its
-// RestoreDone is on its way, can abandon the stream when it starts.
+// If anything fails before step 3, RestoreAbandoned makes the node delete what it has. If both RestoreDone and
+// RestoreAbandoned are appended, only the earlier entry takes effect. So a node that has crashed, and does not know
+// whether its RestoreDone is on its way, can abandon the stream when it starts.
 //
 // In step 2 the node may write the entries to the archive instead (archive.Import), and begin its log after them. The
-// stream then gets its name and its archived entries at once, so no reader takes them for trimmed.
+// stream then gets its name and its archived entries at once, so no reader mistakes those entries for trimmed ones.
 
-// StreamRestored is one of these steps.
+// StreamRestored is one step of a restore.
 type StreamRestored struct {
 	Step        RestoreStep
-	ID          replication.StreamID // 0 in RestoreBegun: the id is made as in StreamCreated
+	ID          replication.StreamID // 0 in RestoreBegun, which allocates the id as StreamCreated does
 	Node        replication.NodeID   // RestoreBegun: the node that takes the entries
-	Stream      StreamCreated        // RestoreBegun and RestoreDone: the stream as it shall be
-	Term        replication.Term     // RestoreDone: its claims begin above this
+	Stream      StreamCreated        // RestoreBegun and RestoreDone: the stream to create
+	Term        replication.Term     // RestoreDone: the stream's claims use terms above this
 	Access      *rights.Access       // RestoreDone: its owner and grants; nil means those of a new stream
 	Inheritance Inheritance          // RestoreDone
 	Location    LocationID           // RestoreDone: where the entries are archived; 0 if they are not
-	Extent      Extent               // RestoreDone: those entries
-	Lost        LostRanges           // RestoreDone: the abandoned ones among them
+	Extent      Extent               // RestoreDone: the archived entries
+	Lost        LostRanges           // RestoreDone: the abandoned entries within Extent
 }
 
 // RestoreStep says which step a StreamRestored is. The numbers are part of the format.
@@ -124,7 +124,8 @@ func (s *Snapshot) checkRestoredArchive(c *StreamRestored) error {
 	return err
 }
 
-// RestoreLocation returns where a restore may archive entries. That amounts to an eviction, so rule A7 applies.
+// RestoreLocation returns the location to which a restore may write entries directly. Such entries are never on the
+// members' disks, as if they had been evicted, so rule A7 applies.
 func (s *Snapshot) RestoreLocation() (Location, error) {
 	at, ok := s.archive.Location(s.archive.Current)
 	switch {
@@ -137,7 +138,8 @@ func (s *Snapshot) RestoreLocation() (Location, error) {
 	return at, nil
 }
 
-// Preview returns the stream that a RestoreDone is going to make, as far as its record in the archive is concerned.
+// Preview returns the description that a RestoreDone is going to create. It fills in only what the stream's record in
+// the archive needs.
 func (c *StreamRestored) Preview(s *Snapshot, now time.Time) Desc {
 	n := &c.Stream
 	return Desc{
@@ -186,7 +188,7 @@ func (s *Snapshot) RestoresOn(node replication.NodeID) (ids []replication.Stream
 	return ids
 }
 
-// forgetRestores forgets the streams that a dropped node was restoring: it never comes back.
+// forgetRestores forgets the streams that a dropped node was restoring, since that node never comes back.
 func (f *Fold) forgetRestores(node replication.NodeID) {
 	f.now.restoring = slices.DeleteFunc(slices.Clone(f.now.restoring), func(r restoring) bool { return r.node == node })
 }

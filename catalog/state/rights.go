@@ -10,17 +10,19 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// RightsChanged is what a statement about roles or rights does. The node of the statement computes it from a
-// State, and the entry has no effect if that is not the current one any more. So the fold need not know
-// the rules of GRANT, which may differ between releases.
+// RightsChanged is the effect of a statement about roles or rights. The statement's node computes the change from a
+// rights.State, and the entry has no effect if that State is no longer the current one. So the fold need not know the
+// rules of GRANT, which may differ between releases.
 type RightsChanged struct {
 	From replication.EntryID // the version of that State
 	rights.Change
-	// WithinQuotas refuses the change if it gives a role more streams than it may own. A superuser can do that.
+	// WithinQuotas refuses the change if it gives a role more streams than it may own. It is false for a superuser,
+	// who may exceed quotas.
 	WithinQuotas bool
 }
 
-// ErrRightsMovedOn is the outcome of a change that another one has overtaken: the statement computes it anew.
+// ErrRightsMovedOn is the outcome of a RightsChanged that was computed from outdated rights. The statement then
+// computes its change again.
 var ErrRightsMovedOn = errors.New("another statement has changed roles or rights at the same time")
 
 func (f *Fold) changeRights(e *replication.Entry, c *RightsChanged) Outcome {
@@ -30,7 +32,7 @@ func (f *Fold) changeRights(e *replication.Entry, c *RightsChanged) Outcome {
 	return Outcome{Err: f.setRights(e, c)}
 }
 
-// setRights changes nothing if it fails.
+// setRights applies a RightsChanged. It changes nothing if it fails.
 func (f *Fold) setRights(e *replication.Entry, c *RightsChanged) error {
 	if c.WithinQuotas {
 		if err := f.now.checkTransfers(&c.Change); err != nil {
@@ -40,11 +42,11 @@ func (f *Fold) setRights(e *replication.Entry, c *RightsChanged) error {
 	f.now.rights = f.now.rights.With(&c.Change, e.ID)
 	for i := range c.Streams {
 		for _, id := range c.Streams[i].Streams {
-			// A stream may have been dropped since: the statement came before that.
+			// Skip a stream that has been dropped meanwhile, as if the statement had run before the drop.
 			if old, ok := f.now.byID.Get(id); ok {
 				d := *old
 				d.Access = c.Streams[i].Access
-				f.revise(&d) // or a restore from the archive would bring back a revoked grant
+				f.revise(&d) // otherwise a restore from the archive would bring back a revoked grant
 				f.put(&d)
 			}
 		}
@@ -64,7 +66,7 @@ func (d *Desc) ForRights() rights.Stream {
 	return rights.Stream{ID: d.ID, Name: d.Name, Consumer: d.Consumer != nil, Access: d.Access}
 }
 
-// EditRights begins a change of roles and rights in the name of a role.
+// EditRights begins a change of roles and rights on behalf of the role by.
 func (s *Snapshot) EditRights(by rights.OID) (*rights.Edit, error) {
 	return s.rights.NewEdit(by, rightsStreams{s})
 }

@@ -7,7 +7,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Moves give way to appends. As the free space of a node shrinks, in multiples of its reserve (--min-free):
+// Appends have priority over moves when disk space is short. The table shows what happens as the free space of a node
+// shrinks, in multiples of the node's reserve (--min-free):
 //
 //	2 + balanceMargin   it gets no replicas for balance
 //	2 + growthMargin    it gets only small replicas, and those that a statement sends; it hands large ones to others
@@ -17,15 +18,15 @@ import (
 //	1.25                it hands its small replicas to others too
 //	1                   it refuses appends
 //
-// The gaps between these lines keep a replica from moving back and forth.
+// The gaps between these thresholds keep a replica from moving back and forth.
 const (
 	beginReserves    = 2
 	continueReserves = 1.75
 	leaveReserves    = 1.25
 )
 
-// margin is the space that a copy must leave for growth, as a part of all replicas on the node. A part of the disk
-// would be wrong for a node that shares a large disk with other programs.
+// margin is the free space that a copy must leave for growth, as a fraction of the size of all replicas on the node.
+// A fraction of the disk would be wrong for a node that shares a large disk with other programs.
 type margin float64
 
 const (
@@ -34,18 +35,18 @@ const (
 	balanceMargin margin = 0.15
 )
 
-// fit says whether a replica fits on a node. Less is better.
+// fit says how well a replica fits on a node. A lower value is better.
 type fit uint8
 
 const (
-	fitsAlready fit = iota // the node has the replica
+	fitsAlready fit = iota // the node already has the replica
 	fitsWell
 	fitsBarely  // the replica is so small that it may use the margin
-	fitsPerhaps // the node has not told its free space
+	fitsPerhaps // the node has not reported its free space
 	fitsNot
 )
 
-// Shortage is the free space that a node lacks for a copy. The zero value says that there is room.
+// Shortage is the free space that a node lacks for a copy. The zero value means that there is enough room.
 type Shortage struct {
 	Node  replication.NodeID
 	Bytes uint64
@@ -54,7 +55,7 @@ type Shortage struct {
 // Exists reports whether any space is lacking.
 func (s Shortage) Exists() bool { return s.Bytes > 0 }
 
-// need is what another replica of a stream asks of a node.
+// need is the space that a new replica of a stream requires on a node.
 type need struct {
 	stream *Desc
 	sizes  *Sizes
@@ -89,10 +90,11 @@ func (n *need) fitOn(s *site) (_ fit, missing float64) {
 	return fitsBarely, 0
 }
 
-// usesReserve reports whether a log is needed to free space, so that even a full node takes it.
+// usesReserve reports whether a log is needed in order to free space. Even a full node accepts such a log.
 func (d *Desc) usesReserve() bool { return d.Consumer != nil || d.ID == replication.SystemStream }
 
-// lacks returns how much more free space the node needs to take so many bytes; 0 or less if it has room.
+// lacks returns how much more free space the node needs to take the given bytes. The result is 0 or less if the node
+// has room.
 func (s *site) lacks(bytes float64, m margin) float64 {
 	return bytes + beginReserves*s.reserve + float64(m)*(s.bytes+bytes) - s.free
 }
@@ -108,7 +110,8 @@ func (t *topology) shortage(d *Desc, members []replication.NodeID, m margin) (gr
 	return greatest
 }
 
-// RunsShort returns the shortage of a member that is copying d, and has no room to finish its copies.
+// RunsShort returns the shortage of a member that is copying d, and has no room to finish the copies that it has
+// begun.
 func (v *View) RunsShort(d *Desc) Shortage {
 	if v.Sizes == nil || d.usesReserve() || !d.isCopied() {
 		return Shortage{}
@@ -123,16 +126,16 @@ func (v *View) RunsShort(d *Desc) Shortage {
 	return Shortage{}
 }
 
-// Shortage returns what a node lacks for the move that d describes, which has not begun. If d does not move, all its
-// members count as new.
+// Shortage returns the space that a node lacks for the move that d describes, which has not begun. If d describes no
+// move, all its members count as new.
 func (s *Snapshot) Shortage(d Desc, v View) Shortage {
 	members := d.Config.Members
 	d.Config = replication.Configuration{Members: d.Config.Old}
 	return s.topology(v).shortage(&d, members, noMargin)
 }
 
-// takenBack returns d without its move, if that has run short of room. The node is credited with the rest of the copy,
-// so that as many of its other moves as possible go on.
+// takenBack returns d with its move reverted, if a new member has run short of room. The bytes that will no longer be
+// copied are added to that node's free space, so that as many of the node's other moves as possible can continue.
 func (t *topology) takenBack(d Desc) (next Desc, ok bool) {
 	short := t.view.RunsShort(&d)
 	if !short.Exists() {

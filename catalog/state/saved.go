@@ -6,7 +6,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// savedLists are the parts of a saved fold that a Fold keeps in trees and sets.
+// savedLists holds, as plain lists, the parts of a saved fold that a Fold keeps in trees and sets.
 type savedLists struct {
 	nodes   []stateNode
 	streams []*Desc
@@ -15,7 +15,7 @@ type savedLists struct {
 	pending []PendingChange
 }
 
-// fold is the format of a saved fold. It begins with the cluster version, like an entry.
+// fold reads or writes a saved fold. Like an entry, a saved fold begins with the cluster version.
 func (c *coder) fold(f *Fold, lists *savedLists) {
 	s := &f.now
 	fixed8(c, &s.cluster)
@@ -103,7 +103,7 @@ func LoadFold(buf []byte, founders []Node) (*Fold, error) {
 	if err != nil {
 		return nil, err
 	}
-	if f.now.system.Members == nil { // saved before its members could change
+	if f.now.system.Members == nil { // saved before the system stream's members could change
 		f.now.system = SystemConfiguration(founders)
 	}
 	return f, nil

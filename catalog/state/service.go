@@ -6,12 +6,13 @@ import (
 	"unicode/utf8"
 )
 
-// A stream with the option service is the log of a program's state. The program alone knows which entries it can do
-// without, and one foreign entry would stop it. So such a stream has no retention, and takes claims and trims only from
-// sessions that name the service. This guards against mistakes, not against a role: anyone may name any service.
+// A stream with the option service is the log of a program's state. Only that program knows which entries may be
+// trimmed, and a single entry from another program would break it. So such a stream has no retention, and takes
+// claims and trims only from sessions that name the service. This guards against mistakes, not against a malicious
+// role: anyone may name any service.
 
 const (
-	// AnyService is no valid name. A session that gives it counts as part of every service.
+	// AnyService is not a valid name of a service. A session that names it counts as part of every service.
 	AnyService = "*"
 	// NoService removes the service in a change of Options.
 	NoService = AnyService
@@ -27,7 +28,8 @@ func CheckServiceName(name string) error {
 	return nil
 }
 
-// Admits reports whether a session that names a service, or "", may claim and trim a stream with these options.
+// Admits reports whether a session may claim and trim a stream with these options. service is the service that the
+// session names, or "".
 func (o Options) Admits(service string) bool {
 	return o.Service == "" || service == o.Service || service == AnyService
 }
@@ -38,8 +40,8 @@ func (o Options) ExpiresService(change Options) bool {
 	return next.Service != "" && next.Retention != Retention{}
 }
 
-// checkService returns an error if a stream with these options cannot take a change, because of its service. Statements
-// check this first, with better words, but two of them may run at once. No option service is stored before Version14.
+// checkService returns an error if a change of these options would violate the rules for services. Statements check
+// this first, with better messages, but two statements may race. The option service is not stored before Version14.
 func (o Options) checkService(change Options, shared bool) error {
 	switch {
 	case shared && o.with(change).Service != "":

@@ -18,18 +18,19 @@ type Replica struct {
 // Sizes is what a node has heard of disks and replicas, in bytes. It guides the changes that the node proposes; the
 // fold never sees it. It is immutable once it is in a View.
 type Sizes struct {
-	Disks   map[replication.NodeID]Disk      // without the nodes that have not told
-	Of      map[replication.StreamID]float64 // of a complete replica
-	Arrived map[Replica]float64              // of each replica and former copy of the streams that are being copied
+	Disks map[replication.NodeID]Disk      // without the nodes that have not reported
+	Of    map[replication.StreamID]float64 // the size of a complete replica of each stream
+	// Arrived has the current size of each replica and former copy of the streams that are being copied.
+	Arrived map[Replica]float64
 
 	usage map[replication.NodeID]usage // see SumSizes
 }
 
 // usage is the bytes of the replicas on a node.
 type usage struct {
-	held     float64 // when the moves under way have ended
+	held     float64 // the total once the moves in progress have ended
 	incoming float64 // the part of held that has yet to be copied
-	outgoing float64 // of copies that will be deleted; they are no part of held
+	outgoing float64 // copies that will be deleted; not included in held
 }
 
 // isCopied reports whether members of d may still be copying it.
@@ -46,7 +47,8 @@ func (z *Sizes) toCopy(d *Desc, member replication.NodeID) float64 {
 	return rest
 }
 
-// SumSizes returns z with the sums for each node, which are valid for s. Its time grows with the number of streams.
+// SumSizes returns z with the totals for each node, computed from the members in s. It takes time in proportion to
+// the number of streams.
 func (s *Snapshot) SumSizes(z Sizes) *Sizes {
 	sums := make([]usage, len(s.nodes))
 	s.byID.Scan(func(id replication.StreamID, d *Desc) bool {

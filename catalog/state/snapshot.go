@@ -10,51 +10,65 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Snapshot is the catalog at one version. It is immutable, so any goroutine may call it
-// without locks. Snapshots share the parts that did not change, so a new one costs the
-// same however many streams there are.
+// Snapshot is the whole catalog at one version: the nodes, the streams and consumers, the roles, and the settings of
+// the cluster. The version is the id of the last entry of the system stream that the snapshot includes.
+//
+// A Snapshot is immutable, so any goroutine may use it without locks, and several look-ups in one snapshot are
+// consistent with each other. A statement typically takes the node's current snapshot once, and finds its tables and
+// the privileges of its role there. A snapshot says nothing about how recent it is: another node may already have
+// dropped such a table. Package catalog has the ways to get a fresh one.
+//
+// The fold publishes a new snapshot after every change, so copying all streams each time would be too slow. The maps
+// are therefore copy-on-write B-trees. Snapshots share the parts that did not change, and making a new one takes
+// constant time.
+//
+// byID is the primary map. Most of the other maps are indexes that Fold.put derives from it, so that a job can find,
+// for example, the moving streams without visiting all streams. Those indexes are not saved, but rebuilt when a saved
+// fold is loaded.
 type Snapshot struct {
-	version     replication.EntryID
-	cluster     ClusterVersion
-	byName      sortedMap[string, *Desc]
-	byID        sortedMap[replication.StreamID, *Desc]
-	bySlot      sortedMap[uint32, streamIDs]           // see oidSlots
-	bySequence  sortedMap[string, streamIDs]           // by the names of their counters
-	consumers   sortedMap[string, *Desc]               // by name; byID has them too, and byName does not
-	children    sortedSet[child]                       // the consumers by their streams
-	reserved    sortedSet[formerName]                  // the FormerNames of all consumers
-	nodes       []stateNode                            // sorted by name; never changed in place
-	nodeAt      map[replication.NodeID]int             // the index in nodes; never changed in place
-	streams     sortedMap[replication.NodeID, int]     // how many streams have a replica on a node
-	placed      sortedSet[placed]                      // the replicas of all streams, on both old and new members
-	moving      sortedMap[replication.StreamID, *Desc] // the streams whose members change
-	fewer       sortedMap[replication.StreamID, *Desc] // those that lack replicas or have a reverted PendingMove, and do not move
-	keyed       sortedMap[replication.StreamID, *Desc] // those that have a key or an index
-	byRuleName  sortedMap[string, streamIDs]           // by the names of their checks and keys
-	indexNames  sortedMap[string, *Desc]               // the stream of each index
-	indexIDs    sortedMap[IndexID, *Desc]              // likewise
-	backfilling sortedMap[replication.StreamID, *Desc] // those whose Backfill is open, or that are Recovering
-	recovering  sortedMap[replication.StreamID, *Desc] // those that wait for the end of a recovery
+	version    replication.EntryID
+	cluster    ClusterVersion
+	byName     sortedMap[string, *Desc]
+	byID       sortedMap[replication.StreamID, *Desc]
+	bySlot     sortedMap[uint32, streamIDs]           // see oidSlots
+	bySequence sortedMap[string, streamIDs]           // tables by the names of their counters
+	consumers  sortedMap[string, *Desc]               // consumers by name; they are in byID too, but not in byName
+	children   sortedSet[child]                       // the consumers by their streams
+	reserved   sortedSet[formerName]                  // the FormerNames of all consumers
+	nodes      []stateNode                            // sorted by name; never changed in place
+	nodeAt     map[replication.NodeID]int             // the index of each node in nodes; never changed in place
+	streams    sortedMap[replication.NodeID, int]     // how many streams have a replica on a node
+	placed     sortedSet[placed]                      // the replicas of all streams, on both old and new members
+	moving     sortedMap[replication.StreamID, *Desc] // the streams whose members are changing
+	// fewer has the streams that are not moving, but lack replicas or have a reverted PendingMove.
+	fewer       sortedMap[replication.StreamID, *Desc]
+	keyed       sortedMap[replication.StreamID, *Desc] // the streams that have a key or an index
+	byRuleName  sortedMap[string, streamIDs]           // streams by the names of their checks and keys
+	indexNames  sortedMap[string, *Desc]               // the stream of each index, by the index's name
+	indexIDs    sortedMap[IndexID, *Desc]              // the stream of each index, by the index's id
+	backfilling sortedMap[replication.StreamID, *Desc] // streams with an open Backfill, or in a recovery
+	recovering  sortedMap[replication.StreamID, *Desc] // the streams that are in a recovery
 	owned       sortedMap[rights.OID, int]             // how many streams a role owns
-	backfill    Backfill                               // of the system stream
-	system      replication.Configuration              // of the system stream
-	widest      int                                    // how many replicas a statement has given the system stream; 0: none has
-	home        string                                 // see HomeRegion
+	backfill    Backfill                               // the system stream's Backfill
+	system      replication.Configuration              // the system stream's configuration
+	// widest is the number of replicas that a statement has set for the system stream, or 0.
+	widest int
+	home   string // see HomeRegion
 
 	purgeInterval time.Duration
 
-	recovery Recovery             // of the system stream
-	unseen   replication.StreamID // how many ids of streams were left out by recoveries
-	skipped  replication.StreamID // how many more were left out: see ids.go
+	recovery Recovery             // the system stream's Recovery
+	unseen   replication.StreamID // how many stream ids recoveries have skipped
+	skipped  replication.StreamID // how many more ids were skipped: see ids.go
 	lastLost replication.StreamID // the highest id that a recovery since Version6 may have lost
 	dropped  []replication.NodeID // nodes that were dropped; they must never come back
 	clusters []Cluster            // sorted by name; replaced as a whole
 
 	nameChanges []NameChange // the oldest first; only appended to
 
-	pending sortedMap[replication.StreamID, PendingChange] // also of logs that are dropped
+	pending sortedMap[replication.StreamID, PendingChange] // includes logs that are dropped
 
-	unsearched []replication.NodeID // those that a recovery of the catalog waits for: see search.go
+	unsearched []replication.NodeID // the nodes for which a recovery of the catalog waits: see search.go
 
 	backup LastBackup
 
@@ -65,10 +79,10 @@ type Snapshot struct {
 	preparations []Preparation // replaced as a whole
 
 	restoring []restoring
-	rights    *rights.State // roles, and all access but that to streams
+	rights    *rights.State // the roles, and all privileges except those on streams
 
-	draft *Draft    // nil unless it is the view of a transaction
-	base  *Snapshot // the catalog below such a view
+	draft *Draft    // nil unless the snapshot is a transaction's view
+	base  *Snapshot // the snapshot on which that view is based
 }
 
 // placed is a stream with a replica on a node.
@@ -81,7 +95,7 @@ func (a placed) before(b placed) bool {
 	return a.node < b.node || a.node == b.node && a.stream < b.stream
 }
 
-// on yields the streams with a replica on a node, after a stream.
+// on yields the streams that have a replica on a node and an id above after, in the order of their ids.
 func (s *Snapshot) on(node replication.NodeID, after replication.StreamID) iter.Seq[*Desc] {
 	return func(yield func(*Desc) bool) {
 		s.placed.Ascend(placed{node, after + 1}, func(p placed) bool {
@@ -138,7 +152,7 @@ func (s *Snapshot) StreamsFrom(first string) iter.Seq[Desc] {
 	}
 }
 
-// WithConstraint yields the streams that have given a name to a check or to a key.
+// WithConstraint yields the streams that have a check or a key with the given name.
 func (s *Snapshot) WithConstraint(name string) iter.Seq[Desc] {
 	return func(yield func(Desc) bool) {
 		ids, _ := s.byRuleName.Get(name)
@@ -206,7 +220,7 @@ func (s *Snapshot) setNodes(nodes []stateNode) {
 	}
 }
 
-// Describe finds a stream by its id, the system stream among them.
+// Describe is like StreamByID, but also finds the system stream.
 func (s *Snapshot) Describe(id replication.StreamID) (Desc, bool) {
 	if id == replication.SystemStream {
 		return s.SystemDesc(), true

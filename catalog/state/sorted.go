@@ -6,8 +6,9 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// A Snapshot holds its B-trees through interfaces. Go compiles the methods of a generic type again in each package that
-// can reach it, even through unexported fields, and that took 3 s for every package that uses a Snapshot.
+// A Snapshot holds its B-trees through interfaces. Go compiles the methods of a generic type again in each package
+// that can reach it, even through unexported fields, which would add 3 s to the build of every package that uses a
+// Snapshot.
 
 // sortedMap is a btree.Map.
 type sortedMap[K cmp.Ordered, V any] interface {
@@ -32,8 +33,9 @@ type sortedSet[T any] interface {
 
 // copyMap and copySet take constant time: the copy shares the nodes of the tree until one of the two changes.
 //
-// Copy writes to the header of its source, so that the source no longer changes those nodes in place. A shared tree never
-// changes, and other goroutines may be copying it too. So a private header takes that write.
+// The B-tree's Copy method writes to the header of its source, so that the source no longer changes those nodes in
+// place. shared says that other goroutines may be using the source, so that this write would be a race. Such a source
+// never changes anyway, so Copy is then called on a private copy of the header.
 func copyMap[K cmp.Ordered, V any](m sortedMap[K, V], shared bool) sortedMap[K, V] {
 	tree := m.(*btree.Map[K, V])
 	if shared {

@@ -9,13 +9,14 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Remains is what the nodes of a recovery have of its stream. A node without a copy is left out.
+// Remains holds the copies of a stream that the nodes have reported during its recovery. A node without a copy is
+// left out.
 type Remains map[replication.NodeID][]api.Copy
 
 func (found Remains) nodes() []replication.NodeID { return slices.Sorted(maps.Keys(found)) }
 
-// Resume decides how a stream goes on with its remains. No committed entry in them is lost: the members have
-// the log that includes all others, and the other copies fill its gaps. recorded may be nil.
+// Resume decides how a stream continues from the copies that remain. No committed entry in those copies is lost: the
+// new members have the log that includes all others, and the other copies fill its gaps. recorded may be nil.
 func (s *Snapshot) Resume(d Desc, found Remains, recorded *Recorded) *StreamResumed {
 	missedRecovery := recorded != nil && recorded.Recovered > d.Config.Recovered
 	if missedRecovery {
@@ -32,13 +33,14 @@ func (s *Snapshot) Resume(d Desc, found Remains, recorded *Recorded) *StreamResu
 	}
 	number := max(newest.Number+1, aboveTerms)
 	if d.Recovering.Stale() {
-		// Terms begin at this number. It is above all that the catalog may have missed, also the end of an earlier recovery.
+		// New terms begin at this number. It must be above every number that the catalog may have missed, including
+		// the one with which an earlier recovery ended.
 		missed := replication.ConfigNumber(d.Recovering.Recoveries) * RecoveryGap
 		number = max(newest.Number+RecoveryGap, max(d.Config.Number, aboveTerms-1)+missed, replication.ConfigNumber(s.unseen))
 	}
 	members, survivors := holders.choose()
 	switch {
-	case members == nil: // it was never claimed, or all that had entries are lost
+	case members == nil: // the stream was never claimed, or all copies with entries are lost
 		members = Except(newest.Nodes(), slices.Concat(Except(newest.Nodes(), s.Awaited(d)), found.occupied()))
 		anyNode := slices.Concat(Except(s.Awaited(d), found.occupied()), s.Awaited(d))
 		if members == nil && len(anyNode) > 0 && (missedRecovery || !d.Extent().Empty()) {
@@ -46,9 +48,9 @@ func (s *Snapshot) Resume(d Desc, found Remains, recorded *Recorded) *StreamResu
 		}
 		survivors = members
 	case d.Recovering.Stale() && newest.Old == nil && Except(newest.Members, survivors) == nil:
-		members = newest.Members // none is lost, so any majority of them has all that was committed
+		members = newest.Members // no member is lost, so any majority has every committed entry
 	}
-	if members == nil { // it can only be dropped
+	if members == nil { // no node is left, so the stream can only be dropped
 		next.Config.Number = number
 		return next
 	}
@@ -57,9 +59,10 @@ func (s *Snapshot) Resume(d Desc, found Remains, recorded *Recorded) *StreamResu
 	if recorded != nil {
 		replicas = max(replicas, cmp.Or(recorded.Replicas, replicasDefault))
 	}
-	if missedRecovery || newest.Recovered > d.Config.Recovered { // after a missed recovery, the stream was still to grow back
+	// After a missed recovery, the stream may not have regained all its replicas yet.
+	if missedRecovery || newest.Recovered > d.Config.Recovered {
 		replicas = max(replicas, len(d.Config.Members))
-	} else { // otherwise it is not known from where on that recovery has issued ids again
+	} else { // Kept is known only if no recovery was missed, since a recovery reuses ids
 		next.Kept = holders.committed()
 	}
 	next.Kept, next.Join = max(next.Kept, d.Extent().Last.ID), holders.join(members, d.Extent().Last)
@@ -101,7 +104,7 @@ func (found Remains) promised() (term replication.Term) {
 	return term
 }
 
-// occupied lists the nodes that have a copy in the place of the replica.
+// occupied lists the nodes whose copy is still in the replica's place, and has not been moved away.
 func (found Remains) occupied() (nodes []replication.NodeID) {
 	for _, n := range found.nodes() {
 		if slices.ContainsFunc(found[n], func(c api.Copy) bool { return !c.Moved }) {
@@ -111,7 +114,7 @@ func (found Remains) occupied() (nodes []replication.NodeID) {
 	return nodes
 }
 
-// logs has the copies with which a stream can go on.
+// logs holds the usable copies from which a stream can continue.
 type logs map[replication.NodeID]api.Copy
 
 // usable returns the copies that are neither damaged nor void. The nodes know of the recoveries up to configuration
@@ -131,7 +134,8 @@ func (found Remains) usable(newest replication.Configuration, known replication.
 	return usable
 }
 
-// choose returns the members with which a stream goes on, and the survivors, whose copies are not void.
+// choose returns the members with which a stream continues, and the survivors, which are the nodes whose copies do
+// not become void.
 //
 // The first member has the log that a claim among all copies would choose. The second member has the most complete of
 // the other logs. There is no third, because the majority of the next claim must include the first member.
@@ -142,7 +146,8 @@ func (l logs) choose() (members, survivors []replication.NodeID) {
 	nodes := slices.Sorted(maps.Keys(l))
 	furthest := l[slices.MaxFunc(nodes, func(a, b replication.NodeID) int { return cmp.Compare(l[a].Commit, l[b].Commit) })]
 	slices.SortStableFunc(nodes, l.betterFirst)
-	// Without a majority, the log of the highest term may lack what another one knows to be committed. Then it is void.
+	// Without a majority, the log with the highest term may lack an entry that another log knows to be committed.
+	// Such a log becomes void.
 	nodes = nodes[slices.IndexFunc(nodes, func(n replication.NodeID) bool { return includes(l[n], furthest) }):]
 	members = nodes[:1:1]
 	if len(nodes) > 1 {
@@ -166,10 +171,10 @@ func (l logs) committed() (commit replication.EntryID) {
 	return commit
 }
 
-// includes reports whether the log of c has all that other knows to be committed.
+// includes reports whether the log of c contains every entry that other knows to be committed.
 func includes(c, other api.Copy) bool {
-	// The commit may be a base whose term is forgotten. The history then begins right above it, and logs that
-	// have reached the same term there are the same below (I4).
+	// The committed entry may be the log's base, whose term is no longer known. The history then begins right above
+	// that entry. Two logs with the same term there are equal in all earlier entries (I4).
 	id := other.Commit
 	if other.History.TermAt(id) == 0 {
 		id++

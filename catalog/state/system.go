@@ -12,10 +12,11 @@ import (
 const (
 	// SystemReplicasDefault is the most replicas that the system stream gets, unless a statement sets their number.
 	SystemReplicasDefault = 5
-	// SystemReplicasMax limits that number. Each replica makes changes of the catalog slower.
+	// SystemReplicasMax is the most replicas that a statement can set. Each replica makes changes of the catalog
+	// slower.
 	SystemReplicasMax = 9
-	// SystemGrowsAfter is how long a cluster has five nodes before the system stream grows to five replicas. While machines
-	// are being added, the first five may all be in one zone, or some may be about to leave.
+	// SystemGrowsAfter is how long a cluster must have had five nodes before the system stream grows to five
+	// replicas. While machines are being added, the first five may all be in one zone, or some may be about to leave.
 	SystemGrowsAfter = time.Minute
 )
 
@@ -43,7 +44,7 @@ func (t *topology) placeSystem() (next Desc, changes bool) {
 		members, _ = t.place(request{Desc: &d, replicas: replicas, keep: true, margin: growthMargin})
 		ok = len(members) == replicas && !slices.Equal(members, d.Config.Members)
 	}
-	// Without a connected majority of the new members, the catalog would stand still until the move is taken back.
+	// Without a connected majority of the new members, the catalog would be stuck until the move is reverted.
 	if !ok || 2*len(t.where(members, (*site).isDown)) >= len(members) {
 		return d, false
 	}
@@ -51,7 +52,8 @@ func (t *topology) placeSystem() (next Desc, changes bool) {
 }
 
 // systemReplicas returns how many replicas the system stream should have: as many as a statement has set, or five. If
-// there are too few nodes for that, it is the greatest odd number that fits, but never less than three if it had them.
+// there are too few nodes for that, it is the greatest odd number that fits, but the stream never shrinks below three
+// replicas.
 func (t *topology) systemReplicas(d *Desc) int {
 	widest := t.snapshot.widest
 	most, nodes := cmp.Or(widest, SystemReplicasDefault), 0
@@ -70,16 +72,17 @@ func (t *topology) systemReplicas(d *Desc) int {
 	case nodes >= most:
 		return most
 	case odd < replicasDefault:
-		return max(now, min(d.Recovery.TargetReplicas, nodes)) // two are better than one
+		return max(now, min(d.Recovery.TargetReplicas, nodes)) // two replicas are better than one
 	case widest == 0 && t.home != 0 && t.majorityRegion(d.Config.Members) == 0:
-		return odd // two of four replicas are no majority for the home region, but two of three are
+		return odd // the home region can hold a majority with two of three replicas, but not two of four
 	case odd < now && !t.leaves(d):
 		return now
 	}
 	return odd
 }
 
-// SystemInfo is what a node tells one that cannot read the system stream: where that is, and how to reach all nodes.
+// SystemInfo is what a node tells another node that cannot read the system stream: which nodes hold that stream, and
+// how to reach all nodes.
 type SystemInfo struct {
 	Config   replication.Configuration
 	Recovery Recovery

@@ -8,25 +8,27 @@ import (
 )
 
 // Check is a condition that new rows must satisfy. The catalog does not interpret it. A dropped check stays in its
-// Schema, so that a restore can go back to its time.
+// Schema, so that a restore to an earlier time can bring it back.
 type Check struct {
 	Name      string
 	Condition Expression
 	NotValid  bool `json:",omitempty"` // older rows may violate it
-	Fenced    bool `json:",omitempty"` // the sequencer takes no more rows that were made without it, even once it is dropped
-	Dropped   bool `json:",omitempty"`
-	// Since and Until are when it was added and dropped, in µs since 1970. The fold sets them. Since is 0 for a check of
-	// CREATE, and otherwise later than Schema.ChangedAt was before.
+	// Fenced says that the sequencer refuses rows that were made without the check, even after the check is dropped.
+	Fenced  bool `json:",omitempty"`
+	Dropped bool `json:",omitempty"`
+	// Since and Until are when the check was added and dropped, in µs since 1970. The fold sets them. Since is 0 for
+	// a check from CREATE. Otherwise it is later than the previous value of Schema.ChangedAt.
 	Since, Until int64 `json:",omitempty"`
 }
 
-// checksSizeMax limits the bytes of all checks of a stream, dropped ones too.
+// checksSizeMax limits the total size in bytes of a stream's checks, including the dropped ones.
 const checksSizeMax = 1 << 18
 
 // IsTable reports whether CREATE TABLE has made the stream.
 func (s *Schema) IsTable() bool { return s != nil && s.Table }
 
-// HasRules reports whether s is that of a table, or has ever had a check or a computed default. It then needs Version11.
+// HasRules reports whether s belongs to a table, or has ever had a check or a computed default. Such a schema needs
+// Version11.
 func (s *Schema) HasRules() bool {
 	computed := func(c Column) bool {
 		return c.Current().IsComputed() || slices.ContainsFunc(c.Former, Definition.IsComputed)
@@ -34,7 +36,8 @@ func (s *Schema) HasRules() bool {
 	return s.storesRules() || (s != nil && slices.ContainsFunc(s.Columns, computed))
 }
 
-// storesRules reports whether the bytes of s include coder.rules. A computed default needs no field of its own.
+// storesRules reports whether the encoding of s includes the section that coder.rules writes. A computed default does
+// not need that section.
 func (s *Schema) storesRules() bool { return s != nil && (s.Table || len(s.Checks) > 0) }
 
 // VersionName returns the name that the column at s.Version must have.
@@ -45,20 +48,21 @@ func (s *Schema) VersionName() string {
 	return VersionColumn
 }
 
-// DeclaresVersion reports whether a table has given the name of its key's version to a declared column.
+// DeclaresVersion reports whether a table has a declared column named "version". That is possible only if the key's
+// version has the internal name.
 func (s *Schema) DeclaresVersion() bool {
 	return s.VersionName() != VersionColumn && s.Index(VersionColumn) >= 0
 }
 
-// CheckIndex returns the index in Checks of the check with a name, or -1.
+// CheckIndex returns the index in Checks of the check with the given name, or -1.
 func (s *Schema) CheckIndex(name string) int {
 	return slices.IndexFunc(s.Checks, func(c Check) bool { return c.Name == name && !c.Dropped })
 }
 
-// Fits reports whether a schema has all columns of the check.
+// Fits reports whether a schema has all columns that the check refers to.
 func (c Check) Fits(s *Schema) bool { return Indexes{{Value: c.Condition}}.Fit(s) }
 
-// NotNullCondition returns the condition that the column with an index IS NOT NULL.
+// NotNullCondition returns the condition "column IS NOT NULL" for the column with the given index.
 func NotNullCondition(column int) Expression {
 	return Expression{{Text: "(", Column: entryColumns + column + 1}, {Text: " IS NOT NULL)"}}
 }
@@ -88,7 +92,7 @@ func (s *Schema) ChangedAt() (at int64) {
 	return at
 }
 
-// dateChecks gives a time to the changes of checks that have led from old to s.
+// dateChecks sets the timestamps of the checks that were added or dropped between old and s.
 func (s *Schema) dateChecks(old *Schema, now int64) {
 	for i := range s.Checks {
 		c := &s.Checks[i]
@@ -101,8 +105,9 @@ func (s *Schema) dateChecks(old *Schema, now int64) {
 	}
 }
 
-// RewindChecks undoes the changes of checks after t, in a copy of a schema that has the columns of that time. Validations
-// have no times, so only those count that an earlier schema has.
+// RewindChecks undoes the changes of checks that were made after t. s must be a private copy, whose columns have
+// already been rewound to t. Validations have no timestamps, so a check counts as validated only if it is so in
+// earlier, a schema from before t.
 func (s *Schema) RewindChecks(t time.Time, earlier *Schema) {
 	later := s.Checks
 	s.Checks = nil
@@ -126,14 +131,14 @@ func (c Check) equal(o Check) bool {
 	return c.continues(o) && c.Name == o.Name && c.Dropped == o.Dropped && c.NotValid == o.NotValid
 }
 
-// extendsRules is the part of Extends for this file.
+// extendsRules is the part of Extends that compares counters, checks and keys.
 func (s *Schema) extendsRules(old *Schema) bool {
 	return s.Table == old.Table && s.Counter.continues(old.Counter) &&
 		len(s.Checks) >= len(old.Checks) && slices.EqualFunc(s.Checks[:len(old.Checks)], old.Checks, Check.continues) &&
 		len(s.Keys) >= len(old.Keys) && slices.EqualFunc(s.Keys[:len(old.Keys)], old.Keys, UniqueKey.continues)
 }
 
-// checkRules is the part of Check for this file.
+// checkRules is the part of Check that validates the key's name, the checks and the counter.
 func (s *Schema) checkRules() error {
 	if s.KeyName != "" && (!s.Table || !s.IsUnique() || CheckName(s.KeyName) != nil) {
 		return Invalid(fmt.Sprintf("The key cannot have a constraint with the name %q.", s.KeyName), "")

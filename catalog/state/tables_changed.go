@@ -11,34 +11,36 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// TablesChanged is the net effect of a transaction on tables and rights. The fold applies all of it, or nothing. It needs
-// Version13.
+// TablesChanged is the net effect of a transaction on tables and rights. The fold applies all of it, or nothing. It
+// needs Version13.
 //
-// A list of the statements' own changes would not do. They name new tables by provisional ids, and each has the checksum
-// of the columns before it, which covers dates that only the entry can give.
+// A list of the statements' own changes would not work. Those changes refer to new tables by provisional ids. Each of
+// them also has the checksum of the columns before it, and that checksum covers timestamps that are known only when
+// the entry is appended.
 type TablesChanged struct {
 	Tables []TableChange
-	Rights *RightsChanged // nil keeps them. Its Streams are existing ones
+	Rights *RightsChanged // nil if rights are unchanged. Its Streams lists only existing streams
 	Commit CommitID       // as in StreamDropped
 }
 
-// TableChange is what becomes of one table.
+// TableChange is the effect of a transaction on one table.
 type TableChange struct {
 	Created *StreamCreated // nil for an existing table
-	Counted Counted        // of a new table
-	Access  *rights.Access // of a new table; nil is its owner's default
-	// These need Version14.
-	Nameless    replication.StreamID // the table that Created gives a name; 0 makes an empty one
-	BeyondQuota bool                 // a superuser has given the new table to its owner, whose max_streams does not count
+	Counted Counted        // only for a new table
+	Access  *rights.Access // only for a new table; nil means the default access for its owner
+	// The next two fields need Version14.
+	Nameless    replication.StreamID // the prepared table to which Created gives a name; 0 creates an empty table
+	BeyondQuota bool                 // a superuser has assigned the owner, so the owner's max_streams does not apply
 
-	ID      replication.StreamID // of an existing table. In the view of a Draft, a new one has its provisional id here
-	From    uint64               // the tableSum that the transaction has found
+	// ID is the id of an existing table. In a Draft's view, a new table has its provisional id here.
+	ID      replication.StreamID
+	From    uint64 // the table's tableSum when the transaction first changed it
 	Dropped bool
 	Cascade bool    // as in StreamDropped
-	Name    string  // the one that an existing table has afterwards, or had last
-	Schema  *Schema // nil keeps it
+	Name    string  // the new name of an existing table, or the last name of a dropped one
+	Schema  *Schema // nil if the schema is unchanged
 
-	Indexes Indexes // all that it has afterwards
+	Indexes Indexes // all indexes that the table has afterwards
 }
 
 // Keeps reports whether the table exists both before and afterwards.
@@ -56,8 +58,9 @@ func (e *ConflictError) Error() string {
 	return fmt.Sprintf("another transaction has changed relation %q, or taken one of its names", e.Table)
 }
 
-// tableSum identifies all that a statement may have relied on when it changed a table. That includes the rows which it has
-// tested, so a recovery counts as a change. Entries contain the sum, so it must not depend on a node or its release.
+// tableSum returns a checksum of everything that a statement may have relied on when it changed a table. That
+// includes the rows that the statement has validated, so a recovery of the table changes the sum. Entries contain the
+// sum, so it must be the same on all nodes and in all releases.
 func (d *Desc) tableSum() uint64 {
 	h := fnv.New64a()
 	h.Write(encode(Version13, func(c *coder) {
@@ -69,7 +72,8 @@ func (d *Desc) tableSum() uint64 {
 	return h.Sum64()
 }
 
-// applyTables leaves f useless after an error. Names may pass from one table to another, so all tables first give theirs up.
+// applyTables applies a TablesChanged. Names may pass from one table to another, so all tables first release their
+// names. After an error, f is partly changed and must be discarded.
 func (f *Fold) applyTables(e *replication.Entry, c *TablesChanged) Outcome {
 	if err := f.now.checkUnchanged(c); err != nil {
 		return Outcome{Err: err}
@@ -99,7 +103,7 @@ func (f *Fold) applyTables(e *replication.Entry, c *TablesChanged) Outcome {
 			return Outcome{Err: err}
 		}
 	}
-	for i := range c.Tables { // only now have the counters of renamed tables given up their names
+	for i := range c.Tables { // create tables last, when the counters of renamed tables have released their names
 		if t := &c.Tables[i]; t.Created != nil {
 			all.Tables[i] = f.createTable(e, t, c.Commit)
 		}
@@ -120,7 +124,8 @@ func (f *Fold) applyTables(e *replication.Entry, c *TablesChanged) Outcome {
 	return all
 }
 
-// checkUnchanged returns an error if something that c changes is no longer as its transaction has found it.
+// checkUnchanged returns an error if the rights or a table that c changes have been changed since the transaction saw
+// them.
 func (s *Snapshot) checkUnchanged(c *TablesChanged) error {
 	if c.Rights != nil && c.Rights.From != s.rights.Version {
 		return &ConflictError{}
@@ -136,7 +141,8 @@ func (s *Snapshot) checkUnchanged(c *TablesChanged) error {
 	return nil
 }
 
-// releaseNames takes a table and its indexes off the lists of names, until alterTable. It returns the table as it was.
+// releaseNames removes a table and its indexes from the maps of names, until alterTable puts them back. It returns
+// the table's old description.
 func (f *Fold) releaseNames(e *replication.Entry, id replication.StreamID, next string) Desc {
 	d, _ := f.now.StreamByID(id)
 	if next != d.Name {
@@ -146,7 +152,7 @@ func (f *Fold) releaseNames(e *replication.Entry, id replication.StreamID, next 
 	f.unlistIndexes(id)
 	f.now.byName.Delete(d.Name)
 	bare := d
-	bare.Indexes = nil // or the next put would unlist names that another table has taken by then
+	bare.Indexes = nil // otherwise the next put would remove names that another table has taken by then
 	f.now.byID.Set(id, &bare)
 	return d
 }
@@ -213,7 +219,8 @@ func (f *Fold) createTable(e *replication.Entry, t *TableChange, commit CommitID
 	return f.setIndexes(d, t.Indexes)
 }
 
-// dated is Schema.dated for the time of an entry. The view of a Draft keeps the dates that its statements have seen.
+// dated calls Schema.dated with the time of an entry. In the view of a Draft it does nothing, so the view keeps the
+// timestamps that its statements have seen.
 func (f *Fold) dated(e *replication.Entry, to, old *Schema) *Schema {
 	if f.now.draft != nil || to == nil {
 		return to

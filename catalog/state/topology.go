@@ -9,22 +9,23 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// View is what a node knows of the others beside the catalog. The zero value says that all are
-// connected, and that no stream has entries.
+// View is what a node knows about the other nodes, in addition to the catalog. It is an input of placement, and is
+// unrelated to the view of a Draft. The zero value says that all nodes are connected, and that no stream has entries.
 type View struct {
-	Away func(replication.NodeID) bool // absent for so long that its replicas are replaced
-	Down func(replication.NodeID) bool // not connected now: it takes no new replicas
-	// needy allows members on nodes that are down, if there are too few others. A new stream has
-	// three replicas even while one of three nodes restarts.
+	Away func(replication.NodeID) bool // the node has been absent for so long that its replicas are replaced
+	Down func(replication.NodeID) bool // the node is not connected now, and takes no new replicas
+	// needy allows members on nodes that are down, if there are too few others. That way a new stream gets three
+	// replicas even while one of three nodes restarts.
 	needy bool
 	// drained allows members on nodes that are drained, if there are too few others.
 	drained bool
-	// Young says that the cluster has not had five nodes for SystemGrowsAfter.
+	// Young says that the cluster has had five nodes for less than SystemGrowsAfter, or not at all.
 	Young bool
 	Sizes *Sizes // nil: nothing is known of disks and replicas
-	// Resting has the streams whose move was tried again or taken back less than RetryAfter ago, and when.
+	// Resting has the streams whose move was retried or reverted less than RetryAfter ago, with the time of that
+	// event.
 	Resting map[replication.StreamID]time.Time
-	// BalanceWaits reports whether a move to these members has to wait, if it would only balance the nodes.
+	// BalanceWaits reports whether a move of d to members has to wait, given that its only purpose is balance.
 	BalanceWaits func(d *Desc, members []replication.NodeID) bool
 }
 
@@ -35,44 +36,45 @@ func (v *View) balanceWaits(d *Desc, members []replication.NodeID) bool {
 func (v *View) isAway(n replication.NodeID) bool { return v.Away != nil && v.Away(n) }
 func (v *View) isDown(n replication.NodeID) bool { return v.Down != nil && v.Down(n) }
 
-// topology is the nodes as the choice of members sees them. It is made for one statement or one plan,
-// and changes with each stream that is placed. One goroutine uses it.
+// topology is the working state for choosing members: the nodes with their locations and loads. One is built for each
+// statement or plan. Its loads are updated with each stream that is placed, so that later choices take earlier ones
+// into account. One goroutine uses it.
 type topology struct {
 	snapshot *Snapshot
 	view     View
 	sizes    *Sizes // never nil
 	sites    []site // in the order of Snapshot.nodes
-	home     domain // the cluster's home region; 0 if it has none, or no node there
+	home     domain // the cluster's home region; 0 if none is set, or no node is in it
 
-	mean     load    // of the nodes that take replicas
-	capacity float64 // of these, on average
-	least    load    // as a multiple of the mean: none of these has less
+	mean     load    // the mean load of the nodes that accept replicas
+	capacity float64 // the mean capacity of those nodes
+	least    load    // the lowest load among those nodes, as a multiple of the mean
 
-	// These two belong to choose, and are kept to save allocations.
+	// The next two fields are scratch space for choose, and are kept to save allocations.
 	class    []class
-	chosenIn []int // by domain
+	chosenIn []int // how many replicas have been chosen in each domain
 
-	choices int // made so far
+	choices int // how often choose has been called
 	best    map[spreadKey]spread
-	steps   []Change                      // of the plan, so far
-	planned map[replication.StreamID]bool // the streams whose moves these steps begin
+	steps   []Change                      // the changes planned so far
+	planned map[replication.StreamID]bool // the streams whose moves those steps begin
 }
 
-// domain is the number of a region, a zone or a host: of nodes that may fail together.
+// domain is a number that identifies a failure domain: a region, a zone or a host.
 type domain int32
 
-// site is a node.
+// site is a node, with everything that placement knows about it.
 type site struct {
 	id                 replication.NodeID
 	hash               uint64
 	region, zone, host domain
 	regionName         string
 
-	class class // for a stream that has no replica on it
-	stays bool  // it may keep its replicas
-	lost  bool  // it was dropped
-	gone  bool  // it was dropped, or is absent for long
-	down  bool  // it is gone, or not connected
+	class class // the node's class for a stream that has no replica on it
+	stays bool  // the node may keep its replicas
+	lost  bool  // the node was dropped
+	gone  bool  // the node was dropped, or has long been absent
+	down  bool  // the node is gone, or not connected
 
 	burden
 }
@@ -81,7 +83,7 @@ func (s *site) isLeft() bool { return !s.stays }
 func (s *site) isGone() bool { return s.gone }
 func (s *site) isDown() bool { return s.down }
 
-// isClosed reports whether the node takes no replicas now, whatever its room.
+// isClosed reports whether the node accepts no new replicas now, however much free space it has.
 func (s *site) isClosed() bool { return s.class != other && s.class != unlocated }
 
 func (s *site) distanceTo(o *site) Distance {
@@ -185,11 +187,12 @@ func (t *topology) markUnlocated(label func(site int) (within, own domain, name 
 	}
 }
 
-// index and site find a node that is in the catalog, as all members are.
+// index returns a node's index in sites, and site returns its site. The node must be in the catalog, as all members
+// are.
 func (t *topology) index(n replication.NodeID) int  { return t.snapshot.nodeAt[n] }
 func (t *topology) site(n replication.NodeID) *site { return &t.sites[t.index(n)] }
 
-// where returns those of some nodes that meet a condition; nil if none does.
+// where returns the given nodes that meet a condition, or nil if none does.
 func (t *topology) where(nodes []replication.NodeID, is func(*site) bool) (found []replication.NodeID) {
 	for _, n := range nodes {
 		if is(t.site(n)) {

@@ -5,12 +5,13 @@ import (
 	"slices"
 )
 
-// A commit may publish a new key or check only if no row violates it, and writers go on while the rows are tested. So the
-// table first gets trial rules, which refuse what the new rules are going to refuse. They are ordinary NotValid rules at
-// the end of the Schema, because writers evaluate the checks that they find there. But they get no Index, and lists of a
-// table's rules leave them out.
+// A commit may publish a new key or check only if no row violates it, and writers go on while the rows are tested. So
+// the table first gets trial rules: temporary copies of the new keys and checks, which refuse the same rows. Trial
+// rules are ordinary NotValid rules at the end of the Schema, because writers evaluate the checks that they find
+// there. But they get no Index, and lists of a table's rules leave them out.
 //
-// However the commit ends, its trial rules stay in the Schema as dropped ones, so every Schema extends the one before:
+// However the commit ends, its trial rules stay in the Schema as dropped ones, so every Schema extends the one
+// before:
 //
 //	before      old rules
 //	prepared    old rules | trial rules
@@ -22,7 +23,7 @@ func (d *Desc) HasTrial() bool {
 	return d.Mark.IsSet() && d.Schema != nil && (len(d.Schema.Checks) > d.Mark.Checks || len(d.Schema.Keys) > d.Mark.Keys)
 }
 
-// IsTrialKey reports whether the further key with a number is a trial rule, in a table with this mark.
+// IsTrialKey reports whether the further key with the given number is a trial rule, in a table with this mark.
 func (m Mark) IsTrialKey(number int) bool { return m.IsSet() && number > m.Keys }
 
 // SchemaWithoutTrial returns the schema that d had before it was marked.
@@ -35,7 +36,7 @@ func (d *Desc) SchemaWithoutTrial() *Schema {
 	return &s
 }
 
-// addTrial gives a marked table the rules of a Marking, at a time in µs since 1970.
+// addTrial adds the trial rules of a Marking to a marked table. now is in µs since 1970.
 func (d *Desc) addTrial(m Marking, now int64) error {
 	if len(m.Checks)+len(m.Keys) == 0 {
 		return nil
@@ -53,11 +54,11 @@ func (d *Desc) addTrial(m Marking, now int64) error {
 		s.Keys = append(s.Keys, k)
 	}
 	d.Schema = s
-	return d.schemaAfterAbandon().Check() // trial keys do not count for FurtherKeysMax
+	return d.schemaAfterAbandon().Check() // trial keys do not count towards FurtherKeysMax
 }
 
-// droppedTrial returns the trial rules of d as they stay behind. They end at the time at which they began, so a restore to
-// a time during the commit does not bring them back.
+// droppedTrial returns the trial rules of d, marked as dropped. Each ends at the time at which it began, so a restore
+// to a time during the commit does not bring it back.
 func (d *Desc) droppedTrial() ([]Check, []UniqueKey) {
 	s := d.Schema
 	checks, keys := slices.Clone(s.Checks[d.Mark.Checks:]), slices.Clone(s.Keys[d.Mark.Keys:])
@@ -70,7 +71,8 @@ func (d *Desc) droppedTrial() ([]Check, []UniqueKey) {
 	return checks, keys
 }
 
-// schemaAfterAbandon is also what backups and the archive keep of a table with trial rules.
+// schemaAfterAbandon returns the schema that d would have if its commit were abandoned. Backups and the archive store
+// this schema for a table with trial rules.
 func (d *Desc) schemaAfterAbandon() *Schema {
 	if !d.HasTrial() {
 		return d.Schema
@@ -84,10 +86,11 @@ func (d *Desc) schemaAfterAbandon() *Schema {
 	return s
 }
 
-// withDroppedTrial returns a change that was made for d without its trial rules, with those in their places.
+// withDroppedTrial adapts a change t, which was computed from d's schema without trial rules. It inserts the trial
+// rules, as dropped ones, before the new rules of t.
 //
-// The dropped checks stay Fenced, so the sequencer goes on refusing the rows that were made before them. The new checks
-// must not be Fenced instead: that would also refuse the rows in flight that have passed the trial.
+// The dropped checks stay Fenced, so the sequencer goes on refusing the rows that were made before them. The new
+// checks must not be Fenced instead: that would also refuse the rows in flight that have passed the trial.
 func (d *Desc) withDroppedTrial(t TableChange) TableChange {
 	if !d.HasTrial() {
 		return t
@@ -95,7 +98,7 @@ func (d *Desc) withDroppedTrial(t TableChange) TableChange {
 	before := d.SchemaWithoutTrial()
 	t.Schema = cmp.Or(t.Schema, before).clone()
 	if !t.Schema.Extends(before) {
-		return t // alterTable refuses it
+		return t // alterTable will refuse the change
 	}
 	checks, keys := d.droppedTrial()
 	t.Schema.Checks = slices.Insert(t.Schema.Checks, len(before.Checks), checks...)
@@ -109,7 +112,8 @@ func (d *Desc) withDroppedTrial(t TableChange) TableChange {
 	return t
 }
 
-// TrialEnforced makes the trial checks of a commit Fenced, and ends the Building of its trial keys.
+// TrialEnforced makes sequencers enforce the trial rules of a commit: its trial checks become Fenced, and its trial
+// keys stop Building.
 type TrialEnforced struct{ Commit CommitID }
 
 func (ch *TrialEnforced) format(c *coder) { fixed64(c, &ch.Commit) }

@@ -12,23 +12,23 @@ type Workers struct {
 	Ordered bool // the entries of a key are delivered one after the other
 	Retries
 	Flow
-	// Due is the position of the column with the time at which an entry becomes ready, from 1; 0 if there is none.
-	// It excludes Ordered. Like Flow and Filter, it needs Version8.
+	// Due is the position, from 1, of the column that holds the time at which an entry becomes ready; 0 if there is
+	// none. It cannot be combined with Ordered. Like Flow and Filter, it needs Version8.
 	Due    int
 	Filter *Filter // nil if all entries are delivered
 }
 
-// Filter selects the entries that have one of some values in a column.
+// Filter selects the entries whose value in a column is one of Values.
 type Filter struct {
-	Column int      // its position, from 1
+	Column int      // the column's position, from 1
 	Values []string // as rows store them, in ascending order
 	Texts  []string // the same values, as a client would send them
 }
 
 // Flow limits the deliveries to all workers together. In a change a zero field keeps its value.
 type Flow struct {
-	Paused      Switch // of a consumer: On, or zero
-	MaxInFlight int    // 0 if there is no limit; NoLimit removes one
+	Paused      Switch // in a consumer's description, On or zero
+	MaxInFlight int    // 0 if there is no limit; in a change, NoLimit removes the limit
 }
 
 // IsSelective reports whether an entry's values decide if or when it is delivered.
@@ -39,7 +39,7 @@ func (w *Workers) IsExtended() bool {
 	return w != nil && (w.IsSelective() || w.For != 0 || w.Flow != Flow{})
 }
 
-// With returns w after a change.
+// With returns a copy of w with the given changes applied.
 func (w Workers) With(retries Retries, flow Flow) *Workers {
 	w.Retries = w.Retries.with(retries)
 	w.Flow = Flow{Paused: cmp.Or(flow.Paused, w.Paused), MaxInFlight: max(cmp.Or(flow.MaxInFlight, w.MaxInFlight), 0)}
@@ -64,11 +64,13 @@ func (w *Workers) checkColumns(schema *Schema) error {
 
 // Retries say when an entry is delivered again. In a change, a zero field keeps its value.
 type Retries struct {
-	Timeout     time.Duration // for a worker to acknowledge an entry
-	MaxAttempts int           // after so many failures the entry is parked
-	Delay       time.Duration // after the first failure; it doubles with each further one
-	MaxDelay    time.Duration // where the doubling ends
-	For         time.Duration // no entry is parked sooner after its first failure; NoLimit removes it. It needs Version8
+	Timeout     time.Duration // how long a worker has to acknowledge an entry
+	MaxAttempts int           // after this many failures, the entry is parked
+	Delay       time.Duration // the delay after the first failure; it doubles with each further one
+	MaxDelay    time.Duration // the upper limit of the delay
+	// For is the least time from an entry's first failure until the entry is parked. In a change, NoLimit removes it.
+	// It needs Version8.
+	For time.Duration
 }
 
 // DefaultRetries returns the Retries of a consumer that sets none.
@@ -84,7 +86,7 @@ func (r Retries) with(change Retries) Retries {
 	}
 }
 
-// DelayAfter returns how long an entry waits after so many failed attempts.
+// DelayAfter returns how long an entry waits after the given number of failed attempts.
 func (r Retries) DelayAfter(attempts int) time.Duration {
 	delay := r.Delay
 	for ; attempts > 1 && delay < r.MaxDelay; attempts-- {
@@ -118,13 +120,13 @@ type Backlog struct {
 
 	// Extended says that the record has the format of Version8. Otherwise the fields below are zero.
 	Extended bool
-	// Needed is the first entry that waits for its first attempt. If that is trimmed, the consumer is lost.
+	// Needed is the first entry that waits for its first attempt. If that entry is trimmed, the consumer is lost.
 	Needed    replication.EntryID
 	Finished  int   // how many of the stream's ids are known to need no delivery
-	Blocked   int   // entries behind a parked one of their key
+	Blocked   int   // entries that wait behind a parked entry with the same key
 	Scheduled int   // entries that wait for their due time
-	NextDue   int64 // none of those is due earlier, in µs since 1970
-	Full      bool  // no further entry is admitted, and most of the others are parked or delayed
+	NextDue   int64 // no scheduled entry is due before this time, in µs since 1970
+	Full      bool  // no more entries are admitted, and most admitted ones are parked or delayed
 }
 
 // Dispatch is an entry of the log of a consumer with Workers. It begins like an Ack, so that the last entry of the log
@@ -135,7 +137,7 @@ type Backlog struct {
 //	| snapshot | log recovered | changes … |
 type Dispatch struct {
 	Ack
-	Snapshot     replication.EntryID      // the entry of the log with which a fold begins
+	Snapshot     replication.EntryID      // the entry of the log from which the queue's state is rebuilt
 	LogRecovered replication.ConfigNumber // Config.Recovered of the log itself
 	Changes      []byte                   // see package consumer/queue
 }
@@ -175,13 +177,14 @@ func (r *Dispatch) format(c *coder) {
 // Encode returns the data of the entry.
 func (r Dispatch) Encode() []byte { return encode(VersionNewest, r.format) }
 
-// DecodeDispatch is the inverse of Dispatch.Encode. The Changes are part of data.
+// DecodeDispatch is the inverse of Dispatch.Encode. r.Changes points into data.
 func DecodeDispatch(data []byte) (r Dispatch, err error) {
 	err = decode(VersionNewest, data, r.format)
 	return r, err
 }
 
-// consumerOptions is a byte of flags, and the Workers if there are any. Only a cluster that has had Version7 has those.
+// consumerOptions reads or writes a byte of flags, followed by the Workers if there are any. Workers exist only in a
+// cluster that has reached Version7.
 func (c *coder) consumerOptions(of *Consumer) {
 	const hold, workers, extended = 1, 2, 4
 	var flags byte

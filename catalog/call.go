@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	// callTimeout limits a call of another node.
+	// callTimeout limits a call to another node.
 	callTimeout = 5 * time.Second
-	// directTimeout limits a call of the node that writes the system stream.
+	// directTimeout limits a call to the node that writes the system stream.
 	directTimeout = time.Second
-	// relayTimeout limits a call of a node that passes the change on.
+	// relayTimeout limits a call to a node that relays a change to the writer.
 	relayTimeout = 3 * time.Second
 	// timePerByte extends directTimeout and relayTimeout for large changes, because the caller cannot see a change
 	// travel to the writer and on to the members. It suits 1 Mbit/s. If a call times out too early, the whole change
@@ -32,7 +32,7 @@ var (
 	relayCall = rpc.Declare[[]byte, rpc.None]("catalog/relay", codeChange, rpc.Empty)
 	// systemCall asks which nodes hold the system stream.
 	systemCall = rpc.Declare[rpc.None, state.SystemInfo]("catalog/system", rpc.Empty, rpc.Encoded(state.EncodeSystemInfo, state.DecodeSystemInfo))
-	// reachedCall is answered once the node's snapshot of the catalog has a version.
+	// reachedCall is answered once the called node's snapshot has reached the given version.
 	reachedCall = rpc.Declare[replication.EntryID, rpc.None]("catalog/reached", rpc.Uvarint, rpc.Empty)
 )
 
@@ -273,7 +273,7 @@ func (c *Catalog) applySystemConfig(config replication.Configuration) error {
 	if err := e.Configure(replication.SystemStream, config); err != nil {
 		return err
 	}
-	if config.Recovered > recovered { // the log may end, and begin, before what this node has heard
+	if config.Recovered > recovered { // the recovered log may cover other entries than this node remembers
 		e.Forget(replication.SystemStream)
 	}
 	if !config.Has(self) || e.Moved(replication.SystemStream) != config.Number {

@@ -9,17 +9,18 @@ import (
 	"github.com/walle-log/walle/engine"
 )
 
-// Try claims the stream d, and passes elected on to the engine.
+// Try claims the stream d. It must pass elected to the engine, which calls elected once a majority knows of the
+// claim.
 type Try func(ctx context.Context, d state.Desc, elected func()) (*engine.Claim, error)
 
-// Claim claims the stream or consumer that has a name at the moment when the claim becomes ready. try
-// claims a given stream; it is called again if the name has moved to another stream
+// Claim claims a stream or consumer by name. It guarantees that the name still refers to the claimed stream when the
+// claim becomes ready. try claims a given stream, and is called again if the name has moved to another stream
 // meanwhile.
 //
 // Claim looks the name up again once a majority of the members knows the claim, not only before. A later change of
-// the name finds the claim there, and waits until this node knows of the change (awaitWriterInformed). An
-// earlier change is seen by the second look-up. So the session never appends under a name that belongs to another
-// stream. try passes elected on to the engine, so that the second look-up costs no time.
+// the name finds the claim there, and waits until this node knows of the change (awaitWriterInformed). An earlier
+// change is seen by the second look-up. So the session never appends under a name that belongs to another stream. try
+// passes elected on to the engine, so that the second look-up costs no time.
 //
 // A claim gives way to a DROP or a RENAME that has marked the stream: see Vacancy.
 func (st *Statements) Claim(ctx context.Context, name state.Ref, mode engine.Mode, try Try) (*engine.Claim, state.Desc, error) {
@@ -42,7 +43,7 @@ func (st *Statements) Claim(ctx context.Context, name state.Ref, mode engine.Mod
 		if d, err = st.awaitRestored(ctx, d); err == nil {
 			d, err = st.catalog.AwaitRecovered(ctx, d)
 		}
-		if engine.KindOf(err) == engine.KindNoStream { // it may have been dropped long ago, and have a successor
+		if engine.KindOf(err) == engine.KindNoStream { // the stream may have been dropped, and its name reused
 			d, ok, err = st.catalog.FindFresh(ctx, name)
 			continue
 		}
@@ -79,7 +80,7 @@ func (st *Statements) Claim(ctx context.Context, name state.Ref, mode engine.Mod
 	return nil, state.Desc{}, name.Named(err)
 }
 
-// giveWay waits for the commit that has marked d, and returns what has the name of d afterwards.
+// giveWay waits for the DROP or RENAME that has marked d, and returns the stream that has d's name afterwards.
 func (st *Statements) giveWay(ctx context.Context, d state.Desc, mode engine.Mode) (state.Desc, bool, error) {
 	if mode != engine.NoWait {
 		if err := st.catalog.Preparations.awaitUnmarked(ctx, d.ID, func() {}); err != nil {
@@ -93,7 +94,7 @@ func (st *Statements) giveWay(ctx context.Context, d state.Desc, mode engine.Mod
 	return now, ok, err
 }
 
-// lookup finds the stream that a name means while a claim begins to serve.
+// lookup finds the stream that a name refers to, in the background while a claim is being established.
 type lookup struct {
 	catalog *Catalog
 	name    state.Ref
@@ -153,7 +154,7 @@ func (st *Statements) tryWhileNamed(ctx context.Context, d state.Desc, try func(
 	return claim, err
 }
 
-// watchName calls cancel when d's name belongs to another stream, or to none.
+// watchName calls cancel when d's name no longer refers to d.
 func (st *Statements) watchName(ctx context.Context, d state.Desc, cancel context.CancelCauseFunc) {
 	for {
 		replaced := st.catalog.Watch()

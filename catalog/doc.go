@@ -2,8 +2,10 @@
 // the streams with their names, options and members, the roles, and the names of other clusters. docs/concepts.md
 // explains these words.
 //
-// The catalog is the fold of the system stream, whose entries are changes. Package catalog/state has the changes and
-// the fold. This package connects them to the engine:
+// The catalog is a replicated state machine. Its log is the system stream, and each entry of that stream is a change,
+// such as the creation of a stream. Every node applies the changes in order. The resulting state is called the fold,
+// and a snapshot is an immutable view of the fold at one entry. Package catalog/state defines the changes and the
+// fold. This package connects them to the engine:
 //
 //	statement.go   Statements checks a request, and makes a change                   start here
 //	draft.go       Draft collects the changes of a transaction instead, and commits them as one
@@ -28,4 +30,6 @@
 //
 // Package catalog/rights decides what roles may do, and server/sim runs whole nodes in simulated time.
 // docs/internals/catalog.md gives the reasons.
+//
+// To test it: go test ./catalog/...
 package catalog

@@ -13,20 +13,30 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Draft keeps the changes of one transaction until package commit takes them. Nothing of them leaves the session's memory before that.
-// state.Draft has the rules. One goroutine owns a Draft.
+// Draft holds the uncommitted catalog changes of one transaction, such as a CREATE TABLE followed by a GRANT. The
+// changes stay in the session's memory, and other sessions cannot see them, until package commit calls Publish. A
+// rollback just discards the Draft.
+//
+// The transaction's own statements must see its changes. So Snapshot returns a view: the node's newest snapshot with
+// the changes applied on top. A Draft takes no locks. Instead, it reapplies the changes whenever the catalog has
+// moved on. If they no longer apply, for example because another session has dropped the table, the transaction fails
+// with an *OvertakenError.
+//
+// state.Draft has the rules for applying the changes. This type adds the parts that wait or use the network. One
+// goroutine owns a Draft.
 type Draft struct {
 	// Statements creates, alters and drops tables and indexes, and changes rights, in the draft instead of the catalog.
 	Statements *Statements
 	// Role is the role of the running statement.
 	Role rights.OID
-	// User has signed in, and must stay a member of those roles until the commit. It is 0 if the draft has no client.
+	// User is the role that has signed in. It must remain a member of the statements' roles until the commit. It is 0
+	// if the draft has no client.
 	User rights.OID
 
 	catalog  *Catalog
-	view     *state.Snapshot     // on the newest catalog that the changes have fitted
-	tried    replication.EntryID // the newest version on which they were tried
-	conflict error               // why they did not fit that one
+	view     *state.Snapshot     // the changes, on top of the newest snapshot to which they applied
+	tried    replication.EntryID // the newest catalog version to which Snapshot has tried to apply them
+	conflict error               // why the changes did not apply to that version, or nil
 }
 
 // NewDraft returns a draft without changes.
@@ -37,7 +47,8 @@ func NewDraft(c *Catalog) *Draft {
 	return d
 }
 
-// Snapshot returns the newest catalog with the changes. After a conflict, it stays at the last one that they fitted.
+// Snapshot returns the newest catalog with the draft's changes applied. After a conflict, it keeps returning the last
+// view in which the changes applied.
 func (d *Draft) Snapshot() *state.Snapshot {
 	if base := d.catalog.Snapshot(); base.Version() != d.tried {
 		var view *state.Snapshot
@@ -55,15 +66,16 @@ func (d *Draft) Snapshot() *state.Snapshot {
 // Changes returns what the transaction has done so far.
 func (d *Draft) Changes() *state.Draft { return d.view.Draft() }
 
-// Reset returns to an earlier result of Snapshot.
+// Reset rolls the draft back to view, which is an earlier result of Snapshot.
 func (d *Draft) Reset(view *state.Snapshot) { d.view, d.tried, d.conflict = view, view.Version(), nil }
 
-// OvertakenError means that another transaction has got in the way of a draft, which has had no effect.
+// OvertakenError means that a draft conflicts with a change that another transaction has committed first. The draft
+// has had no effect.
 type OvertakenError struct{ Cause error }
 
 func (e *OvertakenError) Error() string { return e.Cause.Error() }
 
-// Check returns an *OvertakenError if the changes do not fit the catalog that this node knows.
+// Check returns an *OvertakenError if the draft's changes no longer apply to this node's snapshot.
 func (d *Draft) Check() error {
 	d.Snapshot()
 	if d.conflict != nil {
@@ -72,7 +84,7 @@ func (d *Draft) Check() error {
 	return nil
 }
 
-// overtakenBy returns the error for changes that the fold refuses, although each statement has succeeded.
+// overtakenBy returns the error for a draft that the fold refuses, although each of its statements had succeeded.
 func overtakenBy(refusal error) error {
 	if _, isMarked := refusal.(*state.MarkedError); isMarked || errors.Is(refusal, state.ErrAbandoned) || engine.KindOf(refusal) == engine.KindQuota {
 		return refusal
@@ -80,7 +92,7 @@ func overtakenBy(refusal error) error {
 	return &OvertakenError{refusal}
 }
 
-// Refresh is Snapshot, with every change that had been made on any node when the call began.
+// Refresh is like Snapshot, but first catches up with every change that was made on any node before the call.
 func (d *Draft) Refresh(ctx context.Context) (*state.Snapshot, error) {
 	if _, err := d.catalog.Refresh(ctx); err != nil {
 		return nil, err
@@ -112,7 +124,7 @@ func (d *Draft) Add(ctx context.Context, ch state.Change) (state.Outcome, error)
 	}
 }
 
-// create is Statements.create.
+// create implements Statements.create for a draft.
 func (d *Draft) create(ctx context.Context, name state.Ref, req state.CreateRequest) (_ state.Desc, existed bool, _ error) {
 	view, err := d.Refresh(ctx)
 	if err != nil {
@@ -129,7 +141,7 @@ func (d *Draft) create(ctx context.Context, name state.Ref, req state.CreateRequ
 	return out.Desc, false, err
 }
 
-// change is Statements.change.
+// change implements Statements.change for a draft.
 func (d *Draft) change(ctx context.Context, op string, name state.Ref, guard Guard, of func(state.Desc) state.Change) (state.Desc, error) {
 	view, err := d.Refresh(ctx)
 	if err != nil {
@@ -149,7 +161,7 @@ func (d *Draft) change(ctx context.Context, op string, name state.Ref, guard Gua
 	return out.Desc, name.Named(err)
 }
 
-// changeRights is Statements.ChangeRights.
+// changeRights implements Statements.ChangeRights for a draft.
 func (d *Draft) changeRights(ctx context.Context, by rights.OID, edit func(*rights.Edit) error) error {
 	view, err := d.Refresh(ctx)
 	if err != nil {
@@ -162,18 +174,20 @@ func (d *Draft) changeRights(ctx context.Context, by rights.OID, edit func(*righ
 	return err
 }
 
-// Committed is what Publish has done.
+// Committed is the result of Publish.
 type Committed struct {
 	// Tables has the tables that exist afterwards, by the ids that they had in the draft.
 	Tables map[replication.StreamID]state.Desc
 	// Unheard has the nodes that may not know of changed rights yet.
 	Unheard UnheardNodes
-	// Lost and Redefined are the *UnheardError of a table that has lost its name, and of one with other columns, or nil.
+	// Lost is the *UnheardError for a table that was dropped or renamed, or nil. Redefined is the same for a table
+	// whose columns have changed.
 	Lost, Redefined error
 }
 
-// Publish makes the changes in one entry, and waits until the writers of their tables respect them. The arguments are those
-// of state.Draft.Entry. After an error, nothing has changed unless it is of KindUnknown.
+// Publish commits the draft's changes in one entry, and waits until the writers of the changed tables know of them.
+// The arguments are those of state.Draft.Entry. After an error nothing has changed, unless the error is of
+// KindUnknown.
 func (d *Draft) Publish(ctx context.Context, commit state.CommitID, nameless map[replication.StreamID]replication.StreamID) (Committed, error) {
 	c, st, changes := d.catalog, d.catalog.Statements, d.Changes()
 	ctx, cancel := c.bounded(ctx)
@@ -253,7 +267,7 @@ func (c *Catalog) checkSize(entry state.Change) error {
 	return nil
 }
 
-// forTables calls do for all tables, many at a time.
+// forTables calls do for each table, concurrently.
 func forTables(tables []state.DraftTable, do func(int, state.DraftTable)) {
 	var running errgroup.Group
 	running.SetLimit(logsAtOnce)
@@ -263,8 +277,8 @@ func forTables(tables []state.DraftTable, do func(int, state.DraftTable)) {
 			return nil
 		})
 	}
-	_ = running.Wait() // none of them fails
+	_ = running.Wait() // the goroutines return no errors
 }
 
-// IsOvertaken reports whether err has an *OvertakenError.
+// IsOvertaken reports whether err's chain contains an *OvertakenError.
 func IsOvertaken(err error) bool { return errors.As(err, new(*OvertakenError)) }

@@ -11,15 +11,15 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// watchLease notes which nodes hold a lease of a stream, and must be called before the stream is dropped. The returned
-// function is called after awaitWriterInformed. It waits until those nodes have heard of the drop, or their leases
-// have expired. Otherwise:
+// watchLease notes which nodes hold a lease of a stream, and must be called before the stream is dropped. Call the
+// returned function after awaitWriterInformed. That function waits until those nodes have heard of the drop, or their
+// leases have expired. Otherwise:
 //
 //  1. The writer on A is cut off. B and C delete their replicas, and with them the record of its lease.
 //  2. Nothing can be appended any more, so DROP returns.
 //  3. Reads on A still rely on the lease, and return the stream's rows without a warning.
 //
-// Reads rely on no lease for longer than engine.MaxLeaseWait, so the wait ends then, even if ctx allows more.
+// No read relies on a lease for longer than engine.MaxLeaseWait, so the wait ends then, even if ctx allows more.
 func (st *Statements) watchLease(ctx context.Context, d state.Desc) (await func() error) {
 	if d.Name == "" || d.Consumer != nil { // no statement reads it
 		return func() error { return nil }

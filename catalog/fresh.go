@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Refresh returns a snapshot with every change that had been made on any node when the
-// call began.
+// Refresh returns a snapshot that includes every change made on any node before the call. Unlike Snapshot, it needs a
+// majority of the system stream's members.
 func (c *Catalog) Refresh(ctx context.Context) (*state.Snapshot, error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
@@ -26,21 +26,22 @@ func (c *Catalog) Refresh(ctx context.Context) (*state.Snapshot, error) {
 	return c.freshAfterRecovery(ctx)
 }
 
-// refreshEvery is how often a node makes sure that it follows the catalog.
+// refreshEvery is how often a node checks that its catalog is up to date.
 const refreshEvery = 5 * time.Second
 
-// keepFresh refreshes the catalog until ctx ends. A replica that has missed a change of the system stream's members hears
-// nothing from the writer, and the scan that follows it asks the others only twice a minute.
+// keepFresh refreshes the catalog periodically until ctx ends. That is needed because a replica that has missed a
+// change of the system stream's members hears nothing from the writer, and the updater's scan asks the other members
+// only twice a minute.
 func (c *Catalog) keepFresh(ctx context.Context) {
 	for backoff.Sleep(ctx, refreshEvery) {
-		_, _ = c.Refresh(ctx) // the next one makes up for it
+		_, _ = c.Refresh(ctx) // after a failure, the next round tries again
 		c.writer.keepPace(ctx, c.cfg.Engine.Patience.For(c.cfg.Lease))
 	}
 }
 
-// freshAfterRecovery is for a running node that has heard of a recovery of the catalog. If the recovery has undone
-// changes that the node has applied, the node's snapshot has a high version but never shows the recovery. The node
-// then ends, and rereads the catalog at its next start.
+// freshAfterRecovery continues Refresh on a running node that has heard of a recovery of the catalog. If the recovery
+// has undone changes that the node has applied, the node's snapshot has a high version but will never show the
+// recovery. The node then stops, and rereads the catalog at its next start.
 func (c *Catalog) freshAfterRecovery(ctx context.Context) (*state.Snapshot, error) {
 	recovered := c.cfg.Engine.Recovered(replication.SystemStream)
 	s, err := c.fresh(ctx)
@@ -77,7 +78,7 @@ func (c *Catalog) fresh(ctx context.Context) (*state.Snapshot, error) {
 	return c.waitVersion(ctx, point)
 }
 
-// followDelay is how long to wait for a committed change to reach this node by itself.
+// followDelay is how long to wait for a committed change to reach this node, before fetching it from another member.
 const followDelay = 50 * time.Millisecond
 
 // waitVersion waits for a snapshot of version v or later; v must be committed.
@@ -99,22 +100,22 @@ func (c *Catalog) waitVersion(ctx context.Context, v replication.EntryID) (*stat
 	}
 }
 
-// followAnew makes the updater start a new scan, which reads entries that the replica here
-// lacks from another member. The replica may not hear of a change: the link to the system
-// stream's writer can be cut while both nodes can reach the third.
+// followAnew makes the updater restart its scan. The new scan fetches the entries that this node's replica lacks from
+// another member. The replica may have missed a change, because the link to the system stream's writer can be cut
+// while both nodes still reach a third one.
 func (c *Catalog) followAnew() {
 	if s := c.scan.Load(); s != nil && !time.Now().Before(*s.may.Load()) {
 		s.end()
 	}
 }
 
-// Stream finds a stream by its name. It uses the node's Snapshot, and a fresh one only if
-// the name is not there. It waits until the node has caught up.
+// Stream finds a stream by its name. It looks in the node's Snapshot first, and refreshes the catalog only if the
+// name is not there. After a start, it waits until the node has caught up.
 func (c *Catalog) Stream(ctx context.Context, name string) (d state.Desc, ok bool, err error) {
 	return c.Find(ctx, state.Ref{Name: name})
 }
 
-// Find is Stream for a stream or a consumer.
+// Find is like Stream, but finds either a stream or a consumer.
 func (c *Catalog) Find(ctx context.Context, r state.Ref) (d state.Desc, ok bool, err error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
@@ -127,13 +128,12 @@ func (c *Catalog) Find(ctx context.Context, r state.Ref) (d state.Desc, ok bool,
 	return c.FindFresh(ctx, r)
 }
 
-// Fresh finds a stream by its name, in a snapshot with every change that had been made on
-// any node when the call began.
+// Fresh finds a stream by its name, in a snapshot that includes every change made on any node before the call.
 func (c *Catalog) Fresh(ctx context.Context, name string) (d state.Desc, ok bool, err error) {
 	return c.FindFresh(ctx, state.Ref{Name: name})
 }
 
-// FindFresh is Fresh for a stream or a consumer.
+// FindFresh is like Fresh, but finds either a stream or a consumer.
 func (c *Catalog) FindFresh(ctx context.Context, r state.Ref) (d state.Desc, ok bool, err error) {
 	s, err := c.Refresh(ctx)
 	if err != nil {

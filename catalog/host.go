@@ -7,8 +7,8 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 )
 
-// host applies d, a stream of s, on this node: it passes the configuration to the engine, and creates a replica if the
-// node is a member. Package control/mover handles the replicas of former members.
+// host makes this node's engine match d, which is a stream of s. It passes the stream's configuration to the engine,
+// and creates a replica if the node is a member. Package control/mover handles the replicas of former members.
 func (c *Catalog) host(s *state.Snapshot, d state.Desc) error {
 	e, self := c.cfg.Engine, c.cfg.Self.ID
 	if d.Recovery.Voids(self) {
@@ -27,7 +27,7 @@ func (c *Catalog) host(s *state.Snapshot, d state.Desc) error {
 	if !d.Config.Has(self) {
 		return nil
 	}
-	if d.Consumer != nil { // retention may wait for its next acknowledgement
+	if d.Consumer != nil { // freeing disk space may depend on the consumer's next acknowledgement
 		e.UseReserve(d.ID)
 	}
 	if d.Archived != nil && slices.Contains(d.Recovery.Survivors, self) {

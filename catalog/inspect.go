@@ -8,9 +8,8 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// Inspect returns the catalog as far as a data directory has it. It is for tools that read
-// the directory while no node runs on it. If there is an error, the snapshot may be
-// outdated.
+// Inspect returns the newest catalog that can be read from a data directory. It is for tools that read the directory
+// while no node runs on it. With an error it still returns a snapshot, which may be outdated.
 func Inspect(meta Meta, storage node.Storage, founders []state.Node) (*state.Snapshot, error) {
 	f, err := (&Catalog{cfg: Config{Meta: meta, Founders: founders}}).load()
 	if err != nil {

@@ -16,11 +16,12 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// installSnapshot continues from the catalog that another node has saved, because the next entries of the
-// system stream were trimmed: this node is new, or was absent for long. first is the lowest entry that
-// is left.
+// installSnapshot replaces the fold with the catalog that another node has saved. That is needed when the next
+// entries of the system stream have been trimmed, because this node is new or was absent for a long time. first is
+// the lowest entry that is left.
 //
-// The node then catches up as after a start. So it makes no replica that only this saved catalog lists.
+// The node then catches up as it does after a start. So it creates no replica for a stream that was dropped after the
+// other node saved its catalog.
 func (u *updater) installSnapshot(ctx context.Context, first replication.EntryID) error {
 	c := u.catalog
 	f, err := u.fetch(ctx, first)
@@ -60,20 +61,21 @@ func (u *updater) fetch(ctx context.Context, least replication.EntryID) (*state.
 	return nil, failed
 }
 
-// partMax is how much of a saved catalog one answer has, so that it does not hold up other calls for long.
+// partMax is the most bytes of a saved catalog in one answer. The limit keeps a fetch from holding up other calls for
+// long.
 const partMax = 256 << 10
 
-// savedCatalog is a saved catalog, or its beginning.
+// savedCatalog is a saved catalog, or a prefix of one.
 type savedCatalog struct {
 	bytes []byte
-	sum   uint64 // of the whole
+	sum   uint64 // the checksum of the whole catalog
 }
 
 // fetchCall asks for the part of a node's saved catalog that begins at an offset.
 var fetchCall = rpc.Declare[uint64, catalogPart]("catalog/fetch", rpc.Uvarint, codeCatalogPart)
 
 type catalogPart struct {
-	Sum, Size uint64 // of the whole catalog
+	Sum, Size uint64 // the checksum and the size of the whole catalog
 	Bytes     []byte
 }
 
@@ -84,11 +86,11 @@ func codeCatalogPart(c *rpc.Coder, p *catalogPart) {
 }
 
 // fetchFrom returns the saved catalog of a node, which sends it in parts. After a broken connection, the next call
-// continues with the missing ones.
+// continues with the missing parts.
 func (u *updater) fetchFrom(ctx context.Context, n replication.NodeID) (*state.Fold, error) {
 	for {
 		part, err := u.fetchPart(ctx, n, len(u.fetched.bytes))
-		if engine.KindOf(err) == engine.KindInvalid { // the node has a shorter one
+		if engine.KindOf(err) == engine.KindInvalid { // the node has saved a shorter catalog meanwhile
 			u.fetched = savedCatalog{}
 		}
 		if err != nil {
@@ -98,7 +100,7 @@ func (u *updater) fetchFrom(ctx context.Context, n replication.NodeID) (*state.F
 		if len(part.Bytes) == 0 {
 			return nil, state.ErrMalformed
 		}
-		if len(u.fetched.bytes) > 0 && sum != u.fetched.sum { // the node has another one
+		if len(u.fetched.bytes) > 0 && sum != u.fetched.sum { // the node has saved another catalog meanwhile
 			u.fetched = savedCatalog{}
 			continue
 		}
@@ -127,8 +129,8 @@ func (u *updater) fetchPart(ctx context.Context, n replication.NodeID, from int)
 	return part, engine.FromPeer(err)
 }
 
-// offer is the saved catalog that other nodes are fetching from this one. It stays the same when a newer one is saved.
-// Otherwise a fetch that takes longer than the time between two saves would never end.
+// offer is the saved catalog that other nodes are fetching from this node. It is kept in memory, and stays the same
+// when a newer catalog is saved. Otherwise a fetch that takes longer than the time between two saves would never end.
 type offer struct {
 	meta Meta
 
@@ -137,10 +139,10 @@ type offer struct {
 	expiry  *time.Timer // frees catalog; nil before the first request
 }
 
-// offerTime is how long an offer lasts after a request.
+// offerTime is how long an offer stays in memory after the last request.
 const offerTime = time.Minute
 
-// get returns the catalog for a fetch that begins, or for one that continues.
+// get returns the offered catalog. If a new fetch begins, get first replaces the offer with the catalog on disk.
 func (o *offer) get(begins bool) (savedCatalog, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

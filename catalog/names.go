@@ -15,13 +15,15 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Names makes fresh look-ups for the statements that use a stream or a consumer, and do not change the catalog. For an
-// independent stream it asks the stream's members, and for all other names the catalog. Any goroutine may call it.
+// Names looks up names for the statements that use a stream or a consumer without changing the catalog, and makes
+// sure that the result is up to date. For most names that takes a refresh of the catalog. An independent stream must
+// keep working while the catalog is unreachable, so for such a stream Names asks the stream's own members instead. It
+// is safe for concurrent use.
 type Names struct{ catalog *Catalog }
 
 const (
-	// membersFirst is how long only the members are asked. After that the catalog is asked as well: it may be the
-	// members that are far away or cut off.
+	// membersFirst is how long a look-up waits for the stream's members before it asks the catalog as well. The
+	// members may be far away or cut off, while the catalog is not.
 	membersFirst = 250 * time.Millisecond
 	// logsAtOnce is how many logs one look-up asks about at a time.
 	logsAtOnce = 64
@@ -39,19 +41,19 @@ func (n Names) Find(ctx context.Context, name state.Ref) (d state.Desc, ok bool,
 	return d, ok, nil
 }
 
-// Stream is Find for a stream.
+// Stream is like Find, for the name of a stream.
 func (n Names) Stream(ctx context.Context, name string) (d state.Desc, ok bool, err error) {
 	return n.Find(ctx, state.Ref{Name: name})
 }
 
-// Confirm returns a snapshot with every change of some names, and of their definitions, that had succeeded on any node
-// when the call began. Unlike that of Catalog.Refresh, it may be old in all other respects, including the
-// members of roles.
+// Confirm returns a snapshot that is up to date for the given names: it includes every change of those names, and of
+// their definitions, that succeeded on any node before the call. Unlike the result of Catalog.Refresh, the snapshot
+// may be old in all other respects, including the members of roles.
 func (n Names) Confirm(ctx context.Context, names ...state.Ref) (*state.Snapshot, error) {
 	return n.confirm(ctx, func(s *state.Snapshot) ([]state.Desc, bool) { return s.Witnesses(names...) })
 }
 
-// ConfirmLog is Confirm for the stream or the consumer with an id.
+// ConfirmLog is like Confirm, but takes the id of a stream or a consumer.
 func (n Names) ConfirmLog(ctx context.Context, log replication.StreamID) (*state.Snapshot, error) {
 	return n.confirm(ctx, func(s *state.Snapshot) ([]state.Desc, bool) {
 		d, _ := s.StreamByID(log) // the name of a missing log is empty, and has no witnesses
@@ -88,7 +90,7 @@ func (n Names) confirm(ctx context.Context, witnesses func(*state.Snapshot) ([]s
 		fresh, err := n.catalog.Refresh(ctx)
 		answers <- confirmation{fresh, err}
 	}()
-	var failed error // that of the catalog, which has the last word
+	var failed error // the catalog's error, which is the one to report
 	for range 2 {
 		switch answer := <-answers; answer.err {
 		case nil:
@@ -101,7 +103,8 @@ func (n Names) confirm(ctx context.Context, witnesses func(*state.Snapshot) ([]s
 	return nil, withoutMembers(failed)
 }
 
-// withoutMembers adds to the catalog's error, if there is one, that the members were asked in vain too.
+// withoutMembers adds a detail to an error of the catalog, saying that the stream's members were also asked without
+// success. It returns nil if err is nil.
 func withoutMembers(err error) error {
 	failed, ok := errors.AsType[*engine.Error](err)
 	if !ok || failed.Kind != engine.KindNoQuorum {
@@ -127,7 +130,8 @@ func (n Names) reliableSnapshot() (*state.Snapshot, bool) {
 	}
 }
 
-// unchangedCall asks a member of an independent log whether it knows no more of that log than the caller does.
+// unchangedCall asks a member of an independent stream or consumer whether the caller's catalog is up to date for
+// that log, as far as the member knows.
 var unchangedCall = rpc.Declare[unchangedRequest, bool]("catalog/unchanged", codeUnchangedRequest, rpc.Flag)
 
 // unchangedRequest is what the caller's catalog says about a log.
@@ -168,7 +172,8 @@ func (n Names) askMembers(ctx context.Context, s *state.Snapshot, logs []state.D
 	return asking.Wait()
 }
 
-// isUnchanged answers unchangedCall. The asking node's members must be the newest that this node knows, or else:
+// isUnchanged answers unchangedCall. The answer is no if this node knows a newer configuration of the log than the
+// caller does. Otherwise:
 //
 //  1. The stream moves from A, B and C to D, E and F. A node that is cut off from the catalog misses that.
 //  2. The stream is renamed, which waits only for D, E and F.
@@ -181,12 +186,12 @@ func (n Names) isUnchanged(_ context.Context, req unchangedRequest) bool {
 	moved := n.catalog.cfg.Engine.Moved(log) > req.Config
 	s, reliable := n.reliableSnapshot()
 	if d, _ := s.StreamByID(log); req.Access != nil && s.Version() > version && accessDigest(d) != *req.Access {
-		return false // or a node that has missed a REVOKE would begin a new claim with the old grants
+		return false // otherwise a node that missed a REVOKE would begin a new claim with the old grants
 	}
 	return reliable && s.Lineage() == lineage && !moved && !s.ChangedSince(log, version)
 }
 
-// accessDigest sums up the owner and the grants of a log.
+// accessDigest returns a hash of the owner and the grants of a log.
 func accessDigest(d state.Desc) uint64 {
 	h := fnv.New64a()
 	fmt.Fprint(h, d.Access)

@@ -9,8 +9,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// ProgressOf returns where a consumer stands, with every acknowledgement that was answered before the call. It takes
-// restarts and recoveries from this node's Snapshot.
+// ProgressOf returns a consumer's position, including every acknowledgement that was answered before the call. It
+// relies on this node's Snapshot for restarts of the consumer and for recoveries.
 func (c *Catalog) ProgressOf(ctx context.Context, d state.Desc) (state.Progress, error) {
 	starting, cancel := c.bounded(ctx)
 	defer cancel()
@@ -27,7 +27,7 @@ func (c *Catalog) ProgressOf(ctx context.Context, d state.Desc) (state.Progress,
 		if p, err = c.ProgressAt(ctx, d, last); err == nil {
 			return p, nil
 		}
-		if engine.KindOf(err) == engine.KindTrimmed { // the reader has gone on meanwhile
+		if engine.KindOf(err) == engine.KindTrimmed { // the reader has appended and trimmed meanwhile, so try again
 			err = nil
 		}
 	}
@@ -54,7 +54,7 @@ func (c *Catalog) ProgressAt(ctx context.Context, d state.Desc, last replication
 	return p, err
 }
 
-// KnownProgress is like ProgressOf, but asks no other node, and may be behind. ok is false unless this node has a
+// KnownProgress is like ProgressOf, but asks no other node, and may be behind. ok is false if this node has no
 // replica of the consumer's log.
 func (c *Catalog) KnownProgress(ctx context.Context, d state.Desc) (p state.Progress, ok bool) {
 	b, hosted := c.cfg.Engine.Known(d.ID)

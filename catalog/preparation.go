@@ -12,21 +12,24 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Preparations writes the entries of prepared commits (state/prepared.go), and sees to it that each of them ends. Any
-// goroutine may call it.
+// Preparations writes the entries of prepared commits, and makes sure that each such commit ends. A commit is
+// prepared if it has to put something into the catalog before the entry that publishes it: see state/prepared.go.
+// Preparations is safe for concurrent use.
 //
-// A commit that does not run any more is an orphan. Its own node knows that from the list of running commits, which covers
-// an error, a cancel, a restart, and an entry that arrives after its commit has given up. The other nodes assume it when
-// that node does not answer. They may be wrong, which costs the commit an attempt.
+// A prepared commit that is no longer running is an orphan, and has to be abandoned. The commit's own node recognizes
+// an orphan because it is missing from the list of running commits. That covers an error, a cancel, a restart, and an
+// entry that arrives after its commit has given up. The other nodes assume that a commit is an orphan when its node
+// does not answer. If they are wrong, the commit only loses one attempt.
 type Preparations struct {
 	catalog *Catalog
 	running sync.Map // the state.CommitID of each Preparation that has not ended
 }
 
 const (
-	// orphanAfter is how long the node of a commit may be silent. It also limits each try to abandon a commit.
+	// orphanAfter is how long a commit's node may be silent before other nodes abandon the commit. It also limits
+	// each attempt to abandon a commit.
 	orphanAfter = 3 * time.Second
-	// orphanPoll is the pause between two looks at the prepared commits, while there are any.
+	// orphanPoll is the pause between two checks of the prepared commits, while there are any.
 	orphanPoll = 500 * time.Millisecond
 )
 
@@ -39,11 +42,12 @@ type Preparation struct {
 // Begin returns a Preparation that has written nothing yet.
 func (ps *Preparations) Begin() *Preparation { return &Preparation{all: ps} }
 
-// Commit is for the entry that publishes the commit. It is 0 if nothing was prepared.
+// Commit returns the id to put into the entry that publishes the commit. It is 0 if nothing was prepared.
 func (p *Preparation) Commit() state.CommitID { return p.commit }
 
-// Prepare creates nameless tables, which it returns in their order, and marks streams. It waits while another commit has
-// marked one of them. If one has been redefined, the error is an *OvertakenError.
+// Prepare creates the commit's new tables without names, so that they are invisible, and returns them in the order
+// given. It also marks the existing streams that the commit will change (see state.Mark), and waits while another
+// commit has marked one of them. If one of those streams has been redefined, the error is an *OvertakenError.
 func (p *Preparation) Prepare(ctx context.Context, tables []state.StreamCreated, marks []state.Marking) (nameless []state.Desc, _ error) {
 	c := p.all.catalog
 	ctx, cancel := c.bounded(ctx)
@@ -66,13 +70,14 @@ func (p *Preparation) Prepare(ctx context.Context, tables []state.StreamCreated,
 	return nameless, err
 }
 
-// EnforceTrial writes state.TrialEnforced.
+// EnforceTrial proposes a state.TrialEnforced for the commit.
 func (p *Preparation) EnforceTrial(ctx context.Context) error {
 	_, err := p.propose(ctx, &state.TrialEnforced{Commit: p.commit})
 	return err
 }
 
-// propose never reports an unknown outcome, because the commit is going to be abandoned after any error.
+// propose proposes a step of the commit. It never reports an unknown outcome, because the commit is abandoned after
+// any error.
 func (p *Preparation) propose(ctx context.Context, ch state.Change) (state.Outcome, error) {
 	c := p.all.catalog
 	out, err := c.Propose(ctx, "change", ch)
@@ -92,13 +97,14 @@ func (p *Preparation) propose(ctx context.Context, ch state.Change) (state.Outco
 	return out, told
 }
 
-// IsAbandoned reports whether this node knows that a commit which it has prepared, and not published, has ended.
+// IsAbandoned reports whether this node knows that the prepared commit has been abandoned. The result is meaningful
+// only if the caller has not published the commit.
 func (p *Preparation) IsAbandoned() bool {
 	return p.commit != 0 && !p.all.catalog.Snapshot().IsPrepared(p.commit)
 }
 
-// End abandons the commit unless it is published. It tries that once by itself, so that the session's next statement need
-// not wait, and leaves the rest to abandonOrphans.
+// End abandons the commit unless it has been published. End makes one attempt itself, so that the session's next
+// statement need not wait. If that attempt fails, abandonOrphans finishes the job.
 func (p *Preparation) End(ctx context.Context) {
 	if p.commit != 0 && !p.IsAbandoned() {
 		_ = p.all.Abandon(context.WithoutCancel(ctx), p.commit)
@@ -106,10 +112,10 @@ func (p *Preparation) End(ctx context.Context) {
 	p.all.running.Delete(p.commit)
 }
 
-// Abandon tries once to end a commit of any node.
+// Abandon tries once to abandon a prepared commit, which may belong to another node.
 //
-// It asks for a fresh catalog first. Otherwise a node without a majority could leave the entry in its own replica of the
-// system stream. A recovery from that replica would then drop tables that the majority has published.
+// It asks for a fresh catalog first. Otherwise a node without a majority could leave the entry in its own replica of
+// the system stream. A recovery from that replica would then drop tables that the majority has published.
 func (ps *Preparations) Abandon(ctx context.Context, commit state.CommitID) error {
 	c := ps.catalog
 	ctx, cancel := c.cfg.Engine.Patience.WithTimeoutCause(ctx, orphanAfter, errTimeout)
@@ -121,7 +127,7 @@ func (ps *Preparations) Abandon(ctx context.Context, commit state.CommitID) erro
 	if out, err := c.Propose(ctx, "change", &state.CommitAbandoned{Commit: commit}); out.Err == nil {
 		return err
 	}
-	return nil // it has ended first
+	return nil // the commit had already ended
 }
 
 // AwaitUnmarked waits until no commit has marked a stream. A validation may take long, so the wait counts as progress for
@@ -130,7 +136,8 @@ func (ps *Preparations) AwaitUnmarked(ctx context.Context, id replication.Stream
 	return ps.awaitUnmarked(ctx, id, func() { progress.Report(ctx) })
 }
 
-// awaitUnmarked calls answered whenever the catalog has sent an entry, or answered a refresh.
+// awaitUnmarked implements AwaitUnmarked. It calls answered whenever an entry of the catalog arrives or a refresh
+// succeeds.
 func (ps *Preparations) awaitUnmarked(ctx context.Context, id replication.StreamID, answered func()) error {
 	c := ps.catalog
 	for {
@@ -151,7 +158,7 @@ func (ps *Preparations) awaitUnmarked(ctx context.Context, id replication.Stream
 	}
 }
 
-// abandonOrphans runs until ctx ends.
+// abandonOrphans abandons the prepared commits that are no longer running, until ctx ends.
 func (ps *Preparations) abandonOrphans(ctx context.Context) {
 	c := ps.catalog
 	if c.awaitCaughtUp(ctx) != nil {
@@ -199,7 +206,9 @@ func (ps *Preparations) review(ctx context.Context, heard map[state.CommitID]tim
 	return next
 }
 
-// examine asks the node of a commit, through other nodes if need be. last is zero for a commit that is seen for the first time.
+// examine decides whether a commit is an orphan. It asks the commit's node, through other nodes if necessary. last is
+// when that node last answered, or zero for a commit that is seen for the first time. heard is the next value of
+// last.
 func (ps *Preparations) examine(ctx context.Context, p state.Preparation, last time.Time) (heard time.Time, isOrphan bool) {
 	c := ps.catalog
 	if p.Node == c.cfg.Self.ID {

@@ -8,13 +8,13 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Presence remembers since when nodes are absent, so that statements and the planner place no replicas on them. Any
-// goroutine may call it.
+// Presence tracks which nodes are absent and for how long, so that statements and the planner place no replicas on
+// them. It is safe for concurrent use.
 type Presence struct {
 	cfg *Config
 
 	mu     sync.Mutex                       // guards what follows
-	absent map[replication.NodeID]time.Time // since when a node is not connected
+	absent map[replication.NodeID]time.Time // when each absent node was first seen to be disconnected
 	// small is when the cluster last had fewer than five nodes, or when this node started. It is zero once the system
 	// stream has had five replicas.
 	small time.Time
@@ -39,7 +39,7 @@ func (p *Presence) Update(s *state.Snapshot) {
 	}
 }
 
-// View returns what this node knows of the others, except for the sizes of their replicas.
+// View returns what this node knows of the other nodes, without the sizes of their replicas.
 func (p *Presence) View() state.View {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -14,10 +14,12 @@ type question[Request any] struct {
 	here    func(context.Context, Request) bool // answers for this node
 }
 
-// quorum reports whether some nodes are enough, like replication.Configuration.Majority.
+// quorum reports whether the nodes for which includes returns true are enough, like
+// replication.Configuration.Majority.
 type quorum func(includes func(replication.NodeID) bool) bool
 
-// ask asks some nodes at once, and reports whether enough of them say yes. It returns as soon as that is decided.
+// ask asks the given nodes concurrently, and reports whether enough of them say yes. It returns as soon as that is
+// decided.
 func (q question[Request]) ask(ctx context.Context, cfg *Config, nodes []replication.NodeID, enough quorum) bool {
 	ctx, cancel := context.WithTimeout(ctx, cfg.Engine.Patience.For(callTimeout))
 	defer cancel()

@@ -29,7 +29,7 @@ func (q *Queue) add(id replication.StreamID) {
 	q.streams[id] = true
 	select {
 	case q.filled <- struct{}{}:
-	default: // the signal is pending already
+	default: // a signal is already pending
 	}
 }
 

@@ -13,31 +13,32 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// If a majority of the nodes with the catalog is lost for good, no change can be made, not even the one
-// that would replace these nodes. So an operator decides, with "walle recover" on a stopped node, that
-// this node's copy counts. That leaves a record on its disk. At its next start the node is the only
-// member of the system stream, and its first change tells the others.
+// If a majority of the nodes with the catalog is lost for good, no change can be made, not even the one that would
+// replace those nodes. So an operator runs "walle recover" on a stopped node, to declare that this node's copy of the
+// catalog is the valid one. The command leaves a record on the node's disk. At its next start, the node is the only
+// member of the system stream, and its first change tells the other nodes of the recovery.
 
-// metaLoss is the record of a decision that is not in the catalog yet: JSON, a loss; empty afterwards.
+// metaLoss names the record that "walle recover" leaves on disk. It holds a loss as JSON, and is emptied once the
+// catalog has the recovery.
 const metaLoss = "recovery"
 
 type loss struct {
-	Request  state.RequestID // of the change, so that it counts once
+	Request  state.RequestID // identifies the change, so that it is applied only once
 	System   replication.ConfigNumber
 	Lost     []replication.NodeID
 	Joined   []state.Node
 	Archives []state.Location `json:",omitempty"`
 }
 
-// Disk is the data directory of a node that does not run.
+// Disk is the data directory of a stopped node.
 type Disk interface {
 	Meta
 	node.Storage
 }
 
-// Recover records on a data directory that its node, self, goes on without the lost nodes, which must never run again.
-// No node may be running on the directory, and s is the catalog that it holds. joined are the remaining nodes that s
-// does not know, and archives are the locations to which the archive has moved since s.
+// Recover records in a data directory that its node, self, is to continue without the lost nodes. The lost nodes must
+// never run again, and no node may be running on the directory. s is the catalog that the directory holds. joined are
+// the remaining nodes that s does not know, and archives are the locations to which the archive has moved since s.
 func Recover(
 	s *state.Snapshot, disk Disk, self replication.NodeID, lost []replication.NodeID, joined []state.Node, random uint64, archives ...state.Location,
 ) error {
@@ -55,12 +56,12 @@ func Recover(
 	return disk.SetMeta(metaLoss, text)
 }
 
-// alone is the configuration of the system stream with which node self goes on.
+// alone returns the configuration in which node self is the only member of the system stream.
 func (l loss) alone(self replication.NodeID) replication.Configuration {
 	return replication.Configuration{Number: l.System, Members: []replication.NodeID{self}, Recovered: l.System}
 }
 
-// lossAt returns the decision on a node's disk; System is 0 if there is none.
+// lossAt returns the record that "walle recover" has left on a node's disk. l.System is 0 if there is none.
 func lossAt(meta Meta) (l loss, err error) {
 	text, ok, err := meta.Meta(metaLoss)
 	if err == nil && ok && len(text) > 0 {
@@ -72,8 +73,8 @@ func lossAt(meta Meta) (l loss, err error) {
 	return l, nil
 }
 
-// tellLoss writes the decision on this node's disk into the catalog, if it is not there yet. Until then
-// nothing else may change, because numbers could be given out twice.
+// tellLoss writes the recovery that is recorded on this node's disk into the catalog, unless the catalog already has
+// it. No other change may be made before that, because ids could be issued twice.
 func (u *updater) tellLoss(ctx context.Context) error {
 	if u.lost.System <= u.fold.Now().System().Number {
 		return nil

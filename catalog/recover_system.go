@@ -11,11 +11,11 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// A recovered node is the only member of the system stream, so no other can give it entries. Its saved catalog may
-// include entries that its replica lacks, because it has read them from other members. Its log then has to begin after the
-// saved catalog, from which the other nodes continue (install.go).
+// After a recovery, the node is the only member of the system stream, so no other node can send it entries. Its saved
+// catalog may include entries that its replica lacks, because the node has read them from other members. In that case
+// its log has to begin after the saved catalog, and the other nodes fetch that saved catalog (install.go).
 
-// prepareSystem makes a node's replica of the system stream fit to go on alone, in config.
+// prepareSystem rewrites a node's replica of the system stream so that it can continue as the only member, in config.
 func prepareSystem(s *state.Snapshot, disk Disk, self replication.NodeID, config replication.Configuration) error {
 	saved, err := savedPosition(disk)
 	if err != nil {
@@ -29,7 +29,8 @@ func prepareSystem(s *state.Snapshot, disk Disk, self replication.NodeID, config
 	member := s.System().Has(self) && !s.VoidsSystem(state)
 	write := replication.Write{Stream: replication.SystemStream, Seq: 1, Below: saved.ID + 1, Commit: max(log.Commit, saved.ID), State: &state}
 	switch gaps := state.Gaps; {
-	case !member || !reaches(disk, log, saved): // if it was a member once, the saved catalog includes what its copy had committed
+	// If the node was once a member, the saved catalog covers its replica's committed entries.
+	case !member || !reaches(disk, log, saved):
 		state = replication.State{Config: config, Promised: 1, Released: true, History: replication.History(nil).Extend(1, saved.ID+1)}
 		write.Truncate, write.Above, write.Commit = true, saved.ID, saved.ID
 	case len(gaps) == 0:
@@ -116,12 +117,12 @@ func savedPosition(meta Meta) (replication.Position, error) {
 	return f.Position(), nil
 }
 
-// reaches reports whether a replica of the system stream has come as far as a committed entry.
+// reaches reports whether a replica of the system stream extends to the committed entry p.
 func reaches(storage node.Storage, log replication.Loaded, p replication.Position) bool {
 	if log.Commit >= p.ID || slices.ContainsFunc(log.State.Gaps, func(g replication.Gap) bool { return g.Hi >= p.ID }) {
 		return true
 	}
 	scan := storage.Scan(node.ScanRequest{Stream: replication.SystemStream, From: p.ID, To: p.ID, NoData: true})
 	defer scan.Close()
-	return scan.Next() && (scan.Entry().Chain == p.Chain || p.Chain == 0) // an older release has saved no chain
+	return scan.Next() && (scan.Entry().Chain == p.Chain || p.Chain == 0) // older releases saved no chain
 }

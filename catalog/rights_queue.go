@@ -7,11 +7,14 @@ import (
 	"github.com/walle-log/walle/catalog/rights"
 )
 
-// rightsQueue lets one change of rights run at a time on this node, because they would overtake each other. Roles
-// take turns: however many sessions one role has, another waits for only one of its statements.
+// rightsQueue lets one change of rights run at a time on this node, because concurrent changes would conflict and
+// have to be repeated. Roles take turns: however many sessions one role has, another role waits for at most one of
+// that role's statements.
 type rightsQueue struct {
 	running chan struct{} // holds a token while a change runs
-	next    sync.Map      // rights.OID to a channel that holds a token while a change of that role runs or is next
+	// next maps each rights.OID to a channel that holds a token while a change by that role is running or is next in
+	// line.
+	next sync.Map
 }
 
 // enter waits for the turn of a role; ok is false if ctx ends first.

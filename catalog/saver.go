@@ -18,10 +18,10 @@ import (
 // arrive during the pause after a write share the next one.
 type saver struct {
 	catalog *Catalog
-	next    atomic.Pointer[state.Fold] // to be written; nil if there is none
+	next    atomic.Pointer[state.Fold] // the fold to write next; nil if there is none
 	wake    chan struct{}              // capacity 1: signals that next was set
 	writing chan struct{}              // capacity 1: a lock, so that folds reach the disk in order
-	size    atomic.Int64               // of the fold that was written last, in bytes
+	size    atomic.Int64               // the size in bytes of the fold that was written last
 }
 
 // saveRate limits how many bytes a second the saver writes while the catalog keeps changing.
@@ -42,13 +42,14 @@ func (s *saver) run(ctx context.Context) {
 	}
 }
 
-// saveSoon has f saved as it is now. The caller must have asked the engine to delete all streams that f has dropped.
+// saveSoon schedules a save of f's current state. The caller must already have asked the engine to delete all streams
+// that f has dropped.
 func (s *saver) saveSoon(f *state.Fold) {
 	s.saveLater(f)
 	s.hurry()
 }
 
-// saveLater is saveSoon for a change that can wait for the next write.
+// saveLater is like saveSoon, but does not wake the saver, so f is saved only with the next write.
 func (s *saver) saveLater(f *state.Fold) { s.next.Store(f.Encodable()) }
 
 // hurry wakes the saver if the fold of the last saveLater has not been written yet.
@@ -58,7 +59,7 @@ func (s *saver) hurry() {
 	}
 	select {
 	case s.wake <- struct{}{}:
-	default: // the signal is pending already
+	default: // a signal is already pending
 	}
 }
 
@@ -85,7 +86,7 @@ func (s *saver) flush() {
 	c.saved.Store(uint64(f.Now().Version()))
 	select {
 	case c.saves <- struct{}{}:
-	default: // the signal is pending already
+	default: // a signal is already pending
 	}
 }
 

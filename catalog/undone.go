@@ -7,11 +7,12 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 )
 
-// metaUndone is the record of Undone: a saved fold, or empty.
+// metaUndone names the record in which Undone is stored. It holds a saved fold, or is empty.
 const metaUndone = "undone"
 
-// Undone keeps this node's catalog from before a recovery that has undone its last changes. It may have the only
-// description of a stream, so it stays on disk until package control/recovery has searched this node's copies.
+// Undone keeps this node's catalog from before a recovery that has undone the catalog's last changes. That old
+// catalog may have the only description of some stream, so it stays on disk until package control/recovery has
+// searched this node's copies.
 type Undone struct {
 	meta     Meta
 	snapshot atomic.Pointer[state.Snapshot]

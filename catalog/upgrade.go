@@ -10,12 +10,14 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A catalog may be below state.VersionOldest: it is new, or an earlier release has left it. Its saved form then has no
-// place for what later versions add. So until it has risen, nodes only announce themselves, and serve no clients.
+// The cluster version of a catalog may be below state.VersionOldest, because the catalog is new or was written by an
+// earlier release. Its saved form then cannot store what later versions add. So until the version has risen, nodes
+// only announce themselves, and serve no clients.
 //
-// It rises as ever, when all nodes have announced that version. For a node that does not run, another one announces it.
-// That is true of any program with which the node can come back, because the network refuses the others. It takes no
-// new kind of entry, so the folds of all releases agree.
+// The version rises in the usual way, when all nodes have announced that they support it. If a node is not running,
+// another node vouches for it, by announcing that support on its behalf. The announcement is true for any release
+// with which the node can come back, because the network refuses older ones. Vouching needs no new kind of entry, so
+// the folds of all releases agree.
 
 // AwaitOldest returns once this node's snapshot has at least state.VersionOldest.
 func (c *Catalog) AwaitOldest(ctx context.Context) error {
@@ -29,11 +31,11 @@ func (c *Catalog) AwaitOldest(ctx context.Context) error {
 	return nil
 }
 
-// vouchAfter is how long nodes have to announce themselves.
+// vouchAfter is how long nodes get to announce themselves before another node vouches for them.
 const vouchAfter = 5 * time.Second
 
-// upgrade returns when the cluster has state.VersionOldest. A recovery may have lowered the version, so the saved catalog
-// does not tell.
+// upgrade vouches for absent nodes until the cluster has reached state.VersionOldest. It always checks a fresh
+// catalog, because a recovery may have lowered the version since the catalog was saved.
 func (c *Catalog) upgrade(ctx context.Context) {
 	for backoff.Sleep(ctx, vouchAfter) {
 		s, err := c.Refresh(ctx)
@@ -49,8 +51,9 @@ func (c *Catalog) upgrade(ctx context.Context) {
 	}
 }
 
-// vouchForAbsent announces the nodes that keep the version down, unless one of them runs: it may still be writing to
-// the archive, or be held on purpose.
+// vouchForAbsent announces state.VersionOldest on behalf of the nodes that keep the cluster version down. It does
+// nothing if one of those nodes is running: that node may still be writing to the archive, or an operator may be
+// holding its version on purpose.
 func (c *Catalog) vouchForAbsent(ctx context.Context, s *state.Snapshot) {
 	older := s.OlderThan(state.VersionOldest)
 	running := slices.DeleteFunc(slices.Clone(older), func(n replication.NodeID) bool { return !c.cfg.Runs(ctx, n) })
@@ -63,6 +66,6 @@ func (c *Catalog) vouchForAbsent(ctx context.Context, s *state.Snapshot) {
 	for _, id := range older {
 		n, _ := s.NodeByID(id)
 		n.Newest, n.Holds = state.VersionOldest, false
-		_, _ = c.Propose(ctx, "announce", &state.NodeAnnounced{Node: n}) // the next turn tries again
+		_, _ = c.Propose(ctx, "announce", &state.NodeAnnounced{Node: n}) // after a failure, the next round tries again
 	}
 }

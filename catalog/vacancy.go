@@ -20,15 +20,17 @@ import (
 // Vacancy keeps some streams and consumers free of leaders while a statement drops or renames them. The next stream
 // with the same name could otherwise get a leader while the first one's lease still runs.
 //
-// A Vacancy claims them, like any other client. To ask the replicas for the writer would not be enough:
+// A Vacancy claims those streams, like any other client. It would not be enough to ask the replicas whether there is
+// a writer:
 //
 //  1. DROP on node A finds no writer.
 //  2. A session on B claims the stream, finds that it still has its name, and appends.
 //  3. The drop is committed.
 //
-// Its leases are short, and the entry of the drop may be held up for any time. So package commit marks the streams in the
-// catalog, and then calls Renew. A claim that has come before the mark makes the renewal fail. A later one finds the mark
-// in its second look-up, and gives way. So no clock matters.
+// The leases of a Vacancy are short, but the entry of the drop may be delayed for any length of time. So package
+// commit marks the streams in the catalog, and then calls Renew. Another claim that came before the mark makes the
+// renewal fail. A later claim finds the mark in its second look-up (see Statements.Claim), and gives way. So safety
+// does not depend on clocks.
 //
 // One goroutine owns a Vacancy, and has to call End.
 type Vacancy struct {
@@ -37,7 +39,8 @@ type Vacancy struct {
 	claims     map[replication.StreamID]*engine.Claim // nil for a stream that was cleared without a claim
 }
 
-// NewVacancy returns a Vacancy without streams. With force, it fences leaders and waits out their leases.
+// NewVacancy returns a Vacancy without streams. If force is set, the Vacancy fences existing leaders and waits for
+// their leases to expire.
 func (st *Statements) NewVacancy(force bool) *Vacancy {
 	return &Vacancy{statements: st, force: force, claims: make(map[replication.StreamID]*engine.Claim)}
 }
@@ -45,7 +48,7 @@ func (st *Statements) NewVacancy(force bool) *Vacancy {
 // OccupiedError means that a stream or a consumer has a leader, or that it is not known whether it has one.
 type OccupiedError struct {
 	Desc state.Desc
-	Held *engine.Error // of KindHeld; nil if the replicas could not be asked
+	Held *engine.Error // an error of KindHeld; nil if the replicas could not be asked
 }
 
 func (e *OccupiedError) Error() string { return fmt.Sprintf("%q may have a leader", e.Desc.Name) }
@@ -53,14 +56,16 @@ func (e *OccupiedError) Error() string { return fmt.Sprintf("%q may have a leade
 const (
 	// clearedAtOnce is how many claims a Vacancy asks for at the same time.
 	clearedAtOnce = 256
-	// releaseGrace is how long it waits for a release, because a client that closes its session does not wait for that.
+	// releaseGrace is how long a Vacancy waits for a leader to release its claim. A client that has just closed its
+	// session does not wait for that release.
 	releaseGrace = time.Second
 	// reserveTimeout is how long the replicas may take to answer a claim, apart from any lease.
 	reserveTimeout = 2 * time.Second
 )
 
-// Clear returns once no lease of a client runs on the listed streams and consumers, and none can begin before End.
-// It leaves out those that only nodes claim, and those that have lost their names meanwhile.
+// Clear returns once no client holds a lease on the listed streams and consumers, and no client can get one before
+// End. It skips the logs that clients cannot claim, such as shared streams, and those that have lost their names
+// meanwhile.
 func (v *Vacancy) Clear(ctx context.Context, list []state.Desc) error {
 	listed := make(map[replication.StreamID]bool)
 	list = slices.DeleteFunc(slices.Clone(list), func(d state.Desc) bool {
@@ -95,14 +100,16 @@ func (v *Vacancy) Has(d state.Desc) bool {
 	return cleared || d.Sequenced() || d.Restoring
 }
 
-// HasOutwaited reports whether Clear could not claim d, and has only waited for its leases, as force allows.
+// HasOutwaited reports whether Clear could not claim d, and has instead waited for its leases to expire. That happens
+// only with force.
 func (v *Vacancy) HasOutwaited(d state.Desc) bool {
 	claim, cleared := v.claims[d.ID]
 	return cleared && claim == nil
 }
 
-// Renew reports whether no other claim has served in the listed streams since Clear. It forgets those for which it cannot
-// tell, so that the next Clear claims them again.
+// Renew renews the claims of the listed streams, and reports whether all renewals succeeded, which proves that no
+// other claim has served since Clear. It forgets the claims that it could not renew, so that the next Clear claims
+// those streams again.
 func (v *Vacancy) Renew(ctx context.Context, list []state.Desc) bool {
 	errs := make([]error, len(list))
 	var renewing errgroup.Group
@@ -127,8 +134,8 @@ func (v *Vacancy) Renew(ctx context.Context, list []state.Desc) bool {
 	return err == nil
 }
 
-// clear claims one stream. With force, it returns no claim for a stream that cannot be claimed, such as one whose
-// members are lost.
+// clear claims one stream. With force, it returns a nil claim and no error for a stream that cannot be claimed, such
+// as one whose members are lost.
 func (v *Vacancy) clear(ctx context.Context, d state.Desc) (*engine.Claim, error) {
 	c := v.statements.catalog
 	if v.force && c.membersAreGone(c.Snapshot(), d, max(longAbsence, d.LeaseBound())) {
@@ -147,13 +154,14 @@ func (v *Vacancy) clear(ctx context.Context, d state.Desc) (*engine.Claim, error
 			return nil, &OccupiedError{Desc: d}
 		case kind != engine.KindHeld && outwaited:
 			return nil, nil
-		case kind != engine.KindHeld: // the next turn finds out whether the members were only slow
+		case kind != engine.KindHeld: // the next iteration finds out whether the members were only slow
 			outwaited = backoff.Sleep(ctx, v.longestLease(ctx, d))
 		case v.force:
 			if claim, err = v.reserve(ctx, d, engine.Force, held.Remaining); err == nil || errors.Is(err, errRenamed) {
 				return claim, err
 			}
-			backoff.Sleep(ctx, releaseGrace) // otherwise the next turn would take this claim's promises for a leader's
+			// Wait, or else the next iteration would mistake this claim's promises for a leader's.
+			backoff.Sleep(ctx, releaseGrace)
 		case time.Now().After(patience):
 			return nil, &OccupiedError{Desc: d, Held: held}
 		}
@@ -167,7 +175,7 @@ func (v *Vacancy) reserve(ctx context.Context, d state.Desc, mode engine.Mode, l
 	ctx, cancel := e.Patience.WithTimeout(ctx, lease+reserveTimeout)
 	defer cancel()
 	claim, _, err := v.statements.Claim(ctx, d.Ref(), mode, func(ctx context.Context, now state.Desc, elected func()) (*engine.Claim, error) {
-		if now.ID != d.ID { // the caller has not checked its right to that one
+		if now.ID != d.ID { // the caller has not checked its privileges on that other stream
 			return nil, errRenamed
 		}
 		return e.Reserve(ctx, now.ID, now.Config, mode, elected)
@@ -178,8 +186,8 @@ func (v *Vacancy) reserve(ctx context.Context, d state.Desc, mode engine.Mode, l
 	return claim, err
 }
 
-// longestLease covers any lease that the members of d may have granted so far. A lease that exceeds LeaseBound counts
-// only if every member has granted it, so any member that answers knows of it.
+// longestLease returns a time after which every lease that the members of d have granted so far has expired. A lease
+// that exceeds LeaseBound counts only if every member has granted it, so any member that answers knows of it.
 func (v *Vacancy) longestLease(ctx context.Context, d state.Desc) time.Duration {
 	left := d.LeaseBound()
 	for _, s := range status.Of(v.statements.cfg.Engine.Status.FirstMajority(ctx, d.ID, d.Config)).Reserving() {
@@ -188,11 +196,12 @@ func (v *Vacancy) longestLease(ctx context.Context, d state.Desc) time.Duration 
 	return left
 }
 
-// End gives the streams back. If the change may yet be committed, the leases run out instead of being released.
+// End releases the claims. inDoubt says that the drop or rename may still be committed. In that case End lets the
+// leases expire instead of releasing them.
 func (v *Vacancy) End(ctx context.Context, inDoubt bool) {
 	ctx, cancel := context.WithTimeout(ctx, reserveTimeout)
 	defer cancel()
-	for _, id := range slices.Sorted(maps.Keys(v.claims)) { // so that a seed repeats its run
+	for _, id := range slices.Sorted(maps.Keys(v.claims)) { // so that simulated runs are repeatable
 		switch claim := v.claims[id]; {
 		case claim == nil:
 		case inDoubt, !v.statements.catalog.Snapshot().Has(id):

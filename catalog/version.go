@@ -13,8 +13,8 @@ import (
 // Versions refuses the features that some node of the cluster does not support yet.
 type Versions struct{ catalog *Catalog }
 
-// Requires returns an error if a node does not support version v, which what needs. In a
-// new cluster it waits until all nodes have announced themselves.
+// Requires returns an error unless all nodes support cluster version v. what names the feature that needs v, for the
+// error message. In a new cluster, Requires waits until all nodes have announced themselves.
 func (vs *Versions) Requires(ctx context.Context, v state.ClusterVersion, what string) error {
 	ctx, cancel := vs.catalog.bounded(ctx)
 	defer cancel()

@@ -19,14 +19,15 @@ type waiting struct {
 
 // waiter receives the outcome of a request.
 type waiter struct {
-	out  state.Outcome      // zero if the node has missed it: an Err there would say that the fold has refused the entry
-	err  error              // that of out, or one with ErrOutcomeMissed
+	// out is zero if the node has missed the outcome. Setting out.Err would wrongly say that the fold has refused the
+	// entry.
+	out  state.Outcome
+	err  error              // out.Err, or an error that wraps ErrOutcomeMissed
 	held bool               // the outcome has arrived, and waits for a snapshot that shows its change
 	done context.CancelFunc // ends the context that add returned
 }
 
-// add returns a waiter for req, and a context that ends when the outcome is there, or with
-// ctx.
+// add returns a waiter for req, and a context that ends when the outcome arrives or ctx ends.
 func (w *waiting) add(ctx context.Context, req state.RequestID) (*waiter, context.Context) {
 	ctx, done := context.WithCancel(ctx)
 	w.mu.Lock()
@@ -38,9 +39,10 @@ func (w *waiting) add(ctx context.Context, req state.RequestID) (*waiter, contex
 	return w.on[req], ctx
 }
 
-// deliver passes an outcome to its waiter, if there is one. The fold's goroutine calls it for every entry. Unless the
-// node's snapshot shows that entry, the waiter goes on only at release: it would take an older snapshot for one in which
-// its change is no longer pending.
+// deliver passes an outcome to its waiter, if there is one. The updater calls it for every entry. shown says whether
+// the node's snapshot already includes the entry. If it does not, the waiter is held until release. Otherwise the
+// waiter would look at an older snapshot, not find its change pending there, and conclude that the change is
+// complete.
 func (w *waiting) deliver(req state.RequestID, out state.Outcome, shown bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -68,7 +70,8 @@ func (w *waiting) release() {
 // ErrOutcomeMissed is the cause of an unknown outcome on a node that fell behind by more than the system stream keeps.
 var ErrOutcomeMissed = errors.New("this node has missed the outcome")
 
-// abandon ends all waits: this node will not see the entries. They may have been applied.
+// abandon ends all waits with an unknown outcome, because this node has skipped entries and may never see the
+// waiters' changes.
 func (w *waiting) abandon() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

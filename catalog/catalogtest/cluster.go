@@ -1,6 +1,8 @@
 // Package catalogtest runs clusters for tests in one process, with a catalog on each node of an enginetest.Cluster.
-// Nodes are named by their index: 0 is n1. The nodes run none of the jobs of package control, so no members change and
-// no recovery ends. Package control/controltest adds the jobs.
+// Nodes are named by their index: 0 is n1. The nodes run none of the jobs of package control, so no members change
+// and no recovery ends. Package control/controltest adds the jobs.
+//
+// To test it: go test ./catalog ./control/...
 package catalogtest
 
 import (
@@ -27,13 +29,13 @@ type Cluster struct {
 	Catalogs []*catalog.Catalog // nil while the node is down
 	Founders int                // the other nodes join later
 
-	Refused   chan error           // gets the errors with which nodes end; nil: they fail the test
-	Zones     map[int]string       // of nodes, by their index
+	Refused   chan error           // receives the fatal errors of nodes; if nil, such an error fails the test
+	Zones     map[int]string       // the zone of each node, by index
 	Saves     int                  // Config.SaveEvery and Config.KeepChanges
 	KeepBytes int                  // Config.KeepBytes
 	SavePause time.Duration        // Config.SavePause; 0 is an hour, so that tests decide what is saved
-	MovedTo   []state.Location     // what RecoverOn gives for --archive
-	Newest    state.ClusterVersion // that nodes announce at their next start; 0 is their own
+	MovedTo   []state.Location     // the locations that RecoverOn passes as --archive
+	Newest    state.ClusterVersion // the version that nodes announce at their next start; 0 is VersionNewest
 	// Jobs, if set, starts whatever runs on the catalog of node i.
 	Jobs func(i int) (stop func())
 
@@ -74,7 +76,8 @@ func (c *Cluster) Found(n int) {
 	}
 }
 
-// FoundHalfUpgraded is like Found, but only the first of the founders announce a cluster version. The others are down.
+// FoundHalfUpgraded is like Found, but only the first upgraded founders announce a cluster version. The others are
+// down.
 func (c *Cluster) FoundHalfUpgraded(n, upgraded int) {
 	c.T.Helper()
 	c.Founders = n
@@ -165,7 +168,7 @@ func (c *Cluster) Join(i, through int) {
 	}
 }
 
-// RecoverOn makes node i, which is stopped, go on without lost ones, and starts its engine.
+// RecoverOn does what "walle recover" does on node i, which must be stopped, and then starts the node's engine.
 func (c *Cluster) RecoverOn(i int, lost ...int) {
 	c.T.Helper()
 	var ids []replication.NodeID

@@ -79,8 +79,9 @@ func (c *Cluster) Append(i int, d state.Desc, texts ...string) {
 	}
 }
 
-// Read returns all entries of a stream as node i reads them. d may come from another node. A session gets it from its
-// own node, which sets a void replica aside before it shows the recovery, so Read waits for that too.
+// Read returns all entries of a stream as node i reads them. d may come from another node's catalog, so Read first
+// waits until node i knows of d's last recovery. A real session needs no such wait, because its own node sets a void
+// replica aside before it shows the recovery.
 func (c *Cluster) Read(i int, d state.Desc) (texts []string) {
 	c.T.Helper()
 	c.Await("the node knows the recovery", func() bool { return c.Nodes[i].Engine.Recovered(d.ID) >= d.Config.Recovered })
@@ -109,7 +110,7 @@ func (c *Cluster) WantEntries(i int, d state.Desc, want ...string) {
 	}
 }
 
-// TrimSystem makes changes on node i until the system stream has lost all entries from before.
+// TrimSystem makes changes on node i until all entries that the system stream had before the call are trimmed.
 func (c *Cluster) TrimSystem(i int) {
 	c.T.Helper()
 	cat := c.Catalogs[i]

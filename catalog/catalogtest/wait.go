@@ -64,8 +64,8 @@ func Describe(s *state.Snapshot) string {
 	return b.String()
 }
 
-// AwaitCopied waits until all replicas of a stream have its entries up to last. One that is behind may jump over
-// entries and fetch them later. If the others were lost before that, so would the entries be.
+// AwaitCopied waits until all replicas of a stream have its entries up to last. A replica that is behind may skip
+// entries and fetch them later. If a test destroyed the other replicas before that, the entries would be lost.
 func (c *Cluster) AwaitCopied(id replication.StreamID, config replication.Configuration, last replication.EntryID) {
 	c.T.Helper()
 	c.Await("copies of everything", func() bool {

@@ -1,6 +1,6 @@
-// Package placesim simulates placement. It runs the real planner and the real fold of package state on a seeded fleet,
-// through a year in which streams grow, hosts join, nodes are drained or lost, and hosts, zones and regions fail. Only
-// disks and copies are modelled, and there are no messages.
+// Package placesim simulates placement. It runs the real planner and the real fold of package state on a seeded
+// fleet, through a year in which streams grow, hosts join, nodes are drained or lost, and hosts, zones and regions
+// fail. Only disks and copies are modelled, and there are no messages.
 //
 //	go test ./catalog/placesim -v                                            a sample of fleets, with their figures
 //	go test ./catalog/placesim -v -args -seed 7 -nodes 300 -streams 100000   one fleet
@@ -16,4 +16,6 @@
 //     drained, lost or absent, and what the nodes that join or return hold in the end. All other moves count against it.
 //
 // fleet_test.go is the model, year_test.go has the events, and checks_test.go the checks.
+//
+// To test it: go test ./catalog/placesim
 package placesim

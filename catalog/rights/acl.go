@@ -9,15 +9,15 @@ import (
 // Access says who owns an object, and who may do what with it.
 type Access struct {
 	Owner OID
-	// ACL lists what was granted. nil stands for the default of the kind of object, see Kind; the
-	// list of an object from which everything was revoked is empty, and not nil.
+	// ACL lists what was granted. nil stands for the default list for the kind of object: see DefaultACL. If
+	// everything was revoked, ACL is empty but not nil.
 	ACL ACL
 }
 
 // ACL is an access control list, in the order of the grants. It is never changed in place.
 type ACL []Item
 
-// Item is what one role has granted to another, or to all.
+// Item is the set of privileges that one role has granted to another role, or to all roles.
 type Item struct {
 	Grantee    OID // Public: every role
 	Grantor    OID
@@ -25,7 +25,7 @@ type Item struct {
 	Grantable  Privileges // WITH GRANT OPTION
 }
 
-// DefaultACL returns the list that nil stands for.
+// DefaultACL returns the list that a nil ACL stands for.
 func DefaultACL(kind Kind, owner OID) ACL {
 	acl := ACL{}
 	if p := kind.Public(); p != 0 {
@@ -37,7 +37,7 @@ func DefaultACL(kind Kind, owner OID) ACL {
 	return acl
 }
 
-// List returns the ACL of an object of a kind, also if it is the default.
+// List returns the ACL of an object of the given kind. If a.ACL is nil, it returns the default list.
 func (a *Access) List(kind Kind) ACL {
 	if a.ACL == nil {
 		return DefaultACL(kind, a.Owner)
@@ -74,8 +74,7 @@ func (a ACL) sorted() ACL {
 	})
 }
 
-// WithOwner returns what the access is after a change of the owner: the new one takes the place of
-// the old one as grantor and grantee.
+// WithOwner returns the access after a change of owner. The new owner replaces the old one as grantor and as grantee.
 func (a Access) WithOwner(owner OID) Access {
 	if a.ACL == nil {
 		return Access{Owner: owner}
@@ -145,7 +144,7 @@ func (s *State) ItemText(i Item) string {
 	return b.String()
 }
 
-// nameInACL is the name of a role, in quotes if it has other characters than letters, digits and underscores.
+// nameInACL returns the name of a role, in quotes if it contains anything other than letters, digits and underscores.
 func (s *State) nameInACL(role OID) string {
 	r, ok := s.ByOID(role)
 	if !ok {
@@ -162,7 +161,8 @@ func (s *State) nameInACL(role OID) string {
 	return r.Name
 }
 
-// ParseItem reads an item as ItemText writes it; ok is false if the text is none, or a role does not exist.
+// ParseItem parses an item in the format of ItemText. ok is false if the text is malformed, or names a role that does
+// not exist.
 func (s *State) ParseItem(text string) (item Item, ok bool) {
 	grantee, text, ok := cutName(text)
 	if !ok || !strings.HasPrefix(text, "=") {
@@ -216,7 +216,8 @@ func cutName(text string) (name, rest string, ok bool) {
 	return "", "", false
 }
 
-// inACL finds the role that a name means in an item: none is Public, and a number is the OID of a dropped role.
+// inACL returns the role that a name in an item refers to. The empty name is Public, and a number is the OID of a
+// dropped role.
 func (s *State) inACL(name string) (OID, bool) {
 	if name == "" {
 		return Public, true

@@ -2,20 +2,21 @@ package rights
 
 import "slices"
 
-// An Actor is a role with all that it may do, in one State. A session keeps the Actor of its role, and makes a new one
-// when the catalog has another State. So the checks of each statement cost a few comparisons, and no allocations.
+// An Actor is a role together with its effective privileges in one State. Its direct and indirect memberships are
+// resolved once, when the Actor is made. A session keeps the Actor of its role, and makes a new one when the catalog
+// has another State. So the checks of each statement cost a few comparisons, and no allocations.
 type Actor struct {
 	Role  *Role
 	State *State
 	super bool
-	has   []OID      // the roles whose privileges it has: itself, and by INHERIT others; sorted
+	has   []OID      // the role itself and those whose privileges it inherits; sorted
 	is    []OID      // the roles that it may SET ROLE to; sorted
-	all   Privileges // on all streams, by predefined roles
-	// nearest has the roles of has in the order of PostgreSQL: itself, and then by the number of steps.
+	all   Privileges // privileges on all streams, which come from predefined roles
+	// nearest lists the same roles as has, in PostgreSQL's order: the role itself, then the others by distance.
 	nearest []OID
 }
 
-// Actor returns a role as an actor; ok is false if it does not exist (any more).
+// Actor returns the Actor of a role. ok is false if the role does not exist.
 func (s *State) Actor(role OID) (a *Actor, ok bool) {
 	r, ok := s.ByOID(role)
 	if !ok {
@@ -77,7 +78,7 @@ func has(list []OID, role OID) bool {
 	return ok
 }
 
-// May reports whether the role has all of some privileges on an object of a kind.
+// May reports whether the role has all privileges in p on an object of the given kind.
 func (a *Actor) May(kind Kind, on *Access, p Privileges) bool {
 	if a.super {
 		return true
@@ -92,11 +93,11 @@ func (a *Actor) May(kind Kind, on *Access, p Privileges) bool {
 	return p&^granted == 0
 }
 
-// MayStream reports whether the role has all of some privileges on a stream.
+// MayStream reports whether the role has all privileges in p on a stream.
 func (a *Actor) MayStream(on *Access, p Privileges) bool { return a.May(Streams, on, p) }
 
-// SeesStream reports whether the role may know that a stream exists: it may do something with it, or
-// it watches over the cluster.
+// SeesStream reports whether the role may know that a stream exists. That requires a privilege on the stream, its
+// ownership, or the right to monitor the cluster.
 func (a *Actor) SeesStream(on *Access) bool {
 	return a.SeesAllStreams() || a.privileges(Streams, on) != 0 || a.Owns(on)
 }
@@ -104,13 +105,13 @@ func (a *Actor) SeesStream(on *Access) bool {
 // SeesAllStreams reports whether SeesStream is true of every stream.
 func (a *Actor) SeesAllStreams() bool { return a.super || a.all != 0 || a.Has(PgReadAllStats) }
 
-// MaySchema reports whether the role has all of some privileges on schema public.
+// MaySchema reports whether the role has all privileges in p on schema public.
 func (a *Actor) MaySchema(p Privileges) bool { return a.May(Schemas, &a.State.Schema, p) }
 
-// MayDatabase reports whether the role has all of some privileges on the database.
+// MayDatabase reports whether the role has all privileges in p on the database.
 func (a *Actor) MayDatabase(p Privileges) bool { return a.May(Databases, &a.State.Database, p) }
 
-// MayGrantRole reports whether the role may make others a member of a role, by an admin option.
+// MayGrantRole reports whether the actor has the admin option on a role, and so may add members to that role.
 func (a *Actor) MayGrantRole(role OID) bool {
 	return a.super || slices.ContainsFunc(a.is, func(oid OID) bool {
 		as, ok := a.State.ByOID(oid)
@@ -125,12 +126,12 @@ func (a *Actor) MayGrantRole(role OID) bool {
 // Owns reports whether the role may alter and drop an object.
 func (a *Actor) Owns(on *Access) bool { return a.Has(on.Owner) }
 
-// MayGrant reports whether the role may grant some privileges on an object of a kind.
+// MayGrant reports whether the role may grant the privileges in p on an object of the given kind.
 func (a *Actor) MayGrant(kind Kind, on *Access, p Privileges) bool {
 	return p&^a.Grantable(kind, on) == 0
 }
 
-// privileges returns what the lists of an object give to the role.
+// privileges returns the privileges that an object's ACL gives to the role.
 func (a *Actor) privileges(kind Kind, on *Access) (p Privileges) {
 	if on.ACL == nil {
 		if has(a.has, on.Owner) {

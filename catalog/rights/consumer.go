@@ -4,7 +4,8 @@ import "slices"
 
 // USAGE on a consumer lets a role read and acknowledge its entries. It is stored as Select on the consumer's log.
 
-// GrantConsumer is GRANT or REVOKE USAGE ON CONSUMER. The caller has checked that the acting role may alter the consumer.
+// GrantConsumer implements GRANT and REVOKE USAGE ON CONSUMER. The caller must have checked that the acting role may
+// alter the consumer.
 func (e *Edit) GrantConsumer(consumer Stream, roles []string, revoke bool) error {
 	m, err := e.meaning(Grant{Revoke: revoke, Kind: Streams, To: roles}, "consumer")
 	if err != nil {
@@ -14,7 +15,8 @@ func (e *Edit) GrantConsumer(consumer Stream, roles []string, revoke bool) error
 	return err
 }
 
-// MayConsume reports whether the role owns a consumer, or has USAGE on it. Reading all data does not include that.
+// MayConsume reports whether the role owns a consumer, or has USAGE on it. Membership in pg_read_all_data is not
+// enough.
 func (a *Actor) MayConsume(on *Access) bool {
 	return a.Owns(on) || a.privileges(Streams, on)&Select != 0
 }

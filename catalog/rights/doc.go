@@ -1,5 +1,5 @@
-// Package rights has the roles of a cluster, and what each may do, as PostgreSQL has them:
-// memberships, owners, and the access control lists (ACL) of streams and of schema public.
+// Package rights implements the roles of a cluster and their privileges, following PostgreSQL: memberships, owners,
+// and the access control lists (ACL) of streams and of schema public.
 //
 // A State is immutable. The catalog's fold keeps the current one: see Snapshot.Rights in package state.
 //
@@ -10,9 +10,11 @@
 //	passwords.go   which roles have ever had a password
 //	state.go       all roles at one time, and a Change that leads to the next State
 //	limits.go      how large roles may be, and the quotas that a superuser can set
-//	actor.go       a role with all that it may do: what a session asks for each statement
+//	actor.go       a role with its effective privileges, which a session checks for each statement
 //	edit*.go       the statements, each of which makes a Change
 //
-// The package has no I/O, clock or chance. The meaning of a statement, and its errors, are
-// PostgreSQL 15's.
+// The package uses no I/O, clock or randomness. Statements have the same meaning and the same errors as in PostgreSQL
+// 15.
+//
+// To test it: go test ./catalog/rights
 package rights

@@ -46,7 +46,7 @@ type ItemDump struct {
 	Grantable  Privileges `json:",omitempty"`
 }
 
-// DefaultDump is a Default in a Dump. The owner is the role whose new objects it concerns.
+// DefaultDump is a Default in a Dump. Its Owner is the role whose new objects get the privileges.
 type DefaultDump struct {
 	AccessDump
 	Kind   Kind
@@ -76,7 +76,7 @@ func (s *State) dumpRole(r *Role) RoleDump {
 	return d
 }
 
-// DumpAccess returns a with the names that its roles have in s.
+// DumpAccess converts an Access to an AccessDump, using the names that the roles have in s.
 func (s *State) DumpAccess(a Access) AccessDump {
 	d := AccessDump{Owner: s.dumpName(a.Owner)}
 	if a.ACL != nil {
@@ -101,8 +101,9 @@ func (a *AccessDump) RefersTo(role string) bool {
 		slices.ContainsFunc(a.ACL, func(i ItemDump) bool { return i.Grantee == role || i.Grantor == role })
 }
 
-// LoadAccess is the inverse of DumpAccess, for an object of a kind. If the owner does not exist in s, heir takes
-// its place. Grants to or from other roles that do not exist are left out. missing names all these roles.
+// LoadAccess is the inverse of DumpAccess, for an object of the given kind. If the owner does not exist in s, heir
+// becomes the owner. Grants to or from other roles that do not exist are left out. missing lists the names of all
+// roles that do not exist.
 func (s *State) LoadAccess(kind Kind, d AccessDump, heir OID) (a Access, missing []string) {
 	find := func(name string) (OID, bool) {
 		if r, ok := s.ByName(name); ok {

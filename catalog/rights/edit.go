@@ -27,25 +27,27 @@ type StreamList interface {
 	All() iter.Seq[Stream]
 }
 
-// Edit is what a statement does to roles and rights, before it becomes a Change. Each method does
-// what a statement says, or returns an *Error. After an error the Edit is of no use.
+// Edit collects what a statement does to roles and rights, and turns that into a Change. It works on a private copy
+// of the State. Each method carries out one SQL statement, or returns an *Error. After an error the Edit must be
+// discarded.
 type Edit struct {
-	By          *Actor   // the role whose statement it is
-	SessionUser OID      // the role that has become By with SET ROLE; at first By itself
-	Notices     []*Error // what the client is told besides the result
-	// WithoutCertificates: clients of the statement's node can prove their role only with a password.
+	By          *Actor   // the role that runs the statement
+	SessionUser OID      // the role before any SET ROLE; by default the same as By
+	Notices     []*Error // notices and warnings for the client
+	// WithoutCertificates says that the statement's node has no certificates, so clients can authenticate only with a
+	// password.
 	WithoutCertificates bool
 
 	base    *State
 	now     *State
 	streams StreamList
-	access  map[replication.StreamID]Access // what has changed
+	access  map[replication.StreamID]Access // the new access of each stream that the edit has changed
 
 	namedStreams []replication.StreamID // see Scope
-	namedRoles   []OID                  // likewise
+	namedRoles   []OID                  // see Scope
 }
 
-// NewEdit begins an edit by a role of s.
+// NewEdit begins an edit of s on behalf of the role by.
 func (s *State) NewEdit(by OID, streams StreamList) (*Edit, error) {
 	actor, ok := s.Actor(by)
 	if !ok {
@@ -67,7 +69,7 @@ func (e *Edit) Change() (c Change, ok bool) {
 	return c, !reflect.DeepEqual(c, Change{})
 }
 
-// GroupByAccess returns the Streams of a Change. Those with the same access share it.
+// GroupByAccess returns the value for Change.Streams. Streams with the same access share one element.
 func GroupByAccess(access map[replication.StreamID]Access) (list []StreamAccess) {
 	groups := make(map[string]int)
 	for _, id := range slices.Sorted(maps.Keys(access)) {
@@ -87,7 +89,7 @@ func GroupByAccess(access map[replication.StreamID]Access) (list []StreamAccess)
 // edit applies a change to the state of the edit.
 func (e *Edit) edit(c Change) { e.now = e.now.With(&c, e.now.Version) }
 
-// find finds a stream, with what the edit has changed.
+// find finds a stream by name, with the edit's changes applied.
 func (e *Edit) find(name string) (Stream, bool) {
 	s, ok := e.streams.Find(name)
 	return e.current(s), ok
@@ -100,7 +102,7 @@ func (e *Edit) current(s Stream) Stream {
 	return s
 }
 
-// all yields the streams with what the edit has changed.
+// all yields all streams, with the edit's changes applied.
 func (e *Edit) all() iter.Seq[Stream] {
 	return func(yield func(Stream) bool) {
 		for s := range e.streams.All() {

@@ -2,12 +2,12 @@ package rights
 
 // AlterDefaults is ALTER DEFAULT PRIVILEGES.
 type AlterDefaults struct {
-	For    []string // names of roles; none: the acting role
+	For    []string // names of roles; empty means the acting role
 	Public bool     // IN SCHEMA public
 	Grant  Grant    // without objects
 }
 
-// AlterDefaults changes what the new objects of roles get.
+// AlterDefaults changes the privileges that are granted on the future objects of some roles.
 func (e *Edit) AlterDefaults(a AlterDefaults) error {
 	if a.Public && a.Grant.Kind == Schemas {
 		return errorf(BadGrant, "cannot use IN SCHEMA clause when using GRANT/REVOKE ON SCHEMAS")
@@ -60,7 +60,8 @@ func (d Default) builtIn() ACL {
 	return DefaultACL(d.Kind, d.Role)
 }
 
-// with returns d with another list. The built-in list removes d, which would otherwise prevent a DROP of its role.
+// with returns d with another list. If that equals the built-in list, the result removes the Default, which would
+// otherwise prevent a DROP of its role.
 func (d Default) with(acl ACL) Default {
 	d.ACL = acl
 	if acl.equal(d.builtIn()) {

@@ -7,14 +7,14 @@ import (
 // Grant is GRANT or REVOKE of privileges on objects.
 type Grant struct {
 	Revoke     bool
-	Kind       Kind     // Streams, Schemas or Databases; of other kinds there are no objects
+	Kind       Kind     // Streams, Schemas or Databases; there are no objects of other kinds
 	Streams    []string // by their names
 	AllStreams bool
-	Privileges []string // none: all
+	Privileges []string // empty means all privileges
 	To         []string // names of roles; "public" is every role
-	Option     bool     // WITH GRANT OPTION; of REVOKE: GRANT OPTION FOR
+	Option     bool     // WITH GRANT OPTION, or GRANT OPTION FOR in a REVOKE
 	Cascade    bool
-	GrantedBy  string // "" is the acting role, and no other is allowed
+	GrantedBy  string // must be "" or the name of the acting role
 }
 
 // meant is a Grant whose names of privileges and roles have been resolved.
@@ -24,7 +24,7 @@ type meant struct {
 	to         []OID
 }
 
-// Grant is GRANT and REVOKE … ON.
+// Grant implements GRANT … ON and REVOKE … ON.
 func (e *Edit) Grant(g Grant) error {
 	streams, err := e.streamsOf(g)
 	if err != nil {
@@ -63,7 +63,7 @@ func (e *Edit) Grant(g Grant) error {
 // databaseName is what errors call the only database.
 const databaseName = "walle"
 
-// objectNames are the kinds of objects in errors.
+// objectNames has the word that error messages use for each kind of object.
 var objectNames = map[Kind]string{
 	Streams: "table", Sequences: "sequence", Functions: "function", Types: "type", Schemas: "schema", Databases: "database",
 }
@@ -86,7 +86,7 @@ func (e *Edit) streamsOf(g Grant) (list []Stream, err error) {
 	return list, nil
 }
 
-// stream finds a stream of which the acting role may know.
+// stream finds a stream by name. A stream that the acting role may not see counts as missing.
 func (e *Edit) stream(name string) (Stream, error) {
 	s, ok := e.find(name)
 	if !ok || !e.sees(&s) {
@@ -98,7 +98,8 @@ func (e *Edit) stream(name string) (Stream, error) {
 // sees reports whether the acting role may know of a stream.
 func (e *Edit) sees(s *Stream) bool { return e.By.SeesStream(&s.Access) && e.By.MaySchema(Usage) }
 
-// meaning finds the roles and the privileges of a grant. kind is what the objects are called.
+// meaning resolves the names of the roles and privileges in a grant. kind is the word for the objects in error
+// messages.
 func (e *Edit) meaning(g Grant, kind string) (*meant, error) {
 	m := &meant{Grant: g}
 	if g.GrantedBy != "" {
@@ -139,7 +140,8 @@ func (e *Edit) meaning(g Grant, kind string) (*meant, error) {
 func (e *Edit) grantOn(on *Access, kind, name string, m *meant) (Access, error) {
 	grantor, options := e.By.grantor(on, m.privileges)
 	if e.By.Owns(on) {
-		// A member of the owner acts as the owner. But before it became one, it may have used a grant option.
+		// A member of the owning role acts as the owner. But it may have made grants of its own, with a grant option,
+		// before it became a member. Revoke those too.
 		if m.Revoke && options != 0 && !e.By.super {
 			rest, err := e.now.granted(*on, grantor, options, m)
 			if err != nil {

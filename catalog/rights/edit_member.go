@@ -9,7 +9,7 @@ import (
 // Membering is GRANT role TO role, or REVOKE.
 type Membering struct {
 	Roles, Members []string
-	Admin          bool   // WITH ADMIN OPTION; of REVOKE: only that option
+	Admin          bool   // WITH ADMIN OPTION; in a REVOKE, revoke only that option
 	NoAdmin        bool   // WITH ADMIN FALSE: a member loses the option
 	Inherit        bool   // WITH INHERIT TRUE
 	GrantedBy      string // "" is the acting role

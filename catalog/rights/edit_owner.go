@@ -97,7 +97,8 @@ func (e *Edit) ReassignOwned(from []string, to string) error {
 	return nil
 }
 
-// belonging finds the roles whose objects a statement changes or drops.
+// belonging resolves the names of the roles whose objects a statement reassigns or drops, and checks that the acting
+// role may do so. task and verb are for error messages.
 func (e *Edit) belonging(names []string, task, verb string) (map[OID]bool, error) {
 	roles := make(map[OID]bool)
 	for _, name := range names {
@@ -149,8 +150,8 @@ func (e *Edit) DropOwned(names []string) (streams []Stream, err error) {
 	return streams, nil
 }
 
-// without returns the access without the grants to some roles, those that they have made, and all that rest on either.
-// As in PostgreSQL, the owner's own privileges and grants stay as long as the object does.
+// without returns the access without the grants to or by the given roles, and without the grants that depend on
+// those. As in PostgreSQL, the owner's own privileges and grants stay as long as the object does.
 func (e *Edit) without(roles map[OID]bool, kind Kind, a Access) Access {
 	gone := func(role OID) bool { return roles[role] && role != a.Owner }
 	g := granting{state: e.now, kind: kind, access: a, cascade: true}

@@ -4,12 +4,12 @@ import (
 	"reflect"
 )
 
-// Restore adds the roles of a dump that do not exist, with their memberships and grants, and returns their names.
-// It keeps what was set up here: an existing role stays as it is. Only what is still as in a new cluster is replaced:
-// the role walle, and the access to the schema and the database. So a second call changes nothing.
+// Restore adds the roles of a dump that do not exist in the cluster, with their memberships and grants, and returns
+// their names. An existing role stays as it is. The role walle, and the access to the schema and the database, are
+// replaced only if they are still as in a new cluster. So a second call changes nothing.
 //
-// onlyMissing replaces nothing at all. It is for the cluster that the dump is of: there, a REVOKE may be the reason why
-// something is as in a new cluster.
+// With onlyMissing, Restore replaces nothing at all. That is for restoring into the cluster that the dump was taken
+// from. There, something may look as in a new cluster only because of a deliberate REVOKE.
 func (e *Edit) Restore(d *Dump, onlyMissing bool) (restored []string, err error) {
 	if !e.By.super {
 		return nil, errorf(Denied, "must be superuser to restore roles")
@@ -75,7 +75,7 @@ func (s *State) asInitially(r *Role) bool {
 	return sameRole(s.dumpRole(r), Initial().dumpRole(Initial().Walle()))
 }
 
-// sameRole ignores RefusesUnknownNames, which is about other roles.
+// sameRole compares two roles. It ignores RefusesUnknownNames, which says nothing about the role itself.
 func sameRole(a, b RoleDump) bool {
 	a.Attributes &^= RefusesUnknownNames
 	b.Attributes &^= RefusesUnknownNames

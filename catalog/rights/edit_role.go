@@ -8,7 +8,7 @@ import (
 	"github.com/walle-log/walle/internal/quote"
 )
 
-// RoleOptions are the options of CREATE and ALTER ROLE. What is nil or 0 stays as it is.
+// RoleOptions are the options of CREATE and ALTER ROLE. A field that is nil or 0 leaves its property unchanged.
 type RoleOptions struct {
 	Set, Clear      Attributes
 	ConnectionLimit *int
@@ -56,7 +56,7 @@ func (e *Edit) addMembers(role string, o RoleOptions) error {
 	return err
 }
 
-// nameFree returns an error if a role cannot get a name.
+// nameFree returns an error if a name is reserved, or belongs to an existing role.
 func (e *Edit) nameFree(name string) error {
 	if err := checkReserved(name, `Role names starting with "pg_" are reserved.`); err != nil {
 		return err
@@ -112,7 +112,7 @@ func (e *Edit) AlterRole(name string, o RoleOptions) error {
 	if err := e.mayAlter(old, o); err != nil {
 		return err
 	}
-	if !o.Clear.Has(Superuser) { // otherwise it concerns every stream, also when it is repeated
+	if !o.Clear.Has(Superuser) { // removing SUPERUSER affects every stream, even in a repeated statement: see Scope
 		e.namedRoles = append(e.namedRoles, old.OID)
 	}
 	r := *old
@@ -177,7 +177,8 @@ func (e *Edit) ResetRole(name string, keep func(parameter string) bool) error {
 	return err
 }
 
-// withSettings returns a role with only some of its settings, if the acting role may change them.
+// withSettings returns a copy of a role with only the settings for which keep returns true. It fails if the acting
+// role may not change the role's settings.
 func (e *Edit) withSettings(name string, keep func(parameter string) bool) (Role, error) {
 	old, err := e.role(name)
 	if err != nil {
@@ -231,7 +232,7 @@ func (e *Edit) RenameRole(name, to string) error {
 	r := *old
 	r.Name = to
 	e.edit(Change{Roles: []Role{r}})
-	for s := range e.all() { // a stream's record in the archive has names, and is written again when its access is stated
+	for s := range e.all() { // a stream's record in the archive names roles; restating the access has it rewritten
 		if s.RefersTo(r.OID) {
 			e.access[s.ID] = s.Access
 		}
@@ -315,7 +316,7 @@ func (e *Edit) uses(role OID) (list []string) {
 			add(&s.Access, "table "+s.Name)
 		}
 	}
-	if hidden { // one line, which does not tell their number
+	if hidden { // a single line, which does not reveal how many there are
 		list = append(list, "tables that you may not see")
 	}
 	for _, d := range e.now.defaults {

@@ -25,11 +25,11 @@ const (
 	ReservedName                 // a name that only the system may use
 	Denied                       // the acting role may not do this
 	Needed                       // objects depend on a role, or grants on a grant
-	BadGrant                     // a grant that makes no sense, such as a circle of memberships
-	BadPrivilege                 // a word that is no privilege
-	BadValue                     // the value of an option
+	BadGrant                     // an invalid grant, such as a cycle of memberships
+	BadPrivilege                 // an unknown name of a privilege
+	BadValue                     // an invalid value of an option
 	InUse                        // the role is that of the session
-	NotHere                      // PostgreSQL has it, and there is none of it here
+	NotHere                      // a feature of PostgreSQL that is not supported
 	NoStream                     // a stream does not exist
 	TooLarge                     // beyond a limit of limits.go
 	LocksOut                     // the role walle could not log in any more

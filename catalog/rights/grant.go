@@ -6,7 +6,7 @@ import "math/bits"
 type granting struct {
 	state   *State
 	kind    Kind
-	access  Access // with a list that is not nil
+	access  Access // its ACL is never nil
 	cascade bool
 }
 
@@ -34,10 +34,11 @@ func (g *granting) revoke(item Item) error {
 	return g.revokeFrom(item.Grantee, lost)
 }
 
-// revokeFrom takes back what a role has granted, unless it still has the grant option by another way.
+// revokeFrom revokes what a role has granted with the grant options that it has lost, unless it still has those
+// options from another grant.
 func (g *granting) revokeFrom(grantor OID, lost Privileges) error {
 	if grantor == g.access.Owner {
-		return nil // it always has the grant option
+		return nil // the owner always has the grant option
 	}
 	lost &^= g.grantable(grantor)
 	if lost == 0 {
@@ -88,8 +89,9 @@ func (g *granting) grantable(role OID) Privileges {
 	return a.Grantable(g.kind, &g.access)
 }
 
-// grantor returns the role with the most grant options for p, among the roles whose privileges the actor has. It
-// considers only the roles that are nearer to the actor than the object's owner.
+// grantor chooses the role in whose name the actor grants p. Among the roles whose privileges the actor has, that is
+// the one with the most grant options for p. Only the roles that precede the object's owner in a.nearest are
+// considered.
 func (a *Actor) grantor(on *Access, p Privileges) (as OID, options Privileges) {
 	for _, role := range a.nearest {
 		if role == on.Owner {

@@ -2,14 +2,15 @@ package rights
 
 import "slices"
 
-// Whether a client can log in without a proof depends on the passwords that the cluster has ever had, and not on those
-// that it has now (pgfront/login/rule.go). Otherwise an operator who removes a password, or drops its role, would let
-// everybody in. A password that exists speaks for itself. The statement that takes one away leaves an attribute behind:
-// PasswordRemoved on the role, or RefusesUnknownNames on walle if the role goes too.
+// Whether a client can log in without authentication depends on the passwords that the cluster has ever had, and not
+// on those that it has now (pgfront/login/rule.go). Otherwise an operator who removes a password, or drops its role,
+// would let everybody in. So a statement that takes a password away records that fact in an attribute:
+// PasswordRemoved on the role, or RefusesUnknownNames on walle if the role is dropped.
 //
-// The two are attributes, so whatever keeps a role keeps them: entries, saved catalogs and backups. They need no cluster
-// version. Release 0.11 passes on the attributes that it does not know, and the fold only stores what the statement has
-// computed. So they hold as soon as the statement runs on a node that knows them, even during a rolling upgrade.
+// Because these are ordinary attributes, they are stored wherever roles are: in entries, saved catalogs and backups.
+// They need no cluster version. Release 0.11 preserves attributes that it does not know, and the fold only stores
+// what the statement has computed. So the attributes take effect as soon as the statement runs on a node that knows
+// them, even during a rolling upgrade.
 
 // HasHadPassword reports whether the role has a password, or has had one. An expired or empty password counts.
 func (r *Role) HasHadPassword() bool { return r.Verifier != "" || r.Has(PasswordRemoved) }
@@ -25,7 +26,7 @@ func (s *State) HasHadPasswords() bool {
 	return s.Walle().Has(RefusesUnknownNames) || slices.ContainsFunc(s.roles, (*Role).HasHadPassword)
 }
 
-// hasHadPasswords is HasHadPasswords of the State that was dumped.
+// hasHadPasswords is like State.HasHadPasswords, for the State that was dumped.
 func (d *Dump) hasHadPasswords() bool {
 	return slices.ContainsFunc(d.Roles, func(r RoleDump) bool {
 		return r.Verifier != "" || r.Attributes&(PasswordRemoved|RefusesUnknownNames) != 0
@@ -41,14 +42,15 @@ func (r *Role) setPassword(o RoleOptions) error {
 	return checkVerifier(r.Verifier)
 }
 
-// refuseUnknownNames records that a role which the cluster lacks has had a password.
+// refuseUnknownNames records that a role that no longer exists has had a password.
 func (e *Edit) refuseUnknownNames() {
 	walle := *e.now.Walle()
 	walle.Attributes |= RefusesUnknownNames
 	e.edit(Change{Roles: []Role{walle}})
 }
 
-// locksWalleOut reports whether walle could no longer log in on the statement's node if it became r.
+// locksWalleOut reports whether r is a new state of the role walle in which it could no longer log in on the
+// statement's node.
 func (e *Edit) locksWalleOut(r *Role) bool {
 	return e.WithoutCertificates && r.OID == Bootstrap && r.Verifier == "" && r.Has(PasswordRemoved)
 }

@@ -2,21 +2,21 @@ package rights
 
 import "strings"
 
-// Privileges is a set of what a role may do with an object.
+// Privileges is a set of privileges on an object.
 type Privileges uint16
 
-// The order is PostgreSQL's, in which an ACL lists them.
+// The privileges are in the order in which PostgreSQL lists them in an ACL.
 const (
-	Insert   Privileges = 1 << iota // of a stream: claim it, and append
-	Select                          // read and follow it
-	Update                          // kept, without an effect
-	Delete                          // the same
-	Truncate                        // trim it
+	Insert   Privileges = 1 << iota // claim a stream, and append to it
+	Select                          // read and follow a stream
+	Update                          // stored, but has no effect
+	Delete                          // stored, but has no effect
+	Truncate                        // trim a stream
 	References
 	Trigger
 	Execute
-	Usage  // of a schema: look names up in it
-	Create // make streams in it
+	Usage  // look up names in a schema
+	Create // create streams in a schema
 	Temporary
 	Connect
 	Set
@@ -65,7 +65,7 @@ func (p Privileges) String() string {
 	return strings.Join(names, ", ")
 }
 
-// Kind is a kind of object, by PostgreSQL's letter of pg_default_acl.
+// Kind is a kind of object. Its value is the letter that PostgreSQL uses in pg_default_acl.
 type Kind byte
 
 const (
@@ -77,7 +77,7 @@ const (
 	Databases Kind = 'd'
 )
 
-// All returns the privileges that there are for a kind of object. Its owner has them at first.
+// All returns all privileges that apply to a kind of object. The owner of a new object has all of them.
 func (k Kind) All() Privileges {
 	switch k {
 	case Streams:
@@ -96,7 +96,7 @@ func (k Kind) All() Privileges {
 	return 0
 }
 
-// Public returns the privileges that every role has at first.
+// Public returns the privileges that every role has on a new object of this kind.
 func (k Kind) Public() Privileges {
 	switch k {
 	case Functions:

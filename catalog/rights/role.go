@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// OID identifies a role. It is never given again.
+// OID identifies a role. An OID is never reused.
 type OID uint32
 
 const (
@@ -14,7 +14,7 @@ const (
 	// Bootstrap is the role walle: a superuser, which owns all streams that were made before there
 	// were roles, and cannot be dropped.
 	Bootstrap OID = 10
-	// FirstOID is the first that a CREATE ROLE can get.
+	// FirstOID is the lowest OID that CREATE ROLE assigns.
 	FirstOID OID = 16384
 )
 
@@ -56,27 +56,27 @@ const (
 	Superuser Attributes = 1 << iota
 	Inherit              // has the privileges of the roles of which it is a member
 	CreateRole
-	CreateDB // kept, without an effect
+	CreateDB // stored, but has no effect
 	Login
 	Replication // may use replication slots
-	BypassRLS   // kept, without an effect
+	BypassRLS   // stored, but has no effect
 
-	// No statement names these two, and none clears them: see passwords.go.
+	// These two attributes are internal. No statement sets them by name, and none clears them: see passwords.go.
 	PasswordRemoved     // a password of the role was removed, or was empty
-	RefusesUnknownNames // only of Bootstrap: a role that has had a password is gone
+	RefusesUnknownNames // only on Bootstrap: a role that had a password has been dropped
 )
 
-// Has reports whether all of some attributes are set.
+// Has reports whether every attribute in all is set.
 func (a Attributes) Has(all Attributes) bool { return a&all == all }
 
 // Membership makes a role a member of another.
 type Membership struct {
 	Role    OID
 	Grantor OID
-	Admin   bool // it may grant that role to others
+	Admin   bool // the member may grant the role to others
 }
 
-// Expiry is the time from which on a password is refused. The zero value is never.
+// Expiry is the time at which a password expires. The zero value means never.
 type Expiry struct {
 	Set bool
 	// At is in microseconds since 2000, as PostgreSQL counts them. The greatest and the lowest
@@ -84,7 +84,7 @@ type Expiry struct {
 	At int64
 }
 
-// year2000 is where At begins.
+// year2000 is the epoch of Expiry.At.
 var year2000 = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // Passed reports whether the password is refused at a time.
@@ -92,7 +92,7 @@ func (e Expiry) Passed(now time.Time) bool {
 	return e.Set && e.At <= now.UnixMicro()-year2000.UnixMicro()
 }
 
-// Membership returns how the role is a direct member of another.
+// Membership returns the role's direct membership in another role, if it has one.
 func (r *Role) Membership(of OID) (Membership, bool) {
 	i, ok := r.membershipAt(of)
 	if !ok {
@@ -105,7 +105,7 @@ func (r *Role) membershipAt(of OID) (int, bool) {
 	return slices.BinarySearchFunc(r.MemberOf, of, func(m Membership, of OID) int { return int(m.Role) - int(of) })
 }
 
-// withMembership returns the role as a member of another.
+// withMembership returns a copy of the role with a membership added or replaced.
 func (r *Role) withMembership(m Membership) *Role {
 	to := *r
 	i, replaces := r.membershipAt(m.Role)
@@ -118,7 +118,7 @@ func (r *Role) withMembership(m Membership) *Role {
 	return &to
 }
 
-// withoutMemberships returns the role without those in some others.
+// withoutMemberships returns the role without its memberships in the given roles.
 func (r *Role) withoutMemberships(in []OID) *Role {
 	gone := func(m Membership) bool { return slices.Contains(in, m.Role) }
 	if !slices.ContainsFunc(r.MemberOf, gone) {

@@ -7,14 +7,15 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Scope has the streams and consumers on which a statement may take privileges away. It follows from what the statement
-// names, and not only from what it changes: the statement may repeat one that has not reached all nodes.
+// Scope is the set of streams and consumers on which a statement may have taken privileges away. It is computed from
+// what the statement names, and not only from what it changes, because the statement may be repeating one that has
+// not reached all nodes.
 //
-// A statement that names neither a stream nor a role concerns every stream. That includes a repeated DROP OWNED, or
-// DROP ROLE IF EXISTS: nothing tells any more what the first one has taken away.
+// A statement that names neither a stream nor a role has every stream in its scope. That includes a repeated DROP
+// OWNED or DROP ROLE IF EXISTS, because no record remains of what the first statement took away.
 type Scope struct {
 	streams []replication.StreamID
-	roles   []OID  // the scope has all that these roles could use. Public stands for every stream
+	roles   []OID  // the scope includes all streams that these roles could use; Public means every stream
 	before  *State // the rights before the statement
 }
 
@@ -23,7 +24,7 @@ func (e *Edit) Scope() Scope {
 	return Scope{streams: slices.AppendSeq(slices.Clone(e.namedStreams), maps.Keys(e.access)), roles: e.namedRoles, before: e.base}
 }
 
-// HasAny reports whether one of some streams is in the scope.
+// HasAny reports whether any of the given streams is in the scope.
 func (s Scope) HasAny(streams []Stream) bool {
 	if len(streams) == 0 {
 		return false

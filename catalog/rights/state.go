@@ -8,17 +8,17 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// State is all roles, and all access other than that to streams, which the catalog keeps with
-// each stream. It is immutable. The catalog has a new one after each change, so two pointers that
-// are equal mean that nothing has changed.
+// State holds all roles, the access to the schema and the database, and the default privileges. The access to a
+// stream is not here: the catalog keeps it in the stream's description. A State is immutable. The catalog makes a new
+// one for each change, so equal pointers mean that nothing has changed.
 type State struct {
-	// Version is that of the catalog after the last change; 0 if there was none.
+	// Version is the catalog's version at the last change of rights; 0 if there was none.
 	Version  replication.EntryID
-	Schema   Access // to schema public
+	Schema   Access // the access to schema public
 	Database Access
-	Last     OID       // the last one that a role has got
+	Last     OID       // the last OID that was assigned to a role
 	roles    []*Role   // in the order of their OIDs
-	byName   []*Role   // the same ones by name
+	byName   []*Role   // the same roles, sorted by name
 	defaults []Default // in the order of their keys
 }
 
@@ -62,8 +62,8 @@ func (s *State) ByName(name string) (*Role, bool) {
 func (r *Role) compareOID(oid OID) int      { return int(r.OID) - int(oid) }
 func (r *Role) compareName(name string) int { return strings.Compare(r.Name, name) }
 
-// replace drops some roles with their memberships, and then adds others, or puts them in the place of
-// those with their OIDs. The caller owns s.
+// replace removes the dropped roles, and all memberships in them. It then adds roles, replacing any existing role
+// with the same OID. It modifies s, so the caller must own s.
 func (s *State) replace(dropped []OID, roles []*Role) {
 	put := make(map[OID]*Role, len(roles))
 	for _, r := range roles {
@@ -80,7 +80,7 @@ func (s *State) replace(dropped []OID, roles []*Role) {
 	s.byName = slices.SortedFunc(slices.Values(list), func(a, b *Role) int { return a.compareName(b.Name) })
 }
 
-// Default is what a role's new objects of one kind get, by ALTER DEFAULT PRIVILEGES.
+// Default holds the privileges that ALTER DEFAULT PRIVILEGES has set for a role's new objects of one kind.
 type Default struct {
 	Role OID
 	Kind Kind
@@ -113,7 +113,7 @@ func (s *State) defaultOf(key Default) (ACL, bool) {
 	return s.defaults[i].ACL, true
 }
 
-// NewStream returns the access to a stream that a role makes now.
+// NewStream returns the initial access to a stream that owner creates, according to the default privileges.
 func (s *State) NewStream(owner OID) Access {
 	everywhere, set := s.defaultOf(Default{Role: owner, Kind: Streams})
 	public, setPublic := s.defaultOf(Default{Role: owner, Kind: Streams, Public: true})
@@ -134,16 +134,15 @@ func (s *State) NewStream(owner OID) Access {
 	return Access{Owner: owner, ACL: acl}
 }
 
-// Change is the difference between two states, and to the access to streams.
+// Change is the difference between two States, together with changes of the access to streams.
 type Change struct {
 	Last     OID    // State.Last, if that has changed
-	Roles    []Role // new ones, and those that have changed
+	Roles    []Role // the new and the changed roles
 	Dropped  []OID
-	Schema   *Access // nil keeps it
-	Database *Access // the same
+	Schema   *Access // nil means unchanged
+	Database *Access // nil means unchanged
 	Defaults []Default
-	// Streams has the streams with new access. Those that do not exist any more are left out by
-	// the catalog.
+	// Streams lists the streams whose access has changed. The catalog ignores those that no longer exist.
 	Streams []StreamAccess
 }
 
@@ -153,8 +152,8 @@ type StreamAccess struct {
 	Streams []replication.StreamID
 }
 
-// With returns the state after a change. Dropping a role also removes its memberships in other roles, and theirs in
-// it.
+// With returns the state after a change. Dropping a role also removes its memberships in other roles, and the
+// memberships of other roles in it.
 func (s *State) With(c *Change, version replication.EntryID) *State {
 	to := *s
 	to.Version = version

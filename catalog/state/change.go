@@ -63,7 +63,7 @@ type StreamAltered struct {
 	Hold    Switch        // only for a consumer
 	Retries Retries       // only for a consumer with Workers
 	Flow    Flow          // only for a consumer with Workers
-	Confirm bool          // such a consumer is no longer Unconfirmed
+	Confirm bool          // for a consumer with Workers: clear Unconfirmed
 	Commit  CommitID      // as in StreamDropped
 	// KeepsNames says that the key and the counter of a table do not follow its new Name. It needs Version14.
 	KeepsNames bool

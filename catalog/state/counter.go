@@ -12,7 +12,7 @@ type Counter struct {
 	Column   int      // the column's position, from 1. Its values are big-endian integers
 	Identity Identity `json:",omitempty"`
 	Start    int64    // the first number
-	Name     string   `json:",omitempty"` // of its sequence, unless that has the default name: see labels.go
+	Name     string   `json:",omitempty"` // the name of its sequence; "" for the default name: see labels.go
 }
 
 // continues reports whether c is the counter old, under any name. Both may be nil.

@@ -150,7 +150,7 @@ func (s *Snapshot) Try(ch Change, by rights.OID) (*Snapshot, Outcome) {
 	d.changes++
 	d.bytes += len(EncodeChange(s.cluster, 0, ch))
 	f, e := s.fork(d), &replication.Entry{ID: s.version}
-	switch ch := ch.(type) { // a later date would hide the changes that the rows have missed
+	switch ch := ch.(type) { // keep the old timestamp: a later one would hide changes that rows have missed
 	case *ColumnsRedefined:
 		e.AppendedAt = s.changedAt(ch.ID)
 	case *ColumnsAltered:
@@ -168,7 +168,7 @@ func (s *Snapshot) Try(ch Change, by rights.OID) (*Snapshot, Outcome) {
 	return &f.now, out
 }
 
-// changedAt is Schema.ChangedAt for a stream that may not exist, or have no columns.
+// changedAt returns Schema.ChangedAt for a stream, or 0 if the stream does not exist or has no columns.
 func (s *Snapshot) changedAt(id replication.StreamID) int64 {
 	if d, exists := s.byID.Get(id); exists && d.Schema != nil {
 		return d.Schema.ChangedAt()

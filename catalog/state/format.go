@@ -156,9 +156,12 @@ func (c *coder) pendingMove(m *PendingMove) {
 	}
 }
 
-// schema begins with a byte: 0 for nil, or else 1 plus an index of uniquenesses. Only a cluster that has had Version7
-// has unique keys. That does not depend on c.as, which is lower for a while after the recovery of an old catalog.
-// Likewise, the bit withHistory is set only for a schema that needs Version8, withRules for Version11, and withLabels
+// schema reads or writes a *Schema. The first byte is 0 for nil. Otherwise it is 1 plus an index of uniquenesses,
+// combined with flags that say which sections follow.
+//
+// The format depends only on the schema's content, and not on c.as, because c.as is too low for a while after the
+// recovery of an old catalog. Older releases are safe all the same: only a cluster that has had Version7 has unique
+// keys. Likewise, withHistory is set only for a schema that needs Version8, withRules for Version11, and withLabels
 // for Version14.
 func (c *coder) schema(schema **Schema) {
 	const withHistory, withRules, withKeys, withLabels = 0x80, 0x40, 0x20, 0x10

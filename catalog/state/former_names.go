@@ -58,27 +58,29 @@ func (s *Snapshot) checkReserved(op string, r Ref, taker replication.StreamID) (
 	return err
 }
 
-// FormerColumn is a name that a column of a shared stream has had. Unless the schema ReusesNames, no other column can get
-// it. Backups store it as JSON.
+// FormerColumn is an earlier name of a column of a shared stream. No other column can get that name, unless
+// Schema.ReusesNames allows it. Backups store a FormerColumn as JSON.
 type FormerColumn struct {
 	Name  string
 	Index int // in Schema.Columns
 }
 
-// ReusesNames reports whether a column of a shared stream may get a name that another one has had, from Version14 on.
+// ReusesNames reports whether a column of a shared stream may get a former name of another column. That needs
+// Version14.
 //
-// A client that repeats a row after such a change writes other columns than before. If the stream recognizes a retry by its
-// version and its values, the client is then told of a conflict with its own row. A table has such versions only with the
-// option key.
+// A client that retries an INSERT after such a change writes other columns than the first time. If the stream
+// recognizes a retry by its version and its values, the client would then be told of a conflict with its own row. A
+// table has such versions only with the option key, so all other tables may reuse names.
 func (s *Schema) ReusesNames() bool { return s.IsTable() && (s.Key == 0 || s.IsUnique()) }
 
-// hasTaken reports whether another column has a former name.
+// hasTaken reports whether the former name now belongs to another column.
 func (s *Schema) hasTaken(former FormerColumn) bool {
 	i := s.Index(former.Name)
 	return i >= 0 && i != former.Index
 }
 
-// formerColumnsWith returns a new list of d's FormerColumns, and those that it gains with a schema that extends its own.
+// formerColumnsWith returns the FormerColumns that d would have with the schema to, which must extend d's schema. The
+// result is a new list.
 func (d *Desc) formerColumnsWith(to *Schema) []FormerColumn {
 	list := slices.Clone(d.FormerColumns)
 	for i, c := range d.Schema.Columns {
@@ -89,7 +91,7 @@ func (d *Desc) formerColumnsWith(to *Schema) []FormerColumn {
 	return list
 }
 
-// passedName finds a name that a column of a shared stream has, and that a renamed or dropped one has had.
+// passedName finds a column of a shared stream whose name once belonged to a column that has been renamed or dropped.
 func (d *Desc) passedName() (name string, ok bool) {
 	if i := slices.IndexFunc(d.FormerColumns, d.Schema.hasTaken); i >= 0 {
 		return d.FormerColumns[i].Name, true

@@ -31,7 +31,8 @@ type Index struct {
 	// Key is the number of the further key from which the fold has derived the index, or 0. It needs Version12.
 	Key int `json:"-"`
 
-	// These are labels. Only the first part has the Comment. The index of a further key has neither: see UniqueKey.
+	// Order and Comment are labels (labels.go). Only the first part has the Comment. The index of a further key has
+	// neither, because its UniqueKey stores them.
 	Order   Order  `json:",omitzero"`
 	Comment string `json:",omitempty"`
 }
@@ -364,7 +365,8 @@ func (c *coder) index(x *Index) {
 	}
 }
 
-// indexForm is a byte with two flags, followed by the labels if there are any. As for a schema, that does not depend on c.as.
+// indexForm reads or writes a byte with two flags, followed by the labels if there are any. As in coder.schema, the
+// format does not depend on c.as.
 func (c *coder) indexForm(x *Index) {
 	const continues, withLabels = 1, 2
 	var form byte

@@ -25,12 +25,13 @@ type UniqueKey struct {
 
 	Since, Until int64 `json:",omitempty"` // as in Check
 
-	// These are labels of CREATE UNIQUE INDEX. Orders has one for each column, or is nil if all are ascending.
+	// Orders and Comment are the labels (labels.go) of a key from CREATE UNIQUE INDEX. Orders has one element for
+	// each column, or is nil if all columns are ascending.
 	Orders  []Order `json:",omitempty"`
 	Comment string  `json:",omitempty"`
 }
 
-// Drop ends the key.
+// Drop marks the key as dropped, and removes its comment.
 func (k *UniqueKey) Drop() { k.Dropped, k.Comment = true, "" }
 
 // Limits of the further keys of a table.

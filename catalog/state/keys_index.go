@@ -29,7 +29,7 @@ func (d *Desc) deriveIndexes() {
 	}
 }
 
-// renameKeyIndexes makes the indexes of further keys follow the keys that had other names in the previous schema of d.
+// renameKeyIndexes renames the index of each further key whose name has changed since the schema old.
 func (d *Desc) renameKeyIndexes(old *Schema) {
 	d.Indexes = slices.Clone(d.Indexes)
 	for i, x := range d.Indexes {

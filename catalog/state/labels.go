@@ -9,11 +9,12 @@ import (
 	"github.com/walle-log/walle/internal/pgname"
 )
 
-// Labels are the parts of a definition that tools read back, and that decide nothing about any row: comments, the order of
-// an index's columns, and the names of keys, checks and counters. So Extends ignores them, but Equal does not.
+// Labels are the parts of a definition that tools read back, but that affect no row: comments, the sort order of an
+// index's columns, and the names of keys, checks and counters. So Extends ignores labels, but Equal compares them.
 //
-// Comments, orders and the stored name of a counter need Version14, and so does any change of a name. A definition without
-// them has the bytes that it had in earlier versions, because entries contain checksums of those bytes.
+// Comments, sort orders and the stored name of a counter need Version14, and so does any change of a name. A
+// definition without these is encoded exactly as in earlier versions, because entries contain checksums of the
+// encoding.
 
 // Order is how a column of an index was declared. The zero value is ASC NULLS LAST. An index serves both directions anyway.
 type Order struct {
@@ -34,7 +35,7 @@ func (o Order) Suffix() string {
 	return ""
 }
 
-// OrderOf returns the order of the key's column with an index.
+// OrderOf returns the sort order of the key's column number i, counting from 0.
 func (k UniqueKey) OrderOf(i int) Order {
 	if k.Orders == nil {
 		return Order{}
@@ -42,7 +43,7 @@ func (k UniqueKey) OrderOf(i int) Order {
 	return k.Orders[i]
 }
 
-// CommentsMax limits the bytes of all comments in a Schema, and likewise of those in Indexes.
+// CommentsMax limits the total bytes of the comments in a Schema. The same limit applies to the comments in Indexes.
 const CommentsMax = 1 << 18
 
 // HasLabels reports whether s has labels that need Version14. s may be nil.
@@ -57,7 +58,8 @@ func (list Indexes) HasLabels() bool { return slices.ContainsFunc(list, Index.ha
 
 func (x Index) hasLabels() bool { return x.Order != Order{} || x.Comment != "" }
 
-// OwnKeyName returns the name of the constraint on Schema.Key, in a stream with a name; "" if that key is not unique.
+// OwnKeyName returns the name of the constraint on Schema.Key, or "" if that key is not unique. stream is the
+// stream's name, from which the default name is derived.
 func (s *Schema) OwnKeyName(stream string) string {
 	switch {
 	case !s.IsUnique():
@@ -68,7 +70,7 @@ func (s *Schema) OwnKeyName(stream string) string {
 	return cmp.Or(s.KeyName, pgname.Unique(stream, s.Columns[s.Key-1].Name))
 }
 
-// NameOwnKey sets the result of OwnKeyName. It stores the name only if that is not the default one.
+// NameOwnKey names the constraint on Schema.Key. It stores the name only if that is not the default one.
 func (s *Schema) NameOwnKey(table, name string) {
 	s.KeyName = ""
 	if name != s.OwnKeyName(table) {
@@ -76,7 +78,8 @@ func (s *Schema) NameOwnKey(table, name string) {
 	}
 }
 
-// NameCounter is NameOwnKey for SequenceName. s must have a counter.
+// NameCounter names the counter's sequence. It stores the name only if that is not the default one. s must have a
+// counter.
 func (s *Schema) NameCounter(table, name string) {
 	s.Counter = new(*s.Counter)
 	s.Counter.Name = ""
@@ -85,9 +88,10 @@ func (s *Schema) NameCounter(table, name string) {
 	}
 }
 
-// keepNames returns the schema for a table whose name or columns are changing from those of old. Its key and its counter
-// keep their names, although the default names follow those of the table and the column. A counter that shares its name
-// with another one gets its default name, since a rename is the only way to tell the two apart.
+// keepNames adjusts the schema next for a rename of the table old, or of one of its columns. The default names of the
+// key and the counter are derived from those names, so keepNames stores their old names to keep them. A counter that
+// shares its name with another counter gets its default name instead, since a rename is the only way to tell the two
+// apart.
 func (s *Snapshot) keepNames(old *Desc, table string, next *Schema) *Schema {
 	if s.cluster < Version14 || !next.IsTable() {
 		return next
@@ -100,8 +104,9 @@ func (s *Snapshot) keepNames(old *Desc, table string, next *Schema) *Schema {
 	return next
 }
 
-// RewindLabels gives s, which extends an earlier schema, the labels of that one. Their changes have no times. A later key or
-// check whose name is taken by then gets a number.
+// RewindLabels gives s the labels of an earlier schema, which s extends. Changes of labels have no timestamps, so
+// they cannot be rewound more precisely. If that leaves a later key or check with a duplicate name, a number is
+// appended to that name.
 func (s *Schema) RewindLabels(earlier *Schema) {
 	s.KeyName, s.Comment, s.Counter = earlier.KeyName, earlier.Comment, earlier.Counter
 	for i := range min(len(s.Columns), len(earlier.Columns)) {
@@ -123,7 +128,7 @@ func (s *Schema) RewindLabels(earlier *Schema) {
 	}
 }
 
-// checkLabels is the part of Check for this file.
+// checkLabels is the part of Check that validates the labels.
 func (s *Schema) checkLabels() error {
 	comments := []string{s.Comment}
 	for _, c := range s.Columns {

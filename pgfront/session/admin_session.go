@@ -67,8 +67,8 @@ func (s adminSession) FindStream(
 	return desc, err
 }
 
-// finderFor returns the fresh look-up for a statement. If the statement changes nothing, the members of an independent
-// stream can stand in for the catalog.
+// finderFor returns the function that looks up the statement's stream in an up-to-date catalog. If the statement
+// changes nothing, the members of an independent stream can answer instead of the catalog.
 func (s adminSession) finderFor(stmt sql.Statement) streamFinder {
 	c := s.node.cfg.Catalog
 	if stmt, ok := stmt.(*sql.CreateConsumer); ok {
@@ -90,7 +90,8 @@ func (s adminSession) Holds(ctx context.Context, id replication.StreamID) bool {
 	}
 	ctx, cancel := s.node.cfg.Engine.Patience.WithTimeout(ctx, NoWaitTimeout)
 	defer cancel()
-	return c.Claim.Claim.Renew(ctx) == nil // the engine's, because a shared session may skip a renewal
+	// Call the engine's Renew directly, because a shared session may skip a renewal.
+	return c.Claim.Claim.Renew(ctx) == nil
 }
 
 func (s adminSession) NewRows(table replication.StreamID) [][]byte {

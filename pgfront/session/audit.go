@@ -14,19 +14,19 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// The audit trail says who has logged in or was refused, and who has changed what others can find or may do. Its lines
-// are in the node's log:
+// The audit trail records who logged in or was refused, and who changed objects or privileges. Its lines are in the
+// node's log:
 //
 //	login, login refused     a client
-//	statement                one whose row says audited, that sets the role, or for which the role had no right
-//	transaction              the end of one whose statements have said committed=false
+//	statement                a statement that is marked as audited, sets the role, or lacked a privilege
+//	transaction              the end of a transaction whose statements were logged with committed=false
 //	slot                     a replication slot was created, streamed, advanced or dropped, or that has failed
 //	claimed                  a session has won a claim; the statement's line has neither its term nor its parameters
 //	fenced                   a session has lost its claim to another one
 //	terminated               a session has ended another one
 //
-// No line has a password, or the token of a claim: sql.Source.Text leaves them out.
-// Nor has any the values of rows, which could not be erased from a log.
+// No line has a password, or the token of a claim: sql.Source.Text leaves them out. No line contains row values
+// either, because they could not be erased from a log.
 
 // LevelAudit is the level of these lines. No --log-level hides it.
 const LevelAudit = slog.Level(12)
@@ -55,8 +55,8 @@ func (t *AuditTrail) Write(event string, about ...any) {
 	t.node.Audit(event, slices.Concat(t.who, about)...)
 }
 
-// Statement notes the outcome of a statement, if that belongs to the trail. With always, it does. drafts says that its
-// change belongs to the transaction.
+// Statement logs the outcome of a statement if it belongs in the audit trail. always forces a line. drafts means that
+// the statement's change takes effect only when its transaction commits.
 func (t *AuditTrail) Statement(stmt sql.Statement, always, drafts bool, err error) {
 	if !t.node.cfg.Audit {
 		return
@@ -87,7 +87,7 @@ func (t *AuditTrail) Statement(stmt sql.Statement, always, drafts bool, err erro
 	}
 	about = append(about, "command", stmt.Tag())
 	if object := ObjectOf(stmt, roles); object != "" {
-		if told != nil { // any role could fill the log with a list of names
+		if told != nil { // shorten the text, or any role could fill the log with a long list of names
 			object = clipped(object)
 		}
 		about = append(about, "object", object)
@@ -116,8 +116,9 @@ func ObjectOf(stmt sql.Statement, roles []string) string {
 	return strings.Join(roles, ", ")
 }
 
-// isRefusal reports whether an error may be one about a missing right. A stream that the role may not see does not exist
-// for it. An unknown name gets a line, too: without one it would be answered sooner than a hidden one.
+// isRefusal reports whether an error may be caused by a missing privilege. That includes "relation does not exist",
+// which is the answer for a stream that the role may not see. A name that really is unknown is logged too. Otherwise
+// it would be answered faster than a hidden name, and the timing would reveal which streams exist.
 func isRefusal(told *pgerror.Error) bool {
 	return told != nil && (told.Code == pgerrcode.InsufficientPrivilege || told.Code == pgerrcode.UndefinedTable)
 }
@@ -129,18 +130,19 @@ func (t *AuditTrail) claim(c *Claim) {
 	}
 }
 
-// loss notes why a session has lost its claim, if another one has taken the stream.
+// loss logs that the session has lost its claim, if the cause is that another writer has claimed the stream.
 func (t *AuditTrail) loss(c *Claim, why error) {
 	if engine.KindOf(why) == engine.KindFenced {
 		t.Write("fenced", "stream", c.Desc().Label(), "term", uint64(c.Term()))
 	}
 }
 
-// auditedText is how many bytes of a statement a line has.
+// auditedText is the maximum number of bytes of a statement's text in an audit line.
 const auditedText = 4 << 10
 
-// auditedStatement is the text of a statement. A long one loses its comments first, or they could push out the rest.
-// The constants of an append or a query are users' data, so only SET and the statements that are always audited keep them.
+// auditedStatement returns a statement's text for the audit trail. Comments are stripped from a long text first, so
+// that they cannot push the statement itself past the limit. The constants in an append or a query are user data, so
+// constants are kept only in SET and in the statements that are always audited.
 func auditedStatement(stmt sql.Statement, always bool) string {
 	if _, sets := stmt.(*sql.Set); !sets && !always {
 		return stmt.Normalized()

@@ -9,17 +9,19 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Batch is what a session knows of the current Query, or of the messages since the last Sync. It may span transactions.
+// Batch is the state of the current Query message, or of the messages since the last Sync. A batch may span several
+// transactions.
 //
-// A client often gets only one error for a batch, and has to decide from that whether to repeat the results of its
-// input, or only their ACK. contextAppended tells it, if all rows of the batch are appended at one point. So an ACK is
-// refused in other batches: after a failure, their client would skip or duplicate results.
+// A consumer often sends its results (INSERTs) and the ACK of its input in one batch, and gets only one error for the
+// whole batch. From that error it must decide whether to repeat the INSERTs or only the ACK. The error's context
+// (contextAppended) can tell it, but only if all rows of the batch are appended together. In any other batch an ACK
+// is refused, because after a failure the client would skip or duplicate results.
 type Batch struct {
-	several  bool // it is a Query of several statements
+	several  bool // the batch is a Query of several statements
 	appends  int  // how many statements have appended, so far
-	complete bool // one has, and no row has been buffered or refused since
-	acked    bool // an ACK has followed rows
-	changed  bool // it has committed a draft
+	complete bool // a statement has appended, and no row was buffered or refused since
+	acked    bool // an ACK has followed appended rows in the batch
+	changed  bool // the batch has committed a draft
 	ends     bool // a Sync has arrived directly behind the running Execute
 
 	// explained says that it has run EXPLAIN ANALYZE INSERT. Programs measure several streams in one such batch, so rows
@@ -40,19 +42,19 @@ func (b *Batch) Continues(rest []byte) bool {
 	return len(rest) > 0 && strings.IndexByte("PBE", rest[0]) >= 0
 }
 
-// IsAtLastOfQuery reports whether the batch is a Query, and has no statement after the running one.
+// IsAtLastOfQuery reports whether the running statement is the last one of a Query message.
 func (b *Batch) IsAtLastOfQuery() bool { return b.following != nil && len(b.following) == 0 }
 
 // isAtLast reports whether the running statement is known to be the last.
 func (b *Batch) isAtLast() bool { return b.ends || b.IsAtLastOfQuery() }
 
-// noteAppend notes that a statement has appended all rows so far.
+// noteAppend records that a statement has appended all rows buffered so far.
 func (b *Batch) noteAppend() { b.appends, b.complete = b.appends+1, true }
 
 // NoteExplained notes that the running statement is EXPLAIN ANALYZE INSERT.
 func (b *Batch) NoteExplained() { b.explained = true }
 
-// NoteSync says before an Execute whether a Sync has arrived directly behind it.
+// NoteSync records, before an Execute, whether a Sync has arrived directly after it.
 func (b *Batch) NoteSync(follows bool) { b.ends = follows }
 
 // Enter notes that statement i of a Query is about to run.
@@ -66,7 +68,7 @@ func (b *Batch) Several() bool { return b.several }
 // Following returns the statements of a Query after the running one.
 func (b *Batch) Following() []sql.Statement { return b.following }
 
-// AdmitToBatch returns an error if a statement must not come next.
+// AdmitToBatch returns an error if a statement is not allowed at this point of the batch: see Batch.
 func (s Driver) AdmitToBatch(stmt sql.Statement) error {
 	b, refused := &s.batch, false
 	switch stmt := stmt.(type) {
@@ -74,7 +76,7 @@ func (s Driver) AdmitToBatch(stmt sql.Statement) error {
 		if !sql.Acknowledges(stmt) {
 			return nil
 		}
-		// The RECEIVE of receipts may have been in another session.
+		// Receipts may come from a RECEIVE that ran in another session.
 		_, pooled := stmt.(*sql.Receipts)
 		if (pooled || s.claims.consumes) && s.out.box.Failed() { // see pipeline.go
 			return errAckBehind
@@ -101,6 +103,7 @@ var errSeveralAppends = pgerror.Newf(pgerrcode.FeatureNotSupported,
 	WithDetail("After a failure, the client could not tell which rows are in the stream.").
 	WithHint("Send all INSERTs directly before one ACK, or wait for the answer before you send the next rows.")
 
-// errAckBehind is for an ACK that was sent without knowing of an earlier error, which may be that of its result.
+// errAckBehind refuses an ACK that the client sent before it could know of an earlier error. The failed statement may
+// be the INSERT that stored the result of the acknowledged entries.
 var errAckBehind = pgerror.Newf(pgerrcode.SerializationFailure, "an earlier statement of this pipeline has failed").
 	WithHint("Nothing was acknowledged. Read all answers, handle the earlier error, then send this batch again.")

@@ -9,17 +9,18 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// A COPY that is alone in an implicit transaction may have more rows than a group. It then keeps them in a spool, and
-// appends them as a series of groups, which are not the transaction's.
+// A COPY that is alone in an implicit transaction may have more rows than fit in one group. It then collects its rows
+// in a temporary file (the spool), and appends them as a series of separate groups.
 
-// AddRowForSpool is AddRow for such a COPY. It needs no admission: the COPY counts these rows, and spools them if need be.
+// AddRowForSpool is AddRow for a COPY that may use a spool. It skips the memory check, because the COPY accounts for
+// these rows itself and spools them when necessary.
 func (s *Session) AddRowForSpool(g *Group, payload []byte) error {
 	s.batch.complete = false
 	return g.add(payload)
 }
 
-// NoteSpooled empties the transaction's group, whose rows the COPY has written to its spool. That has so many rows now. The
-// group's witness stays, since the first row of any chunk can be one.
+// NoteSpooled empties the transaction's group after the COPY has written the group's rows to its spool. rows is the
+// total number of rows in the spool. The group keeps its witness, since the first row of any chunk can serve as one.
 func (s *Session) NoteSpooled(g *Group, rows int) {
 	s.tx.rowsKept.Release()
 	clear(g.payloads)
@@ -33,19 +34,20 @@ func (g *Group) FreeList() {
 	}
 }
 
-// Spooled returns how many rows before its own a running COPY has in its spool.
+// Spooled returns how many earlier rows a running COPY has moved from the group to its spool.
 func (g *Group) Spooled() int { return g.spooled }
 
-// ForgetSpooled says that those rows are given up, or are about to be added again.
+// ForgetSpooled resets the count of spooled rows, because they were discarded or are about to be added again.
 func (g *Group) ForgetSpooled() { g.spooled = 0 }
 
 // Bulk appends the rows of a spool. The session's goroutine owns it.
 type Bulk struct {
 	session *Session
-	next    Group // empty, and opened for the stream
+	next    Group // an empty group for the stream, from which each appended group is copied
 }
 
-// BeginBulk takes over from the transaction's group, whose rows for a stream are all in a spool. It leaves that group empty.
+// BeginBulk starts to append a spool that holds all of the transaction's rows for a stream. It takes the stream and
+// the next id from g, the transaction's group, and leaves g empty.
 func (s *Session) BeginBulk(g *Group, stream replication.StreamID) *Bulk {
 	b := &Bulk{session: s, next: *g}
 	*g, b.next.payloads, b.next.spooled = Group{}, nil, 0
@@ -68,7 +70,8 @@ func (b *Bulk) Try(ctx context.Context, payloads [][]byte) (sequencer.Result, er
 	return runningTrial{shared.submit(ctx, &trial, req)}.verdict(ctx)
 }
 
-// OutliveClient says whether the next groups are appended even if the client has gone, as they must be after the first.
+// OutliveClient sets whether the following groups are appended even if the client disconnects. That is required once
+// the first group has been appended.
 func (b *Bulk) OutliveClient(on bool) { b.session.shared.outlivesClient = on }
 
 // NoteDone says that all groups are durable.

@@ -18,15 +18,16 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Claim is a claiming.Claim with its rights and meters, and with what SQL needs to know of it.
+// Claim is a session's exclusive hold on a stream or consumer. It adds permission checks, metrics and the state that
+// SQL statements need to claiming.Claim.
 type Claim struct {
 	claiming.Claim
 	writer   string
 	meters   *metrics.Meters
 	node     *Node
-	last     *atomic.Int64 // of Claims.lastIDs
-	dropping atomic.Bool   // its own session has asked to drop the stream, so that is no loss
-	permit   access.Permit // to append; the session's goroutine owns it
+	last     *atomic.Int64 // the stream's element of Claims.lastIDs
+	dropping atomic.Bool   // the session itself is dropping the stream, so the claim's end is not a loss
+	permit   access.Permit // the right to append; the session's goroutine owns it
 
 	isAdmitted bool // as in SharedStream; the session's goroutine owns it
 
@@ -35,7 +36,7 @@ type Claim struct {
 	delivery *consumer.Delivery // nil if the client checks by itself that it skips no entry
 }
 
-// check returns an error once the role may not append any more, or not with this lease.
+// check returns an error if the role has lost the right to append, or if the claim's lease exceeds the role's limit.
 func (c *Claim) check() error {
 	if err := c.Capped(); err != nil {
 		return err
@@ -43,7 +44,7 @@ func (c *Claim) check() error {
 	return c.permit.Check()
 }
 
-// Append is engine.Claim's, as long as the claim is permitted.
+// Append calls engine.Claim.Append, after checking that the role may still use the claim.
 func (c *Claim) Append(ctx context.Context, req engine.AppendRequest, done func(engine.AppendResult)) error {
 	err := c.check()
 	if err == nil {
@@ -56,10 +57,11 @@ func (c *Claim) Append(ctx context.Context, req engine.AppendRequest, done func(
 // Writer returns the name that the client has given itself.
 func (c *Claim) Writer() string { return c.writer }
 
-// Reader returns nil unless the claim is of a consumer.
+// Reader returns the consumer's reader, or nil if the claim is on a stream.
 func (c *Claim) Reader() *consumer.Reader { return c.reader }
 
-// Delivery returns nil unless the session checks that the consumer's reader skips no entry.
+// Delivery returns the tracker of the entries that the consumer's reader has received. It is nil if the client checks
+// for gaps itself.
 func (c *Claim) Delivery() *consumer.Delivery { return c.delivery }
 
 // ListingFor returns how walle.claims is to show a claim of this session; nil for a consumer.
@@ -76,7 +78,8 @@ func (s *Session) ListingFor(desc state.Desc) *replication.Listing {
 	}
 }
 
-// KeepClaim makes a claim that has been won one of the session's, and watches it. reader is nil unless it is of a consumer.
+// KeepClaim adds a newly won claim to the session, and starts to watch it. reader is nil unless the claim is on a
+// consumer.
 func (s *Session) KeepClaim(got *engine.Claim, desc state.Desc, o claiming.Options, reader *consumer.Reader, permit access.Permit) *Claim {
 	c := &Claim{reader: reader, writer: o.Writer, meters: s.node.cfg.Metrics, node: s.node, permit: permit}
 	c.last = s.claims.lastIDOf(desc.ID, s.node.cfg.Catalog.Snapshot())
@@ -93,7 +96,7 @@ func (s *Session) KeepClaim(got *engine.Claim, desc state.Desc, o claiming.Optio
 	}
 	if reader != nil && !s.claims.consumes {
 		s.claims.consumes = true
-		s.out.box.SetFailed(false) // nobody has looked at it so far
+		s.out.box.SetFailed(false) // the flag has been ignored until now
 	}
 	watcher := &claimWatcher{claim: c, permit: permit, node: s.node, out: &s.out, life: &s.life, audit: &s.audit, running: &s.watchers}
 	s.node.watchers.add(watcher)
@@ -103,7 +106,7 @@ func (s *Session) KeepClaim(got *engine.Claim, desc state.Desc, o claiming.Optio
 // NoWaitTimeout is how long CLAIM … NOWAIT waits for the answer of a majority.
 const NoWaitTimeout = 2 * time.Second
 
-// Bounded ends ctx after a time in which a majority should have answered op.
+// Bounded returns a context that expires after the duration most, with an error saying that no majority answered op.
 func (n *Node) Bounded(ctx context.Context, most time.Duration, op string, desc state.Desc) (context.Context, context.CancelFunc) {
 	cause := n.Describe(&engine.Error{Op: op, Stream: desc.ID, Name: desc.Name, Kind: engine.KindNoQuorum,
 		Detail: fmt.Sprintf("No majority answered within %v.", most.Round(time.Millisecond)), Hint: "Look at walle.replicas, and try again."})
@@ -121,13 +124,13 @@ func (s *Session) WaitForLease(ctx context.Context) (_ context.Context, end func
 	return ctx, func() { endWait(); cancel() }
 }
 
-// LocksFirst reports whether lock_timeout applies. A shorter statement_timeout wins, even if a busy node lets both timers
-// fire at once.
+// LocksFirst reports whether lock_timeout applies. It does not if statement_timeout is shorter. Deciding this up
+// front gives the right error even when a busy node fires both timers at once.
 func LocksFirst(t settings.Timeouts) bool {
 	return t.Lock > 0 && (t.Statement == 0 || t.Lock <= t.Statement)
 }
 
-// RenewClaim renews a lease, if its holder may go on.
+// RenewClaim renews a claim's lease, after checking that the session may still hold the claim.
 func (s *Session) RenewClaim(ctx context.Context, c *Claim) error {
 	err := c.check()
 	if err == nil && c.reader != nil {
@@ -167,15 +170,17 @@ func (s *Session) Acknowledge(ctx context.Context, c *Claim, n replication.Entry
 	return nil
 }
 
-// The limits of the time in which a client's machine must acknowledge the answer to its CLAIM. Between them it is half
-// the lease. The lower one allows for three retransmissions.
+// The client's machine must acknowledge the answer to a CLAIM, at the TCP level, within half the lease. These
+// constants are the lower and upper bounds of that time. The lower bound allows for three retransmissions.
 const minReceiptTimeout, maxReceiptTimeout = 2 * time.Second, 30 * time.Second
 
-// ExpectClaimReceipt closes a connection if the answer to a CLAIM, which is about to be written, never arrives. A
-// standby's machine may have died while it waited in line. Its node would renew the claim until the keepalives have
-// failed, and no program would lead for a minute.
+// ExpectClaimReceipt is called just before the answer to a CLAIM is written. It closes the connection if the client's
+// machine never acknowledges that answer. A standby's machine may have died while it waited for the stream. Without
+// this check, the node would renew the claim until the TCP keepalives fail, and the stream would have no leader for a
+// minute.
 //
-// The lease still has to run out: perhaps only the acknowledgement was lost, and the client goes by valid_ms.
+// The lease is not released, but has to expire. Perhaps only the acknowledgement was lost, and the client relies on
+// valid_ms.
 func (s *Session) ExpectClaimReceipt(lease time.Duration) {
 	timeout := min(max(lease/2, minReceiptTimeout), maxReceiptTimeout)
 	conn, log := s.conn, s.node.cfg.Logger // the timer must not keep a closed server in memory

@@ -16,7 +16,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// WarnDetached is claiming.Session's.
+// WarnDetached implements claiming.Session.
 func (cs *Claims) WarnDetached(c *claiming.Claim) {
 	noun, name := cluster.Noun(*c.Desc()), c.Desc().Name
 	warning := pgerror.Newf(pgerrcode.Warning, "%s \"%s\" was not released, but this session no longer holds it", noun, name).
@@ -35,7 +35,7 @@ func (cs *Claims) close(terminated bool, timeout time.Duration) {
 	cs.Close(ctx, terminated)
 }
 
-// shutdownError is failure.ErrShutdown, with how long the leases on the session's streams still run.
+// shutdownError returns failure.ErrShutdown, with a detail that says how long the session's leases remain valid.
 func (cs *Claims) shutdownError() *pgerror.Error {
 	var kept []string
 	for c := range cs.All() {

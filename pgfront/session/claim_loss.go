@@ -12,8 +12,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// recordEnd counts the end of a claim. If that is a loss, it also logs and counts the cause. revoked is the error of
-// the claim's permit, if that has ended it.
+// recordEnd counts the end of a claim. If the claim was lost, it also logs and counts the cause. revoked is the
+// permission error that ended the claim, or nil.
 func (w *claimWatcher) recordEnd(revoked error) {
 	c := w.claim
 	end := endOfClaim(c, revoked)
@@ -41,8 +41,9 @@ func (w *claimWatcher) recordLoss(cause metrics.ClaimLoss) {
 		"term", uint64(c.Term()), "cause", string(cause), "token", !c.Attempt().IsZero())
 }
 
-// hasMoved asks the members whether a later attempt has taken over the claim's lease in time. A node that was frozen
-// finds the lease lapsed and the client gone before it hears of that attempt, although the program has led throughout.
+// hasMoved asks the stream's members whether the program took over its lease in time, with a later claim attempt. A
+// node that was frozen sees an expired lease and a disconnected client before it hears of that attempt, although the
+// program was the leader the whole time.
 func (w *claimWatcher) hasMoved() bool {
 	c, cfg := w.claim, w.node.cfg
 	if cfg.Catalog.Snapshot().ClusterVersion() < state.Version14 {

@@ -13,8 +13,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// claimWatchers holds the watchers of all claims on a node. None has a goroutine while its claim is held: the
-// goroutine that watches the catalog visits them.
+// claimWatchers holds the watchers of all claims on a node. They need no goroutines of their own while their claims
+// are held, because the goroutine that watches the catalog checks all of them.
 type claimWatchers struct {
 	mu  sync.Mutex // guards all
 	all map[*claimWatcher]struct{}
@@ -28,7 +28,7 @@ func (ws *claimWatchers) add(w *claimWatcher) {
 	}
 	ws.all[w] = struct{}{}
 	ws.mu.Unlock()
-	w.check(w.node.IsDrained()) // an earlier change has not found it in all
+	w.check(w.node.IsDrained()) // the watcher may have missed a change before it was added
 	w.running.Add(1)
 	w.claim.AfterLost(func() {
 		defer w.running.Done()
@@ -43,7 +43,7 @@ func (ws *claimWatchers) remove(w *claimWatcher) {
 	delete(ws.all, w)
 }
 
-// check puts a change of rights, or a drain of the node, in force for all claims.
+// check applies a change of rights, or a drain of the node, to all claims.
 func (ws *claimWatchers) check(drained bool) {
 	ws.mu.Lock()
 	all := slices.Collect(maps.Keys(ws.all))
@@ -59,10 +59,11 @@ type claimWatcher struct {
 	claim *Claim
 
 	node  *Node
-	out   *Output // only for notify
+	out   *Output // used only to send notices
 	life  *lifecycle.Lifecycle
 	audit *AuditTrail
-	// running counts the watcher until the client has been told of the claim's end, and a loss has been logged.
+	// running counts the watcher until the client has been told of the claim's end, and any loss has been logged. The
+	// session waits for it when it closes.
 	running *sync.WaitGroup
 
 	mu       sync.Mutex    // guards what follows
@@ -79,7 +80,7 @@ func (w *claimWatcher) check(drained bool) {
 		return
 	}
 	if err := w.checkPermitLocked(); err != nil {
-		w.claim.Drop() // the lease runs out: the client may go by valid_ms until it has heard of the error
+		w.claim.Drop() // let the lease expire: the client may rely on valid_ms until it reads the error
 		w.revoked = true
 		w.recordEnd(err)
 		w.notify(err)
@@ -105,7 +106,7 @@ func (w *claimWatcher) checkPermitLocked() error {
 	return nil
 }
 
-// reportLoss runs when the claim has ended. It tells the client unless the client has ended it.
+// reportLoss runs when the claim has ended. It notifies the client, unless the client ended the claim itself.
 func (w *claimWatcher) reportLoss() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -15,14 +15,14 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Claims are the streams that a session has claimed. It is the claiming.Session of its own set. claim_end.go has what
-// the client is told when they end.
+// Claims holds the streams and consumers that a session has claimed. It also implements claiming.Session for the
+// embedded Set. claim_end.go has the messages that the client gets when a claim ends.
 type Claims struct {
 	*claiming.Set[*Claim]
 	meter    *Meter
 	waits    *quorumWaits
 	notice   func(severity string, e *pgerror.Error) // the session's
-	last     atomic.Pointer[Claim]                   // of the last entry that was appended
+	last     atomic.Pointer[Claim]                   // the claim that appended most recently
 	consumes bool                                    // the session has claimed or read a consumer at some time
 
 	// lastIDs has the session's last entry in each stream that it has claimed at some time; 0 if there is none.
@@ -32,10 +32,10 @@ type Claims struct {
 // NoteConsumer notes that the session reads a consumer, so an ACK may follow a failure: see pipeline.go.
 func (cs *Claims) NoteConsumer() { cs.consumes = true }
 
-// AwaitAppends is claiming.Session's.
+// AwaitAppends implements claiming.Session.
 func (cs *Claims) AwaitAppends(ctx context.Context) error { return cs.waits.box.AwaitAppends(ctx) }
 
-// AwaitMajority is claiming.Session's.
+// AwaitMajority implements claiming.Session.
 func (cs *Claims) AwaitMajority(ctx context.Context, c *claiming.Claim, ask func(context.Context) error) error {
 	ctx, cancel := cs.waits.bound(ctx)
 	defer cancel()
@@ -50,9 +50,9 @@ func (cs *Claims) AwaitMajority(ctx context.Context, c *claiming.Claim, ask func
 	}
 }
 
-// ForAppend returns the claim for an append. With ids it may repeat what
-// the claim has in doubt. Then an error must not say that nothing is in the stream,
-// as those about a lost lease or a lost claim do.
+// ForAppend returns the claim to use for an append. ids means that the rows have explicit entry ids, so they may be a
+// retry of appends whose outcome is still unknown. In that case ForAppend first waits for the outcome, because the
+// errors for a lost lease or claim would wrongly promise that the rows are not in the stream.
 func (cs *Claims) ForAppend(ctx context.Context, desc state.Desc, ids bool) (_ *Claim, err error) {
 	defer func() { countFailedAppend(cs.meter.node, err) }()
 	if c := cs.Get(desc.ID); ids && c != nil && c.Valid() == 0 && engine.KindOf(c.Err()) != engine.KindNoStream {
@@ -90,7 +90,7 @@ func (cs *Claims) lastIDOf(stream replication.StreamID, known *state.Snapshot) *
 	return cs.lastIDs[stream]
 }
 
-// lastEntry is the last entry_id that was appended to a stream, or to any if it is 0.
+// lastEntry returns the last entry_id that the session appended to a stream. If stream is 0, it covers all streams.
 func (cs *Claims) lastEntry(stream replication.StreamID) (id int64, ok bool) {
 	last := cs.lastIDs[stream]
 	if c := cs.last.Load(); stream == 0 && c != nil {

@@ -10,7 +10,8 @@ import (
 )
 
 // A statement that cannot be undone, such as ACK, first appends what its implicit transaction has buffered. So unlike
-// in PostgreSQL, its error does not tell that the INSERT before it was rolled back, and the answer has to:
+// in PostgreSQL, an error in that statement does not imply that the preceding INSERT was rolled back. The answer has
+// to tell the client what happened to the rows:
 //
 //	INSERT 0 1  ACK CONSUMER    both have succeeded
 //	INSERT 0 1  ERROR           the rows are durable, and the error says so
@@ -18,14 +19,15 @@ import (
 //
 // The tag alone would not do: a Flush sends it early, and many drivers return only the error.
 
-// One of these ends the CONTEXT of such an error, and the fact batch_appended says the same. After the first, programs
-// repeat only their ACK. So it is given only once the batch has come to an ACK: before that, further rows may follow.
+// The CONTEXT of an error that follows appended rows ends with one of these texts, and the error's fact
+// batch_appended says the same. A program that sees contextAppended repeats only its ACK. So that text is used only
+// once the batch has reached an ACK, because until then more rows may follow.
 const (
 	contextAppended     = "the rows of the earlier statements were appended"
 	contextSomeAppended = "an earlier statement has appended rows"
 )
 
-// contextChanged is there if the batch has committed a draft, and so is the fact ddl_committed.
+// contextChanged is added to an error's CONTEXT, with the fact ddl_committed, if the batch has committed a draft.
 const contextChanged = "the earlier changes of tables and rights were committed"
 
 // CloseGroup commits the rows and the draft that an implicit transaction has so far.
@@ -46,8 +48,8 @@ func (s *Session) CloseGroup(ctx context.Context, stmt sql.Statement) error {
 	return nil
 }
 
-// CloseExplained precedes an INSERT into a stream. It commits the rows that EXPLAIN ANALYZE has left for another one: see
-// Batch.explained.
+// CloseExplained is called before an INSERT into a stream. It commits any rows that EXPLAIN ANALYZE has buffered for
+// a different stream: see Batch.explained.
 func (s *Session) CloseExplained(ctx context.Context, stmt sql.Statement, stream string) error {
 	if s.batch.explained && !s.tx.block && s.tx.draft == nil && !s.tx.group.HasRowsOf(stream) {
 		return s.CloseGroup(ctx, stmt)
@@ -79,15 +81,16 @@ func withContext(e *pgerror.Error, note string) *pgerror.Error {
 	return &told
 }
 
-// failsBeforeClosing reports whether an error now is one of a statement that has yet to close the group.
+// failsBeforeClosing reports whether the current statement is irrevocable and has not yet appended the rows buffered
+// before it.
 func (s *Session) failsBeforeClosing() bool { return s.out.reply != nil && latestIsIrrevocable(s) }
 
 func latestIsIrrevocable(s *Session) bool {
 	return s.tx.latest != nil && s.protocol.IsIrrevocable(s.tx.latest)
 }
 
-// KeepSessionChanges commits the SET and LISTEN before a statement that cannot be undone, whatever its outcome.
-// Programs send "SET lock_timeout = …; CLAIM …", and after an error they repeat only the CLAIM.
+// KeepSessionChanges makes the SET and LISTEN statements that precede an irrevocable statement permanent, even if
+// that statement fails. Programs send "SET lock_timeout = …; CLAIM …", and after an error they repeat only the CLAIM.
 func (s *Session) KeepSessionChanges() {
 	s.settings.KeepChanges()
 	s.channels.settle(false)

@@ -31,7 +31,8 @@ func (s Driver) commitImplicit() {
 		s.out.release()
 		return
 	}
-	// The outbox can neither tell of earlier appends in an error, nor undo SET and LISTEN before the next batch begins.
+	// Commit synchronously in these cases. The outbox cannot mention earlier appends in an error, and it cannot undo
+	// SET and LISTEN before the next batch begins.
 	if s.batch.appends > 0 || s.settings.HasChanged() || s.channels.unsettled {
 		s.commitNow()
 		return
@@ -72,7 +73,8 @@ func (s *Session) appendRequest() engine.AppendRequest {
 	return req
 }
 
-// commitNow is commitImplicit for a reply that only the session can write. It waits for the outcome.
+// commitNow is the synchronous form of commitImplicit: it waits for the outcome. It is used when the outbox cannot
+// write the reply by itself.
 func (s Driver) commitNow() {
 	if err := s.awaitCommit(); err != nil {
 		s.Fail(err)
@@ -81,7 +83,8 @@ func (s Driver) commitNow() {
 	s.SendReady()
 }
 
-// CommitDraft commits an implicit transaction that has a draft, ahead of EndBatch. So the caller can Restart it.
+// CommitDraft commits an implicit transaction that has a draft. It is called before EndBatch, so that the caller can
+// still Restart the transaction if the commit fails.
 func (s Driver) CommitDraft() error {
 	if s.tx.block || s.tx.draft == nil {
 		return nil
@@ -135,10 +138,11 @@ func (s Driver) commitShared() {
 		r.resolve(nil, err)
 	}
 	s.End()
-	s.queueReply() // only now, so that noteReady finds what has arrived during that wait
+	s.queueReply() // only now, so that noteReady sees input that arrived during the wait
 }
 
-// commitWork commits the transaction's draft and its rows, and waits for the outcome. It must have one of the two.
+// commitWork commits the transaction's draft and its rows, and waits for the outcome. The transaction must have a
+// draft, rows, or both.
 func (s *Session) commitWork(ctx context.Context) (r engine.AppendResult, err error) {
 	appends, changes := !s.tx.group.Empty(), !s.tx.draft.changes().IsEmpty()
 	if changes {
@@ -220,7 +224,7 @@ func (s *Session) appendSharedNow(ctx context.Context) (engine.AppendResult, err
 		return r.AppendResult, err
 	}
 	if err := s.out.rewrite(context.WithoutCancel(ctx), r, g.payloads); err != nil {
-		// Any other code would promise that nothing was appended.
+		// The rows were appended, and any other error code would promise that they were not.
 		told := s.node.Describe(&engine.Error{Op: "append", Stream: g.shared.desc.ID, Kind: engine.KindUnknown,
 			Detail: fmt.Sprintf("The rows are in the stream, but RETURNING has failed: %s.", s.node.Explain(err).Message),
 			Hint:   "Do not append them again."})
@@ -229,9 +233,9 @@ func (s *Session) appendSharedNow(ctx context.Context) (engine.AppendResult, err
 	return r.AppendResult, nil
 }
 
-// startGroup starts to append the transaction's group, as Claim.Append does. If the term in the reply may have to be
-// revised, it returns only when the writer has accepted the group or refused it. It does not wait for the commit, so the
-// appends of a pipeline still share their syncs.
+// startGroup starts to append the transaction's group, like Claim.Append. If the reply shows a predicted term that
+// may still need correcting, startGroup returns only when the writer has accepted or refused the group. It does not
+// wait for the commit, so pipelined appends still share their disk syncs.
 func (s *Session) startGroup(ctx context.Context, trace *engine.Trace, done func(engine.AppendResult)) error {
 	c := s.tx.group.claim
 	req := s.appendRequest()
@@ -255,7 +259,7 @@ func (s *Session) startGroup(ctx context.Context, trace *engine.Trace, done func
 // offer starts an append and waits until the writer has accepted or refused it. If the writer refuses it because the
 // term has risen, done is not called.
 func (c *Claim) offer(ctx context.Context, req engine.AppendRequest, done func(engine.AppendResult)) (risen bool, err error) {
-	verdict := make(chan bool, 2) // of Taken and of the result
+	verdict := make(chan bool, 2) // room for two sends: from Taken and from the result
 	req.Taken = func() { verdict <- false }
 	err = c.Append(ctx, req, func(r engine.AppendResult) {
 		risen := engine.KindOf(r.Err) == engine.KindRisen
@@ -274,8 +278,8 @@ func (c *Claim) offer(ctx context.Context, req engine.AppendRequest, done func(e
 	return risen, nil
 }
 
-// awaitOutcome waits for the outcome of an append; ok is false if the statement was cancelled first. A shutdown ends the
-// wait only by closing over, once the drain time has passed.
+// awaitOutcome waits for the outcome of an append. ok is false if the statement was cancelled first. A shutdown
+// cancels ctx too, but does not end the wait until the drain time has passed and the channel over is closed.
 func awaitOutcome[R any](ctx context.Context, done <-chan R, over <-chan struct{}) (r R, ok bool) {
 	for stop := ctx.Done(); ; stop = nil {
 		select {

@@ -20,7 +20,7 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// Config is what a server and its sessions are made of. Catalog, Remote, Quotas, Engine, Archive, Peers, Node and Version are
+// Config configures a server and its sessions. Catalog, Remote, Quotas, Engine, Archive, Peers, Node and Version are
 // required.
 type Config struct {
 	Catalog *catalog.Catalog
@@ -53,19 +53,20 @@ type Config struct {
 	// SlowStatement is the default of log_min_duration_statement; 0 logs nothing.
 	SlowStatement time.Duration
 
-	DataDirectory string // as SHOW says it
-	Address       string // where clients connect, as SHOW port says it
+	DataDirectory string // for SHOW data_directory
+	Address       string // where clients connect; SHOW port reports its port
 
-	Database       string          // the cluster's name to clients; "": walle
-	MaxConnections int             // 0: 2000
-	Reserved       int             // of these, for superusers
-	StartupTimeout time.Duration   // for a client to send its user name; 0: 1 min
-	QueryMemory    int64           // bytes of heap beyond which statements fail that keep rows; 0 is 2 GiB
-	HeapPadding    int64           // bytes of the heap that take no memory, and so do not count for QueryMemory
-	Processors     float64         // that statements share with appends; 0 is all that the process may use
+	Database       string        // the cluster's name to clients; "": walle
+	MaxConnections int           // 0: 2000
+	Reserved       int           // how many of MaxConnections are kept for superusers
+	StartupTimeout time.Duration // for a client to send its user name; 0: 1 min
+	QueryMemory    int64         // heap size in bytes above which statements that buffer rows fail; 0 means 2 GiB
+	HeapPadding    int64         // heap bytes that use no real memory, and do not count toward QueryMemory
+	// Processors is how many processors statements and appends share; 0 means all that the process may use.
+	Processors     float64
 	MessageMemory  int64           // bytes that large messages can always borrow; 0 is half of QueryMemory
 	CacheBytes     int             // limit of the cache of parsed texts, and of a statement whose plan is cached; 0 is 64 MiB
-	Temp           *tempfile.Space // for what statements have no memory for; nil: they fail with 53200
+	Temp           *tempfile.Space // where statements spill when memory is short; if nil, they fail with 53200
 	ReleaseTimeout time.Duration   // for giving back the streams of a session that ends; 0: 5 s
 	Logger         *slog.Logger
 
@@ -120,5 +121,6 @@ func (c *Config) complete() error {
 	return nil
 }
 
-// UnsentCap is how many bytes may wait in the socket of a reader: 32 KiB on the smallest node.
+// UnsentCap returns how many unsent bytes may wait in the socket of a reading client. It is 32 KiB on the smallest
+// node.
 func (c *Config) UnsentCap() int { return int(min(max(c.QueryMemory>>13, 32<<10), 4<<20)) }

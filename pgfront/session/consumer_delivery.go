@@ -12,13 +12,14 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// readerScan is an ascending scan in a session that has claimed consumers of its stream. It tells the delivery of each
-// how far it has come.
+// readerScan tracks an ascending scan of a stream in a session that has claimed consumers of that stream. It reports
+// the scan's progress to each consumer's Delivery.
 type readerScan []consumer.Scan
 
-// BeginScan is reading.Consumers'.
+// BeginScan implements reading.Consumers.
 func (cs *Claims) BeginScan(stream *state.Desc, spec relation.ScanSpec) reading.Delivery {
-	if spec.Descending || !spec.Returned || spec.Entries.From <= 0 { // those count by the ids that they return: see ReturnedIDs
+	// Such scans are tracked by the ids that they return: see ReturnedIDs.
+	if spec.Descending || !spec.Returned || spec.Entries.From <= 0 {
 		return nil
 	}
 	var scan readerScan
@@ -42,7 +43,8 @@ type ReturnedID struct {
 	delivery *consumer.Delivery
 }
 
-// ReturnedIDs finds such columns. They tell what a reader has got, whatever its query has done to find it.
+// ReturnedIDs finds the result columns that hold the entry_id of a claimed consumer's stream. Their values show which
+// entries the client has received, however the query found them.
 func (cs *Claims) ReturnedIDs(fields []query.Field) (ids []ReturnedID) {
 	if !cs.consumes {
 		return nil

@@ -18,11 +18,12 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// Counters are the counters of tables as one session uses them. It is pgcatalog.SessionCounters.
+// Counters is one session's view of the counters (sequences) that number the rows of tables. To draw is to take
+// numbers from a counter. Counters implements pgcatalog.SessionCounters.
 type Counters struct {
 	session *Session
 	current map[query.OID]int64 // currval() for each table
-	latest  query.OID           // the table that lastval() is about; 0 if it is about an entry_id
+	latest  query.OID           // the table of the last draw, for lastval(); 0 if lastval() returns an entry_id
 	ahead   drawnAhead
 	pending pendingDraw
 }
@@ -50,11 +51,11 @@ func (c *Counters) draw(ctx context.Context, d *state.Desc, count int, by sequen
 	return before + 1, nil
 }
 
-// take gets count numbers from those that were drawn ahead, or else from the sequencer. It returns the number before
-// them.
+// take gets count consecutive numbers, from those drawn ahead if possible, and otherwise from the sequencer. It
+// returns the number just before the first of them.
 func (c *Counters) take(ctx context.Context, d *state.Desc, count int, by sequencer.Authority) (before int64, err error) {
 	if !c.hasAhead(d, count) {
-		c.ahead = drawnAhead{} // using them later would put them behind greater numbers
+		c.ahead = drawnAhead{} // discard them: using them later would break the ascending order
 		return c.ask(ctx, d, count, by)
 	}
 	before = c.ahead.before
@@ -66,8 +67,9 @@ func (c *Counters) hasAhead(d *state.Desc, count int) bool {
 	return c.ahead.table == d.ID && count <= c.ahead.count && c.session.reader.Offset() <= c.ahead.until
 }
 
-// DrawAhead gets the count numbers that an INSERT is about to draw, together with those of the statements behind it.
-// following counts these, and returns the offset in the input up to which they go.
+// DrawAhead draws, in one round trip, the count numbers that an INSERT needs and the numbers for the statements
+// pipelined after it. following returns how many numbers those statements need, and the input offset at which they
+// end.
 func (c *Counters) DrawAhead(ctx context.Context, d *state.Desc, count int, following func() (count int, until int64)) error {
 	if count == 0 || IsNew(d) || c.hasAhead(d, count) {
 		return nil
@@ -107,7 +109,8 @@ func (c *Counters) setCurrent(d *state.Desc, number int64) {
 	c.current[StreamOID(d.ID)] = number
 }
 
-// move gives currval() and lastval() of a provisional id to the table's real one, or forgets them if that is 0.
+// move transfers currval() and lastval() from a new table's provisional id to its real id. If to is 0, it forgets
+// them.
 func (c *Counters) move(from, to replication.StreamID) {
 	number, drawn := c.current[StreamOID(from)]
 	if !drawn {
@@ -227,10 +230,10 @@ func (c *Counters) CounterState(ctx context.Context, table query.OID) (value int
 	return min(last, greatest), true, nil
 }
 
-// drawnAhead are the numbers that a session has drawn and not used yet.
+// drawnAhead holds the counter numbers that a session has drawn in advance and not used yet.
 type drawnAhead struct {
 	table  replication.StreamID
-	before int64 // the number before the next one
+	before int64 // the next number is before+1
 	count  int
 	until  int64 // the wire.Reader.Offset after the last message that may use them
 }

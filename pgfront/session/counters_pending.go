@@ -6,7 +6,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// pendingDraw is the draw that a running INSERT has put off.
+// pendingDraw stands for the counter numbers that a running INSERT needs but has postponed drawing.
 type pendingDraw struct {
 	table query.OID
 	draw  func() error // nil if there is none
@@ -14,13 +14,13 @@ type pendingDraw struct {
 	unreadable error
 }
 
-// PutOff notes that the running INSERT owes a table's counter some draws. Until EndPutOff, the functions of counters first
-// call draw, to make up for them.
+// PutOff records that the running INSERT has postponed drawing numbers from a table's counter. Until EndPutOff,
+// functions such as currval() and nextval() first call draw to catch up.
 func (c *Counters) PutOff(table *state.Desc, draw func() error) {
 	c.pending = pendingDraw{table: StreamOID(table.ID), draw: draw}
 }
 
-// RefuseReads makes it an error to read that counter.
+// RefuseReads makes reads of the counter given to PutOff fail with the error why.
 func (c *Counters) RefuseReads(why error) { c.pending.unreadable = why }
 
 // EndPutOff says that the INSERT owes no more draws.
@@ -35,7 +35,7 @@ func (c *Counters) Rewind(d *state.Desc, to int64) (restore func()) {
 	return func() { c.current[table], c.latest = number, latest }
 }
 
-// beforeRead precedes currval() of a table, or lastval() if that is 0.
+// beforeRead catches up on postponed draws before currval() of a table, or before lastval() if table is 0.
 func (d *pendingDraw) beforeRead(table query.OID) error {
 	switch {
 	case d.draw == nil, table != 0 && table != d.table:
@@ -46,8 +46,9 @@ func (d *pendingDraw) beforeRead(table query.OID) error {
 	return d.draw()
 }
 
-// beforeMove precedes nextval() or setval(). It draws even if the call is for another table, because lastval() depends
-// on the order of all draws. A row that reads a counter after such a call is not asking for its own number.
+// beforeMove catches up on postponed draws before nextval() or setval(). It does so even if the call is for another
+// table, because lastval() depends on the order of all draws. It also lifts ErrPreviousNumber: a row that reads a
+// counter after such a call is not asking for its own number.
 func (d *pendingDraw) beforeMove() error {
 	if d.draw == nil {
 		return nil

@@ -2,8 +2,17 @@
 // has yet to get. Only this package changes a transaction's rows or a pending reply. It does not know how a statement is
 // planned, or which message comes next: that is left to the packages below pgfront/statement, and to pgfront.
 //
-// Start at the type Session, whose fields say who owns them and when they are reset. Statements get a Session, and the protocol
-// gets a Driver, which can also move the session from message to message. Node has what all sessions share.
+// Start at the type Session, whose fields say who owns them and when they are reset. Statements get a Session, and
+// the protocol gets a Driver, which can also move the session from message to message. Node has what all sessions
+// share.
+//
+// # Terms
+//
+// A group is the rows that one transaction appends, atomically. A block is a transaction that began with BEGIN, and
+// an implicit transaction is one that did not. A batch is one Query message, or all messages up to a Sync. A draft
+// holds a transaction's uncommitted changes to tables, roles and rights. A trial is a dry run: the sequencer checks
+// rows for conflicts, but does not append them. A loan is memory that a session borrows from the node's budget, and
+// may have to wait for. To pin a stream is to fix the last entry that a statement or transaction will read.
 //
 // # An append
 //

@@ -16,8 +16,9 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// draft is what a transaction has done to tables, roles and rights. No other session sees it before the commit, and a
-// rollback only has to forget it. The session itself sees the newest catalog with these changes: see Catalog.
+// draft holds a transaction's uncommitted changes to tables, roles and rights. No other session sees it before the
+// commit, and a rollback only has to forget it. The session itself sees the newest catalog with these changes: see
+// Catalog.
 //
 //	draft_rows.go    the rows and counters of its new tables, and the rows that it cannot have
 //	draft_commit.go  its commit
@@ -29,12 +30,13 @@ type draft struct {
 	tables  newTables
 	outcome string // for the audit trail
 
-	// statements are those that have made the changes. It is nil once the transaction has run any other kind, whose
-	// client may rely on what it has seen of them. Until then, a lost race only makes the session run them again.
+	// statements are the statements that made the changes. If another transaction changes the same objects first, the
+	// session runs them again. The field becomes nil when the transaction runs any other kind of statement, because
+	// the client may then rely on what it has seen of the changes.
 	statements     []draftedStatement
 	statementBytes int64
 	kept           memory.Charge
-	queries        []memory.TextCharge // which the statements keep alive
+	queries        []memory.TextCharge // the query texts that the statements keep alive
 }
 
 type draftedStatement func(context.Context, admin.Session) error
@@ -97,7 +99,7 @@ func needsDraft(s *Session, stmt sql.Statement) bool {
 	return len(names) > 1 || (indexes != nil && len(indexes.Indexes) > 1)
 }
 
-// takenNames returns the tables that a statement drops or renames.
+// takenNames returns the tables that lose their names, because the statement drops or renames them.
 func takenNames(stmt sql.Statement) []sql.Name {
 	switch stmt := stmt.(type) {
 	case *sql.DropTable:
@@ -119,8 +121,8 @@ func newDraft(s *Session) *draft {
 	return d
 }
 
-// ExposeDraft precedes a statement whose client may rely on what the draft has changed. It returns an error if another
-// transaction has overtaken the draft, which cannot be made anew from now on.
+// ExposeDraft is called before a statement that may show the draft's changes to the client. From then on the draft
+// cannot be rebuilt. ExposeDraft returns an error if another transaction has already made a conflicting change.
 func (t *Transaction) ExposeDraft() error {
 	t.draft.statements = nil
 	return explainOvertaken(t.draft.Check())
@@ -149,11 +151,12 @@ func (d *draft) run(ctx context.Context, footprint int64, statement draftedState
 	return err
 }
 
-// maxRepetitions limits how often one statement or commit makes the draft anew.
+// maxRepetitions limits how often one statement or commit rebuilds the draft.
 const maxRepetitions = 100
 
-// repeating calls step, and again with a new draft if another transaction has overtaken this one. So programs that start
-// side by side can all send the same CREATE … IF NOT EXISTS and GRANT.
+// repeating calls step. If another transaction has committed a conflicting change first, it rebuilds the draft and
+// calls step again. This lets programs that start at the same time all send the same CREATE … IF NOT EXISTS and
+// GRANT.
 func (d *draft) repeating(ctx context.Context, step func() error) error {
 	err := step()
 	for n := 0; n < maxRepetitions && catalog.IsOvertaken(err) && d.isRepeatable(); n++ {
@@ -180,7 +183,7 @@ func (d *draft) repeat(ctx context.Context) error {
 	return nil
 }
 
-// quietSession sends no notices, since the client has had them.
+// quietSession drops the notices of repeated statements, which the client has already received.
 type quietSession struct{ admin.Session }
 
 func (quietSession) Notice(string, *pgerror.Error) {}
@@ -202,8 +205,9 @@ func explainOvertaken(err error) error {
 		WithDetail("%s", detail).WithHint("Nothing was changed. Repeat the transaction.")
 }
 
-// checkIndependent refuses to take the name of an independent table. Its members may go on using that name for as long as
-// they are cut off, so neither could the transaction give it to another table, nor could its commit be all or nothing.
+// checkIndependent refuses to drop or rename an independent table in a draft. The table's members may keep using the
+// old name for as long as they are cut off from the catalog. So the transaction could not give the name to another
+// table, and its commit would not be atomic.
 func checkIndependent(t state.DraftTable) error {
 	if t.LosesName() && t.Before.Independent == state.On {
 		return pgerror.Newf(pgerrcode.ActiveSQLTransaction, "cannot drop or rename independent table \"%s\" inside a transaction block", t.Before.Name).
@@ -223,10 +227,10 @@ func (d *draft) committedName(desc *state.Desc) string {
 // draftSavepoint is a state of a draft to go back to. The zero value is from before its first statement.
 type draftSavepoint struct {
 	changes commit.Savepoint
-	rows    int // see newTables.savepoint
+	rows    int // the result of newTables.savepoint
 }
 
-// savepoint may be called on nil. size is about the memory that the result keeps alive.
+// savepoint returns the draft's current state, and roughly how much memory that state keeps alive. d may be nil.
 func (d *draft) savepoint() (p draftSavepoint, size int64) {
 	if d == nil {
 		return p, 0
@@ -235,8 +239,9 @@ func (d *draft) savepoint() (p draftSavepoint, size int64) {
 	return draftSavepoint{changes: d.Savepoint(), rows: d.tables.savepoint()}, viewBytes
 }
 
-// rollbackTo leaves the counters of the earlier tables as they are, like PostgreSQL. That includes a table that was dropped,
-// since an earlier savepoint can bring it back.
+// rollbackTo restores the draft to a savepoint. As in PostgreSQL, it does not rewind the counters of tables that were
+// created before the savepoint. It even keeps the counter of a dropped table, since a rollback to an earlier
+// savepoint can bring that table back.
 func (d *draft) rollbackTo(p draftSavepoint) {
 	undone, saved := d.Changes(), p.changes.View.Draft()
 	if undone != saved {
@@ -252,7 +257,7 @@ func (d *draft) rollbackTo(p draftSavepoint) {
 	}
 }
 
-// release ends the count of the draft's memory, and forgets its provisional ids.
+// release returns the draft's memory to the account, and forgets its provisional ids.
 func (d *draft) release() {
 	if d.Changes() != nil {
 		d.session.audit.Write("transaction", "outcome", d.outcome)

@@ -16,8 +16,9 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// Package commit takes the steps of a draft's commit. This file gives it the transaction's rows, and tells the client what
-// stands if the last step fails. That is error 08007, since all other codes promise that nothing has happened.
+// Package commit carries out the steps of committing a draft. This file supplies the transaction's rows, and tells
+// the client what has been committed if the last step fails. That error is 08007, since all other codes promise that
+// nothing has happened.
 
 // commit ends the draft, and appends all rows of the transaction. It returns the outcome for the existing stream.
 func (d *draft) commit(ctx context.Context) (engine.AppendResult, error) {
@@ -80,20 +81,20 @@ func (d *draft) prepare(ctx context.Context) error {
 	return nil
 }
 
-// wholeTrial returns a trial that the sequencer decides like the append of g.
+// wholeTrial returns a copy of g for a dry run that applies the same checks as the real append.
 func (g *Group) wholeTrial() *Group {
 	trial := g.trialUpTo(len(g.payloads))
 	trial.unchanged, trial.repeats = g.unchanged, g.repeats
 	return trial
 }
 
-// draftRows is the commit.Rows of a transaction.
+// draftRows implements commit.Rows for a transaction.
 type draftRows struct {
 	draft *draft
 
 	// Append sets these.
 	filled   int    // the rows of the new tables
-	existing string // the stream of step 4, if any
+	existing string // the existing stream that the transaction appends to, if any
 	rows     int    // for that stream
 	result   engine.AppendResult
 }
@@ -123,7 +124,8 @@ func (s *Session) redirect(g *Group, table *state.Desc) {
 	to := s.shared.open(table)
 	to.name, to.writer, to.isAdmitted = table.Name, g.shared.writer, true
 	g.shared = to
-	g.planned = sequencer.PlannedAt(s.tx.statementTime, table.Schema) // or S10 would refuse the rows for having missed their own commit
+	// Otherwise rule S10 of package sequencer would refuse the rows as older than the table's columns.
+	g.planned = sequencer.PlannedAt(s.tx.statementTime, table.Schema)
 }
 
 func (r *draftRows) Try(ctx context.Context) (*state.Desc, error) {
@@ -137,12 +139,14 @@ func (r *draftRows) Try(ctx context.Context) (*state.Desc, error) {
 	}
 	trial := g.wholeTrial()
 	if t, changed := d.Changes().Table(g.desc().ID); changed && t.Before.Schema != nil {
-		// The commit vouches that the rows know all rules of the table, which includes any that came between them and the ALTER.
+		// The commit vouches for these rows, so they must have been checked against all of the table's rules. That
+		// includes rules that were added between the INSERT and the ALTER.
 		if !g.planned.Knows(t.Before.Schema) {
 			return nil, errRowsOutdated(t.After.Name)
 		}
 		marked, _ := s.node.cfg.Catalog.Snapshot().StreamByID(t.ID())
-		trial.planned = sequencer.PlannedAt(s.tx.statementTime, marked.Schema) // they have passed what its trial rules stand for
+		// The rows have already passed the checks that the table's trial rules represent.
+		trial.planned = sequencer.PlannedAt(s.tx.statementTime, marked.Schema)
 	}
 	verdict, err := s.shared.try(ctx, trial).verdict(ctx)
 	if err != nil || skipsAll(verdict) {
@@ -184,12 +188,14 @@ func (r *draftRows) Append(ctx context.Context, tables map[replication.StreamID]
 	return err
 }
 
-// unknownCode is 08007, which only the table of kinds may give.
+// unknownCode returns SQLSTATE 08007. It goes through Explain, because only the table of error kinds may produce that
+// code.
 func unknownCode(s *Session) string {
 	return s.node.Explain(&engine.Error{Kind: engine.KindUnknown}).Code
 }
 
-// errHalfDone says what stands of a commit that is published.
+// errHalfDone returns the error for a commit that has published its catalog changes but failed afterwards. The error
+// says which parts are committed.
 func (r *draftRows) errHalfDone(done admin.Committed) error {
 	s := r.draft.session
 	told, appended, unknown := s.node.Explain(cmp.Or(done.Unappended, done.Unconfirmed)), r.filled, 0

@@ -17,15 +17,17 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// newTables has what a sequencer would keep for the tables that a transaction has created, by their provisional ids. Each
-// has a group of its own, so a transaction can fill several of them, and one existing stream.
+// newTables holds the rows and counters of the tables that a transaction has created, by provisional id. These tables
+// have no sequencer yet. Each has its own group, so a transaction can insert into several new tables and one existing
+// stream.
 type newTables struct {
 	rows     map[replication.StreamID]*Group
-	counters map[replication.StreamID]state.Counted // those that have moved
+	counters map[replication.StreamID]state.Counted // the counters that have been drawn from or set
 
-	// A savepoint copies no group, since there may be thousands. Instead the first change of a group after it does.
+	// Groups are copied on write, since there may be thousands. A savepoint copies none of them. Instead, the first
+	// change to a group after the savepoint saves the group's old state in undo.
 	undo    []savedGroup
-	isSaved map[replication.StreamID]bool // since the latest savepoint, or the rollback to one
+	isSaved map[replication.StreamID]bool // the groups saved in undo since the latest savepoint or rollback
 
 	bytes int64 // of all rows so far, also of those that were rolled back
 	kept  memory.Charge
@@ -39,8 +41,8 @@ type savedGroup struct {
 
 func IsNew(d *state.Desc) bool { return state.IsProvisional(d.ID) }
 
-// GroupOf returns the group that takes the transaction's rows for a stream, for a caller that may change it. It may have the
-// rows of another stream.
+// GroupOf returns the group to which the transaction's rows for a stream belong. The caller may change the group. It
+// may already hold rows of a different stream.
 func (t *Transaction) GroupOf(stream replication.StreamID) *Group {
 	if t.draft == nil || !state.IsProvisional(stream) {
 		return &t.group
@@ -68,7 +70,7 @@ func (n *newTables) save(id replication.StreamID) {
 	n.undo, n.isSaved[id] = append(n.undo, savedGroup{n.rows[id], *n.rows[id]}), true
 }
 
-// savepoint returns the argument for a rollbackTo the present rows.
+// savepoint returns the value to pass to rollbackTo in order to restore the current rows.
 func (n *newTables) savepoint() int {
 	n.isSaved = nil
 	return len(n.undo)
@@ -118,7 +120,7 @@ func (n *newTables) setCounter(id replication.StreamID, to state.Counted) {
 	n.counters[id] = to
 }
 
-// draw is sequencer.Service.Draw.
+// draw does for a new table what sequencer.Service.Draw does for an existing one.
 func (n *newTables) draw(d *state.Desc, count int64) (before int64) {
 	c := n.counter(d)
 	before = c.Last
@@ -129,8 +131,8 @@ func (n *newTables) draw(d *state.Desc, count int64) (before int64) {
 	return before
 }
 
-// mustFit returns an error if the transaction has changed or lost a table since a statement that appends to it was bound.
-// d may be nil.
+// mustFit returns an error if the transaction has altered or dropped a table after a statement that appends to it was
+// bound. d may be nil.
 func (d *draft) mustFit(planned *state.Desc) error {
 	t, changed := d.changes().Table(planned.ID)
 	if !changed && !IsNew(planned) {
@@ -142,8 +144,8 @@ func (d *draft) mustFit(planned *state.Desc) error {
 	return checkTrial(t)
 }
 
-// checkStatement returns an error if a statement has made a change that the transaction cannot commit. before is the view
-// that it has found.
+// checkStatement returns an error if a statement has made a change that the transaction cannot commit. before is the
+// session's view of the catalog before the statement.
 func (d *draft) checkStatement(before *state.Snapshot) error {
 	for id := range d.Changes().ChangedSince(before.Draft()) {
 		t, ok := d.Changes().Table(id)
@@ -161,15 +163,15 @@ func (d *draft) checkStatement(before *state.Snapshot) error {
 	return nil
 }
 
-// fitRows makes the transaction's rows for a table follow a statement's change of it, or returns an error if they cannot. was
-// is the table before that statement.
+// fitRows adapts the transaction's buffered rows to a statement's change of their table, or returns an error if that
+// is impossible. was is the table before the statement.
 func (d *draft) fitRows(t state.DraftTable, was *state.Desc) error {
 	tx := &d.session.tx
 	switch {
 	case tx.rowsOf(t.ID()) == nil, was == t.After:
 	case t.After == nil:
 		return errBehindRows("drop", t.Before.Name).WithHint("Leave the INSERT out, or COMMIT first.")
-	case t.Before == nil: // the statement has tested the rows
+	case t.Before == nil: // a new table: the statement has already checked the rows
 		g := tx.GroupOf(t.ID())
 		g.shared, g.keyed = new(*g.shared), nil
 		g.shared.desc.Schema, g.planned = t.After.Schema, sequencer.PlannedAt(tx.statementTime, t.After.Schema)
@@ -188,8 +190,9 @@ func errBehindRows(verb, table string) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.ActiveSQLTransaction, "cannot %s table \"%s\" in a transaction that has inserted into it", verb, table)
 }
 
-// checkTrial returns an error if the sequencer of an existing table cannot decide about the transaction's rows. Until the
-// commit it has the former keys, and it refuses nulls by itself where NOT NULL was added later.
+// checkTrial returns an error if the sequencer of an existing table cannot check the transaction's rows correctly.
+// Until the commit, the sequencer knows only the table's old definition. It would enforce the old keys, and would
+// refuse nulls in a column whose NOT NULL the transaction has dropped, if an earlier ALTER had added that NOT NULL.
 func checkTrial(t state.DraftTable) error {
 	if !t.IsRedefined() {
 		return nil
@@ -206,8 +209,8 @@ func checkTrial(t state.DraftTable) error {
 		WithHint("COMMIT between the ALTER TABLE and the INSERT.")
 }
 
-// checkNulls is checkTrial for one row. The sequencer also refuses nulls for a CHECK (c IS NOT NULL) that the transaction has
-// dropped. It would answer 40001 at every attempt. d may be nil.
+// checkNulls is checkTrial for one row. The sequencer still refuses nulls for a CHECK (c IS NOT NULL) that the
+// transaction has dropped, so it would answer 40001 to every attempt. d may be nil.
 func (d *draft) checkNulls(g *Group, payload []byte) error {
 	if d == nil || g.shared == nil {
 		return nil
@@ -227,7 +230,8 @@ func hasSameKeys(a, b *state.Schema) bool {
 	})
 }
 
-// noteRead tells checkLoss of a relation that a statement reads. The draft may begin only later.
+// noteRead records that a statement reads a relation, for checkLoss. It does so even without a draft, because one may
+// begin later.
 func (s *Session) noteRead(relation query.OID) {
 	desc, isStream := s.Catalog().StreamByOID(uint32(relation))
 	if !isStream || IsNew(&desc) {
@@ -263,7 +267,7 @@ func (d *draft) hasRows() bool {
 	return !d.session.tx.group.Empty()
 }
 
-// CheckCopies is checkLoss for all tables, after new rows.
+// CheckCopies runs checkLoss for every table that the transaction has read. Call it after adding rows.
 func (t *Transaction) CheckCopies() error {
 	if t.draft == nil {
 		return nil

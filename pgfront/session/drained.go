@@ -7,9 +7,9 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// A drained node is about to be stopped, so it has no writers. Sessions with a claim end as they do at a shutdown:
-// their appends are answered first, and their leases run out, since a client may go by valid_ms until it has read the
-// error. Other sessions go on, so that an operator can watch the drain or take it back.
+// A drained node is about to be stopped, so it must not host writers. Sessions that hold a claim end as they do at a
+// shutdown. Their appends are answered first. Their leases are left to expire, since a client may rely on valid_ms
+// until it reads the error. Other sessions continue, so that an operator can watch the drain or cancel it.
 
 // drainTimeout is how long the statement or the transaction of a writer may go on once its node is drained.
 const drainTimeout = 10 * time.Second

@@ -17,7 +17,7 @@ var ErrStuck = &pgerror.Error{Code: pgerrcode.ConfigurationLimitExceeded,
 	Detail:  "A node that is short of memory does not wait for follower_timeout.",
 	Hint:    "Continue from the entry after the last one received."}
 
-// Abort ends a new session in place of Welcome.
+// Abort ends a new session that could not be started. It is called instead of Welcome.
 func (s Driver) Abort(err error) {
 	s.out.box.Close(err)
 	s.account.Close()
@@ -64,7 +64,8 @@ func (s Driver) Close(err error) {
 		s.node.cfg.Logger.Warn("disconnected a client that follows a stream and does not read",
 			"pid", s.pid, "client", s.conn.RemoteAddr(), "role", s.user, "short_of_memory", told == ErrStuck)
 		var unsent memory.Charge
-		_ = unsent.Count(s.account, s.out.box.Unsent()) // only for the steward, which may cut the farewell short
+		// Counted only for the steward, which may close the connection early if memory is short.
+		_ = unsent.Count(s.account, s.out.box.Unsent())
 		if !s.out.box.SendFarewell(farewell.Bytes()) && told == ErrStuck {
 			s.conn.Reset()
 		}
@@ -85,7 +86,7 @@ func (s Driver) drop() {
 	s.out.discard()
 }
 
-// ReadError says what to tell the client, if anything, when no message can be read.
+// ReadError returns the error to report to the client, if any, when reading a message has failed.
 func (s Driver) ReadError(err error) error {
 	switch {
 	case errors.Is(err, wire.ErrLength), errors.As(err, new(*Refusal)):

@@ -15,17 +15,19 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// pg_dump lists all tables, chooses among them by itself, and then locks those that it will dump. In PostgreSQL, the
-// lock fails for a table that the role may not read. Here the role does not even see such a stream, and any client can
-// pose as pg_dump, so the list must not name it. Instead, one table in the list stands for all hidden streams. A dump
-// fails unless it leaves that table out, with -T or by naming others with -t.
+// pg_dump lists all tables, selects some, and then locks those that it will dump. In PostgreSQL, the lock fails for a
+// table that the role may not read, so a dump cannot silently omit it. In WALLE the role cannot even see such a
+// stream. The list must not name the stream either, because any client can pose as pg_dump.
+//
+// Instead, one placeholder table in the list stands for all hidden streams. A dump fails unless it excludes that
+// table, with -T or by naming other tables with -t.
 
 const (
 	hiddenTable = "walle_hidden_streams"
 	hiddenOID   = state.FirstOID - 1
 )
 
-// hiddenStreams is what a session of pg_dump lacks.
+// hiddenStreams stands for the streams that a pg_dump session may not see.
 type hiddenStreams struct{ *Resolver }
 
 // exist reports whether the session is pg_dump's, and its role may not see some stream.
@@ -58,14 +60,14 @@ func (r *Resolver) CheckDumpLock(table string) error {
 	return nil
 }
 
-// patternQuery is in the query with which pg_dump expands a pattern of -t or -T.
+// patternQuery is a substring that identifies the query with which pg_dump expands a -t or -T pattern.
 const patternQuery = "(array['r', 'S', 'v', 'm', 'f', 'p'])"
 
 // patternName finds the regular expression for the table's name in that query.
 var patternName = regexp.MustCompile(`c\.relname OPERATOR\(pg_catalog\.~\) +E?'\^\((.*)\)\$'`)
 
-// CheckDumpPattern returns an error if a query expands a pattern that may match a hidden stream. Whether it really does must
-// make no difference, or a role could guess names letter by letter.
+// CheckDumpPattern returns an error if a query expands a pattern that may match a hidden stream. The result must not
+// depend on whether the pattern really matches, or a role could guess names letter by letter.
 func (r *Resolver) CheckDumpPattern(text string) error {
 	if !strings.Contains(text, patternQuery) {
 		return nil

@@ -33,7 +33,7 @@ func (s readingSession) Follow(id replication.StreamID) (end func()) {
 	}
 }
 
-// AwaitTails is query.TailWaiter's.
+// AwaitTails implements query.TailWaiter.
 func (q *QuerySession) AwaitTails(ctx context.Context, ready <-chan struct{}) error {
 	q.session.life.Turns().Rest()
 	return q.session.awaitEntries(ctx, reading.Place{}, func(ctx context.Context) error {
@@ -46,8 +46,8 @@ func (q *QuerySession) AwaitTails(ctx context.Context, ready <-chan struct{}) er
 	})
 }
 
-// awaitEntries sends the rows so far, and calls wait. It interrupts wait for each heartbeat, and when a FETCH has
-// waited long enough. at is zero if it waits for several streams.
+// awaitEntries flushes the rows produced so far, and calls wait. It interrupts wait to send each heartbeat, and when
+// a FETCH has waited long enough. at is zero when waiting for several streams.
 func (s *Session) awaitEntries(ctx context.Context, at reading.Place, wait func(context.Context) error) error {
 	if err := s.out.MustHaveNoGaps(); err != nil {
 		return err
@@ -89,11 +89,12 @@ func (s *Session) awaitEntries(ctx context.Context, at reading.Place, wait func(
 	}
 }
 
-// beatIfDue sends a heartbeat if the client has got nothing for heartbeat_interval. Entries that its query has dropped
-// do not count. It returns when the next heartbeat is due, or zero if the client wants none.
+// beatIfDue sends a heartbeat if the client has received nothing for heartbeat_interval. Entries that the query has
+// filtered out do not count as received. It returns when the next heartbeat is due, or zero if heartbeats are off.
 //
-// A client may take a heartbeat's value for its position. So the value stays at the last entry that the tail has read, unless
-// no entry has come for a whole interval: then the tail is at the end, even if it reads only the entries of one key.
+// A client may use a heartbeat's value as its position, so the value normally stays at the last entry that the tail
+// has read. The exception is when no entry has arrived for a whole interval. Then the tail is known to be at the end
+// of the stream, even if it reads only the entries of one key.
 func (s *Session) beatIfDue(at reading.Place, idleSince time.Time) (next time.Time, err error) {
 	interval := s.settings.Timeouts.Heartbeat
 	if interval == 0 {
@@ -101,7 +102,7 @@ func (s *Session) beatIfDue(at reading.Place, idleSince time.Time) (next time.Ti
 	}
 	if time.Since(s.out.quietSince) >= interval {
 		switch {
-		case s.life.Progress().Recent(): // a heartbeat would say that no entry is on its way
+		case s.life.Progress().Recent(): // a heartbeat would wrongly imply that no entry is on its way
 		case !s.tailed.checkReach(): // this node cannot know that the streams are idle
 		case time.Since(idleSince) < interval:
 			err = s.heartbeat(at.Stream, at.Last)
@@ -113,15 +114,17 @@ func (s *Session) beatIfDue(at reading.Place, idleSince time.Time) (next time.Ti
 	return s.out.quietSince.Add(interval), err
 }
 
-// heartbeatStatus is the parameter that a follower is told when there is nothing
-// else to tell. Drivers keep parameters and say nothing of them.
+// heartbeatStatus is the name of the ParameterStatus message that serves as a heartbeat. Drivers store such
+// parameters silently, so it does not disturb the application.
 const heartbeatStatus = "walle.heartbeat"
 
-// heartbeat tells the client what is committed of a stream, as far as this node knows, and up to a limit. r may be nil.
+// heartbeat sends the client the last committed entry of a stream that this node knows of, but at most limit. r may
+// be nil.
 func (s *Session) heartbeat(r *reading.Stream, limit replication.EntryID) error {
 	tail := ""
 	if r != nil {
-		known, _ := s.node.cfg.Engine.Known(r.Planned().ID) // without a replica, it is what the members have told
+		// If this node has no replica, this is what the members last reported.
+		known, _ := s.node.cfg.Engine.Known(r.Planned().ID)
 		tail = strconv.FormatUint(uint64(min(known.Commit, limit)), 10)
 	}
 	s.out.Send(&pgproto3.ParameterStatus{Name: heartbeatStatus, Value: tail})
@@ -129,5 +132,5 @@ func (s *Session) heartbeat(r *reading.Stream, limit replication.EntryID) error 
 	return s.out.box.Err()
 }
 
-// fetchGrace is how long a FETCH waits at least, so that it finds what is there.
+// fetchGrace is the minimum time that a FETCH waits, so that it returns the entries that already exist.
 const fetchGrace = 10 * time.Millisecond

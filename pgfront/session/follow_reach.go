@@ -13,7 +13,7 @@ import (
 // a stream's majority hears of no commits, so the stream would look idle. The session then warns its client once, and
 // sends no heartbeats. Any goroutine may call the methods.
 type followedStreams struct {
-	out *Output // only for notify
+	out *Output // used only to send notices
 
 	mu      sync.Mutex // guards streams
 	streams map[replication.StreamID]*followedStream

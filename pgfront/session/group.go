@@ -41,34 +41,35 @@ type Group struct {
 	// inserts are the statements that the rows count for in the statistics, once the outcome is known.
 	inserts usage.Inserts
 
-	// The following are for a claimed stream.
+	// The following fields are used only for a claimed stream.
 
 	// first is the id of the first row, as the claim expects it. It changes only while the group is empty.
 	first replication.EntryID
-	// promised says that the client was told of ids, or has asked for them. The group must then get them, or fail. A
-	// rollback to a savepoint with rows does not reset it.
+	// promised means that the client has been shown the rows' ids, or has given explicit ones. The append must then
+	// assign those ids, or fail. A rollback to a savepoint with rows does not reset it.
 	promised bool
-	// stamp is the term and the time that the client was told, which the group must get too. Each is zero until told has
-	// returned it, and lasts as long as promised.
+	// stamp is the term and the time that the client has been shown, so the append must use them. Each is zero until
+	// the method told has returned it. The stamp is reset together with promised.
 	stamp engine.Stamp
 
-	// The following are for a shared stream.
+	// The following fields are used only for a shared stream.
 
-	// rules are those of the first rows, and the others have the zero rule. So there are never more rules than rows.
+	// rules has the ON CONFLICT rule of each row. It may be shorter than payloads, and the remaining rows then have
+	// the zero rule.
 	rules []rowRule
-	// repeats is what a transaction block has skipped as retries, also in other streams. It lasts until the transaction ends,
-	// or is rolled back to an earlier savepoint.
+	// repeats records the rows that a transaction block has skipped as retries, in any stream. It lasts until the
+	// transaction ends or is rolled back to an earlier savepoint.
 	repeats repeatedRows
 	// unchanged is set by checkReads just before the append: see sequencer.Request.
 	unchanged *replication.EntryID
-	// planned says which columns the statements have made their rows for. Each openShared advances it.
+	// planned identifies the version of the columns for which the rows were encoded. Each openShared advances it.
 	planned sequencer.Planned
 	// witness is the first row with a generated value that identifies it. Cut resets it together with that row.
 	witness sequencer.Witness
 	// keyed finds rows by their keys. It is nil until a statement of a block needs it, and again when the table gets a key.
 	// Savepoints share it, so a rollback truncates it.
 	keyed *keyedRows
-	// vetted is an entry up to which no row has a conflict with the stream: see pendingRows.vet.
+	// vetted is the entry up to which the rows are known not to conflict with the stream: see pendingRows.vet.
 	vetted replication.EntryID
 }
 
@@ -78,7 +79,7 @@ func (g *Group) Len() int { return len(g.payloads) }
 // Bytes returns the size of these rows.
 func (g *Group) Bytes() int { return g.bytes }
 
-// RowsFrom returns the rows behind the first n. The caller must not change them, nor keep the list beyond a Cut.
+// RowsFrom returns the rows after the first n. The caller must not change them, or use the list after a Cut.
 func (g *Group) RowsFrom(n int) [][]byte { return g.payloads[n:] }
 
 // Claim returns nil for a shared stream.
@@ -87,13 +88,14 @@ func (g *Group) Claim() *Claim { return g.claim }
 // First returns the id that the first row of a claimed stream is going to get.
 func (g *Group) First() replication.EntryID { return g.first }
 
-// Renumber makes an empty group follow what its claim has appended by now.
+// Renumber updates the first id of an empty group to the claim's next id.
 func (g *Group) Renumber() { g.first = g.claim.Next() }
 
 // Promise notes that the client has given a row its id.
 func (g *Group) Promise() { g.promised = true }
 
-// PromiseRow returns the id of row n for RETURNING. With stamped, it also has what told returns.
+// PromiseRow returns the id of row n for RETURNING, and binds the append to that id. If stamped is set, the row also
+// has the term and, if dated is set, the time: see told.
 func (g *Group) PromiseRow(n int, stamped, dated bool) EntryRow {
 	g.promised = true
 	row := EntryRow{id: g.first}
@@ -104,7 +106,8 @@ func (g *Group) PromiseRow(n int, stamped, dated bool) EntryRow {
 	return row
 }
 
-// CountSince counts the rows that a postponed INSERT has added to a group of so many rows and bytes.
+// CountSince adds the rows of a postponed INSERT to its statistics. rows and bytes are the group's size before that
+// INSERT.
 func (g *Group) CountSince(rows, bytes int, outcomes *usage.Outcomes) {
 	if len(g.payloads) > rows {
 		g.inserts.Add(rows, outcomes)
@@ -120,8 +123,9 @@ func (g *Group) desc() *state.Desc {
 	return g.claim.Desc()
 }
 
-// told is a row with the id and the term of the first entry. It has a time if dated is true, or was so in an earlier call.
-// From then on the group must get these values, or fail. See group_date.go.
+// told returns the id and the term of the group's first entry, to be shown to the client. It includes the time if
+// dated is true in this call or was in an earlier one. From then on the append must use these values or fail. See
+// group_date.go.
 func (g *Group) told(dated bool) EntryRow {
 	g.promised = true
 	now := g.claim.Stamp()
@@ -155,7 +159,7 @@ const (
 	MaxGroupRows  = 65536
 )
 
-// Open makes the group one of rows for c's stream.
+// Open prepares the group for rows of c's stream. It fails if the group has rows of another stream.
 func (g *Group) Open(c *Claim) error {
 	switch {
 	case g.Empty():
@@ -166,7 +170,7 @@ func (g *Group) Open(c *Claim) error {
 	return nil
 }
 
-// openShared is open for a shared stream, and a statement that has begun at a time of day.
+// openShared is Open for a shared stream. began is the time of day at which the statement started.
 func (g *Group) openShared(to *SharedStream, began time.Time) error {
 	switch {
 	case g.Empty():
@@ -217,14 +221,14 @@ func (g *Group) add(payload []byte) error {
 	return nil
 }
 
-// NoteGenerated says what identifies the row that was added last; 0 is nothing.
+// NoteGenerated records which kind of generated value identifies the last row added. 0 means none.
 func (g *Group) NoteGenerated(value sequencer.Generated) {
 	if g.witness.Value == 0 {
 		g.witness = sequencer.Witness{Row: len(g.payloads) - 1, Value: value}
 	}
 }
 
-// Cut drops the rows behind the first n.
+// Cut drops the rows after the first n.
 func (g *Group) Cut(n int) {
 	for _, p := range g.payloads[n:] {
 		g.bytes -= len(p)
@@ -244,7 +248,7 @@ func (g *Group) rollbackTo(saved Group) {
 	g.keyed.truncate(len(g.payloads))
 }
 
-// request is what engine is asked for. The group is empty afterwards.
+// request returns the engine's append request for the group's rows, and empties the group.
 func (g *Group) request(timeout time.Duration) engine.AppendRequest {
 	req := engine.AppendRequest{Payloads: g.payloads, Stamp: g.stamp, Timeout: timeout}
 	if g.promised {
@@ -254,7 +258,8 @@ func (g *Group) request(timeout time.Duration) engine.AppendRequest {
 	return req
 }
 
-// Last is the last entry before the next row of g. An entry in doubt does not count.
+// Last returns the id of the group's last row. For an empty group it returns the claim's last committed entry,
+// ignoring appends whose outcome is unknown.
 func (g *Group) Last() replication.EntryID {
 	if g.Empty() {
 		return g.claim.Commit()

@@ -12,14 +12,15 @@ import (
 // IDColumns are those that a sequencer assigns.
 var IDColumns = []string{"entry_id", "term", "appended_at", state.VersionColumn}
 
-// EntryRow is the row of an entry but for its data.
+// EntryRow holds the system columns of an entry: its id, term and time.
 type EntryRow struct {
 	id   replication.EntryID
 	term replication.Term
 	at   query.Value
 }
 
-// With returns the whole row, which has width columns.
+// With returns the entry's whole row, with data decoded into the columns after the system columns. The row has width
+// columns.
 func (e EntryRow) With(data []byte, decoder *rowcodec.Decoder, width int) ([]query.Value, error) {
 	row := make([]query.Value, width)
 	row[reading.EntryColumn], row[reading.TermColumn], row[reading.AppendedColumn] = datum.Int(int64(e.id)), datum.Int(int64(e.term)), e.at

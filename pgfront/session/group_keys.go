@@ -8,9 +8,9 @@ import (
 
 // keyedRows finds the rows of a group by their keys.
 type keyedRows struct {
-	keys  [][]state.KeyValue       // of the group's first rows
+	keys  [][]state.KeyValue       // the keys of each row indexed so far
 	byKey map[state.KeyValue][]int // the indexes of those rows, ascending
-	bytes int64                    // about the memory of both
+	bytes int64                    // approximate memory of keys and byKey
 }
 
 // truncate forgets all rows but the first n. A rollback to a savepoint calls it, before other rows get the same indexes.
@@ -27,7 +27,7 @@ func (k *keyedRows) truncate(n int) {
 	}
 }
 
-// cover makes k describe exactly these rows, which are the first of the group.
+// cover updates k to index exactly the given rows, which must be a prefix of the group.
 func (k *keyedRows) cover(schema *state.Schema, rows [][]byte) {
 	k.truncate(len(rows))
 	for i := len(k.keys); i < len(rows); i++ {
@@ -52,8 +52,9 @@ func (g *Group) rowsByKey(n int) map[state.KeyValue][]int {
 // the row itself.
 const keyBytes = 128
 
-// indexKeys precedes rowsByKey for a group that lasts as long as its transaction. It finds the keys step by step, and fails when
-// there is no more memory for them. A map never shrinks, so the transaction counts the largest size of each stream's map.
+// indexKeys must be called before rowsByKey on a group that lives as long as its transaction. It indexes the keys in
+// steps, and fails when there is no memory for more. A Go map never shrinks, so the transaction is charged for the
+// largest size that each stream's map has reached.
 func (s *Session) indexKeys(g *Group, n int) error {
 	const step = 1024 // rows
 	if keysPerRow(g.desc().Schema) == 0 {
@@ -69,7 +70,7 @@ func (s *Session) indexKeys(g *Group, n int) error {
 		if g.keyed.bytes <= counted {
 			continue
 		}
-		size := g.keyed.bytes + g.keyed.bytes/8 // so that few statements have to ask
+		size := g.keyed.bytes + g.keyed.bytes/8 // with headroom, so that few statements have to ask for more
 		if err := s.tx.note(s.account, size-counted); err != nil {
 			return err
 		}
@@ -81,7 +82,7 @@ func (s *Session) indexKeys(g *Group, n int) error {
 	return nil
 }
 
-// reserveKeys sets memory aside for a map of all keys of a trial, which the session decides by itself.
+// reserveKeys reserves memory for a map of all keys of a trial that the session checks locally, without a sequencer.
 func (s *Session) reserveKeys(trial *Group) (release func(), err error) {
 	const little = 1 << 20
 	room := memory.Room{Node: s.node.memory, Account: s.account}

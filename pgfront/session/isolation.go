@@ -16,7 +16,8 @@ import (
 //  2. A appends to y, and B to x. Neither has seen the other's rows, which no serial order allows.
 
 // checkReads is called before the transaction's group is appended, which ends the transaction. It returns an error if
-// the level of isolation forbids the append, and leaves to a sequencer what only that can check.
+// the isolation level forbids the append. For a shared stream, it passes the check of the target stream on to the
+// sequencer.
 func (s *Session) checkReads() error {
 	g, read := &s.tx.group, s.tx.reads.Pins()
 	s.tx.reads.Unpin()
@@ -31,7 +32,7 @@ func (s *Session) checkReads() error {
 		case p.Seen < p.Commit && (serializable || target && g.shared == nil):
 			return p.ErrGrown(p.Commit)
 		case target && g.shared == nil:
-			// At REPEATABLE READ too: a writer that reads after its CLAIM relies on knowing all entries.
+			// This applies at REPEATABLE READ too: a writer that reads after its CLAIM relies on seeing all entries.
 			if err := p.Fits(readingBuffer{s}.Appends()); err != nil {
 				return err
 			}

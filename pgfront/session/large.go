@@ -10,10 +10,10 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// longestMessage has room for a group whose entries are written in hexadecimal digits.
+// longestMessage is the size limit of a message. It is enough for a full group in hexadecimal encoding.
 const longestMessage = 64 << 20
 
-// besideQuery is what Parse may have beside the query.
+// besideQuery is how many bytes a Parse message may have in addition to its query.
 const besideQuery = 1 << 20
 
 // checkLength refuses a message by its length.
@@ -28,7 +28,7 @@ func checkLength(kind byte, size int) error {
 	return nil
 }
 
-// costOf is how much memory a message takes for each byte, with all that is made of it.
+// costOf returns how many bytes of memory each byte of a message needs, including everything decoded from it.
 func costOf(kind byte) int64 {
 	switch kind {
 	case 'Q', 'P':
@@ -39,10 +39,11 @@ func costOf(kind byte) int64 {
 	return 4
 }
 
-// copyCost is the same for a row of COPY … FROM.
+// copyCost is the bytes of memory needed for each byte of a row of COPY … FROM.
 const copyCost = 5
 
-// Refusal is why a message was not read. What is left of it has to be skipped.
+// Refusal is the error for a message that was refused before it was fully read. The caller must skip the rest of the
+// message.
 type Refusal struct{ Reason error }
 
 func (r *Refusal) Error() string { return r.Reason.Error() }

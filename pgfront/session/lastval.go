@@ -10,8 +10,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// The rows of a shared stream get their ids at the commit. After its answer, a connection pool may give the session to
-// another client, and the node cannot tell. So the last id leaves with that answer.
+// The rows of a shared stream get their ids at the commit. Once COMMIT is answered, a connection pool may hand the
+// session to another client without the node noticing. So the last id is sent together with the answer to COMMIT.
 
 // LastEntryStatus is the parameter that COMMIT reports.
 const LastEntryStatus = "walle.last_entry_id"
@@ -25,10 +25,12 @@ func reportLastEntry(s *Session, last replication.EntryID) {
 	settingsOwner{s}.ReportSetting(LastEntryStatus, value)
 }
 
-// LastEntry serves currval() for the stream with an OID, and lastval() if the OID is 0. It returns the last entry_id
-// that the session was given. If that is the id of an uncommitted row, the transaction must then get this id, or fail.
-// For a table with a counter, it returns the last number instead, except for the lastval() of a client that sees
-// tables as streams.
+// LastEntry implements currval() for the stream with the given OID, and lastval() if the OID is 0. It returns the
+// last entry_id that the session was given. If that id belongs to an uncommitted row, the transaction must then get
+// this id or fail.
+//
+// For a table with a counter, LastEntry returns the counter's last number instead. The exception is lastval() for a
+// client that sees tables as streams.
 func (q *QuerySession) LastEntry(stream query.OID) (id int64, ok bool, err error) {
 	s := q.session
 	ofCounter := stream != 0 || !s.tablesAsStreams()
@@ -44,7 +46,7 @@ func (q *QuerySession) LastEntry(stream query.OID) (id int64, ok bool, err error
 	}
 	if g := &s.tx.group; !g.Empty() && (stream == 0 || stream == StreamOID(g.desc().ID)) {
 		g.promised = true
-		return int64(g.Next()) - 1, g.shared == nil, nil // the rows of a shared stream have no ids yet
+		return int64(g.Next()) - 1, g.shared == nil, nil // the rows of a shared stream have no ids until the commit
 	}
 	d, exists := s.node.cfg.Catalog.Snapshot().StreamByOID(uint32(stream))
 	if stream != 0 && !exists {

@@ -25,18 +25,18 @@ import (
 // listener waits for the commits of one stream, or for changes of its writer, on behalf of LISTEN.
 type listener struct {
 	session *Session
-	channel string // has the stream's name when it was listened to
+	channel string // contains the name that the stream had at LISTEN
 	desc    state.Desc
 	permit  access.Permit
 	cancel  context.CancelFunc
 	done    chan struct{}
 
 	// The session's goroutine owns these. See Channels.settle.
-	tentative bool // a rollback ends it
-	leaving   bool // a commit ends it
+	tentative bool // LISTEN is not committed yet, so a rollback ends the listener
+	leaving   bool // UNLISTEN is not committed yet, so a commit ends the listener
 }
 
-// feed waits for the next news of a channel, and notifies the client. It may also return without any.
+// feed waits for the next event on a channel, and notifies the client. It may also return without an event.
 type feed func(context.Context) error
 
 // channelChange is a LISTEN or UNLISTEN of a transaction block, which takes
@@ -61,8 +61,10 @@ type Channels struct {
 // goroutine.
 const maxChannels = 1000
 
-// Listen runs LISTEN. A stream that has the channel's very name comes first. Only the catalog can rule out that there is
-// one, so for the writer of an independent stream, the streams that this node knows have to do.
+// Listen runs LISTEN. A channel names either a stream or, with a prefix, the writer of a stream. If a stream has
+// exactly the channel's name, that stream wins. Only the catalog can prove that no such stream exists. But listening
+// to the writer of an independent stream must work without the catalog, so that case checks only the streams that
+// this node knows.
 func Listen(ctx context.Context, s *Session, stmt *sql.Listen) (err error) {
 	c := channelChange{channel: stmt.Channel, listen: true}
 	name, ofWriter := strings.CutPrefix(stmt.Channel, sql.WriterChannel)
@@ -109,8 +111,8 @@ func (cs *Channels) change(ctx context.Context, c channelChange) error {
 	return cs.apply(ctx, c)
 }
 
-// applyBlock does what a transaction block has asked for. It precedes the block's append, so that a COMMIT which cannot
-// listen fails without any effect.
+// applyBlock applies the LISTEN and UNLISTEN statements of a transaction block. It runs before the block's append, so
+// that a COMMIT whose LISTEN fails has no effect.
 func (cs *Channels) applyBlock(ctx context.Context) error {
 	for _, c := range cs.session.tx.channels {
 		if err := cs.apply(ctx, c); err != nil {
@@ -149,7 +151,8 @@ func (cs *Channels) apply(ctx context.Context, c channelChange) error {
 	}
 	tentative := true
 	if old := cs.listening[c.channel]; old != nil {
-		// The channel may have been another stream's name, or the right to read it was taken back for a time.
+		// The old listener may be of no use: the name may now belong to another stream, or the listener may have
+		// ended while the role's right to read was revoked.
 		serves := old.desc.ID == c.desc.ID && !old.hasEnded()
 		if serves && !old.leaving {
 			return nil
@@ -189,7 +192,7 @@ func (cs *Channels) leave(channel string) {
 	cs.close(channel)
 }
 
-// staying counts the channels that a commit would leave.
+// staying counts the channels that would remain after a commit.
 func (cs *Channels) staying() (n int) {
 	for _, l := range cs.listening {
 		if !l.leaving {
@@ -214,7 +217,7 @@ func (cs *Channels) CloseAll() {
 	}
 }
 
-// names are the channels that still tell something, in the order of their names.
+// names returns the sorted names of the active channels.
 func (cs *Channels) names() []string {
 	names := slices.Sorted(maps.Keys(cs.listening))
 	return slices.DeleteFunc(names, func(name string) bool {
@@ -225,8 +228,7 @@ func (cs *Channels) names() []string {
 // listenPause is how long to wait after no replica could say what is committed.
 const listenPause = 500 * time.Millisecond
 
-// run tells the client of all news, until it is cancelled or the stream is
-// gone.
+// run notifies the client of each event, until ctx is cancelled or the stream is dropped.
 func (l *listener) run(ctx context.Context, next feed) {
 	defer close(l.done)
 	defer l.permit.Close()
@@ -254,8 +256,8 @@ func (l *listener) run(ctx context.Context, next feed) {
 	}
 }
 
-// notify sends a notification, in the place of one that still waits. No process has sent it: a client that passes
-// over its own notifications, by its number, must not pass over this one.
+// notify sends a notification, replacing any unsent one for the same channel. The sender's pid is 0, so that a client
+// that ignores notifications with its own pid does not ignore this one.
 func (l *listener) notify(payload string) {
 	var out wire.Buffer
 	readable := l.session.encoding.Readable

@@ -13,8 +13,8 @@ import (
 // commitFeed tells a listener of the commits of its stream.
 type commitFeed struct {
 	*listener
-	batch   time.Duration // between two notifications
-	history *engine.Pin   // has no bounds: it only notices a recovery, and has the permit woken then
+	batch   time.Duration // the minimum time between two notifications
+	history *engine.Pin   // a pin without bounds; it only detects a recovery, which wakes the permit
 	seen    replication.EntryID
 }
 
@@ -38,8 +38,8 @@ func (f *commitFeed) next(ctx context.Context) error {
 	return err
 }
 
-// restart goes on after a recovery, which may give the ids of lost entries to new ones. Some of those may be committed
-// already, so the client is told where the stream ends now.
+// restart resumes the feed after a recovery, which may reuse the ids of lost entries. New entries with such ids may
+// be committed already, so the client is told where the stream ends now.
 func (f *commitFeed) restart(ctx context.Context) error {
 	cfg := &f.session.node.cfg
 	history := cfg.Engine.Pins.Begin(f.desc.ID, f.desc.Config)

@@ -13,20 +13,20 @@ import (
 type Meter struct {
 	session *Session
 	node    *metrics.Meters
-	role    *usage.Role // that has logged in. It gets the totals, which SET ROLE must not pass to another role
-	acting  *usage.Role // current_user at the last statement. It gets the statements, as in PostgreSQL
+	role    *usage.Role // the login role. It is charged the totals, so that SET ROLE cannot shift them to another role
+	acting  *usage.Role // current_user at the last statement. Statements are counted under it, as in PostgreSQL
 
 	slow      atomic.Int64 // log_min_duration_statement, as a time.Duration
 	readBytes atomic.Int64
 
 	// These are about the running statement.
 	cost     usage.Cost
-	buffered int           // rows of the transaction at its start
+	buffered int           // the transaction's rows when the statement began
 	stalled  time.Duration // socket.Conn.StalledInAll at its start
-	idle     time.Duration // see WaitFor; also a claim's wait in line
+	idle     time.Duration // time not counted as work: see WaitFor and AddIdle
 }
 
-// Call is a statement's run, which takes several Execute messages if the client fetches its rows in parts.
+// Call is one run of a statement. It spans several Execute messages if the client fetches the rows in parts.
 type Call struct {
 	meter *Meter
 	role  *usage.Role
@@ -45,8 +45,9 @@ func (m *Meter) Begin() {
 	m.buffered, m.stalled, m.idle = len(g.payloads), s.conn.StalledInAll(), 0
 }
 
-// WaitFor calls a function that waits for new entries or jobs. That lasts as long as the client likes and
-// costs nothing, so its time would only hide the statements that keep a node busy. What it computes meanwhile does count.
+// WaitFor calls wait, which blocks for new entries or jobs, and leaves the blocked time out of the statement's
+// statistics. Such a wait costs nothing and can be arbitrarily long, so counting it would hide the statements that
+// really keep a node busy. Time spent computing inside wait still counts.
 func (m *Meter) WaitFor(wait func()) {
 	turns := m.session.life.Turns()
 	began, computed := time.Now(), turns.Computed()
@@ -63,14 +64,14 @@ func (m *Meter) CountGroup(g *Group) {
 // AddRows counts rows that the running statement has returned or copied.
 func (m *Meter) AddRows(n int64) { m.cost.Rows += n }
 
-// Rows returns how many addRows has counted.
+// Rows returns the total of the running statement's AddRows calls.
 func (m *Meter) Rows() int64 { return m.cost.Rows }
 
 // AddIdle leaves a wait for another client out of the running statement's time.
 func (m *Meter) AddIdle(wait time.Duration) { m.idle += wait }
 
-// End records what a statement has done since begin. earlier is nil unless it continues a call. If the statement has more
-// rows, end returns only the call that the next Execute continues.
+// End records what a statement has done since Begin. earlier is the suspended call that this Execute continued, or
+// nil. If the statement has more rows, End returns only the suspended call, for the next Execute to continue.
 func (m *Meter) End(stmt usage.Form, earlier *Call, hasMore bool, took time.Duration, err error) (outcomes *usage.Outcomes, suspended *Call) {
 	s, g := m.session, &m.session.tx.group
 	m.cost.ReadBytes += m.readBytes.Load()
@@ -120,7 +121,7 @@ func (m *Meter) read(bytes int) {
 	m.readBytes.Add(int64(bytes))
 }
 
-// maxSlowAppends limits the lines about slow appends that wait for the log. Further ones are dropped.
+// maxSlowAppends limits how many log lines about slow appends may wait to be written. Further lines are dropped.
 const maxSlowAppends = 256
 
 // appended counts a committed append. An INSERT has usually ended before its append begins, so a slow append gets a line

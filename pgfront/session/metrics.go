@@ -58,7 +58,8 @@ func countFailedAppend(m *metrics.Meters, err error) {
 	}
 }
 
-// countError is explain for an error that is about to be sent.
+// countError converts an error with Explain, and counts it in the metrics. It is for errors that are about to be
+// sent.
 func (n *Node) countError(err error) *pgerror.Error {
 	told := n.Explain(err)
 	if !failure.ByRequest(told) {
@@ -67,7 +68,7 @@ func (n *Node) countError(err error) *pgerror.Error {
 	return told
 }
 
-// endOfClaim says why c has ended. revoked is the result of whilePermitted.
+// endOfClaim returns why c has ended. revoked is the permission error that ended it, or nil.
 func endOfClaim(c *Claim, revoked error) metrics.ClaimEnd {
 	switch kind := engine.KindOf(c.Err()); {
 	case kind == engine.KindNoStream, engine.KindOf(revoked) == engine.KindNoStream:
@@ -82,7 +83,8 @@ func endOfClaim(c *Claim, revoked error) metrics.ClaimEnd {
 	return metrics.EndAbandoned
 }
 
-// TimeStatement records how long a statement has run. One that follows a stream runs as long as its client likes.
+// TimeStatement records how long a statement has run. It skips statements that follow a stream, since the client
+// decides how long those run.
 func (s Driver) TimeStatement(kind metrics.StatementKind, took time.Duration) {
 	if !s.followed && s.followers == 0 {
 		s.node.cfg.Metrics.Ran(kind, took)

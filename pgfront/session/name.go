@@ -20,8 +20,8 @@ const (
 	SchemaWalle  = "walle"
 )
 
-// StreamName checks that n, which a stream verb or INSERT names, can be a
-// stream, and returns its name.
+// StreamName returns the stream name that n refers to. It returns an error if n's database or schema cannot contain
+// streams.
 func (s *Session) StreamName(stmt sql.Statement, n sql.Name) (string, error) {
 	if n.Database != "" && n.Database != s.node.cfg.Database && n.Database != s.database {
 		return "", &pgerror.Error{Code: pgerrcode.FeatureNotSupported, Position: stmt.Position(n.Location),
@@ -46,7 +46,7 @@ func (s *Session) newStreamName(stmt sql.Statement, n sql.Name) (string, error) 
 	return s.StreamName(stmt, n)
 }
 
-// ErrNoRelation is PostgreSQL's error about a name that nothing has.
+// ErrNoRelation returns PostgreSQL's "relation does not exist" error.
 func ErrNoRelation(stmt sql.Statement, n sql.Name) *pgerror.Error {
 	full := n.Name
 	if n.Schema != "" {
@@ -55,7 +55,7 @@ func ErrNoRelation(stmt sql.Statement, n sql.Name) *pgerror.Error {
 	return &pgerror.Error{Code: pgerrcode.UndefinedTable, Message: fmt.Sprintf("relation \"%s\" does not exist", full), Position: stmt.Position(n.Location)}
 }
 
-// Stream finds the stream that a verb names. The session needs some privileges on it.
+// Stream finds the stream that a statement names, and checks that the session has the privileges in needs.
 func (s *Session) Stream(ctx context.Context, stmt sql.Statement, n sql.Name, needs rights.Privileges) (state.Desc, error) {
 	desc, err := s.streamNamed(ctx, stmt, n, s.node.cfg.Catalog.Stream)
 	if t, _ := s.tx.draft.changes().Table(desc.ID); err == nil && (IsNew(&desc) || t.LosesName()) {
@@ -70,8 +70,9 @@ func (s *Session) Stream(ctx context.Context, stmt sql.Statement, n sql.Name, ne
 // streamFinder is one of the catalog's look-ups, which differ in how fresh they are.
 type streamFinder func(ctx context.Context, name string) (state.Desc, bool, error)
 
-// streamNamed finds a stream of which the session may know. For a stream that is hidden from the session it always asks the
-// catalog, once: that takes as long as if there was none, and the right to see it may be new.
+// streamNamed finds a stream that the session is allowed to see. For a hidden stream it always asks the catalog once.
+// The answer then takes as long as for a stream that does not exist, and it reflects a privilege that was just
+// granted.
 func (s *Session) streamNamed(ctx context.Context, stmt sql.Statement, n sql.Name, find streamFinder) (state.Desc, error) {
 	name, err := s.StreamName(stmt, n)
 	if err != nil {

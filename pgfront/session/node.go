@@ -37,7 +37,7 @@ type Node struct {
 	cache     *sql.Cache
 	started   time.Time
 	settings  *settings.Table
-	memory    *memory.Limit // of all statements
+	memory    *memory.Limit // the limit for all statements together
 	turns     *turn.Scheduler
 	scans     pgcatalog.ScanCounts
 	shares    roleShares
@@ -55,7 +55,7 @@ type Node struct {
 // Sessions is the server's list of sessions. Any goroutine may call it.
 type Sessions interface {
 	activity.Local
-	// RunningTimes is health.Load's Running.
+	// RunningTimes supplies health.Load.Running.
 	RunningTimes() map[rights.OID]time.Duration
 	// IsStopping reports whether the server has begun to shut down.
 	IsStopping() bool

@@ -35,17 +35,17 @@ type Output struct {
 	box  *outbox.Outbox
 	conn *socket.Conn
 
-	gathering memory.Loan // for more rows than spillEarlyAt
+	gathering memory.Loan // memory for buffering more than spillEarlyAt bytes of rows
 	spilled   bool        // the statement has sent some of its rows
 
 	flushes    int       // how often Flush has sent messages
-	quietSince time.Time // when a follower last got rows, or a heartbeat was due
+	quietSince time.Time // when a follower last got rows, or a heartbeat was last due
 
 	reply *reply        // nil unless the last messages wait for an append that has yet to start
-	kept  memory.Charge // of messages that cannot be sent because the reply has gaps
+	kept  memory.Charge // the memory of messages that cannot be sent because the reply has gaps
 
-	// held says that the results of postponed INSERTs are missing among the messages, from the offset heldFrom on. Nothing
-	// is sent then, until DropHeld.
+	// held means that the results of postponed INSERTs are still missing from the buffer, at or after the offset
+	// heldFrom. Nothing is sent until DropHeld is called.
 	held     bool
 	heldFrom int
 
@@ -53,7 +53,7 @@ type Output struct {
 	settings *settings.Session
 	account  *memory.Account
 	encoding *encode.Text
-	encoder  encode.Rows   // as the settings say
+	encoder  encode.Rows   // encodes rows according to the session's settings
 	role     atomic.Uint32 // the rights.OID of current_user
 }
 
@@ -81,7 +81,8 @@ func (o *Output) Box() Sender { return o.box }
 // AwaitAppends waits until the appends of the session's earlier transactions have been answered.
 func (o *Output) AwaitAppends(ctx context.Context) error { return o.box.AwaitAppends(ctx) }
 
-// Hold keeps the messages back, because a result is missing at their end. It returns that place among the held messages.
+// Hold stops messages from being sent, because a result that belongs at the current end of the buffer is not known
+// yet. It returns that position, relative to the start of the held messages.
 func (o *Output) Hold() (at int) {
 	if !o.held {
 		o.held, o.heldFrom = true, o.Len()
@@ -92,7 +93,7 @@ func (o *Output) Hold() (at int) {
 // CopyHeld returns the messages from the first missing result on.
 func (o *Output) CopyHeld() []byte { return bytes.Clone(o.buf.Bytes()[o.heldFrom:]) }
 
-// DropHeld removes those messages, if there are any, and lets the others be sent.
+// DropHeld removes the held messages, if there are any, and allows sending again.
 func (o *Output) DropHeld() {
 	if o.held {
 		o.buf.Truncate(o.heldFrom)
@@ -100,8 +101,8 @@ func (o *Output) DropHeld() {
 	o.held = false
 }
 
-// Flush hands the messages to the outbox, unless they have gaps. Those of a reply go too: an error of the append then
-// follows them, instead of replacing them.
+// Flush hands the buffered messages to the outbox, unless results are still missing from them. It also sends the
+// messages of an open reply. If the append then fails, its error follows those messages instead of replacing them.
 func (o *Output) Flush() {
 	if o.Len() == 0 || o.held || o.reply.hasGaps() {
 		return
@@ -116,15 +117,15 @@ func (o *Output) Flush() {
 }
 
 const (
-	// spillAt is how much output is gathered before it is sent unasked.
+	// spillAt is how much output is buffered before it is sent without a Flush or Sync.
 	spillAt = 64 << 10
-	// spillEarlyAt replaces it for rows while the node is short of memory.
+	// spillEarlyAt is the lower limit that applies to rows while the node is short of memory.
 	spillEarlyAt = 16 << 10
-	// spillReplyAt is the same for output that waits for an append.
+	// spillReplyAt is the limit for output that waits for an append.
 	spillReplyAt = 256 << 10
 )
 
-// Gathers returns how many bytes of rows need no call of SpillRows.
+// Gathers returns how many bytes of rows may be buffered before SpillRows has to be called.
 func (o *Output) Gathers() int {
 	if o.gathering.Bytes() > 0 {
 		return spillAt
@@ -132,12 +133,13 @@ func (o *Output) Gathers() int {
 	return spillEarlyAt
 }
 
-// spillWithin is spill within a result, which may be longer than the client cares to read.
+// spillWithin is spill in the middle of a result. It may block for long, because the client may stop reading a large
+// result.
 func (o *Output) spillWithin(g *Group) error {
 	if o.reply != nil || o.Len() < o.Gathers() {
 		return o.spill(g)
 	}
-	if o.gathering.Try(3*spillAt) && o.Len() < spillAt { // the buffer as it grows, and the socket
+	if o.gathering.Try(3*spillAt) && o.Len() < spillAt { // covers the growing buffer and the socket's buffer
 		return nil
 	}
 	if o.spilled || o.gathering.Bytes() == 0 {
@@ -149,7 +151,7 @@ func (o *Output) spillWithin(g *Group) error {
 	return o.box.Err()
 }
 
-// SpillRows sends the rows so far if they are many.
+// SpillRows sends the buffered rows if they exceed the buffer's limit.
 func (s Driver) SpillRows() error { return s.out.spillWithin(&s.tx.group) }
 
 // endRows says that no more rows follow for now.
@@ -158,7 +160,7 @@ func (o *Output) endRows() {
 	o.spilled = false
 }
 
-// spill sends the messages if they are many. g is the transaction's group.
+// spill sends the buffered messages if they exceed the buffer's limit. g is the transaction's group.
 func (o *Output) spill(g *Group) error {
 	limit := spillAt
 	switch {
@@ -181,7 +183,8 @@ func (o *Output) reported(err error) *pgerror.Error {
 	return o.shown(o.node.countError(err))
 }
 
-// shown returns an error in the client's encoding, and without the archive's address unless its role may see that.
+// shown converts an error to the client's encoding. It removes the archive's address unless the session's role may
+// see it.
 func (o *Output) shown(e *pgerror.Error) *pgerror.Error {
 	if public := archive.PublicDetail(e.Detail); public != e.Detail && !o.seesStore() {
 		e = new(*e)
@@ -195,7 +198,7 @@ func (o *Output) seesStore() bool {
 	return ok && actor.Has(rights.PgReadAllStats)
 }
 
-// Notice tells the client something that is no error, if it wants to hear it.
+// Notice adds a notice or warning to the output, unless client_min_messages filters it out.
 func (o *Output) Notice(severity string, e *pgerror.Error) {
 	if o.settings.Wants(severity) {
 		sendNotice(&o.buf, severity, o.shown(e))
@@ -226,7 +229,8 @@ func (o *Output) SendColumns(fields []query.Field, formats []int16) error {
 	return o.SendRowDescription(fields, formats)
 }
 
-// RetractColumns removes a description of rows, and reports whether it was the last message and had not been sent.
+// RetractColumns removes the description of the given columns if it is the last message in the buffer and has not
+// been sent. It reports whether it did.
 func (o *Output) RetractColumns(fields []query.Field, formats []int16) bool {
 	end := o.Len()
 	found := o.SendColumns(fields, formats) == nil && bytes.HasSuffix(o.buf.Bytes()[:end], o.buf.Bytes()[end:])

@@ -47,8 +47,8 @@ func (s *Session) Channels() *Channels         { return &s.channels }
 func (s *Session) Slots() *slots.Manager       { return &s.slots }
 func (s *Session) SlotChanges() int            { return s.slotChanges }
 
-// The following parts also have methods that move the session on, so a statement sees them through interfaces. Driver has
-// methods with the same names, which return the whole parts.
+// The following parts also have methods that only the protocol may call, so statements get them through narrower
+// interfaces. Driver has methods with the same names that return the concrete types.
 
 func (s *Session) Out() StatementOutput      { return &s.out }
 func (s *Session) Life() StatementLife       { return &s.life }

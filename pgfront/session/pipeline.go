@@ -15,12 +15,16 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// After an append to a shared stream has failed, those that the client has sent without knowing of it must fail too
-// (S7 of package sequencer). The protocol does not say what a client has read. But a request that arrives before the
-// last ReadyForQuery has left was surely sent without it, and a client that does not pipeline never sends one. All
-// other requests count as retries, although they may only have been slow. The same goes for an ACK after any error.
+// After an append to a shared stream fails, the appends that the client sent before it knew of the failure must fail
+// too (rule S7 of package sequencer). The same holds for an ACK after any error.
 //
-// It also goes for rows with explicit ids that a former leader sends again, after ON CONFLICT has found other data:
+// The protocol does not reveal which answers a client has read, so the session infers it from timing. If a request
+// arrives before the last ReadyForQuery was sent, the client cannot have seen that answer. A client that does not
+// pipeline never sends such a request. Every other request is treated as a deliberate retry, although it may only
+// have been delayed.
+//
+// The rule also covers rows with explicit ids that a former leader sends again, after ON CONFLICT has found other
+// data:
 //
 //  1. Anna's rows 2 to 5 are lost with her node. Ben claims the stream, and appends the entries 2 and 3.
 //  2. Anna claims it again, and sends her four rows at once. The first two fail with 23505.
@@ -35,23 +39,25 @@ type Pipeline struct {
 	claims *Claims
 
 	next     clientState
-	diverged []replication.StreamID // in which ON CONFLICT has failed to find a row, since the client last waited
+	diverged []replication.StreamID // streams in which ON CONFLICT could not match a row, since the client last waited
 }
 
 // clientState is what a session knows of its client's next message.
 type clientState uint8
 
 const (
-	inRequest  clientState = iota // it continues a request
-	mayWait                       // it begins one, and had not arrived at the last ReadyForQuery
-	isAhead                       // it begins one, and had arrived
-	isFarAhead                    // a request had arrived, perhaps behind messages that are none
+	inRequest  clientState = iota // the message continues a request
+	mayWait                       // it starts a request, and had not arrived by the last ReadyForQuery
+	isAhead                       // it starts a request, and had already arrived by then
+	isFarAhead                    // a request had arrived by then, perhaps after messages of noRequest
 )
 
-// noRequest has the kinds of messages that make no pipeline: a Flush after Sync, and the rest of a failed COPY.
+// noRequest lists the message types that do not count as pipelined requests: a Flush after Sync, and the rest of a
+// failed COPY.
 const noRequest = "Hdcf"
 
-// noteReady looks for input before ReadyForQuery is sent. Afterwards, a quick retry might be there.
+// noteReady checks for pending input just before ReadyForQuery is sent. A later check could mistake a quick retry for
+// a pipelined request.
 func (p *Pipeline) noteReady() {
 	p.next = mayWait
 	switch {
@@ -86,7 +92,8 @@ func (p *Pipeline) noteMessage(kind byte) {
 	p.next = inRequest
 }
 
-// NoteDiverged stops the rows with explicit ids that the client has already sent to a stream.
+// NoteDiverged makes the session refuse the rows with explicit ids that the client has already pipelined for a
+// stream.
 func (p *Pipeline) NoteDiverged(stream replication.StreamID) {
 	if !slices.Contains(p.diverged, stream) {
 		p.diverged = append(p.diverged, stream)
@@ -103,8 +110,8 @@ func (p *Pipeline) MayGiveID(g *Group) error {
 		WithHint(failure.NothingAppended + "Read all answers and the new entries, then decide what to append.")
 }
 
-// ConfirmFor runs confirm, which asks other nodes for the columns that an INSERT into target needs. If that is shared,
-// a failure counts as one of that append.
+// ConfirmFor runs confirm, which asks other nodes for the columns that an INSERT into target needs. If target is a
+// shared stream, a failure counts as a failed append, so the appends pipelined after it fail too.
 func (p *Pipeline) ConfirmFor(target *state.Desc, confirm func() error) error {
 	if !target.Shared {
 		return confirm()

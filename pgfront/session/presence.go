@@ -15,15 +15,18 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// A client that gets no answer closes its connection, and later sends its rows to another node. What it has sent to this
-// one is still in the socket then. No claim fences an append to a shared stream, so it has to expire: a session hands
-// one over only if its client was still connected a short while ago.
+// A client that gets no answer closes its connection, and later sends its rows to another node. The rows that it sent
+// to this node may still be in the socket. Appends to a shared stream are not fenced by a claim, so they have to
+// expire instead. A session passes an append to the sequencer only if its client was still connected a short while
+// ago.
 //
-// Usually the system knows that. But the FIN of a client that has filled the socket waits behind its data, which the
-// client's system goes on sending. Then the session sends a notice, which a closed socket answers with a reset.
+// Usually the operating system knows whether the client is connected. But if the client has filled the socket, its
+// FIN is queued behind its data, which the client's machine keeps sending. In that case the session sends a notice as
+// a probe. A closed socket answers with a TCP reset.
 
 const (
-	// minSilence is the least that "a short while" means, however short append_timeout is.
+	// minSilence is the lower bound on how recently the client must have been connected, however short append_timeout
+	// is.
 	minSilence = time.Second
 	// The buffers at both ends of a connection usually hold more than minBacklog, and less than maxBacklog.
 	minBacklog, maxBacklog = 32 << 10, 16 << 20
@@ -32,8 +35,8 @@ const (
 // presence is what a session knows of when its client was connected.
 type presence struct {
 	session *Session
-	seen    time.Time // it was then
-	looked  time.Time // when the system was last asked
+	seen    time.Time // when the client was last known to be connected
+	looked  time.Time // when the socket's state was last queried
 	peer    socket.Peer
 }
 
@@ -67,8 +70,9 @@ func (p *presence) check(ctx context.Context) error {
 		Detail: "The append has expired: its client seems to be gone."}
 }
 
-// note concludes from what the system says now. After a pause of the node, or if the socket may have been full at the
-// last look, old data may only just have arrived, and a FIN may still be behind it.
+// note updates seen from the socket's current state. New data do not always prove that the client is connected. After
+// a pause of the node, or if the socket may have been full at the last check, the data may be old, with a FIN still
+// queued behind them.
 func (p *presence) note(now time.Time, peer socket.Peer, paused bool) {
 	seen, received := p.seen, peer.Received-p.peer.Received
 	switch prompt := !paused && p.peer.Unread < minBacklog; {
@@ -88,7 +92,8 @@ func (p *presence) note(now time.Time, peer socket.Peer, paused bool) {
 // probe is a notice, because that is the only message that all drivers accept during COPY.
 var probe = &pgerror.Error{Code: pgerrcode.SuccessfulCompletion, Message: "checking that the client is still connected"}
 
-// answersProbe reports whether the client's socket is open. before is what the system has just said of it.
+// answersProbe sends a probe, and reports whether the client's socket is still open. before is the socket's state
+// just before the probe.
 func answersProbe(ctx context.Context, s *Session, before socket.Peer, silence time.Duration) bool {
 	s.out.Notify("DEBUG", probe)
 	ctx, cancel := context.WithTimeout(ctx, silence)
@@ -98,7 +103,8 @@ func answersProbe(ctx context.Context, s *Session, before socket.Peer, silence t
 		switch peer, known := s.conn.Peer(); {
 		case !known || peer.Closed:
 			return false
-		case peer.Acknowledged > before.Acknowledged, peer.Blocked: // closing with unread data would have been a reset
+		case peer.Acknowledged > before.Acknowledged, peer.Blocked:
+			// A socket closed with unread data would have sent a reset.
 			return true
 		}
 	}
@@ -109,10 +115,10 @@ func answersProbe(ctx context.Context, s *Session, before socket.Peer, silence t
 type pauses struct {
 	mu    sync.Mutex // guards what follows
 	tick  time.Time  // when the process was last seen to run
-	ended time.Time  // when the last pause did
+	ended time.Time  // when the last pause ended
 }
 
-// pauseTick is how often the process looks. It has paused if it misses a turn.
+// pauseTick is how often the process records that it is running. A gap of more than two ticks counts as a pause.
 const pauseTick = minSilence / 2
 
 // watch runs until stop is closed.

@@ -18,13 +18,13 @@ type Conversation interface {
 
 	// PreparedStatements is for pg_prepared_statements.
 	PreparedStatements() []pgcatalog.PreparedStatement
-	// DropPlans forgets the cached plans, which were made with other settings.
+	// DropPlans forgets the cached plans, because the settings that they were made with have changed.
 	DropPlans()
 	// IsIrrevocable reports whether no rollback can undo a statement: see close_group.go.
 	IsIrrevocable(sql.Statement) bool
 
-	// Pin pins the streams of the running statement. That brings the catalog up to date, so it returns ErrOutdated if the
-	// statement has yet to be checked, and its plan no longer fits.
+	// Pin pins the streams of the running statement, which also brings the catalog up to date. It returns ErrOutdated
+	// if the statement's plan has not been checked yet and no longer matches the catalog.
 	Pin(ctx context.Context, tables []relation.Relation, growing bool) (relation.Snapshot, error)
 	// MayReplan reports whether ErrOutdated would make the running statement start again with a new plan.
 	MayReplan() bool
@@ -32,7 +32,8 @@ type Conversation interface {
 
 // Running is the part of a Conversation that the running statement may use.
 type Running interface {
-	// CheckUnpinned makes the check of Pin for a statement that shows the columns of a stream which it does not read.
+	// CheckUnpinned checks for an outdated plan, as Pin does. It is for a statement that shows a stream's columns
+	// without reading the stream.
 	CheckUnpinned() error
 	// VisitFollowing passes the statements that have arrived behind the running one to accept, until accept returns
 	// false. An unknown statement is passed as nil. VisitFollowing never waits for the client, and may stop early. It
@@ -45,7 +46,7 @@ type Portals interface {
 	// ReadHeld reads the rows that cursors WITH HOLD need after a commit. Once that has succeeded, KeepHeld keeps them.
 	ReadHeld(context.Context) error
 	KeepHeld()
-	// EndTransaction closes all others.
+	// EndTransaction closes all portals and cursors that KeepHeld has not kept.
 	EndTransaction()
 	ReleaseSavepoint(n int)
 	RollbackTo(n int)
@@ -55,11 +56,11 @@ type Portals interface {
 
 // ReadAhead lets the INSERTs of a transaction block that arrive together share one round trip to the sequencer.
 type ReadAhead interface {
-	// UndecidedRows returns the rows with ON CONFLICT whose trials are under way, or nil unless the running INSERT may be
-	// postponed. They enter the transaction's group when their trials have accepted them.
+	// UndecidedRows returns the rows with ON CONFLICT whose trials are still running. It returns nil unless the
+	// running INSERT may be postponed. The rows join the transaction's group once their trials accept them.
 	UndecidedRows() *Group
-	// Await returns the result of the running INSERT, which finish makes once the trial has its answer. If the INSERT may be
-	// postponed, it returns a stand-in at once.
+	// Await returns the result of the running INSERT, which finish computes once the trial is answered. If the INSERT
+	// may be postponed, Await returns a placeholder immediately.
 	Await(ctx context.Context, trial *Group, finish func(context.Context) (*Result, error)) (*Result, error)
 }
 

@@ -22,7 +22,7 @@ type QuerySession struct {
 	*settings.Session
 	Counters
 	session *Session
-	style   query.Style // of the settings
+	style   query.Style // how the settings say that values are formatted
 	path    string      // the setting search_path
 	roles   seenRoles
 
@@ -30,10 +30,11 @@ type QuerySession struct {
 
 }
 
-// seenRoles is the roles as the session sees them, made from those of the catalog.
+// seenRoles caches the roles as the session sees them (seen), with the catalog's roles from which they were derived
+// (of).
 type seenRoles struct{ of, seen *rights.State }
 
-// Rights is pgcatalog.SessionRights's.
+// Rights implements pgcatalog.SessionRights.
 func (q *QuerySession) Rights() (*rights.State, rights.OID) {
 	if now := q.session.Catalog().Rights(); now != q.roles.of {
 		q.roles = seenRoles{now, pgcatalog.RightsAs(now, q.session.user)}
@@ -60,7 +61,8 @@ func (q *QuerySession) TransactionTime() time.Time {
 	return tx.began
 }
 
-// HasReadClock reports whether TransactionTime was called since ResetClockUse. A plan that has called it cannot be made again.
+// HasReadClock reports whether TransactionTime was called since ResetClockUse. A plan that has read the clock would
+// come out differently if it were rebuilt.
 func (q *QuerySession) HasReadClock() bool { return q.readClock }
 
 func (q *QuerySession) ResetClockUse() { q.readClock = false }
@@ -68,7 +70,7 @@ func (q *QuerySession) ResetClockUse() { q.readClock = false }
 // Path returns the setting search_path.
 func (q *QuerySession) Path() string { return q.path }
 
-// UseStyle makes literals be read in a style other than that of the settings, until restore.
+// UseStyle overrides the style in which literals are parsed, until restore is called.
 func (q *QuerySession) UseStyle(style query.Style) (restore func()) {
 	before := q.style
 	q.style = style
@@ -81,7 +83,8 @@ func (q *QuerySession) ClockTime() time.Time {
 	return q.session.node.cfg.Engine.TimeOfDay(time.Now())
 }
 
-// Unlock is pg_advisory_unlock_all, with which pools make a session free of locks.
+// Unlock implements pg_advisory_unlock_all, which connection pools call to reset a session. It ends the session's
+// claims.
 func (q *QuerySession) Unlock(ctx context.Context) error {
 	if !q.session.tx.group.Empty() {
 		return &pgerror.Error{Code: pgerrcode.ActiveSQLTransaction, Message: "pg_advisory_unlock_all() cannot run in a transaction that has appended",
@@ -90,11 +93,11 @@ func (q *QuerySession) Unlock(ctx context.Context) error {
 	return failure.Ended(ctx, q.session.claims.Reset(ctx))
 }
 
-// ClientAddress and ServerAddress are pgcatalog.SessionAddresses'.
+// ClientAddress and ServerAddress implement pgcatalog.SessionAddresses.
 func (q *QuerySession) ClientAddress() net.Addr { return q.session.conn.RemoteAddr() }
 func (q *QuerySession) ServerAddress() net.Addr { return q.session.conn.LocalAddr() }
 
-// OwnDatabase is pgcatalog.SessionAlias's.
+// OwnDatabase implements pgcatalog.SessionAlias.
 func (q *QuerySession) OwnDatabase() string { return q.session.node.cfg.Database }
 
 // Cursors is for pg_cursors.
@@ -117,7 +120,7 @@ func (q *QuerySession) ResetStatements(role, database query.OID, queryID int64) 
 	return err
 }
 
-// MustBeSuperuser is pgcatalog.SessionStreams'.
+// MustBeSuperuser implements pgcatalog.SessionStreams.
 func (q *QuerySession) MustBeSuperuser(function string) error {
 	actor, err := q.session.access.Actor()
 	if err == nil && !actor.Super() {
@@ -126,7 +129,7 @@ func (q *QuerySession) MustBeSuperuser(function string) error {
 	return err
 }
 
-// StreamOptions is pgcatalog.SessionStreams'.
+// StreamOptions implements pgcatalog.SessionStreams.
 func (q *QuerySession) StreamOptions(stream query.OID) []string {
 	now := q.session.Catalog()
 	if d, ok := streamOfOID(now, stream); ok {
@@ -135,10 +138,10 @@ func (q *QuerySession) StreamOptions(stream query.OID) []string {
 	return nil
 }
 
-// TempTotals is pgcatalog.SessionStreams'.
+// TempTotals implements pgcatalog.SessionStreams.
 func (q *QuerySession) TempTotals() (files, bytes int64) { return q.session.temp.Totals() }
 
-// ScanCounts is pgcatalog.SessionStreams'.
+// ScanCounts implements pgcatalog.SessionStreams.
 func (q *QuerySession) ScanCounts() *pgcatalog.ScanCounts { return &q.session.node.scans }
 
 // streamOfOID finds the stream that has an OID, or whose index has it.

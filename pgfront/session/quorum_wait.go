@@ -9,19 +9,19 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// quorumWaits are waits for a majority, by which a session learns what became of its appends.
+// quorumWaits bounds the waits in which a session learns the outcome of its appends from a majority.
 type quorumWaits struct {
 	settings *settings.Session
 	box      *outbox.Outbox
 	until    time.Time // when to stop waiting; zero: nothing waits
 }
 
-// rest says that the client waits: its next statement has the full time again.
+// rest is called when the client has stopped sending. It resets the deadline, so the next statement gets the full
+// timeout.
 func (w *quorumWaits) rest() { w.until = time.Time{} }
 
-// bound bounds a wait for a majority by append_timeout. Statements that the client
-// sent without waiting share that time: else a hundred of them would take a hundred
-// times as long.
+// bound limits a wait for a majority to append_timeout. Pipelined statements share one deadline. Otherwise a hundred
+// of them would take a hundred times as long to fail.
 func (w *quorumWaits) bound(ctx context.Context) (context.Context, context.CancelFunc) {
 	if w.until.IsZero() {
 		w.until = time.Now().Add(w.settings.AppendTimeout())
@@ -29,7 +29,7 @@ func (w *quorumWaits) bound(ctx context.Context) (context.Context, context.Cance
 	return context.WithDeadline(ctx, w.until)
 }
 
-// committed waits until entry id, which c has sent, is committed, or ends as 08007.
+// committed waits until entry id, which c has sent, is committed. If the wait times out, the error is 08007.
 func (w *quorumWaits) committed(ctx context.Context, c *Claim, id replication.EntryID) error {
 	if c.Commit() >= id {
 		return c.AwaitCommit(ctx, id)
@@ -43,10 +43,9 @@ func (w *quorumWaits) committed(ctx context.Context, c *Claim, id replication.En
 	return nil
 }
 
-// decided waits until the outcome of all that c has sent is known, or ends as
-// 08007.
+// decided waits until the outcome of all of c's appends is known. If the wait times out, the error is 08007.
 func (w *quorumWaits) decided(ctx context.Context, c *Claim) error {
-	if err := w.box.AwaitAppends(ctx); err != nil { // what is refused is never committed
+	if err := w.box.AwaitAppends(ctx); err != nil { // a refused append never commits, so wait for the answers first
 		return err
 	}
 	return w.committed(ctx, c, c.Next()-1)

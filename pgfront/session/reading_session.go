@@ -15,7 +15,7 @@ func newReadingNode(n *Node) *reading.Node {
 	return &reading.Node{Catalog: n.cfg.Catalog, Engine: n.cfg.Engine, Keys: n.cfg.Keys, Readers: n.cfg.Sequencer.Readers}
 }
 
-// newReader needs the session's account.
+// newReader returns the session's reader. The session's memory account must already be open.
 func newReader(s *Session) reading.Reader {
 	return reading.Reader{
 		Node: s.node.reading, Client: readingSession{s}, Buffer: readingBuffer{s}, Access: &s.access, Transaction: &s.tx.reads,
@@ -33,7 +33,8 @@ func NewStreamRelation(s *Session, desc state.Desc) *StreamRelation {
 	return &StreamRelation{s.reads.Stream(desc), s}
 }
 
-// mayRead is query.Env's. Every read passes here, also that of a tail or a page, which pins nothing.
+// mayRead implements query.Env.MayRead. It checks every read, including those of a tail or a page, which pin no
+// stream.
 func (s *Session) mayRead(rel relation.Relation) error {
 	if _, inserts := s.tx.latest.(*sql.Insert); inserts || s.InAnyBlock() {
 		s.noteRead(rel.Desc().OID)

@@ -24,8 +24,9 @@ var backupCatalogDesc = &relation.Desc{
 	EntryID: -1, AppendedAt: -1,
 }
 
-// dumpCatalog never settles for an old catalog, whatever read_consistency says: a backup would take the streams that it
-// lacks for dropped. The dump has the password verifiers, so it is for the roles that may read pg_authid.
+// dumpCatalog lists walle.backup_catalog. It always requires a fresh catalog, whatever read_consistency says, because
+// a backup would treat the streams missing from an old catalog as dropped. The dump contains password verifiers, so
+// only the roles that may read pg_authid may read it.
 func (s *Session) dumpCatalog(ctx context.Context) ([][]query.Value, error) {
 	began := s.node.cfg.Engine.TimeOfDay(time.Now())
 	snapshot, err := s.node.freshCatalog(ctx)

@@ -5,7 +5,8 @@ import (
 	"github.com/walle-log/walle/pgfront/reading"
 )
 
-// openIndexes has the node build its indexes. They take their turns in the name of no role.
+// openIndexes starts the building of indexes on this node. The processor time that this takes is not charged to any
+// role.
 func openIndexes(n *Node) *index.Registry {
 	c := &n.cfg
 	r := index.NewRegistry(index.Config{Catalog: c.Catalog, Keys: c.Keys, Peers: c.Peers, Memory: n.memory, Node: c.Node,

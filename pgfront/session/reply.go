@@ -32,20 +32,21 @@ type reply struct {
 	outbox.Ticket
 	// out is the session's output. After queue, the reply uses only those of its methods that any goroutine may call.
 	out *Output
-	// from is where the reply begins in the messages. It is 0 after a flush, which has sent all that came before.
+	// from is the offset in the output at which the reply begins. It is 0 after a flush, which has sent everything
+	// before the reply.
 	from int
-	// results is nil unless a statement shows what the append assigns. ROLLBACK resets it, and so does queue if the messages
-	// are final. So a queued reply has results exactly if it has gaps.
+	// results is nil unless a statement shows values that the append assigns, such as ids. ROLLBACK resets it, and so
+	// does queue if the messages are final. So a queued reply has results if and only if it has gaps.
 	results *results
 	// reports is a copy of the reply's ParameterStatus messages, which an error must not replace. It only grows.
 	reports []byte
 
 	// The session sets the following once, at the Sync and before the append starts. From then on the goroutine that resolves
 	// the append reads them, as does the outbox's.
-	stream  replication.StreamID // for the error of an abandoned wait
-	series  *sequencer.Session   // which that wait also abandons; nil unless the stream is shared
-	inserts usage.Inserts        // the statements that the outcome counts for
-	rows    int                  // of the group
+	stream  replication.StreamID // names the stream in the error of an abandoned wait
+	series  *sequencer.Session   // abandoned together with the wait; nil unless the stream is shared
+	inserts usage.Inserts        // the statements whose statistics record the outcome
+	rows    int                  // the number of rows in the group
 
 	// messages is the whole output at the Sync, so from and the spans are offsets in it. queue sets it, and hands it to the
 	// outbox's goroutine.
@@ -92,7 +93,7 @@ func (r *reply) resolve(versions []int64, err error) {
 	r.out.box.Resolve(r, err)
 }
 
-// Write is outbox.Reply's.
+// Write implements outbox.Reply.
 func (r *reply) Write(out *wire.Buffer, err error) {
 	switch {
 	case err != nil:
@@ -109,7 +110,7 @@ func (r *reply) Write(out *wire.Buffer, err error) {
 	}
 }
 
-// Size is outbox.Reply's.
+// Size implements outbox.Reply.
 func (r *reply) Size() int {
 	if r.results == nil {
 		return len(r.messages)
@@ -117,7 +118,7 @@ func (r *reply) Size() int {
 	return len(r.messages) + r.results.growth
 }
 
-// Abandon is outbox.Reply's.
+// Abandon implements outbox.Reply.
 func (r *reply) Abandon() error {
 	if r.series != nil {
 		r.series.Abandon()
@@ -125,7 +126,8 @@ func (r *reply) Abandon() error {
 	return ErrAbandoned(r.stream)
 }
 
-// ErrAbandoned is the answer to a client that does not wait for its append.
+// ErrAbandoned returns the error for a client that cancels while its append waits for a quorum. The outcome is
+// unknown.
 func ErrAbandoned(stream replication.StreamID) error {
 	return &engine.Error{Op: "append", Stream: stream, Kind: engine.KindUnknown,
 		Detail: "The statement was cancelled while it waited for its quorum."}
@@ -139,7 +141,8 @@ func (o *Output) openReply() *reply {
 	return o.reply
 }
 
-// BeginReply makes the following messages wait for the append of the implicit transaction, which has got rows.
+// BeginReply is called when an implicit transaction has buffered rows. The following messages are held until the
+// append's outcome is known.
 func (o *Output) BeginReply() { o.openReply() }
 
 // HasGaps reports whether nothing can be sent before the transaction's append.

@@ -16,22 +16,25 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// results are the results in a reply that show what the append assigns: ids, term, time, versions, or the number of rows
-// that ON CONFLICT has not skipped. Execute has to answer before the append starts, and how depends on the stream.
+// results are the results in a reply that show what the append assigns: ids, term, time, versions, or the number of
+// rows that ON CONFLICT has not skipped. Execute has to answer before the append starts. How it does so depends on
+// the kind of stream.
 //
-// A claim predicts all of that, so the spans are written at once. But the writer's term may rise before it accepts the
-// group, and then it refuses it. Unless the client has seen the results, the session rewrites them and appends again.
+// For a claimed stream the values can be predicted, so the results are written at once. But the writer's term may
+// increase before the writer accepts the group, and the writer then refuses the group. Unless the client has seen the
+// results, the session rewrites them and appends again.
 //
-// For a shared stream only the sequencer knows, so the spans are gaps, and nothing is sent until they are filled. A
-// client that needs such a result before the Sync gets an error. To append early for it would break up the transaction.
+// For a shared stream only the sequencer knows the values. The results are left as gaps in the output, and nothing is
+// sent until the gaps are filled. A client that needs such a result before the Sync gets an error. To append early
+// for it would break up the transaction.
 type results struct {
 	list    []*insertResult // in the order of their rows
 	spans   []span          // in the order of the messages
-	known   bool            // the results have their rows
+	known   bool            // the results' rows are known, or predicted
 	exposed bool            // they cannot be revised any more
 	flushed bool            // the client may have seen some of them
 
-	outcome sequencer.Result // for the next evaluate
+	outcome sequencer.Result // the append's outcome, for the next call of evaluate
 	growth  int              // about how many bytes the gaps of a queued reply will have
 }
 
@@ -42,8 +45,8 @@ type Returning interface {
 	HasReturning() bool
 	// Columns describe the rows of RETURNING.
 	Columns() []query.Field
-	// OnlyIDs returns the indices of these columns in IDColumns if RETURNING lists no others, and otherwise nil.
-	// The outbox's goroutine writes only such results, and those without RETURNING.
+	// OnlyIDs returns the index in IDColumns of each RETURNING column, or nil if RETURNING lists anything else. The
+	// outbox's goroutine can write only results that consist of such columns, or have no RETURNING.
 	OnlyIDs() []int
 	// RowOf returns the row that RETURNING reads.
 	RowOf(e EntryRow, data []byte) ([]query.Value, error)
@@ -60,14 +63,14 @@ type insertResult struct {
 
 	appended int64
 	rows     [][]query.Value // of RETURNING; a portal that sends predicted rows shares them
-	written  int             // how many of them
+	written  int             // how many of rows have been written
 }
 
 // span is where the answer to one Execute is in the messages of a reply.
 type span struct {
 	result   *insertResult
 	from, to int
-	most     int64 // rows; 0 is all
+	most     int64 // the row limit of the Execute; 0 means no limit
 	formats  []int16
 	encoder  encode.Rows // with the settings at that Execute
 }
@@ -75,7 +78,7 @@ type span struct {
 const (
 	// maxBehindGap limits the output of a reply with gaps.
 	maxBehindGap = 32 << 20
-	// The outbox fills the gaps only if the group and the output are so small.
+	// The outbox fills the gaps only if the group and the output are within these limits.
 	maxQueuedRows, maxQueuedBytes = 256, 16 << 10
 	// idRowBytes is about the size of a row of ids.
 	idRowBytes = 128
@@ -90,9 +93,10 @@ func (r *reply) addResult(result *insertResult) {
 	r.results.list = append(r.results.list, result)
 }
 
-// PredictedResult is the result of an INSERT that has added the rows from start on to the implicit transaction of a claimed
-// stream. rows are those of RETURNING with the predicted term, and revise computes one again if that rises. With fixesTerm,
-// it cannot.
+// PredictedResult returns the result of an INSERT into a claimed stream, in an implicit transaction. The INSERT has
+// added the group's rows from index start on. rows are the RETURNING rows with the predicted term, and revise
+// recomputes a row if the term increases. fixesTerm means that the rows cannot be recomputed, so the append must use
+// the predicted term.
 func (s *Session) PredictedResult(plan Returning, start int, rows [][]query.Value, revise query.Deferred, fixesTerm bool) *Result {
 	out := RowResult(InsertTag, rows...)
 	out.insert = &insertResult{plan: plan, from: start, to: len(s.tx.group.payloads), rows: rows,
@@ -104,8 +108,8 @@ func (s *Session) PredictedResult(plan Returning, start int, rows [][]query.Valu
 	return out
 }
 
-// DeferredResult is the same for a shared stream, whose result has to wait for the append. early has what RETURNING has
-// evaluated at the INSERT, and rest evaluates the other targets. Both may be nil.
+// DeferredResult is PredictedResult for a shared stream, where the result has to wait for the append. early holds the
+// RETURNING values that were evaluated at the INSERT, and rest evaluates the remaining ones. Both may be nil.
 func (s *Session) DeferredResult(plan Returning, start int, early [][]query.Value, rest query.Deferred) *Result {
 	insert := &insertResult{plan: plan, from: start, to: len(s.tx.group.payloads), early: early, deferred: rest}
 	s.out.openReply().addResult(insert)
@@ -123,7 +127,8 @@ func (r *Result) Withdraw() {
 	}
 }
 
-// Expose notes that the rows of a result reach the client in messages that the reply cannot write again, as those of FETCH.
+// Expose records that the result's rows are sent in messages that cannot be rewritten later, such as the answer to
+// FETCH.
 func (r *Result) Expose() {
 	if r.insert != nil {
 		r.insert.all.exposed = true
@@ -165,7 +170,8 @@ func (o *Output) chargeForGaps() error {
 	return nil
 }
 
-// MustHaveNoGaps returns an error if the output has gaps. It precedes whatever would keep them from being filled.
+// MustHaveNoGaps returns an error if the output has gaps. Call it before anything that would prevent the gaps from
+// being filled.
 func (o *Output) MustHaveNoGaps() error {
 	if o.reply.hasGaps() {
 		return errResultHeld
@@ -173,8 +179,8 @@ func (o *Output) MustHaveNoGaps() error {
 	return nil
 }
 
-// prepareGaps prepares the reply for the outbox's goroutine to fill its gaps, after the append of so many rows. It
-// returns false if only the session can fill them.
+// prepareGaps prepares the reply so that the outbox's goroutine can fill its gaps after the append. rows is the size
+// of the group. It returns false if only the session can fill the gaps.
 func (o *Output) prepareGaps(rows int) bool {
 	all := o.reply.results
 	evaluates := func(at span) bool { return at.result.plan.HasReturning() && at.result.plan.OnlyIDs() == nil }
@@ -239,7 +245,8 @@ func (all *results) evaluate(ctx context.Context, payloads [][]byte) error {
 	return nil
 }
 
-// complete evaluates the rest of RETURNING for a row of the group. Unless version is 0, it replaces the one in that row.
+// complete evaluates the rest of RETURNING for a row of the group. A nonzero version replaces the version stored in
+// the row.
 func (r *insertResult) complete(ctx context.Context, payloads [][]byte, index int, e EntryRow, version int64) ([]query.Value, error) {
 	row, err := r.plan.RowOf(e, payloads[index])
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 type Reservation struct {
 	account      *memory.Account
 	most         int64         // the most bytes that one message or row is charged for
-	charge       memory.Charge // for the role's quota
+	charge       memory.Charge // counts the memory toward the role's quota
 	message, row memory.Loan
 }
 
@@ -25,8 +25,8 @@ func newReservation(a *memory.Account, most int64) Reservation {
 
 func (r *Reservation) Held() bool { return r.charge.Bytes() > 0 }
 
-// hold makes sure that the session has borrowed the memory for size bytes, for the purpose of a loan. The page of a scan
-// has usually paid for its row already. hold may have to wait, until ctx ends.
+// hold grows a loan until the session has borrowed enough memory for size bytes. Other loans with the same purpose
+// count too: a scan has usually borrowed for the page that contains the row. hold may wait for memory until ctx ends.
 func (r *Reservation) hold(ctx context.Context, loan *memory.Loan, size int64) error {
 	before := r.charge.Bytes()
 	charged := max(min(size, r.most), before)
@@ -46,7 +46,7 @@ func (r *Reservation) hold(ctx context.Context, loan *memory.Loan, size int64) e
 	return r.releaseAfter(ctx, err)
 }
 
-// Borrow is hold for work on a message, whose memory is soon free again. That does not count for the role's quota.
+// Borrow is hold for short-lived work on a message. The memory does not count toward the role's quota.
 func (r *Reservation) Borrow(ctx context.Context, size int64) error {
 	if err := r.charge.Count(r.account, max(1, r.charge.Bytes())); err != nil { // at least 1 byte, so that held is true
 		return err
@@ -59,7 +59,7 @@ func (r *Reservation) confirm(ctx context.Context, bytes int64) error {
 	return r.releaseAfter(ctx, r.message.Confirm(ctx, bytes))
 }
 
-// releaseAfter leaves the queue if a wait has failed.
+// releaseAfter releases the reservation if the wait for memory has failed with err.
 func (r *Reservation) releaseAfter(ctx context.Context, err error) error {
 	if err != nil {
 		r.Release()
@@ -76,8 +76,8 @@ func (r *Reservation) Release() {
 	}
 }
 
-// Keep is called when the content of a large message will stay in memory, or be in use for as long as
-// the client likes. It fails if the role or the node is short of memory. The session has no reservation afterwards.
+// Keep ends the reservation of a large message whose content will stay in memory for as long as the client likes. It
+// fails if the role or the node is short of memory.
 func (r *Reservation) Keep() error {
 	if !r.Held() {
 		return nil

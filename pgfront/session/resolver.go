@@ -19,30 +19,32 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Resolver finds relations for one session. The one of a plan notes which
-// streams it has found, and looks them up again each time the plan runs.
+// Resolver finds relations for one session. A plan's Resolver records which streams it has found, and looks them up
+// again each time the plan runs.
 type Resolver struct {
 	session  *Session
 	snapshot *state.Snapshot // nil: whatever is current
 	used     []Dependency
-	// refreshed: the snapshot is as fresh as can be.
+	// refreshed means that the snapshot is as fresh as possible.
 	refreshed bool
-	// listed: it is for a list, as fresh as this node could get it.
+	// listed means that the node has tried to refresh the snapshot in order to list streams.
 	listed bool
-	// confirmed has the independent streams for which it is as fresh as a list needs.
+	// confirmed has the independent streams for which the snapshot is fresh enough to list them.
 	confirmed map[state.Ref]bool
-	// running: the plan is made, so a name that is looked up now is a value, such as a parameter of tail().
+	// running means that planning is over. A name that is looked up now comes from a value, such as a parameter of
+	// tail().
 	running bool
-	// askedCatalog: the catalog has been asked about such a name, which serves for all others.
+	// askedCatalog means that the catalog was refreshed for a name looked up at run time. One refresh serves all such
+	// names.
 	askedCatalog bool
-	// readsColumns: the plan reads a stream that has declared columns.
+	// readsColumns means that the plan reads a stream that has declared columns.
 	readsColumns bool
-	// follows: the plan has a tail.
+	// follows means that the plan has a tail.
 	follows bool
-	// hasRowType: the plan uses a relation as a type.
+	// hasRowType means that the plan uses a relation as a type.
 	hasRowType bool
-	// doubt is what to say in place of "does not exist" about a stream that this
-	// node does not know, and in place of a list of streams, if it could not ask.
+	// doubt is set if the node could not refresh its catalog. It is the error to return instead of "does not exist"
+	// for an unknown stream, and instead of a list of streams.
 	doubt *pgerror.Error
 	// lacking is a name for which walle.read() has found no stream, and so does not know the columns.
 	lacking string
@@ -62,7 +64,8 @@ func (r *Resolver) Follows() bool { return r.follows }
 // HasRowType reports whether the plan uses a relation as a type.
 func (r *Resolver) HasRowType() bool { return r.hasRowType }
 
-// AsksOthers reports whether the plan has needed other nodes for its names or columns, or will for each run.
+// AsksOthers reports whether the plan had to ask other nodes about names or columns, or will have to each time it
+// runs.
 func (r *Resolver) AsksOthers() bool {
 	return r.refreshed || r.listed || r.confirmed != nil || r.follows || r.NeedsFreshColumns()
 }
@@ -72,7 +75,8 @@ func (r *Resolver) UseConsumer(name string, stream state.Desc) {
 	r.used = append(r.used, Dependency{Name: stream.Name, ID: stream.ID, schema: stream.Schema, consumer: name})
 }
 
-// ExplainLacking replaces the outcome of planning if the columns that walle.read() has not found may have caused it.
+// ExplainLacking replaces the result of planning with a clearer error if the real cause may be that walle.read() did
+// not find its stream.
 func (r *Resolver) ExplainLacking(err error) error {
 	if r.lacking != "" && (r.doubt != nil || pgerror.HasCode(err, pgerrcode.UndefinedColumn)) {
 		return reading.ErrNoPages(r.lacking)
@@ -111,9 +115,9 @@ func (r *Resolver) StreamFor(stmt sql.Statement, n sql.Name) (state.Desc, error)
 	return desc, nil
 }
 
-// lookup finds a stream by its name. For a plan, one that this node has not heard
-// of is asked for, once: it may have been made on another a moment ago. So is
-// every name until the node has caught up since its start.
+// lookup finds a stream by name. If a plan names a stream that this node does not know, lookup refreshes the catalog
+// once, because the stream may just have been created on another node. Until the node has caught up after its start,
+// lookup refreshes for known names too.
 func (r *Resolver) lookup(name string) (state.Desc, bool) {
 	desc, ok := r.find(name)
 	if r.snapshot == nil {
@@ -142,8 +146,8 @@ func (r *Resolver) lookup(name string) (state.Desc, bool) {
 	return desc, ok
 }
 
-// find finds a stream of which the session may know. To all others the answer is the same, and takes as
-// long, as to names that no stream has.
+// find finds a stream that the session is allowed to see. For a hidden stream, the answer and its timing are the same
+// as for a stream that does not exist.
 func (r *Resolver) find(name string) (state.Desc, bool) {
 	desc, ok := r.Now().Stream(name)
 	return desc, r.session.access.MayFind(&desc, ok)
@@ -158,7 +162,7 @@ func (r *Resolver) systemRelations() []relation.Relation {
 	return hiddenStreams{r}.addTo(system.Relations(r.session.node.cluster, systemSession{r.session}))
 }
 
-// Relation is relation.Resolver's.
+// Relation implements relation.Resolver.
 func (r *Resolver) Relation(schema, name string) (relation.Relation, bool) {
 	if schema == SchemaPublic && (system.IsAlsoPublic(name) || name == hiddenTable && hiddenStreams{r}.exist()) {
 		if _, isStream := r.find(name); !isStream {
@@ -189,7 +193,7 @@ func (r *Resolver) Relation(schema, name string) (relation.Relation, bool) {
 	return nil, false
 }
 
-// Relations is relation.Resolver's.
+// Relations implements relation.Resolver.
 func (r *Resolver) Relations() []relation.Relation {
 	r.refreshList()
 	list := r.systemRelations()
@@ -201,7 +205,7 @@ func (r *Resolver) Relations() []relation.Relation {
 	return list
 }
 
-// Find is relation.Resolver's.
+// Find implements relation.Resolver.
 func (r *Resolver) Find(oids []query.OID, names []string) []relation.Relation {
 	r.refreshFound(oids, names)
 	var list []relation.Relation
@@ -253,7 +257,7 @@ func (r *Resolver) streamOwning(oid query.OID) (desc state.Desc, found, isOfStre
 	return desc, found, oid >= state.FirstOID
 }
 
-// RelationByOID is relation.Resolver's.
+// RelationByOID implements relation.Resolver.
 func (r *Resolver) RelationByOID(oid query.OID) (relation.Relation, bool) {
 	if oid < state.FirstOID {
 		for _, rel := range r.systemRelations() {
@@ -270,8 +274,8 @@ func (r *Resolver) RelationByOID(oid query.OID) (relation.Relation, bool) {
 	return NewStreamRelation(r.session, desc), true
 }
 
-// Databases is relation.Resolver's. A session in the alias postgres sees the real name too: migration tools connect there
-// to ask whether their database exists.
+// Databases implements relation.Resolver. A session that has connected to the alias "postgres" sees the cluster's
+// real name too, because migration tools connect there to ask whether their database exists.
 func (r *Resolver) Databases() []string {
 	own := slices.Compact([]string{r.session.database, r.session.node.cfg.Database})
 	for _, c := range r.session.node.cfg.Catalog.Snapshot().Clusters() {
@@ -303,7 +307,7 @@ func StreamDesc(desc state.Desc) *relation.Desc {
 	return d
 }
 
-// Pages is relation.PageResolver's.
+// Pages implements relation.PageResolver.
 func (r *Resolver) Pages(name string) relation.Pages {
 	planned, found := r.lookup(name)
 	if !found {
@@ -321,7 +325,7 @@ type Dependency struct {
 	Name     string
 	ID       replication.StreamID
 	schema   *state.Schema
-	indexes  uint64 // their Sum; it does not count with a consumer
+	indexes  uint64 // the checksum of the stream's indexes; ignored if consumer is set
 	consumer string // through which the statement has found the stream; "" if by its name
 	mayLack  bool   // the plan stays valid if the session finds no stream, and says why when it runs
 }

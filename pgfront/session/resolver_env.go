@@ -7,7 +7,7 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// Env is what query plans and runs in.
+// Env returns the environment in which package query plans and runs a statement.
 func (s *Session) Env(r *Resolver, types []query.OID) query.Env {
 	return query.Env{Resolver: r, Session: s.view, ParamTypes: types,
 		Memory: s.node.memory, Account: s.account, Temp: s.temp, MayRead: s.mayRead,
@@ -15,7 +15,7 @@ func (s *Session) Env(r *Resolver, types []query.OID) query.Env {
 		NoteTail: func() { r.follows = true }, NoteRowType: func() { r.hasRowType = true }}
 }
 
-// PinStreams is query.Env's.
+// PinStreams implements query.Env.Snapshot.
 func (s *Session) PinStreams(ctx context.Context, tables []relation.Relation, growing bool) (relation.Snapshot, error) {
 	return s.protocol.Pin(ctx, tables, growing)
 }

@@ -34,9 +34,10 @@ func mayBeOfColumns(err error) bool {
 	return pgerrcode.IsSyntaxErrororAccessRuleViolation(told.Code) || pgerrcode.IsDataException(told.Code)
 }
 
-// JudgeRefusal returns the error for a row that this node has refused by the columns in target. An append asks no other node
-// for the columns, so they may have been widened, or have lost a check. A program would discard a valid row because of
-// such an error. So the error stands only if the stream's members or the catalog confirm the columns.
+// JudgeRefusal returns the error for a row that this node has refused because of the column definitions in target. An
+// append does not ask other nodes for the definitions, so they may be stale: a column may have been widened, or a
+// check dropped. A program would then discard a valid row. So JudgeRefusal returns the refusal only if the stream's
+// members or the catalog confirm the definitions.
 func (r *Resolver) JudgeRefusal(target *state.Desc, refusal error) error {
 	s := r.session
 	if !mayBeOfColumns(refusal) || IsNew(target) || s.settings.ReadsLocal() {
@@ -64,11 +65,11 @@ func (r *Resolver) JudgeRefusal(target *state.Desc, refusal error) error {
 	return s.pipeline.ConfirmFor(target, func() error { return verdict })
 }
 
-// NewerCatalog returns a fresh catalog if a statement was planned with an old one, and that may be why it failed, or it
-// needs fresh columns or names. Otherwise, or if this node finds no newer one, it returns nil.
+// NewerCatalog returns a newer catalog with which to plan a statement again, or nil. It looks for one if a stale
+// catalog may have caused the error failed, or if the statement needs fresh columns or names.
 //
-// doubt takes the place of a failure that may be due to a change which this node cannot rule out. Programs take "column does
-// not exist" for a fault of their own, and would not try again.
+// If the node cannot rule out that its catalog is stale, doubt is the error to report instead of failed. Programs
+// treat "column does not exist" as their own bug, and would not retry.
 func (r *Resolver) NewerCatalog(failed error) (fresh *state.Snapshot, doubt error) {
 	suspect := mayBeOfColumns(failed) && !r.session.settings.ReadsLocal() && len(r.used) > 0
 	timeout := ListTimeout
@@ -96,8 +97,8 @@ func (r *Resolver) NewerCatalog(failed error) (fresh *state.Snapshot, doubt erro
 	return nil, nil
 }
 
-// confirmFailed is confirm for a statement that could not be planned. It asks the catalog first, because the statement may have
-// more names than the planner has come to.
+// confirmFailed is Confirm for a statement that could not be planned. It first tries to refresh the whole catalog,
+// because the planner may have stopped before it reached all of the statement's names.
 func (r *Resolver) confirmFailed(timeout time.Duration) error {
 	_, err := r.session.node.RefreshWithin(r.session.life.Running(), timeout)
 	if _, independent := r.snapshot.Witnesses(refsOf(r.used)...); err != nil && independent {
@@ -126,8 +127,9 @@ func (r *Resolver) Confirm(timeout time.Duration, deps []Dependency) (*state.Sna
 	return r.session.Catalog(), failure.Ended(ctx, err)
 }
 
-// WantsFreshNames reports whether a plan should know all renames. A tail continues from an id that its client got
-// elsewhere, such as from CLAIM CONSUMER on another node. In the name's previous stream it would find other entries.
+// WantsFreshNames reports whether a plan should know of all renames. That is so for a tail, which continues from an
+// id that its client got elsewhere, such as from CLAIM CONSUMER on another node. If the name resolved to an older
+// stream, the id would refer to different entries.
 func (r *Resolver) WantsFreshNames() bool { return r.follows && !r.session.settings.ReadsLocal() }
 
 // NeedsFreshColumns reports whether a plan must know all changes of columns that were acknowledged on any node.
@@ -135,7 +137,8 @@ func (r *Resolver) NeedsFreshColumns() bool {
 	return r.readsColumns && r.session.settings.ReadConsistency() == "linearizable"
 }
 
-// Outdates reports whether one of some names now means another stream, or other columns or indexes.
+// Outdates reports whether any of deps has changed: its name now means another stream, or the stream's columns or
+// indexes differ.
 func (r *Resolver) Outdates(deps []Dependency) bool {
 	return slices.ContainsFunc(deps, func(d Dependency) bool {
 		if d.consumer != "" {
@@ -151,7 +154,8 @@ func (r *Resolver) Outdates(deps []Dependency) bool {
 	})
 }
 
-// isRedated reports whether equal columns differ in their dates, which those of a draft get only at its commit.
+// isRedated reports whether two otherwise equal schemas differ in their time of change. A draft's schema gets that
+// time only at the commit.
 func isRedated(planned, now *state.Schema) bool {
 	return planned != now && planned.ChangedAt() != now.ChangedAt()
 }
@@ -164,7 +168,7 @@ func (r *Resolver) Doubt() error {
 	return r.doubt
 }
 
-// caughtUp reports whether this node knows what the names mean.
+// caughtUp reports whether this node's catalog has caught up since the node started.
 func (n *Node) caughtUp() bool {
 	select {
 	case <-n.cfg.Catalog.CaughtUp():
@@ -177,7 +181,7 @@ func (n *Node) caughtUp() bool {
 // LookupTimeout limits a question to the catalog without which a statement cannot go on.
 const LookupTimeout = reading.LookupTimeout
 
-// freshCatalog is the catalog with all that happened before the call.
+// freshCatalog returns a catalog that includes every change committed before the call.
 func (n *Node) freshCatalog(ctx context.Context) (*state.Snapshot, error) {
 	fresh, err := n.RefreshWithin(ctx, LookupTimeout)
 	return fresh, failure.Ended(ctx, err)
@@ -186,8 +190,9 @@ func (n *Node) freshCatalog(ctx context.Context) (*state.Snapshot, error) {
 // ListTimeout limits a question to the catalog if a statement can go on with what this node knows.
 const ListTimeout = time.Second
 
-// refreshList prepares for a list of streams, which must have all that was changed on any node before the call. If this
-// node cannot find that out, Doubt says so. A list of only some independent streams needs only their members.
+// refreshList refreshes the catalog before streams are listed, because the list must reflect every change made on any
+// node before the call. If the refresh fails, Doubt returns an error. If only names some streams and all of them are
+// independent, asking their members is enough.
 func (r *Resolver) refreshList(only ...state.Ref) {
 	if r.snapshot == nil || r.refreshed || r.listed {
 		return

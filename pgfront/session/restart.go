@@ -6,17 +6,19 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Programs that start side by side send the same script, which creates tables if they are missing and gives them first rows.
-// All but one of these transactions are overtaken. If a transaction has arrived in one Query, and its client has seen nothing
-// of it, the session can roll it back and run its statements again, as if the Query had arrived a moment later.
+// Programs that start side by side send the same script, which creates tables if they are missing and gives them
+// first rows. All but one of these transactions lose the race: they are "overtaken". If a transaction has arrived in
+// one Query, and its client has seen nothing of it, the session can roll it back and run its statements again, as if
+// the Query had arrived a moment later.
 //
-// A draft repeats its own statements too (draft.go). That also serves a client which has seen their tags, but only for DDL.
+// A draft can also repeat its own statements (draft.go). That works even after the client has seen their command
+// tags, but only for DDL.
 
 // restartPoint is the beginning of a transaction within a Query.
 type restartPoint struct {
-	statement int // its first one
+	statement int // the index of the transaction's first statement
 	output    int // the length of the unsent messages
-	// While these stay the same, nothing has happened that a rollback leaves.
+	// These count effects that a rollback cannot undo. A restart is possible only while they are unchanged.
 	flushes, appends, slotChanges int
 }
 
@@ -24,8 +26,9 @@ func (s *Session) restartPointAt(statement, output int) restartPoint {
 	return restartPoint{statement, output, s.out.flushes, s.batch.appends, s.slotChanges}
 }
 
-// OfferRestart precedes a statement of a Query. If that begins a transaction, Restart can return to it. afterIrrevocable says
-// that the statement before it has ended a transaction by committing early.
+// OfferRestart is called before each statement of a Query. If the statement begins a transaction, it becomes the
+// point to which Restart returns. afterIrrevocable means that the previous statement ended a transaction by
+// committing early.
 func (s Driver) OfferRestart(statement int, afterIrrevocable bool) {
 	begins := !s.tx.isOpen() || (afterIrrevocable && !s.settings.HasLocal())
 	if begins && !s.tx.block && !s.tx.HasWork() && s.out.reply == nil {

@@ -12,14 +12,14 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// Result is what a statement has come to.
+// Result is the outcome of a successful statement: its rows, if any, and its command tag.
 type Result struct {
 	Rows    relation.Rows // nil: it returns none
 	Tag     string
 	Counted bool // the tag ends in the number of rows
 	Urgent  bool // its rows are sent at once, even if more statements have arrived
-	// insert is set if the result shows what an append has yet to assign. Then rows are a prediction; for a shared
-	// stream, nothing else is set.
+	// insert is set if the result shows values that an append has yet to assign. For a claimed stream, Rows is then a
+	// prediction. For a shared stream, no other field is set.
 	insert *insertResult
 }
 
@@ -28,7 +28,7 @@ func (r *Result) HasRows() bool {
 	return r.Rows != nil || r.insert != nil && r.insert.plan.HasReturning()
 }
 
-// EndTag is the tag of an Execute that has come to the end, and has sent n rows.
+// EndTag returns the command tag for an Execute that has sent n rows and finished the result.
 func (r *Result) EndTag(n int64) string {
 	if r.Counted {
 		return CountedTag(r.Tag, n)

@@ -11,17 +11,16 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// retries is what a session keeps while its client sends appends again: INSERTs
-// whose entry_id the stream has already. It is kept between statements, since a
-// client may send thousands of them without waiting, and closed when the client
-// waits.
+// retries holds an open scan while a client resends appends, that is, INSERTs whose entry_id already exists in the
+// stream. The scan stays open between statements, since a client may pipeline thousands of them. It is closed when
+// the client stops sending.
 type retries struct {
 	scan   engine.Scanner       // reads the stream that rows are compared with; nil: none
-	stream replication.StreamID // of scan
+	stream replication.StreamID // the stream that scan reads
 	next   replication.EntryID  // what scan yields next
 }
 
-// close gives back what only statements that follow each other closely need.
+// close closes the scan, if one is open.
 func (r *retries) close() {
 	if r.scan != nil {
 		_ = r.scan.Close() // it was only read from
@@ -34,7 +33,7 @@ func (r *retries) close() {
 func (r *retries) read(ctx context.Context, e *engine.Engine, c *Claim, id replication.EntryID) ([]byte, error) {
 	if r.scan == nil || r.stream != c.Desc().ID || r.next != id {
 		r.close()
-		// A scan that follows has small pages, and no end to run into.
+		// Follow gives the scan small pages, and keeps it from ending at the current last entry.
 		scan, err := e.Read(ctx, engine.ReadRequest{Stream: c.Desc().ID, Config: c.Desc().Config, From: id, Follow: true, Few: 1})
 		if err != nil {
 			return nil, err
@@ -50,7 +49,8 @@ func (r *retries) read(ctx context.Context, e *engine.Engine, c *Claim, id repli
 	return r.scan.Entry().Data, nil
 }
 
-// EarlierRow returns the data of an entry before the next row of g: a row of g, or an entry once it is committed.
+// EarlierRow returns the data of entry id, which precedes the next row of g. If the entry is not one of g's rows,
+// EarlierRow waits until it is committed, and reads it from the stream.
 func (s *Session) EarlierRow(ctx context.Context, g *Group, id replication.EntryID) ([]byte, error) {
 	if id >= g.first {
 		return g.payloads[id-g.first], nil
@@ -66,7 +66,8 @@ func (s *Session) EarlierRow(ctx context.Context, g *Group, id replication.Entry
 const HintNotCompared = "An earlier attempt may have stored the row: find that out elsewhere before you append it as a new one. " +
 	"Keep entries for longer than clients retry."
 
-// WrongID says why the next row of g cannot be entry id. Nothing is in flight then.
+// WrongID returns the error that explains why the next row of g cannot be entry id. None of the session's appends is
+// in flight at that point.
 func (s *Session) WrongID(ctx context.Context, g *Group, id int64) error {
 	if id < 1 {
 		return &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: fmt.Sprintf("entry_id %d is not positive", id), Hint: "Entries are numbered from 1."}
@@ -82,7 +83,7 @@ func (s *Session) WrongID(ctx context.Context, g *Group, id int64) error {
 		}
 	}
 	failed.Tail = g.Last()
-	if !g.Empty() { // its rows are not in the stream, and a client that went on behind them would skip them
+	if !g.Empty() { // the group's rows are not in the stream, so a client that continued after them would skip them
 		failed.Tail = g.first - 1
 		failed.Detail = fmt.Sprintf("The previous row would be entry %d, but is not appended.", g.Last())
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/walle-log/walle/query/tempfile"
 )
 
-// roleShare is what the sessions of one role use of this node, so that the role cannot take all of it. The role that
-// has logged in counts: SET ROLE must not lead around a quota.
+// roleShare tracks the resources that one role's sessions use on this node, so that one role cannot take them all.
+// Usage is charged to the login role, so that SET ROLE cannot bypass a quota.
 type roleShare struct {
 	memory *memory.Role
 	temp   *tempfile.Space

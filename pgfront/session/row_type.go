@@ -8,11 +8,13 @@ import (
 	"github.com/walle-log/walle/pgfront/reading"
 )
 
-// A statement can use the columns of a stream without reading it, as in jsonb_populate_record(NULL::logs, $1). It pins
-// nothing that would tell a lagging node of a new column, and the field for that column would be ignored. So it asks.
+// A statement can use the columns of a stream without reading the stream, as in jsonb_populate_record(NULL::logs,
+// $1). Such a statement pins nothing, so a lagging node would not learn of a new column, and would ignore that
+// column's field. The session therefore confirms the columns explicitly.
 
-// ConfirmRowTypes checks the row types of an INSERT into target. What that stores lasts, so it does not go on without an answer,
-// whatever read_consistency says. A transaction asks once: in PostgreSQL, a later ALTER would wait for its end.
+// ConfirmRowTypes confirms that the row types used by an INSERT into target are current. The INSERT stores its rows
+// permanently, so it fails if there is no confirmation, whatever read_consistency says. Each type is confirmed once
+// per transaction, because in PostgreSQL a later ALTER would wait for the transaction to end.
 func (s *Session) ConfirmRowTypes(ctx context.Context, target *state.Desc, deps []Dependency) error {
 	now := Resolver{session: s}
 	unconfirmed := slices.DeleteFunc(slices.Clone(deps), func(d Dependency) bool { return slices.Contains(s.tx.rowTypes, d.ID) })

@@ -20,8 +20,8 @@ type savepoint struct {
 	draft    draftSavepoint
 	settings settings.Savepoint
 	deferred bool
-	channels int   // so many changes of channels came before
-	size     int64 // what was counted for it
+	channels int   // the number of LISTEN and UNLISTEN changes before the savepoint
+	size     int64 // the memory that the savepoint was charged for
 }
 
 func SetSavepoint(_ context.Context, s *Session, stmt *sql.Savepoint) error {

@@ -12,8 +12,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// All streams are in schema public. A session that keeps public out of its search_path, such as a tenant's or a test's,
-// means another schema by a bare name. So no statement of that session finds or creates a stream by such a name.
+// All streams are in schema public. If a session leaves public out of its search_path, as a tenant or a test may, its
+// unqualified names refer to another schema. So such names must neither find nor create a stream.
 
 // checkOnPath returns 42P01 if a name has no schema, and search_path does not lead to the stream of that name.
 func (q *QuerySession) checkOnPath(stmt sql.Statement, n sql.Name) error {

@@ -47,13 +47,14 @@ type Session struct {
 	replicates     bool       // the client has connected for logical replication
 	audit          AuditTrail // made once the session has its pid
 
-	// These are the protocol above the session, and never change either.
+	// These call back into the protocol layer (package pgfront). They never change either.
 	protocol Conversation
 	portals  Portals
 	ahead    ReadAhead
 
-	// reader has the client's messages. While a statement runs that is neither a pipelined INSERT nor COPY FROM, the
-	// protocol's watch may read from it on another goroutine, so the session must not use it then.
+	// reader reads the client's messages. While a statement runs, the protocol may read ahead on another goroutine to
+	// notice a disconnect, so the session must not use reader then. The exceptions are a pipelined INSERT and COPY
+	// FROM.
 	reader *wire.Reader
 	// out has the messages that have yet to go to the outbox. It has a reply only while the transaction is implicit.
 	out Output
@@ -67,19 +68,20 @@ type Session struct {
 	life lifecycle.Lifecycle
 	// current is the context of the statement that is being planned or run, with its timeout. It is nil between statements.
 	current context.Context
-	// ending is Driver.End, made a value once and not with each statement.
+	// ending caches the method value Driver.End, to avoid an allocation for each statement.
 	ending func()
 	// unlimited ends the waits for appends when the client has long been gone, or the server stops. That is final.
 	unlimited UnlimitedWaits
 	// meter measures the running statement, and begins anew with each.
 	meter Meter
 
-	// settings are those of SET. A rollback restores them, and each change calls SettingsChanged. Only that function sets
-	// the current role of access, codec, encoding, and the style and path of view, but see UseStyle.
+	// settings holds the parameters of SET. A rollback restores them. Each change calls SettingsChanged, which is the
+	// only function that updates the state derived from them: the current role in access, codec, encoding, and the
+	// style and path in view. (UseStyle overrides the style temporarily.)
 	settings settings.Session
 	access   access.Session // SignedIn never changes, and any goroutine may read it
-	codec    *query.Codec   // for values
-	encoding encode.Text    // for texts; any goroutine may use it
+	codec    *query.Codec   // converts values to and from the client's formats
+	encoding encode.Text    // converts texts to and from the client's encoding; any goroutine may use it
 	// view is the session as package query sees it. It also has currval() and lastval(), which outlast transactions.
 	view *QuerySession
 	// toldVersions is what the client was told of the versions of tables. An entry lasts until it has proved outdated.

@@ -31,7 +31,7 @@ func (s settingsOwner) MeasureStep() time.Duration {
 
 func (s settingsOwner) ReportSetting(name, value string) { s.out.report(name, value) }
 
-// SettingsChanged makes the session go by the settings as they are now.
+// SettingsChanged updates all session state that is derived from the settings.
 func (s settingsOwner) SettingsChanged() {
 	s.protocol.DropPlans()
 	s.access.Become(s.settings.Get("session_authorization"), s.settings.Get("role"))
@@ -64,10 +64,11 @@ func (s settingsOwner) CheckRole(name string) error {
 	})
 }
 
-// CheckAuthorization does so for SET SESSION AUTHORIZATION. Only the role that has signed in counts, whatever
-// the session has become since.
+// CheckAuthorization is CheckRole for SET SESSION AUTHORIZATION. It considers only the login role, even if the
+// session has switched roles since.
 func (s settingsOwner) CheckAuthorization(name string) error {
-	if name == s.user && s.access.RoleNamed(name) != s.access.SignedIn { // it could not be told from a RESET
+	// This would be indistinguishable from a RESET.
+	if name == s.user && s.access.RoleNamed(name) != s.access.SignedIn {
 		return pgerror.Unsupported("SET SESSION AUTHORIZATION to role \"%s\" in this session", name).
 			WithDetail("The session has logged in under that name, but as %s.", rights.BootstrapName).
 			WithHint("Use SET ROLE.")
@@ -102,8 +103,8 @@ func (s settingsOwner) RoleRequested(name string) {
 	}
 }
 
-// takeRoleDefaults makes the session begin with the settings that ALTER ROLE … SET gives its user. What the client asks
-// for comes after them.
+// takeRoleDefaults applies the settings that ALTER ROLE … SET has stored for the session's user. The client's startup
+// parameters are applied later, and override them.
 func (s *Session) takeRoleDefaults() {
 	r, ok := s.node.cfg.Catalog.Snapshot().Rights().ByName(s.user)
 	if !ok {

@@ -49,11 +49,11 @@ type SharedStreams struct {
 // SharedStream is a shared stream as a statement has found it.
 type SharedStream struct {
 	desc       state.Desc
-	name       string            // by which its sequencer knows it, whatever the transaction has renamed
-	isAdmitted bool              // the commit of a draft has checked the permit and the quota, which no longer count
-	permit     access.Permit     // to append; the session's goroutine owns it
+	name       string            // the name that the sequencer knows, even if the transaction has renamed the stream
+	isAdmitted bool              // a draft's commit has checked the permit and the quota, so skip those checks
+	permit     access.Permit     // the right to append; the session's goroutine owns it
 	last       *atomic.Int64     // its element of SharedStreams.last
-	writer     *sequencer.Writer // of shared_writer when the statement ran; the commit may come after a RESET
+	writer     *sequencer.Writer // from shared_writer when the statement ran; a RESET may precede the commit
 }
 
 func (to *SharedStream) mayAppend() error {
@@ -84,8 +84,8 @@ func (all *SharedStreams) open(desc *state.Desc) *SharedStream {
 		last: all.last[desc.ID], writer: all.writer}
 }
 
-// OpenGroup makes the transaction's group one for a shared stream. kept is what an earlier call has returned for the same
-// desc, or nil.
+// OpenGroup prepares the transaction's group for rows of a shared stream. kept is the result of an earlier call for
+// the same desc, or nil.
 func (all *SharedStreams) OpenGroup(desc *state.Desc, kept *SharedStream) (*SharedStream, error) {
 	return all.openGroup(all.session.tx.GroupOf(desc.ID), desc, kept)
 }
@@ -121,7 +121,7 @@ func (all *SharedStreams) lastEntry(stream replication.StreamID) (id int64, ok b
 type rowRule struct {
 	onConflict sequencer.OnConflict
 	given      rowformat.Set // see sequencer.Request
-	counted    bool          // the row had ON CONFLICT, and the client was told that it has no conflict
+	counted    bool          // the row had ON CONFLICT, and the client was told that it was inserted
 	skipped    bool          // a trial has skipped the row, so queries do not show it
 }
 
@@ -182,15 +182,16 @@ func (all *SharedStreams) start(ctx context.Context, g *Group, req sequencer.Req
 	return nil
 }
 
-// needsHistories reports whether a row of g gives a version that is meant to count all entries that its key has ever had.
-// After a trim, a key that has lost all its entries would accept version 1 again.
+// needsHistories reports whether a row of g has an explicit version that must be checked against the key's whole
+// history. A trim can break that check: a key that has lost all its entries would accept version 1 again.
 func needsHistories(known *state.Snapshot, g *Group) bool {
 	schema := g.desc().Schema
 	if !schema.HasHistories() {
 		return false
 	}
 	for i, data := range g.payloads {
-		// The version of a counted row may be the node's own. If the client has given it, a trial has checked it.
+		// Skip the rows that are marked as counted. Either the node chose their version, or a trial has already
+		// checked it.
 		if VersionOf(schema, data) != 0 && (i >= len(g.rules) || !g.rules[i].counted) {
 			now, _ := known.StreamByID(g.desc().ID)
 			return now.ExpiringKeys != state.On
@@ -215,7 +216,7 @@ func (all *SharedStreams) mustBeExpected(desc *state.Desc) error {
 type submission struct {
 	all   *SharedStreams
 	group *Group
-	err   error // if it could not be started
+	err   error // set if the request could not be started
 	done  chan sequencer.Result
 }
 

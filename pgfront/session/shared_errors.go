@@ -71,7 +71,7 @@ func (n *Node) ExplainSequencer(desc *state.Desc, err error) error {
 	return n.explainShared(desc, nil, err)
 }
 
-// errRowsOutdated is the error for rows that this node has made while it had missed a change of the columns.
+// errRowsOutdated is the error for rows that this node encoded with outdated columns.
 func errRowsOutdated(stream string) error {
 	return pgerror.Newf(pgerrcode.SerializationFailure, "the columns of stream \"%s\" have changed", stream).
 		WithDetail("This node had not heard of the change when it made the rows.").
@@ -131,8 +131,8 @@ func errVersion(desc *state.Desc, kind engine.Kind, e *sequencer.VersionError, c
 		WithFact("current_version", e.Current)
 }
 
-// errFurtherKey is errVersion for a further key. It names no column and no current version, since the packages would take
-// those for a conflict of their own key.
+// errFurtherKey is errVersion for a further key, that is, a unique key other than the stream's main key. The error
+// names no column and no current version, since the client libraries would mistake it for a conflict on the main key.
 func errFurtherKey(desc *state.Desc, e *sequencer.VersionError, counted bool) error {
 	if e.Further > len(desc.Schema.Keys) {
 		return errRowsOutdated(desc.Name)
@@ -159,7 +159,8 @@ func hintCounterBehind(desc *state.Desc, columns ...int) string {
 		quote.Literal(quote.Name(sequence)), quote.Name(desc.Schema.Columns[counter].Name), quote.Name(desc.Name))
 }
 
-// makeConcurrent changes the error for a row that ON CONFLICT has reported as inserted.
+// makeConcurrent turns a duplicate-key error into a serialization failure. It is for a row that ON CONFLICT has
+// already reported as inserted.
 func makeConcurrent(told *pgerror.Error) {
 	told.Code, told.Message = pgerrcode.SerializationFailure, "could not serialize access due to concurrent insert"
 	told.Hint = failure.NothingAppended + "Repeat the transaction."
@@ -179,7 +180,7 @@ func isHole(err error) bool {
 	return ok && told.Code == pgerrcode.InvalidParameterValue && told.Column == state.VersionColumn
 }
 
-// errDuplicate is what the errors about a version that exists have in common.
+// errDuplicate returns the base error for a version that already exists. Callers add the details.
 func errDuplicate(desc *state.Desc) *pgerror.Error {
 	told := errUniqueViolation(desc.Name, pgcatalog.IndexesOf(StreamDesc(*desc))[1].Name())
 	told.Column = state.VersionColumn
@@ -213,7 +214,8 @@ var errTooMuchHeld = pgerror.Newf(pgerrcode.ProgramLimitExceeded,
 	WithDetail("With RETURNING or ON CONFLICT, all later results of the transaction wait too. Nothing was appended.").
 	WithHint("Run the large query in a transaction of its own.")
 
-// errUnassigned is the error for a query whose result depends on what the transaction's own rows get at the commit.
+// errUnassigned is the error for a query that depends on a column, such as entry_id, that the transaction's own rows
+// get only at the commit.
 func errUnassigned(stream, column string) error {
 	return pgerror.Newf(pgerrcode.FeatureNotSupported,
 		"the rows that this transaction has inserted into stream \"%s\" have no %s yet", stream, column).
@@ -224,7 +226,7 @@ func errUnassigned(stream, column string) error {
 // errUncheckedVersions is the error for a request whose result is Unchecked.
 func errUncheckedVersions(desc *state.Desc, req sequencer.Request, r sequencer.Result) error {
 	switch {
-	case r.First != 0: // the sequencer's release does not know MustCompare
+	case r.First != 0: // the sequencer runs an older release that ignores MustCompare
 		return &engine.Error{Op: "append", Stream: desc.ID, Kind: engine.KindUnknown,
 			Detail: "Some rows were appended, and others could not be compared with their entries."}
 	case req.NeedsHistories:

@@ -19,16 +19,18 @@ type SharedInsert interface {
 	Target() *state.Desc
 	// ConflictAction returns what ON CONFLICT asks for, and whether it names a key.
 	ConflictAction() (action sequencer.OnConflict, hasTarget bool)
-	// GivenFields returns those for which a row has values of its own.
+	// GivenFields returns the fields for which the statement gives the row explicit values.
 	GivenFields(row int) rowformat.Set
-	// IdentifierOf returns the kind of generated value that tells a row from those of all other statements, or 0.
+	// IdentifierOf returns the kind of generated value that distinguishes the row from the rows of all other
+	// statements, or 0 if there is none.
 	IdentifierOf(row int) sequencer.Generated
-	// BufferedResult is the statement's result if these of its rows are in the transaction.
+	// BufferedResult returns the statement's result, given the rows that it has added to the transaction.
 	BufferedResult(ctx context.Context, args []query.Value, payloads [][]byte) (*Result, error)
 }
 
-// TryInserted returns the result of an INSERT that has added the rows from start on to g, in a transaction block or for a
-// new table. The client may act on that result, so a trial looks for conflicts first.
+// TryInserted returns the result of an INSERT in a transaction block, or into a new table. The INSERT has added g's
+// rows from index start on. The client may act on the result before COMMIT, so a trial first checks the rows for
+// conflicts.
 func (all *SharedStreams) TryInserted(ctx context.Context, p SharedInsert, args []query.Value, g *Group, start int) (*Result, error) {
 	action, _ := p.ConflictAction()
 	if tx := &all.session.tx; action != sequencer.Fail || !tx.deferred {

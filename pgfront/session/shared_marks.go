@@ -5,8 +5,9 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// blockMarks stands for the keys that the trials of a transaction have marked in a table's sequencer. Without BEGIN,
-// there is a trial only if the batch reads its own rows. The zero value has no marks.
+// blockMarks tracks the keys that a transaction's trials have marked in a table's sequencer. A mark works like a
+// short-lived row lock: it makes other transactions with the same key wait. Without BEGIN, there is a trial only if
+// the batch reads its own rows. The zero value has no marks.
 type blockMarks struct {
 	service *sequencer.Service
 	table   *state.Desc

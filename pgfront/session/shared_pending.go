@@ -57,7 +57,8 @@ func (p pendingRows) decide(ctx context.Context) error {
 }
 
 // vet fails a read early if another session has taken the key or the version of a pending row. The read sees the
-// stream up to the entry commit, and would otherwise show both rows. The transaction could not commit anyway.
+// stream up to the entry with the id commit, and would otherwise return both rows. The transaction could not commit
+// anyway.
 func (p pendingRows) vet(ctx context.Context, commit replication.EntryID) error {
 	g, shared := p.group, &p.session.shared
 	if commit <= g.vetted || shared.session.tx.deferred || !g.mayBeRefused() {
@@ -72,8 +73,8 @@ func (p pendingRows) vet(ctx context.Context, commit replication.EntryID) error 
 	return nil
 }
 
-// vetSome is vet for a read that shows only some of the rows. Beside other writers, each look-up would otherwise send all
-// rows of the transaction to the sequencer.
+// vetSome is vet for a read that returns only some of the pending rows, and checks only those. With concurrent
+// writers, each look-up would otherwise send all of the transaction's rows to the sequencer.
 func (p pendingRows) vetSome(ctx context.Context, commit replication.EntryID, rows [][]byte) error {
 	g := p.group
 	if commit <= g.vetted || p.session.tx.deferred {
@@ -84,7 +85,7 @@ func (p pendingRows) vetSome(ctx context.Context, commit replication.EntryID, ro
 	return p.session.shared.try(ctx, trial).checkDuplicates(ctx)
 }
 
-// matching returns the rows for a scan that has found the stream at commit.
+// matching returns the pending rows that a scan must return. commit is the last committed entry that the scan sees.
 func (p pendingRows) matching(ctx context.Context, spec relation.ScanSpec, commit replication.EntryID) ([][]byte, error) {
 	if p.count == 0 || spec.Entries.To <= int64(commit) {
 		return nil, nil
@@ -120,8 +121,8 @@ func (p pendingRows) missingColumn(spec relation.ScanSpec, rows [][]byte) string
 	return ""
 }
 
-// withKeys returns the rows that are not skipped. If the reader wants only some values of a key, it leaves out the others,
-// and some is true.
+// withKeys returns the pending rows that ON CONFLICT has not skipped. If the scan asks for particular key values,
+// withKeys returns only the rows with those values, and some is true.
 func (p pendingRows) withKeys(spec *relation.ScanSpec) (rows [][]byte, some bool, err error) {
 	g := p.group
 	add := func(i int) {

@@ -10,9 +10,9 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// repeatedRow is a row of a transaction block that was skipped because its version exists with the same values. A group
-// is a retry as a whole or new as a whole. The sequencer checks that within a request, but a block drops the rows that
-// it skips, so the request of its COMMIT lacks them.
+// repeatedRow is a row that a transaction block has skipped as a retry, because its version already exists with the
+// same values. A group must be either entirely a retry or entirely new. The sequencer checks that within one request.
+// But a block drops its skipped rows before COMMIT, so the session has to remember them and check the rule itself.
 type repeatedRow struct {
 	stream  replication.StreamID
 	key     string // as it is stored
@@ -26,8 +26,8 @@ func (rows repeatedRows) index(stream replication.StreamID) int {
 	return slices.IndexFunc(rows, func(r repeatedRow) bool { return r.stream == stream })
 }
 
-// withFirst adds the first row of a request that was skipped as the retry of an entry, if there is one and the stream has no
-// such row yet. versions are those of the result.
+// withFirst records the first row of req that was skipped as a retry, unless the stream already has such a record.
+// versions comes from the request's result.
 func (rows repeatedRows) withFirst(desc *state.Desc, req sequencer.Request, versions []int64) repeatedRows {
 	if _, hasVersion := desc.Schema.VersionIndex(); !hasVersion || desc.Schema.IsUnique() || rows.index(desc.ID) >= 0 {
 		return rows

@@ -14,13 +14,15 @@ import (
 //	DropSkipped               the rows so far turn out to be skipped, so the group is free for the second stream
 //	OpenSpare, MustSkipAll    the group keeps its rows, and those of the statement have to be skipped
 
-// AppendsElsewhere reports whether the transaction's group is in the way of rows for a stream.
+// AppendsElsewhere reports whether the transaction's group holds rows of another stream, so that it cannot take rows
+// for desc.
 func (t *Transaction) AppendsElsewhere(desc *state.Desc) bool {
 	return !t.group.Empty() && t.group.desc().ID != desc.ID && !IsNew(desc)
 }
 
-// DropSkipped precedes rows for a stream. It empties the group if that is for another one, and ON CONFLICT skips all its rows.
-// Only an implicit transaction has such rows, since it leaves ON CONFLICT to its commit.
+// DropSkipped is called before rows are added for the stream next. If the group holds rows of another stream, and ON
+// CONFLICT skips all of them, DropSkipped empties the group. This happens only in an implicit transaction, which
+// normally applies ON CONFLICT at its commit.
 func (s *Session) DropSkipped(ctx context.Context, next *state.Desc) error {
 	g := &s.tx.group
 	isKept := func(rule rowRule) bool { return rule.onConflict == sequencer.Fail }

@@ -13,10 +13,12 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// The sequencer decides about a group at its commit. But the client of an open transaction acts on what each statement
-// tells it, so the session asks earlier, in a trial: a request that is decided and not appended. In a table, the trial
-// also marks its keys, so that another transaction with the same keys waits for a while (shared_marks.go). Without
-// such a wait, the second of the two transactions fails at its commit.
+// The sequencer accepts or refuses a group at its commit. But the client of an open transaction acts on the result of
+// each statement, so the session asks earlier, with a trial. A trial is a dry run: the sequencer checks the rows
+// without appending them.
+//
+// In a table, the trial also marks its keys, so that another transaction with the same keys waits for a while
+// (shared_marks.go). Without that wait, the second transaction would fail at its commit.
 
 func keyOf(schema *state.Schema, data []byte) []byte { return FieldOf(data, schema.Key-1) }
 
@@ -41,11 +43,12 @@ func (g *Group) trialFrom(start int) *Group {
 	return trial
 }
 
-// copyRelated adds those of the first n rows of g to trial that share a key with one of rows, or with a row that it has
-// added. A row that is related only by a further key may give version 2 of its own key, which is a hole without version 1.
+// copyRelated copies to trial those of g's first n rows that share a key with any of rows, directly or through other
+// copied rows. The indirect ones are needed too. A row that is related through a secondary unique key may be version
+// 2 of its main key, and the trial would see a hole without version 1.
 func (g *Group) copyRelated(trial *Group, n int, rows [][]byte) {
 	byKey, related := g.rowsByKey(n), make(map[state.KeyValue][]int)
-	var keys []state.KeyValue // yet to be followed
+	var keys []state.KeyValue // the keys whose rows have yet to be copied
 	for _, data := range rows {
 		keys = append(keys, g.desc().Schema.KeyValues(data)...)
 	}
@@ -112,8 +115,8 @@ func (t runningTrial) verdict(ctx context.Context) (sequencer.Result, error) {
 	return r, errUndecided(t.group.desc())
 }
 
-// checkDuplicates is verdict for a caller that only looks for keys and versions that exist. Another session may still
-// fill a hole before the commit.
+// checkDuplicates is like verdict, but ignores a gap in a key's versions, because another session may fill the gap
+// before the commit.
 func (t runningTrial) checkDuplicates(ctx context.Context) error {
 	if _, err := t.verdict(ctx); !isHole(err) {
 		return err
@@ -145,8 +148,9 @@ func (g *Group) mayBeRefused() bool {
 	return schema.HasFurtherKeys() || slices.ContainsFunc(g.payloads, func(data []byte) bool { return VersionOf(schema, data) != 0 })
 }
 
-// mayConflict reports whether a row from start on needs a trial. A version that follows one of an earlier row does not,
-// or else a transaction would send the whole history of a key with each new row.
+// mayConflict reports whether any row from index start on needs a trial. A row needs none if its version directly
+// follows that of an earlier row of the group. Otherwise a transaction would resend a key's whole history with each
+// new row.
 func (g *Group) mayConflict(start int) bool {
 	schema, byKey, latest := g.desc().Schema, g.rowsByKey(start), make(map[string]int64)
 	for _, data := range g.payloads[start:] {
@@ -163,7 +167,8 @@ func (g *Group) mayConflict(start int) bool {
 	return false
 }
 
-// counted returns a row that ON CONFLICT has not skipped in a trial, in a form that fails if it has a conflict later.
+// counted rewrites a row that passed its trial, so that a later conflict makes the commit fail instead of skipping
+// the row. The client has already been told that the row was inserted.
 func counted(schema *state.Schema, data []byte, onConflict sequencer.OnConflict) []byte {
 	if onConflict == sequencer.SkipKnown || schema.IsUnique() { // version 1 demands that the key is still new
 		data = slices.Clone(data)
@@ -172,10 +177,12 @@ func counted(schema *state.Schema, data []byte, onConflict sequencer.OnConflict)
 	return data
 }
 
-// checkPremises returns an error if a trial has skipped a row because of an entry that the transaction's snapshot
-// lacks. The transaction would see the key as taken in its INSERT, and as absent in its queries. If the transaction
-// has not pinned the stream yet, the first read makes that check. It then also checks that the snapshot has the
-// version before each one that a row has given. versions are those of the trial's result.
+// checkPremises returns an error if a trial has skipped a row because of an entry that is not in the transaction's
+// snapshot. The key would then look taken to the INSERT, but absent to the transaction's queries. versions comes from
+// the trial's result.
+//
+// If the transaction has not pinned the stream yet, the check is left to its first read. That read also checks that
+// the snapshot contains the predecessor of each version that a row gives explicitly.
 func (all *SharedStreams) checkPremises(ctx context.Context, trial *Group, versions []int64) error {
 	desc, pins := trial.desc(), all.session.tx.reads.Pins()
 	if pins == nil { // a snapshot that begins later includes every entry that the trial has seen
@@ -197,7 +204,8 @@ func (all *SharedStreams) checkPremises(ctx context.Context, trial *Group, versi
 	return all.session.reads.CheckPremises(ctx, desc, p.Commit, premises)
 }
 
-// addSkipped adds the entries for which a row may have been skipped. Without a target, any of its keys may be the reason.
+// addSkipped adds to premises the entries that may have caused a row to be skipped. If ON CONFLICT has no target, any
+// of the row's keys may be the cause.
 func addSkipped(premises reading.Premises, schema *state.Schema, data []byte, mode sequencer.OnConflict) {
 	for _, key := range schema.KeyValues(data) {
 		switch {

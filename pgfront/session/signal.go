@@ -51,10 +51,10 @@ func (s *Session) warnUnreachable(nodes []activity.Unreachable, consequence stri
 	}
 }
 
-// Sessions is system.Session's.
+// Sessions implements system.Session.
 func (s systemSession) Sessions() []activity.Session { return s.node.activity.Local.List() }
 
-// ClusterSessions is system.Session's.
+// ClusterSessions implements system.Session.
 func (s systemSession) ClusterSessions(ctx context.Context) ([]activity.Session, error) {
 	snapshot, err := s.KnownCatalog(ctx)
 	if err != nil {
@@ -80,7 +80,7 @@ func (s *Session) currentName() string {
 // Activity returns what others see of the session. Any goroutine may call it.
 func (s Driver) Activity() activity.Session {
 	now, inFlight := s.life.Seen(), s.out.box.InFlight()
-	if inFlight > 0 && now.State == "idle" { // its goroutine is, but the client waits for appends
+	if inFlight > 0 && now.State == "idle" { // the goroutine is idle, but the client waits for appends
 		now.State = "active"
 	}
 	d := activity.Session{

@@ -31,7 +31,8 @@ func (s slotsSession) Name() string {
 	return datum.TruncateName(cmp.Or(s.settings.Get("application_name"), s.user))
 }
 
-// IsSubscription knows PostgreSQL by two settings that it makes on each connection to a publisher.
+// IsSubscription reports whether the client is a PostgreSQL subscription. It recognizes one by two settings that
+// PostgreSQL makes on each connection to a publisher.
 func (s slotsSession) IsSubscription() bool {
 	return s.settings.Get("search_path") == "" && s.settings.Get("extra_float_digits") == "3"
 }
@@ -124,7 +125,7 @@ func (q *QuerySession) AdvanceSlot(ctx context.Context, name string, to uint64) 
 	return uint64(at), err
 }
 
-// SlotChanges counts as a change even if it only peeks, because that binds a new slot.
+// SlotChanges reads a slot's changes. Even a peek needs the right to change slots, because it binds a new slot.
 func (q *QuerySession) SlotChanges(ctx context.Context, req pgcatalog.ChangesRequest) ([]pgcatalog.Change, error) {
 	if err := q.session.mayChangeSlots(); err != nil {
 		return nil, err
@@ -135,7 +136,8 @@ func (q *QuerySession) SlotChanges(ctx context.Context, req pgcatalog.ChangesReq
 	return q.session.slots.Changes(ctx, req)
 }
 
-// changeSlot applies the rules of a statement that writes and is audited to a function.
+// changeSlot runs change, a function call that modifies a slot, with the checks and the audit line of a writing
+// statement.
 func (s *Session) changeSlot(function, slot string, change func() error) error {
 	err := s.mayChangeSlots()
 	if err == nil {

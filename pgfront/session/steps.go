@@ -43,7 +43,8 @@ func (s Driver) Rest() error {
 	return nil
 }
 
-// BeginStep makes ctx, which the lifecycle has just returned, the current context of work that precedes a statement.
+// BeginStep starts work that precedes a statement, such as parsing or planning. It makes ctx, which must come from
+// the lifecycle, the current context.
 func (s Driver) BeginStep(ctx context.Context) (end func()) {
 	cancel := s.bound(ctx)
 	return func() {
@@ -87,7 +88,7 @@ func (s Driver) End() {
 	if s.followers == 0 { // the client may next send a whole pipeline before it reads
 		s.conn.Uncap()
 	}
-	if s.batch.several { // the statements of one Query share their grace
+	if s.batch.several { // the statements of one Query share one grace period on the processor
 		s.life.Turns().Pause()
 	} else {
 		s.life.Turns().Rest()
@@ -102,7 +103,7 @@ func (s Driver) End() {
 // Interrupt cancels what the session is doing. Any goroutine may call it.
 func (s Driver) Interrupt(cause *pgerror.Error) {
 	if !s.life.Interrupt(cause) && cause == failure.ErrCancelled {
-		// What the client waits for can only be appends.
+		// No statement is running, so the client can only be waiting for appends.
 		s.out.box.Abandon()
 	}
 }
@@ -142,5 +143,6 @@ func (s Driver) EndBatch() {
 	s.life.Turns().Rest()
 }
 
-// Rewind goes back to an earlier statement of a transaction block, which is about to fail. then is the batch at that time.
+// Rewind makes an earlier statement of a transaction block the current one again, so that its error can be reported.
+// then is the batch's state at that statement.
 func (s Driver) Rewind(stmt sql.Statement, then Batch) { s.tx.latest, s.batch = stmt, then }

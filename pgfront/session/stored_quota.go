@@ -14,8 +14,9 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// To a program, max_stored_bytes is a full disk. So its error promises that the rows are not in the stream, and must not
-// answer a retry of rows that are. Package control/quota knows which roles have reached it.
+// Programs treat reaching max_stored_bytes like a full disk. The error promises that the rows are not in the stream,
+// so it must not be returned for a retry of rows that are already stored. Package control/quota tracks which roles
+// have reached the limit.
 
 // checkStored returns an error if the owner of a stream may store no more.
 func checkStored(n *Node, d *state.Desc) error {
@@ -58,7 +59,8 @@ func checkStoredSum(ctx context.Context, n *Node, known *state.Snapshot, filled 
 	return nil
 }
 
-// checkStored leaves a lost claim, and entries that exist already, to the engine's errors.
+// checkStored returns an error if the stream's owner has reached its quota. It returns nil if the claim is lost or
+// the entries already exist, so that the engine reports those errors instead.
 func (c *Claim) checkStored(req *engine.AppendRequest) error {
 	err := checkStored(c.node, c.Desc())
 	if err == nil || c.isAdmitted || c.Err() != nil || (req.First != 0 && req.First < c.Next()) {
@@ -67,8 +69,9 @@ func (c *Claim) checkStored(req *engine.AppendRequest) error {
 	return err
 }
 
-// appendWithinQuota is sequencer.Session.Append. Beyond the quota it makes a dry run, which fails if any row is new. It
-// waits for that outcome: if the quota were raised meanwhile, the next append of a pipeline would pass the failed one (S7).
+// appendWithinQuota calls sequencer.Session.Append. If the quota is exhausted, it makes only a dry run, and fails if
+// any row is new. It waits for the dry run's outcome. Otherwise, if the quota were raised meanwhile, the next
+// pipelined append could succeed after this one failed, which rule S7 of package sequencer forbids.
 func (all *SharedStreams) appendWithinQuota(ctx context.Context, to *SharedStream, req sequencer.Request, done func(sequencer.Result)) error {
 	refusal := checkStored(all.session.node, &to.desc)
 	if refusal == nil || req.DryRun || to.isAdmitted {

@@ -15,9 +15,9 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Operators ask the relations of schema walle what is wrong, and take no rows for good news. Programs ask them, and
-// pg_catalog, whether a table exists. So these relations use a fresh catalog. If the node cannot get one, each answers only as
-// far as that does not mislead.
+// Operators query schema walle for problems, and read an empty result as good news. Programs query it, and
+// pg_catalog, to learn whether a table exists. A stale answer would mislead both, so these relations use a fresh
+// catalog. If the node cannot get one, the relation's freshness decides whether it answers anyway.
 
 // freshness says when a relation may use a catalog that this node could not confirm. The client is warned of it.
 type freshness int
@@ -56,7 +56,8 @@ func (s systemSession) overview(ctx context.Context, enough freshness, names ...
 	return nil, failure.ErrNoOverview
 }
 
-// confirmWithin asks the catalog about a name that is hidden from the session, as it does about one that nothing has.
+// confirmWithin returns a catalog that is fresh for names. For a name that is hidden from the session it refreshes
+// the whole catalog, as it would for a name that does not exist.
 func (s systemSession) confirmWithin(ctx context.Context, timeout time.Duration, names []state.Ref) (*state.Snapshot, error) {
 	hidden := func(name state.Ref) bool {
 		d, ok := s.node.cfg.Catalog.Snapshot().Find(name)

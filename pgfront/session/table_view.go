@@ -23,7 +23,7 @@ import (
 //
 // Such a client gets 40001, after which all packages look at the table again.
 
-// tablesAsStreams reports whether the session has that view.
+// tablesAsStreams reports whether the session sees tables as shared streams.
 func (s *Session) tablesAsStreams() bool {
 	return s.goPackage || s.settings.Get(settings.TablesAsStreams) == "on"
 }
@@ -47,7 +47,7 @@ func VersionMayChange(s *Session, schema *state.Schema) bool {
 	return schema.IsTable() && schema.IsUnique() && s.tablesAsStreams()
 }
 
-// ShowsKey is system.Session's.
+// ShowsKey implements system.Session.
 func (s systemSession) ShowsKey(d *state.Desc) bool {
 	if !VersionMayChange(s.Session, d.Schema) {
 		return true
@@ -70,7 +70,8 @@ func (t *ToldVersions) note(table query.OID, versioned bool) {
 	}
 }
 
-// Outdated reports, once, that the session was told something other than what the rows of rel are like.
+// Outdated reports whether rel has gained or lost its versions since the session was told about them. It reports each
+// change once.
 func (t *ToldVersions) Outdated(rel *relation.Desc) bool {
 	versioned, told := (*t)[rel.OID]
 	if !told || rel.Exposed == 0 || versioned == showsVersion(rel) {
@@ -91,7 +92,7 @@ func (t *ToldVersions) checkPage(rel *relation.Desc) error {
 	return nil
 }
 
-// showsVersion takes a table with a key.
+// showsVersion reports whether the client sees the table's version column. The table must have a key.
 func showsVersion(rel *relation.Desc) bool { return !rel.Columns[reading.DataColumn].Internal }
 
 func ErrVersionChanged(table string) error {

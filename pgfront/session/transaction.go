@@ -28,30 +28,31 @@ import (
 // final, and readers would have to wait behind an undecided one. So the transaction buffers its work, which limits
 // its size, and its statements have to look at that buffer in order to see their own rows and tables.
 type Transaction struct {
-	block       bool      // BEGIN was said
+	block       bool      // the transaction began with BEGIN
 	failed      bool      // only its end, or a ROLLBACK TO, is accepted
 	deferred    bool      // SET CONSTRAINTS has left duplicates in a shared stream to COMMIT
-	began       time.Time // of its first statement: now()
+	began       time.Time // when the first statement began: the value of now()
 	statementAt time.Time
-	// statementTime is statementAt by the clock that dates entries, like began: TRIM … BEFORE now() must not follow a wrong one.
+	// statementTime is statementAt according to the clock that dates entries, which began uses too. TRIM … BEFORE
+	// now() must not depend on a local clock that is wrong.
 	statementTime time.Time
 	group         Group
 	reads         reading.Transaction
 	savepoints    []savepoint
 	channels      []channelChange
 	draft         *draft                        // nil until it changes a table or rights
-	read          map[replication.StreamID]bool // the existing streams whose rows it may append elsewhere: see checkLoss
+	read          map[replication.StreamID]bool // existing streams that it has read, and so may copy: see checkLoss
 	rowTypes      []replication.StreamID        // see ConfirmRowTypes
-	latest        sql.Statement                 // that was last parsed, bound or run
+	latest        sql.Statement                 // the statement that was last parsed, bound or run
 
-	rowsKept  memory.Charge // of group
+	rowsKept  memory.Charge // the memory of group
 	rowsLoan  *memory.Loan  // nil until borrowForRows needs it
-	notesKept memory.Charge // of savepoints, channels and keysCounted
+	notesKept memory.Charge // the memory of savepoints, channels and keysCounted
 	// keysCounted has the memory of the groups' keyedRows: see indexKeys.
 	keysCounted map[replication.StreamID]int64
 }
 
-// Block reports whether BEGIN was said.
+// Block reports whether the transaction began with BEGIN.
 func (t *Transaction) Block() bool { return t.block }
 
 // Failed reports whether the block accepts only its end, or a ROLLBACK TO.
@@ -120,9 +121,10 @@ func (s *Session) countRow(payload []byte) error {
 	return nil
 }
 
-// borrowForRows admits so many bytes of rows to an implicit transaction. Those are usually appended at once, and must not
-// fail because queries have filled the heap. But a client can keep them too, by holding back its Sync or the end of its COPY.
-// So rows that wait for more input are refused if they exceed the floor of their loans, and the node is well beyond its limit.
+// borrowForRows borrows memory for size bytes of rows in an implicit transaction. Such rows are usually appended at
+// once, and must not fail just because queries have filled the heap. But a client can also keep them in memory, by
+// delaying its Sync or the end of its COPY. So rows that wait for more input are refused if they exceed the memory
+// that loans are guaranteed, and the node is well over its limit.
 func (s *Session) borrowForRows(size int64) error {
 	a := s.account
 	awaitsInput := !s.batch.isAtLast() || a.Borrowed(memory.Input) > 0 // a COPY has such a loan
@@ -138,12 +140,12 @@ func (s *Session) borrowForRows(size int64) error {
 // noteBytes is about the size of a savepoint or a channelChange.
 const noteBytes = 512
 
-// note counts so many bytes more for the transaction.
+// note charges the transaction for additional bytes.
 func (t *Transaction) note(a *memory.Account, bytes int64) error {
 	return explainKept(t.notesKept.Keep(a, t.notesKept.Bytes()+bytes))
 }
 
-// explainKept replaces the hint of a refusal of memory, which is meant for queries.
+// explainKept replaces the hint of an out-of-memory error, which is written for queries, with one for transactions.
 func explainKept(err error) error {
 	told, ok := errors.AsType[*pgerror.Error](err)
 	if !ok {
@@ -153,7 +155,7 @@ func explainKept(err error) error {
 		"or try again when other statements and cursors have ended.")
 }
 
-// release ends the count of the transaction's memory.
+// release returns all of the transaction's memory to the account.
 func (t *Transaction) release() {
 	t.rowsKept.Release()
 	if t.rowsLoan != nil {
@@ -187,7 +189,7 @@ func (t *Transaction) status() byte {
 // isOpen tells whether there is something to commit, or may be.
 func (t *Transaction) isOpen() bool { return !t.failed && (t.block || !t.began.IsZero()) }
 
-// state is the same in the words of walle.sessions.
+// state returns the transaction's status as walle.sessions shows it.
 func (t *Transaction) state() string {
 	switch {
 	case t.block && t.failed:
@@ -236,7 +238,7 @@ func Begin(_ context.Context, s *Session, stmt *sql.Begin) error {
 	return nil
 }
 
-// Commit ends a transaction block. Its tag is the tag of what has happened.
+// Commit ends a transaction block. Its command tag is ROLLBACK if the transaction had failed.
 func Commit(ctx context.Context, s *Session, stmt *sql.Commit) (*Result, error) {
 	if !s.tx.block {
 		return &Result{Tag: stmt.Tag()}, commitUnbegun(ctx, s, stmt.Chain)
@@ -278,8 +280,8 @@ func Rollback(_ context.Context, s *Session, stmt *sql.Rollback) error {
 	return nil
 }
 
-// commitUnbegun ends what several statements of one Query, or of one pipeline, are
-// without a BEGIN: a transaction up to here.
+// commitUnbegun runs COMMIT without a BEGIN. The preceding statements of the Query or pipeline form an implicit
+// transaction, which it commits.
 func commitUnbegun(ctx context.Context, s *Session, chain bool) error {
 	if err := s.noTransaction("COMMIT", chain); err != nil {
 		return err
@@ -304,7 +306,8 @@ func (s *Session) endBlock(rollback, chain bool) {
 	s.portals.EndTransaction()
 }
 
-// noTransaction answers the end of a transaction that no BEGIN began.
+// noTransaction warns of a COMMIT or ROLLBACK outside a transaction block. With AND CHAIN it returns an error
+// instead.
 func (s *Session) noTransaction(what string, chain bool) error {
 	if chain {
 		return &pgerror.Error{Code: pgerrcode.NoActiveSQLTransaction, Message: what + " AND CHAIN can only be used in transaction blocks"}

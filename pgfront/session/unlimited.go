@@ -14,7 +14,7 @@ import (
 // A shutdown ends the waits of all sessions in the same way, because any append_timeout may exceed the drain time.
 type UnlimitedWaits struct {
 	session *Session
-	used    atomic.Bool     // the session has had that setting, and such an append may still be in flight
+	used    atomic.Bool     // the session has had append_timeout = 0, so such an append may be in flight
 	over    context.Context // ends when the session no longer waits for the outcomes of its appends
 	giveUp  context.CancelFunc
 
@@ -53,7 +53,8 @@ func (u *UnlimitedWaits) SessionEnded() {
 	})
 }
 
-// Uninterrupted returns a context that outlasts a cancel, statement_timeout and a lost client, but not these waits.
+// Uninterrupted returns a context that ignores a cancel request, statement_timeout and a disconnect. It ends only
+// when Over does.
 func (u *UnlimitedWaits) Uninterrupted(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	disarm := context.AfterFunc(u.over, cancel)

@@ -17,11 +17,13 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// backupRelation is all that a copy of a stream needs: walle.backup('stream' [, first [, format [, local]]]).
-// Its first row is the last entry that was trimmed, or entry 0. The data of that row is the stream's columns, if it has
-// any. Its term is the greatest one of all claims so far, and only it has the stream's id: the name
-// may mean another stream than before.
-// The other rows are the entries that are kept, from first on. COPY walle.restore takes the same rows.
+// backupRelation implements walle.backup('stream' [, first [, format [, local]]]), which returns everything needed to
+// copy a stream. COPY walle.restore accepts the same rows.
+//
+// The first row is a header. Its id is that of the last trimmed entry, or 0. Its data holds the stream's column
+// definitions, if any. Its term is the highest term of any claim so far. It is the only row with the stream's id,
+// which lets a backup notice that the name now means another stream. The remaining rows are the stream's entries,
+// starting at first.
 type backupRelation struct {
 	stream *Stream
 	first  int64
@@ -29,7 +31,7 @@ type backupRelation struct {
 	local  bool // evicted entries count as trimmed, so that the archive is not needed
 }
 
-// backupFormatColumns is the first format of backups that has the columns of streams.
+// backupFormatColumns is the first backup format that includes column definitions.
 const backupFormatColumns = 2
 
 func errOldBackupFormat(stream string) error {
@@ -71,7 +73,7 @@ var BackupDesc = &relation.Desc{
 	EntryID: -1, AppendedAt: -1,
 }
 
-// Backup is relation.Archive's.
+// Backup implements relation.Archive.
 func (r *Stream) Backup(first, format int64, local bool) relation.Relation {
 	return &backupRelation{r, first, format, local}
 }
@@ -98,14 +100,15 @@ func (r *backupRelation) Scan(ctx context.Context, _ relation.ScanSpec) (relatio
 		return nil, err
 	}
 	rows := &backupRows{client: rd.Client, ahead: []replication.Entry{base}, scan: scan, stream: d.ID, permit: v.found.permit()}
-	if rows.columns, err = rd.columnsForBackup(ctx, *d); err != nil { // after the scan's end is fixed
+	// Only now that the scan's end is fixed, so the columns cover every entry.
+	if rows.columns, err = rd.columnsForBackup(ctx, *d); err != nil {
 		return nil, cmp.Or(err, scan.Close())
 	}
 	return rows, nil
 }
 
-// pin pins a view, and returns the entry before those of the backup. A backup is never a local read, so a session that
-// makes those gets no pin.
+// pin pins a view, and returns the entry just before the backup's first entry. A backup is never a local read, so it
+// makes no pin in a session that is set to read locally.
 func (r *backupRelation) pin(ctx context.Context, v *streamView) (replication.Entry, error) {
 	prepare := v.checkPin
 	if v.reader.Settings.ReadsLocal() {
@@ -117,7 +120,8 @@ func (r *backupRelation) pin(ctx context.Context, v *streamView) (replication.En
 	return r.base(ctx, v.reader.Engine, &v.found.desc, v.pin)
 }
 
-// base returns the entry before those of the backup, and extends the pin if that was trimmed after it. pin may be nil.
+// base returns the entry just before the backup's first entry. If that entry was trimmed after the pin was made, base
+// extends the pin. pin may be nil.
 func (r *backupRelation) base(ctx context.Context, e *engine.Engine, d *state.Desc, pin *engine.Pin) (replication.Entry, error) {
 	beginning := e.Beginning
 	if r.local {
@@ -133,7 +137,8 @@ func (r *backupRelation) base(ctx context.Context, e *engine.Engine, d *state.De
 			return base, err
 		}
 	}
-	now, err := e.Bounds(ctx, d.ID, d.Config) // a later trim needs the appends before it
+	// A backup that reflects a later trim must include the appends before that trim.
+	now, err := e.Bounds(ctx, d.ID, d.Config)
 	pin.Commit = max(pin.Commit, now.Commit)
 	return base, err
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// entryDecoder turns entries into rows, and leaves out those that fail a prefilter. It uses nothing of the session, so
-// any one goroutine may have it.
+// entryDecoder turns entries into rows, and drops those that fail a prefilter. It does not use the session, so it can
+// run on another goroutine. It is not safe for concurrent use.
 type entryDecoder struct {
 	columns    []bool               // as in relation.ScanSpec
 	width      int                  // of a row
@@ -22,17 +22,17 @@ type entryDecoder struct {
 	bytes      bool                 // the query uses the column data of a stream of bytes
 	prefilters []relation.Prefilter // on the entry itself
 
-	// Declared columns are decoded in two steps: those that tests look at, and for rows that pass, the others that the
-	// query uses. A decoder is nil if it would have no column.
+	// Declared columns are decoded in two steps. tested decodes the columns that the tests need. For the rows that
+	// pass, others decodes the rest of the columns that the query uses. A decoder without columns is nil.
 	tests          []relation.Prefilter
 	tested, others *rowcodec.Decoder
-	pooled         *decoderParts // has the memory of these three; nil for a stream of bytes
+	pooled         *decoderParts // backs tests, tested and others; nil for a stream of bytes
 
 	buffer relation.BatchBuffer
 	data   [][]byte // of each row's entry
 }
 
-// decoderParts is the memory that a closed scan leaves to a later one.
+// decoderParts is the memory of an entryDecoder, which is pooled for reuse by later scans.
 type decoderParts struct {
 	tested, others rowcodec.Decoder
 	tests          [2]relation.Prefilter
@@ -40,7 +40,7 @@ type decoderParts struct {
 
 var decoderPool = sync.Pool{New: func() any { return new(decoderParts) }}
 
-// recycle gives up the decoders. The values that they have decoded stay as they are.
+// recycle returns the decoders to the pool. Values that they have already decoded remain valid.
 func (r *entryDecoder) recycle() {
 	if p := r.pooled; p != nil {
 		p.tested.Reset(nil, nil)
@@ -51,7 +51,7 @@ func (r *entryDecoder) recycle() {
 	*r = entryDecoder{}
 }
 
-// decoderOf returns d as a decoder of some columns, or nil if there are none.
+// decoderOf resets d to decode the used columns, and returns it. It returns nil if no column is used.
 func (r *Stream) decoderOf(d *rowcodec.Decoder, used []bool) *rowcodec.Decoder {
 	if !slices.Contains(used, true) {
 		return nil
@@ -89,14 +89,15 @@ func (r *Stream) newEntryDecoder(columns []bool, prefilters []relation.Prefilter
 func (r *streamRows) Batch(_ context.Context, most int) (rows [][]query.Value) {
 	most = min(most, relation.BatchRows(r.width))
 	small := len(r.ahead)
-	if small > 0 && len(r.ahead[small-1].Data) > wire.ShortMax { // the buffers of batches would keep it in memory
+	// Leave out a large entry, which the batch's buffers would keep in memory.
+	if small > 0 && len(r.ahead[small-1].Data) > wire.ShortMax {
 		small--
 	}
 	for len(rows) == 0 && most > 0 && r.at < small && !r.single {
 		end := min(r.at+most, small)
 		var err error
 		if rows, err = r.rowsOf(r.ahead[r.at:end]); err != nil {
-			r.single = true // Next returns the rows before the malformed entry, and then names it
+			r.single = true // Next returns the rows before the malformed entry, and then reports it
 			return nil
 		}
 		r.at = end

@@ -1,5 +1,9 @@
-// Package reading turns streams into the relations that package query scans. It decides which entries a statement sees,
-// and makes rows of them. docs/internals/pins.md has the rules.
+// Package reading turns streams into the relations that package query scans. It decides which entries a statement
+// sees, and makes rows of them. docs/internals/pins.md has the rules.
+//
+// A pin fixes the range of a stream's entries that a read sees. A cut is a set of pins on several streams that show
+// the same point in time. A tail is a scan that keeps waiting for new entries. A page is a run of entries that is
+// read at once.
 //
 //	Reader ── Stream ──────── Snapshot ──────── view ────── Scan ── rows
 //	a session  in a plan       of an execution   with a pin          decoded entries, and those of the transaction
@@ -15,4 +19,6 @@
 //	follow.go, fetch.go          tail(), and how far a FETCH reads it
 //	pages*.go                    walle.read()
 //	backup.go                    walle.backup()
+//
+// To test it: go test ./pgfront/reading ./pgfront ./sqltests
 package reading

@@ -7,7 +7,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// ErrChanged is the error for a transaction whose pin of a stream no longer serves.
+// ErrChanged is the error for a transaction whose pin of a stream is no longer valid.
 func ErrChanged(stream, how string) error {
 	return errNotSerializable("Stream \"%s\" %s after the transaction had read it.", stream, how)
 }
@@ -31,12 +31,13 @@ func errNotARow(stream string, id replication.EntryID, cause error) *pgerror.Err
 		uint64(id), stream).WithDetail("Cause: %v.", cause)
 }
 
-// Overtaken wraps the error of a statement at READ COMMITTED whose pinned entries a trim has erased.
+// Overtaken wraps the error of a READ COMMITTED statement whose pinned entries were erased by a concurrent trim.
 type Overtaken struct{ error }
 
 func (e Overtaken) Unwrap() error { return e.error }
 
-// MustHaveLog returns an error if the transaction has created the table. verb is what needs its log.
+// MustHaveLog returns an error if the current transaction has created the table, which then has no log yet. verb
+// names the operation, for the message.
 func (r *Stream) MustHaveLog(verb string) error {
 	if !r.isNew() {
 		return nil

@@ -20,8 +20,9 @@ func FetchDeadline(ctx context.Context) time.Time {
 	return deadline
 }
 
-// fetchEnd is where a stream ended when a FETCH passed its deadline. Even a late FETCH reads the entries that are
-// there, because its client takes a short result for the end of the stream. But it must not keep reading new ones.
+// fetchEnd records where a stream ended when a FETCH passed its deadline. A FETCH that is late must still return the
+// entries that already exist, because its client treats a short result as the end of the stream. But it must not keep
+// reading entries that arrive later.
 type fetchEnd struct {
 	deadline time.Time // of that FETCH
 	commit   replication.EntryID

@@ -8,26 +8,28 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// KeptPin is a pin that lasts for a transaction, with what the transaction has read through it. Statements read
-// through copies, because a CLAIM may move it.
+// KeptPin is a pin that lasts for a whole transaction, with a record of what the transaction has read through it.
+// Statements use copies of the pin, because a CLAIM may advance it.
 type KeptPin struct {
 	*engine.Pin
 	pinKey
 	Name   string
-	Open   bool                // a read would have found later entries too
-	Seen   replication.EntryID // if Open, where that read has ended. It is below Commit after a CLAIM
+	Open   bool                // some read had no upper bound within the pin, so later entries would change its result
+	Seen   replication.EntryID // if Open, where that read ended. It is below Commit after a CLAIM has advanced the pin
 	paused int                 // how many tails have paused at the end of the stream: see pinnedTail
 }
 
-// pinKey keeps local reads apart, since they also see entries that are not committed.
+// pinKey identifies a pin within a transaction. Local reads get separate pins, since they also see uncommitted
+// entries.
 type pinKey struct {
 	stream replication.StreamID
 	Local  bool
-	Tail   bool // the pin fixes no read: it only notes how far the tails of a SERIALIZABLE transaction have come
+	Tail   bool // the pin limits no read; it only records how far a SERIALIZABLE transaction's tails have read
 }
 
-// noteRead notes a read of entries that ends at commit. After a CLAIM has moved the pin, a read may catch up. One that
-// includes the old end may be the repetition of an earlier read, and cannot be both repeatable and complete.
+// noteRead records a read of a range of entries, which sees the stream up to commit. After a CLAIM has advanced the
+// pin, a read may fetch the new entries. But noteRead refuses a read that spans the old end. Such a read may repeat
+// an earlier one, and it could not be both repeatable and complete.
 func (p *KeptPin) noteRead(entries relation.Span, commit replication.EntryID) error {
 	if seen := int64(p.Seen); p.Open && entries.From <= seen && min(entries.To, int64(commit)) > seen {
 		return p.ErrGrown(commit)
@@ -38,8 +40,8 @@ func (p *KeptPin) noteRead(entries relation.Span, commit replication.EntryID) er
 	return nil
 }
 
-// Fits returns an error if the transaction's view of the stream no longer fits together: the pinned entries may be
-// lost, or the rows that it has buffered do not follow them.
+// Fits returns an error if the transaction's view of the stream has become inconsistent. Either the pinned entries
+// may have been lost, or the ids of the transaction's buffered rows do not directly follow them.
 func (p *KeptPin) Fits(own Appends) error {
 	if err := p.Check(); err != nil {
 		return err
@@ -50,7 +52,8 @@ func (p *KeptPin) Fits(own Appends) error {
 	return nil
 }
 
-// Explain turns the error for pinned entries that are erased into one that has the transaction repeated. p may be nil.
+// Explain converts an error about trimmed entries that the pin covers into a serialization failure, so that the
+// client repeats the transaction. p may be nil.
 func (p *KeptPin) Explain(err error) error {
 	if trim, ok := errors.AsType[*engine.Error](err); ok && p != nil && trim.Kind == engine.KindTrimmed && trim.First > p.First {
 		return ErrChanged(p.Name, "was trimmed")

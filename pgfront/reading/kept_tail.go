@@ -9,8 +9,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A tail shows the present at every level of isolation. But what a SERIALIZABLE transaction appends may depend on it, so
-// it counts as a read that ends where the stream did when the tail began, or at the last entry that it has returned.
+// A tail sees new entries at every isolation level. But the appends of a SERIALIZABLE transaction may depend on what
+// its tail returned, so the tail counts as a read. That read ends at the last entry that the tail has returned, or
+// else where the stream ended when the tail began.
 
 // pinTail returns the pin for a tail of entries that begins now, or nil if it needs none.
 func (r *Stream) pinTail(ctx context.Context, entries relation.Span) (*KeptPin, error) {
@@ -38,9 +39,11 @@ func (r *Stream) pinTail(ctx context.Context, entries relation.Span) (*KeptPin, 
 	return p, p.noteRead(entries, p.Commit)
 }
 
-// pinnedTail is the rows of a tail that move a pin. All tails of a stream share the pin, so one can continue where
-// another has stopped. But a tail that has paused has told the client that it has no more rows. No other tail may move
-// the pin from then on, because its condition may hide the entries that the paused one would have returned.
+// pinnedTail wraps the rows of a tail, and advances a pin as it returns them. All tails of a stream share the pin, so
+// one tail can continue where another stopped.
+//
+// A tail that has paused, however, has told the client that there are no more rows. From then on no other tail may
+// advance the pin, because that tail's filter may hide entries that the paused one would have returned.
 type pinnedTail struct {
 	relation.Rows
 	pin    *KeptPin

@@ -17,13 +17,15 @@ import (
 	"github.com/walle-log/walle/query/rowcodec"
 )
 
-// HasIndex is relation.Indexed's. The index knows only committed entries of replicas, so local reads scan.
+// HasIndex implements relation.Indexed. The index covers only the committed entries of replicas, so local reads
+// cannot use it.
 func (r *Stream) HasIndex(column int) bool {
 	key := r.rel.Key
 	return key != nil && column == key.Column && r.reader.Keys != nil && !r.reader.Settings.ReadsLocal()
 }
 
-// read opens the entries of req. If the reader wants only some keys or indexed values, it leaves out others.
+// read opens a scan of the entries of req. If spec asks for particular keys or indexed values, the scan uses indexes
+// to skip other entries.
 func (r *Stream) read(ctx context.Context, req engine.ReadRequest,
 	spec *relation.ScanSpec) (engine.Scanner, error) {
 	node, lookup := r.reader.Node, keys.Request{ReadRequest: req}
@@ -33,7 +35,7 @@ func (r *Stream) read(ctx context.Context, req engine.ReadRequest,
 	for _, key := range spec.Keys {
 		if r.HasIndex(key.Column) && len(key.Values) <= index.MaxValues {
 			lookup.Column, lookup.Keys = r.desc.Schema.Key-1, StoredKeys(r.desc.Schema, key.Values)
-			if lookup.Keys == nil { // a Filter would then take any key
+			if lookup.Keys == nil { // no key can match, but a Filter would treat nil as any key
 				lookup.Filter = nil
 			}
 			return node.Keys.Read(ctx, lookup)
@@ -45,7 +47,7 @@ func (r *Stream) read(ctx context.Context, req engine.ReadRequest,
 	return node.Engine.Read(ctx, req)
 }
 
-// seekVersions cuts req to about the entries that have the wanted versions of its key.
+// seekVersions narrows req to roughly the range of entries that hold the wanted versions of its key.
 func (r *Stream) seekVersions(ctx context.Context, req *engine.ReadRequest, spec relation.ScanSpec) error {
 	if spec.Versions == nil || len(spec.Keys) == 0 || !r.HasIndex(spec.Keys[0].Column) {
 		return nil
@@ -81,8 +83,8 @@ func (r *Stream) seekVersions(ctx context.Context, req *engine.ReadRequest, spec
 	return nil
 }
 
-// StoredKeys returns the bytes of each value as a row would store them as its key. A value that no key can have is left
-// out, or becomes one that is not equal to it, whose rows the query's filter drops.
+// StoredKeys encodes each value as a row would store it in the key column. A value that the column cannot hold is
+// either omitted or converted to a different value. In the second case, the query's filter drops the wrong matches.
 func StoredKeys(schema *state.Schema, values []query.Value) [][]byte {
 	return storedValues(&schema.Columns[schema.Key-1], values)
 }
@@ -103,8 +105,8 @@ func storedValues(c *state.Column, values []query.Value) (stored [][]byte) {
 	return stored
 }
 
-// WantedKeys returns values of a key, one of which each row has that a scan looks at. ok is false if the scan names no
-// key. The rows are stored with one schema, and the scan was planned with another one, or the same.
+// WantedKeys returns the key values to which a scan is restricted. ok is false if the scan is not restricted to a
+// key. stored is the schema of the rows, and planned is the schema that the scan was planned with. They may differ.
 func WantedKeys(stored, planned *state.Schema, spec *relation.ScanSpec) (wanted []state.KeyValue, ok bool) {
 	if len(spec.Keys) > 0 {
 		for _, key := range StoredKeys(planned, spec.Keys[0].Values) {
@@ -123,14 +125,15 @@ func WantedKeys(stored, planned *state.Schema, spec *relation.ScanSpec) (wanted 
 	return nil, false
 }
 
-// wantedOf is WantedKeys for one further key. The look-ups must give values for each of its columns.
+// wantedOf is WantedKeys for one further key (a unique key other than the stream's main key). The look-ups must give
+// values for all of its columns.
 func wantedOf(k state.FurtherKey, schema *state.Schema, lookups []relation.Lookup) (wanted []state.KeyValue, ok bool) {
-	prefixes := [][]byte{nil} // of the key's values
+	prefixes := [][]byte{nil} // the encoded prefixes of the key's values
 	for i, position := range k.Columns {
 		at := slices.IndexFunc(lookups, func(l relation.Lookup) bool {
 			return l.Kind == relation.LookupEqual && l.Index.Column == DataColumn+schema.Visible(position-1)
 		})
-		isPadded := datum.OID(k.Column(i).Type) == datum.BPCharOID // so equal values differ in their bytes
+		isPadded := datum.OID(k.Column(i).Type) == datum.BPCharOID // equal char(n) values may differ in their bytes
 		if at < 0 || isPadded || len(prefixes)*len(lookups[at].Values) > index.MaxValues {
 			return nil, false
 		}

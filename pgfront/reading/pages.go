@@ -21,10 +21,12 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// streamPages is walle.read() of a name. This file decides which stream that is, and whether the session may read it.
-// Package paging decides which entries a page has; pages_log.go connects it to the cluster, and pages_rows.go to the query.
+// streamPages implements walle.read() for one stream name. This file decides which stream the name means, and whether
+// the session may read it. Package paging decides which entries a page has; pages_log.go connects it to the cluster,
+// and pages_rows.go to the query.
 //
-// Each execution of a statement has a copy. If it reads many pages, as in a lateral join, they share one confirmation.
+// Each execution of a statement has its own copy. If the execution reads many pages, as in a lateral join, it
+// confirms the stream with a majority only once.
 type streamPages struct {
 	reader  *Reader
 	planned state.Desc // only a name if the session found no stream
@@ -33,16 +35,17 @@ type streamPages struct {
 	confirmed *confirmedStream // nil before the first page
 }
 
-// confirmedStream is what a majority has said of a name.
+// confirmedStream is the stream that a name means, as confirmed by a majority.
 type confirmedStream struct {
 	desc   state.Desc
 	exists bool
 	pin    *engine.Pin // nil if the session must not read the stream
 
-	lastTerm replication.Term // of pin.Commit, once a page has read it
+	lastTerm replication.Term // the term of entry pin.Commit, once a page has read it
 }
 
-// pageEnd is where a session's last page has ended. A page that waits may continue from there without a check, as a tail would.
+// pageEnd is where the session's last page ended. A waiting walle.read() that starts there needs no new check of its
+// position, just as a tail would not.
 type pageEnd struct {
 	position  paging.Position
 	recovered replication.ConfigNumber
@@ -51,7 +54,8 @@ type pageEnd struct {
 // columnBytes is what each column of an entry counts for max_bytes, besides its data.
 const columnBytes = 32
 
-// Pages returns walle.read() of a stream. It takes over desc, which describes the stream itself.
+// Pages returns the relation behind walle.read() for a stream. desc describes the stream itself. Pages modifies and
+// keeps it.
 func (rd *Reader) Pages(planned state.Desc, desc *relation.Desc) relation.Pages {
 	desc.Columns = slices.Concat(desc.Columns, relation.PageColumns)
 	desc.EntryID, desc.AppendedAt, desc.Key = -1, -1, nil
@@ -67,7 +71,7 @@ func (p *streamPages) Scan(context.Context, relation.ScanSpec) (relation.Rows, e
 	return nil, pgerror.Unsupported("a scan of walle.read()")
 }
 
-// ReadPage is relation.Pages'.
+// ReadPage implements relation.Pages.
 func (p *streamPages) ReadPage(ctx context.Context, spec relation.PageSpec) (relation.Rows, error) {
 	if p.reader.Settings.ReadsLocal() {
 		return nil, pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState, "walle.read() cannot check a position without asking other nodes").
@@ -83,7 +87,8 @@ func (p *streamPages) ReadPage(ctx context.Context, spec relation.PageSpec) (rel
 	return nil, err
 }
 
-// concernsOneReader reports whether an error is due to a position or a key, so that other readers may well succeed.
+// concernsOneReader reports whether an error is specific to one position or key, so that reads of other positions may
+// still succeed.
 func concernsOneReader(err error) bool {
 	if told, ok := errors.AsType[*pgerror.Error](err); ok {
 		return told.Code == pgerror.Diverged || pgerrcode.IsDataException(told.Code)
@@ -154,8 +159,8 @@ func (p *streamPages) findLog(ctx context.Context, after paging.Position, mayCon
 	return newPageLog(rd, p.confirmed.desc, p.confirmed), nil
 }
 
-// confirm asks how far the stream goes, and then whether it still has the name: pinner.pin gives the reason for
-// that order. If the node turns out to have missed a change, it begins again.
+// confirm asks where the stream ends, and then whether the stream still has its name. See pinner.pin for why the
+// order matters. If this node turns out to have missed a change, confirm starts over.
 func (p *streamPages) confirm(ctx context.Context) (confirmedStream, error) {
 	node, role := p.reader.Node, p.reader.Access
 	d, exists := node.Catalog.Snapshot().Stream(p.planned.Name)
@@ -183,8 +188,9 @@ func (p *streamPages) confirm(ctx context.Context) (confirmedStream, error) {
 	}
 }
 
-// admit checks the rights, and then that the stream is that of the position and of the plan. A role without any right
-// learns that a stream exists only if it has its fingerprint, and so has been told of it before.
+// admit checks the role's rights, and then that the stream matches the position and the plan. A role without any
+// right on the stream is told that it exists only if the position contains the stream's fingerprint, which proves
+// that the role already knew of it.
 func (p *streamPages) admit(d *state.Desc, exists bool, after paging.Position) error {
 	role, name := p.reader.Access, p.planned.Name
 	if _, err := role.Actor(); err != nil {
@@ -210,7 +216,7 @@ func (p *streamPages) admit(d *state.Desc, exists bool, after paging.Position) e
 
 func fingerprint(d *state.Desc) int64 { return paging.Fingerprint(d.ID, datum.MicrosOf(d.CreatedAt)) }
 
-// sameHistory reports whether no drop, rename or recovery lies between two descriptions of a name's stream.
+// sameHistory reports whether a and b describe the same stream, with no drop, rename or recovery between them.
 func sameHistory(a, b *state.Desc) bool {
 	return a.ID == b.ID && a.Named == b.Named && a.Config.Recovered == b.Config.Recovered
 }

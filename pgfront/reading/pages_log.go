@@ -24,7 +24,8 @@ type pageLog struct {
 	keys       [][]byte // as they are stored; nil for all entries
 	continuous bool     // the call keeps the columns with which it began, as a tail does
 
-	confirmed *confirmedStream // by the statement; nil if the page continues without that, or has begun to wait
+	// confirmed is the statement's confirmation; nil if the page continues without one, or has begun to wait.
+	confirmed *confirmedStream
 	waitBegan time.Time
 	nextBatch time.Time // see follower
 	fetch     fetchEnd
@@ -35,7 +36,7 @@ func newPageLog(rd *Reader, d state.Desc, confirmed *confirmedStream) *pageLog {
 	return &pageLog{reader: rd, node: rd.Node, stream: stream, permit: stream.permit(), confirmed: confirmed, waitBegan: time.Now()}
 }
 
-// Confirm is paging.Log's.
+// Confirm implements paging.Log.
 func (l *pageLog) Confirm(ctx context.Context) (engine.Bounds, error) {
 	if l.confirmed != nil {
 		return l.confirmed.pin.Bounds, nil
@@ -47,8 +48,8 @@ func (l *pageLog) Confirm(ctx context.Context) (engine.Bounds, error) {
 	return b, l.confirmUnchanged(ctx, l.waitBegan)
 }
 
-// confirmUnchanged is checkUnchanged with all changes that were made before a time, on any node. One question to the
-// catalog serves all idle readers of this node.
+// confirmUnchanged is checkUnchanged with a catalog that includes every change made before since, on any node. All
+// idle readers of this node share one request to the catalog.
 func (l *pageLog) confirmUnchanged(ctx context.Context, since time.Time) error {
 	shared := &l.reader.pagesAsked
 	if last := shared.Load(); last != nil && last.After(since) {
@@ -70,7 +71,8 @@ func (l *pageLog) confirmUnchanged(ctx context.Context, since time.Time) error {
 	return l.checkUnchanged()
 }
 
-// checkUnchanged returns paging.ErrChanged if this node knows that the name has another history or other columns by now.
+// checkUnchanged returns paging.ErrChanged if, as far as this node knows, the stream has been dropped, renamed or
+// recovered, or its columns have changed.
 func (l *pageLog) checkUnchanged() error {
 	began := &l.stream.desc
 	now, exists := l.node.Catalog.Snapshot().Stream(began.Name)
@@ -80,7 +82,7 @@ func (l *pageLog) checkUnchanged() error {
 	return nil
 }
 
-// Await is paging.Log's.
+// Await implements paging.Log.
 func (l *pageLog) Await(ctx context.Context, after replication.EntryID, deadline time.Time) (replication.EntryID, error) {
 	l.confirmed, l.waitBegan = nil, time.Now()
 	if l.continuous && l.fetch.isPassed(ctx, l.stream, after) {
@@ -106,7 +108,8 @@ func (l *pageLog) Await(ctx context.Context, after replication.EntryID, deadline
 	return commit, l.checkUnchanged()
 }
 
-// awaitCommit waits as long as the role may read the stream.
+// awaitCommit waits for an entry after the given one to commit. It fails if the role loses the right to read the
+// stream.
 func (l *pageLog) awaitCommit(ctx context.Context, after replication.EntryID) (replication.EntryID, error) {
 	if pause := time.Until(l.nextBatch); pause > 0 && !backoff.Sleep(ctx, pause) {
 		return 0, ErrWaitEnded(ctx)
@@ -124,7 +127,7 @@ func (l *pageLog) awaitCommit(ctx context.Context, after replication.EntryID) (r
 	}
 }
 
-// Scan is paging.Log's.
+// Scan implements paging.Log.
 func (l *pageLog) Scan(from, to replication.EntryID) (engine.Scanner, error) {
 	req := l.request(from, to)
 	known, _ := l.node.Engine.Known(req.Stream)
@@ -142,7 +145,8 @@ func (l *pageLog) Scan(from, to replication.EntryID) (engine.Scanner, error) {
 	return l.node.Engine.ReadWithin(req, bounds), nil
 }
 
-// TermAt is paging.Log's. The pages of a statement read the last entry only once.
+// TermAt implements paging.Log. It caches the term of the last entry, so that all pages of a statement read that
+// entry only once.
 func (l *pageLog) TermAt(ctx context.Context, id replication.EntryID) (term replication.Term, err error) {
 	if c := l.confirmed; c != nil && id == c.pin.Commit {
 		if c.lastTerm == 0 {

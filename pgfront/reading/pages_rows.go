@@ -18,17 +18,17 @@ import (
 type pageRows struct {
 	log     *pageLog
 	page    *paging.Page
-	entries *streamRows // of page, with room for the page's columns
+	entries *streamRows // the entries of page, as rows with room for the extra columns
 	spec    relation.PageSpec
 	keys    []query.Value
 	extra   int    // the index of the first of relation.PageColumns
-	release func() // ends the session's following; nil if the page does not wait
+	release func() // stops counting the session as a follower; nil if the page does not wait
 
-	at         paging.Position // of the last row. The page is further while entries has rows left
+	at         paging.Position // the position of the last row. page is ahead of it while entries has rows left
 	hasEntries bool
 	closed     bool
 	formatter  paging.Formatter
-	texts      []byte // of the positions of the current rows
+	texts      []byte // the encoded positions of the current rows
 	row        []query.Value
 	err        error
 }
@@ -94,8 +94,9 @@ func (r *pageRows) Next(ctx context.Context) bool {
 	return r.err == nil
 }
 
-// leavesToNextPage reports whether a failure only ends the page. Most drivers discard the rows of a statement that fails.
-// And after a change of the stream, the failure may mislead: a drop looks like a lost right.
+// leavesToNextPage reports whether a failure should just end the page, and be left for the next call to find. Failing
+// now would lose the rows already read, because most drivers discard the rows of a failed statement. And after a
+// change of the stream the error may mislead: a drop looks like a revoked right.
 func (r *pageRows) leavesToNextPage(failure error) bool {
 	return (r.hasEntries && !r.spec.Continuous) || failure == paging.ErrChanged ||
 		engine.KindOf(failure) == engine.KindRecovered || r.log.checkUnchanged() != nil
@@ -114,7 +115,7 @@ func (r *pageRows) Batch(ctx context.Context, most int) [][]query.Value {
 	return rows
 }
 
-// complete moves the position to an entry's row, and adds it there.
+// complete advances the position to the entry in row, and fills in the row's page columns.
 func (r *pageRows) complete(row []query.Value) {
 	r.at.Entry, r.at.Term = replication.EntryID(row[EntryColumn].Int()), replication.Term(row[TermColumn].Int())
 	r.hasEntries, row[r.extra+atEndColumn] = true, datum.Bool(false)

@@ -11,14 +11,14 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// pinner finds out which streams some names mean, and pins them.
+// pinner resolves the names of a statement's streams, and pins those streams.
 type pinner struct {
 	reader  *Reader
 	level   engine.Consistency
-	renames bool // names are compared with the catalog, even if their streams still exist
-	exact   bool // a majority is asked whatever the level is, and must answer
+	renames bool // check names against the catalog, even if the planned streams still exist
+	exact   bool // always require an answer from a majority, whatever the level
 
-	views []*streamView // that were pinned last
+	views []*streamView // the views that were pinned last
 }
 
 func (rd *Reader) newPinner() *pinner {
@@ -26,12 +26,11 @@ func (rd *Reader) newPinner() *pinner {
 	return &pinner{reader: rd, level: level, renames: level != engine.Recent}
 }
 
-// hostTimeout is how long a new stream may take to be known to the member that it
-// is read from.
+// hostTimeout is how long a read waits for a member to learn of a newly created stream.
 const hostTimeout = 2 * time.Second
 
-// pin gives each view its stream and a pin. This node may be behind, so a name can mean another stream than was planned.
-// The plan fits that one too, if it has the same columns.
+// pin gives each view its stream and a pin. This node's catalog may lag, so a name may turn out to mean a different
+// stream than the planned one. The plan still works if that stream has the same columns.
 //
 // The names are compared after the streams' ends are known. Otherwise:
 //
@@ -59,8 +58,8 @@ func (p *pinner) pin(ctx context.Context, views []*streamView) error {
 	}
 }
 
-// meant returns the stream that has the name of r now, which mostly is r. With ask, it does not rely on this node's
-// catalog: only a fresh one can tell why the members have no replicas.
+// meant returns the stream that now has r's name, which is usually r itself. If ask is set, it refreshes the catalog
+// first, because only a fresh catalog can explain why the members have no replica of r.
 func (r *Stream) meant(ctx context.Context, ask bool) (_ *Stream, err error) {
 	if r.reader.Buffer.IsDrafted(r.desc.ID) { // the transaction fails if another one changes the table
 		return r, nil
@@ -85,14 +84,15 @@ func (r *Stream) meant(ctx context.Context, ask bool) (_ *Stream, err error) {
 	return other, other.Authorize()
 }
 
-// pinFound pins the streams that the views have, whatever their names are by now.
+// pinFound pins the views' streams by id, without checking whether they still have their names.
 func (p *pinner) pinFound(ctx context.Context, views []*streamView) error {
 	for {
 		pins, err := p.take(ctx, views)
 		if err != nil {
 			return err
 		}
-		if !slices.ContainsFunc(pins, func(pin *engine.Pin) bool { return pin.Check() != nil }) { // or it was just recovered
+		// A pin is invalid if its stream was just recovered.
+		if !slices.ContainsFunc(pins, func(pin *engine.Pin) bool { return pin.Check() != nil }) {
 			for i, v := range views {
 				v.pin = pins[i]
 			}
@@ -157,7 +157,7 @@ func (p *pinner) ends(ctx context.Context, streams []state.Desc) ([]engine.End, 
 	return ends, nil
 }
 
-// findEnds has a result for each stream, and confirms no names.
+// findEnds asks where each stream ends, and returns one result or error per stream. It does not confirm names.
 func (n *Node) findEnds(ctx context.Context, level engine.Consistency, streams []state.Desc) ([]engine.End, []error) {
 	targets := make([]engine.Target, len(streams))
 	for i := range streams {
@@ -166,11 +166,11 @@ func (n *Node) findEnds(ctx context.Context, level engine.Consistency, streams [
 	return engine.AwaitAll(ctx, n.Engine.Ends.Ask(level, targets...))
 }
 
-// askFurther makes a recent read ask within its region for a cut, since ends that no majority has confirmed lag by
-// different amounts.
+// askFurther raises the consistency level to at least Nearby, so that the read asks other nodes in its region. A cut
+// needs that, because the ends that this node knows on its own lag by different amounts.
 func (p *pinner) askFurther() { p.level = max(p.level, engine.Nearby) }
 
-// askAgain is a cut.Ask. It fails after a rename, for the reason that pin gives.
+// askAgain implements cut.Ask. It fails if a stream was renamed, for the reason given at pinner.pin.
 func (p *pinner) askAgain(ctx context.Context, pins []*engine.Pin) ([]engine.End, error) {
 	c, streams := p.reader.Catalog, make([]state.Desc, len(pins))
 	for i, pin := range pins {

@@ -11,14 +11,14 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Pins are those that a transaction keeps at REPEATABLE READ and SERIALIZABLE. No savepoint takes them back: the client
-// has seen the rows.
+// Pins holds the pins that a transaction keeps at REPEATABLE READ and SERIALIZABLE. A rollback to a savepoint does
+// not undo them, because the client has seen the rows.
 type Pins struct {
 	reader   *Reader
 	list     []*KeptPin
 	byKey    map[pinKey]*KeptPin
 	byName   map[string]replication.StreamID
-	claimed  map[replication.StreamID]replication.EntryID // the tails that CLAIM has returned
+	claimed  map[replication.StreamID]replication.EntryID // the tail_entry_id that CLAIM returned for each stream
 	premises map[replication.StreamID]*keptPremises
 	charge   memory.Charge
 
@@ -78,8 +78,8 @@ func (ps *Pins) pin(ctx context.Context, views []*streamView) error {
 	return nil
 }
 
-// newPinner returns the pinner for a statement. Even the first pin needs a majority: if it lagged, a later stream would
-// have to lag too, and could hide what the session has written.
+// newPinner returns the pinner for a statement. Even the transaction's first pin must be confirmed by other nodes. If
+// it lagged, a stream that is pinned later would have to lag equally, and could hide the session's own writes.
 func (ps *Pins) newPinner() *pinner {
 	p := ps.reader.newPinner()
 	if p.exact = ps.reader.Settings.Isolation() == settings.Serializable; !p.exact {
@@ -88,7 +88,8 @@ func (ps *Pins) newPinner() *pinner {
 	return p
 }
 
-// advanceCut fails if a CLAIM has moved the pin of a view to a time at which the other pins lack entries.
+// advanceCut fails if a CLAIM has advanced a view's pin so far that it no longer shows the same point in time as the
+// transaction's other pins.
 func (ps *Pins) advanceCut(ctx context.Context, views []*streamView) error {
 	rd := ps.reader
 	for _, v := range views {
@@ -104,7 +105,8 @@ func (ps *Pins) advanceCut(ctx context.Context, views []*streamView) error {
 	return nil
 }
 
-// pinLacking gives new pins to the views that need them. They show the same time as each other, and as the earlier ones.
+// pinLacking makes pins for the views that have none yet. The new pins show the same point in time as each other and
+// as the transaction's earlier pins.
 func (ps *Pins) pinLacking(ctx context.Context, views []*streamView) error {
 	rd, added := ps.reader, ps.lacking(views)
 	for attempts := (cut.Attempts{}); ; {
@@ -129,7 +131,7 @@ func (ps *Pins) pinLacking(ctx context.Context, views []*streamView) error {
 	}
 }
 
-// ask pins the added views among those of a statement, as they are now.
+// ask pins the views in added at their streams' current ends. views lists all views of the statement.
 func (ps *Pins) ask(ctx context.Context, views, added []*streamView) error {
 	if ps.pinner.level == engine.Linearizable { // for their names
 		added = views
@@ -155,7 +157,7 @@ func (ps *Pins) checkName(v *streamView) error {
 	return nil
 }
 
-// keep returns the pin with a key. If there is none yet, it takes that of v.
+// keep returns the transaction's pin for a key. If there is none yet, it stores a copy of v's pin.
 func (ps *Pins) keep(key pinKey, v *streamView) (*KeptPin, error) {
 	ps.byName[v.desc.Name] = key.stream
 	if ps.byKey[key] == nil {
@@ -180,8 +182,9 @@ func (ps *Pins) checkPremisesOf(ctx context.Context, added []*streamView) error 
 	return context.Cause(ctx)
 }
 
-// least returns the entry up to which the transaction has to see a stream that it reads later than others. It needs all
-// entries if the ids of its own rows follow them.
+// least returns the entry up to which the transaction must see a stream, even if it pins that stream later than
+// others. If the transaction has buffered rows with ids, it must see all entries before them. Otherwise it must see
+// up to the tail that its CLAIM returned.
 func (ps *Pins) least(p *engine.Pin) replication.EntryID {
 	if ps.reader.Buffer.Appends().To(p.Stream).First != 0 {
 		return p.Commit

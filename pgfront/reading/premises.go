@@ -11,24 +11,26 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Premises are the entries of a shared stream on which an INSERT has rested: those for which it has skipped rows, and those
-// that its versions follow. The map has the highest such version of each key. A snapshot that hid one of them would show a
-// key as both taken and absent, or a history with a hole.
+// Premises are the entries of a shared stream that an INSERT has relied on: those that made it skip rows, and those
+// that precede its explicit versions. The map holds the highest such version of each key. If the transaction's
+// snapshot hid one of these entries, a key would appear both taken and absent, or its versions would have a gap.
 type Premises map[state.KeyValue]int64
 
-// Add notes that an INSERT rests on a key's entries up to a version.
+// Add records that an INSERT relies on a key's entries up to a version.
 func (all Premises) Add(key state.KeyValue, version int64) { all[key] = max(all[key], version) }
 
-// keptPremises wait for the transaction's first read of their stream. If that never comes, they fail nothing.
+// keptPremises are premises that will be checked at the transaction's first read of their stream. If there is no such
+// read, they are never checked.
 type keptPremises struct {
 	byKey Premises
 	bytes int
-	upTo  replication.EntryID // stands for those beyond maxPremiseBytes: the end of the stream when they were found
+	// upTo covers the premises that exceed maxPremiseBytes: the end of the stream when they were found.
+	upTo replication.EntryID
 }
 
 const maxPremiseBytes, premiseOverhead = 1 << 20, 48
 
-// RestOn notes the premises of an INSERT into a stream that the transaction has not pinned yet.
+// RestOn records the premises of an INSERT into a stream that the transaction has not pinned yet.
 func (ps *Pins) RestOn(stream replication.StreamID, premises Premises) {
 	kept := ps.premises[stream]
 	if kept == nil {
@@ -78,7 +80,8 @@ func (n *Node) CheckPremises(ctx context.Context, d *state.Desc, end replication
 	return err
 }
 
-// hasPremiseAfter looks for the premises of a further key, or with nil for those of the stream's own.
+// hasPremiseAfter reports whether any premise is an entry after end. It checks the premises of the unique key
+// further, or of the stream's main key if further is nil.
 func (n *Node) hasPremiseAfter(ctx context.Context, d *state.Desc, end replication.EntryID, premises Premises, further *keys.Further) (bool, error) {
 	req := keys.Request{Column: d.Schema.Key - 1, ReadRequest: engine.ReadRequest{Stream: d.ID, Config: d.Config, From: end + 1}}
 	number := 0

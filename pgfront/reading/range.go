@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// unread returns the entries after the current page. ok is false unless they are consecutive, and nobody needs to see
-// each of them pass, as a consumer does.
+// unread returns the range of entries after the current page. ok is false if they are not consecutive, or if they
+// must be read one by one, as for a consumer.
 func (r *streamRows) unread() (_ engine.Range, ok bool) {
 	rest, ok := keys.RangeOf(r.scan)
 	return rest, ok && !r.single
@@ -75,8 +75,8 @@ func (r *streamRows) Pass(part relation.Part) {
 type streamPart struct {
 	reader  *engine.Part
 	decoder entryDecoder
-	count   int64 // of the entries that were read last
-	bytes   int   // of their data
+	count   int64 // how many entries were read last
+	bytes   int   // the size of their data
 }
 
 func (p *streamPart) Read(span relation.Span, add func([][]query.Value) bool) bool {

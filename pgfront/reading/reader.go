@@ -26,11 +26,11 @@ type Node struct {
 	Keys    *keys.Index // may be nil
 	Readers *sequencer.Readers
 
-	pagesAsked atomic.Pointer[time.Time] // when a walle.read() last asked a majority of the catalog with success
+	pagesAsked atomic.Pointer[time.Time] // when walle.read() last got an answer from a majority of the catalog
 }
 
-// LookupTimeout is how long to ask the cluster about a name. When all nodes have just started, none knows how far the
-// catalog goes before the lease of its last writer is over.
+// LookupTimeout limits how long to wait for the cluster to resolve a name. It has to be this long because, after all
+// nodes have restarted, none knows where the catalog ends until its last writer's lease has expired.
 const LookupTimeout = 5 * time.Second
 
 // forLookup limits ctx to LookupTimeout.
@@ -38,7 +38,7 @@ func (n *Node) forLookup(ctx context.Context) (context.Context, context.CancelFu
 	return context.WithTimeout(ctx, n.Engine.Patience.For(LookupTimeout))
 }
 
-// freshCatalog returns the catalog with all that happened before the call.
+// freshCatalog returns a catalog that includes every change committed before the call.
 func (n *Node) freshCatalog(ctx context.Context) (*state.Snapshot, error) {
 	ctx, cancel := n.forLookup(ctx)
 	defer cancel()
@@ -66,7 +66,7 @@ type Reader struct {
 // TailPages counts the pages of entries that the session's tails have got.
 func (rd *Reader) TailPages() uint64 { return rd.tailPages }
 
-// EntriesRead is relation.Snapshot's.
+// EntriesRead implements relation.Snapshot.
 func (sn *snapshot) EntriesRead() int64 { return sn.reader.entriesRead.Load() }
 
 // Consistency returns the level of the session's reads, unless they are local.
@@ -88,8 +88,9 @@ type Client interface {
 	CountRead(bytes int, inParallel bool)
 	// Follow counts the client as a follower of a stream, until end is called.
 	Follow(replication.StreamID) (end func())
-	// AwaitEntries sends the rows so far, and calls wait, again after each heartbeat. With mayPause, it returns
-	// relation.ErrPaused when a FETCH has waited long enough. Only the plan of a tail can pause.
+	// AwaitEntries flushes the rows produced so far, and calls wait. It calls wait again after each heartbeat. If
+	// mayPause is set, it returns relation.ErrPaused once a FETCH has waited long enough. Only a tail's plan can
+	// pause.
 	AwaitEntries(ctx context.Context, at Place, mayPause bool, wait func(context.Context) error) error
 }
 
@@ -99,9 +100,10 @@ type Place struct {
 	Last   replication.EntryID // the reader has no more rows up to this entry
 }
 
-// Consumers are those that the session has claimed. They may acknowledge only what its scans have passed.
+// Consumers represents the consumers that the session has claimed. They may acknowledge only entries that the
+// session's scans have read.
 type Consumers interface {
-	// BeginScan returns nil if a scan is of no concern to them.
+	// BeginScan returns the Delivery that tracks a scan, or nil if no consumer needs to track it.
 	BeginScan(*state.Desc, relation.ScanSpec) Delivery
 }
 
@@ -110,13 +112,14 @@ type Delivery interface{ Passed(replication.EntryID) }
 
 // Buffer holds the rows that the session's transaction is going to append.
 type Buffer interface {
-	// Appends leaves out the rows for tables that the transaction has created.
+	// Appends describes the buffered rows, except those for tables that the transaction has created.
 	Appends() Appends
 	// Count returns the number of rows for any stream.
 	Count(replication.StreamID) int
 	// IsDrafted reports whether the transaction has changed a table. The catalog may then know it by another name.
 	IsDrafted(replication.StreamID) bool
-	// Decide waits until it is known which of the session's rows a stream has got, and which ON CONFLICT skips.
+	// Decide waits until it is known which of the session's earlier rows are in the stream, and which buffered rows
+	// ON CONFLICT skips.
 	Decide(context.Context, *Stream) error
 	// Rows returns the buffered rows that a scan shows.
 	Rows(context.Context, OwnRows, relation.ScanSpec) ([][]query.Value, error)
@@ -129,7 +132,7 @@ type Appends struct {
 	First  replication.EntryID // 0 if there are none, or a sequencer assigns their ids
 }
 
-// To returns the appends to a stream: all or none.
+// To returns a if its rows are for the given stream, and otherwise the zero Appends.
 func (a Appends) To(stream replication.StreamID) Appends {
 	if a.Stream != stream {
 		return Appends{}

@@ -14,7 +14,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// streamRows are the rows of a scan, with rows in memory before and after them.
+// streamRows returns the rows of a scan. The in-memory rows in before and after, such as the transaction's own rows,
+// precede and follow them.
 type streamRows struct {
 	scan          engine.Scanner
 	before, after [][]query.Value
@@ -24,21 +25,21 @@ type streamRows struct {
 	readers       Delivery      // nil unless the session has claimed a consumer
 
 	entryDecoder
-	// single turns batches off: for a consumer, which must know exactly how far its reader has come, for a tail, of
-	// which a node may have thousands, and for a few rows.
+	// single turns batches off. A consumer must know exactly how far its reader has read. A node may have thousands
+	// of tails, whose batches would take too much memory. And a scan of a few rows gains nothing from them.
 	single  bool
 	follows bool // they are those of a tail
 
-	ahead []replication.Entry // taken from scan; those before at are gone
+	ahead []replication.Entry // the current page of scan; the entries before index at are consumed
 	at    int
-	begun bool // scan has returned an entry
+	begun bool // scan has returned at least one entry
 	row   []query.Value
 	own   []query.Value
-	loan  borrowed.Loan // of the data that own points into
+	loan  borrowed.Loan // covers the entry data that own points into
 	err   error
 }
 
-// fewestBatched is the number of rows from which batches save more time than their memory costs.
+// fewestBatched is the smallest number of rows for which batches are worth their memory.
 const fewestBatched = 32
 
 // Rows returns the rows for the entries of a scan, with the columns that spec asks for.
@@ -89,7 +90,7 @@ func (r *streamRows) passesTests() bool {
 	return true
 }
 
-// passes checks the conditions that need no row.
+// passes applies the prefilters that can be checked on the raw entry, without decoding it.
 func (r *entryDecoder) passes(e *replication.Entry) bool {
 	for i := range r.prefilters {
 		p := &r.prefilters[i]
@@ -123,7 +124,7 @@ func (r *entryDecoder) passes(e *replication.Entry) bool {
 	return true
 }
 
-// nextPage moves on when no entry is at hand.
+// nextPage advances to the next row when the current page is exhausted.
 func (r *streamRows) nextPage(ctx context.Context) bool {
 	if r.err = r.permit.Check(); r.err != nil {
 		return false
@@ -164,7 +165,7 @@ func (r *streamRows) forgetPage() {
 	r.loan.End()
 }
 
-// show completes the row of e. It returns false if e is not a row of the stream's columns.
+// show fills in the current row from e. It returns false if e cannot be decoded with the stream's columns.
 func (r *streamRows) show(ctx context.Context, e *replication.Entry) bool {
 	SetHeader(r.own, e)
 	data := r.loan.Lend(e.Data)
@@ -190,8 +191,9 @@ func (r *streamRows) fail(ctx context.Context, e *replication.Entry, cause error
 	return false
 }
 
-// explainUnreadable returns the error for an entry that cannot be decoded. A column may have been widened since the
-// statement was planned, even before this node hears of it, and the client still expects the former type.
+// explainUnreadable returns the error for an entry that cannot be decoded. The entry is not necessarily corrupt: a
+// column may have been widened since the statement was planned, perhaps without this node knowing yet, while the
+// client still expects the old type.
 func (r *Stream) explainUnreadable(ctx context.Context, e *replication.Entry, cause error) error {
 	if !rowcodec.Exceeds(r.desc.Schema, e.Data) {
 		return errNotARow(r.desc.Name, e.ID, cause)
@@ -217,7 +219,8 @@ func (r *streamRows) nextOf(rows *[][]query.Value) bool {
 func (r *streamRows) Row() []query.Value { return r.row }
 func (r *streamRows) Err() error         { return r.err }
 
-// Close drops the only pointers to the scan and the decoders before other reads get their memory.
+// Close closes the scan. It first clears its pointers to the scan and the decoders, because other reads will reuse
+// their memory.
 func (r *streamRows) Close() error {
 	scan := r.scan
 	if scan == nil {

@@ -8,13 +8,14 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// mustPassAll reports whether a scan may be that of a consumer, which may acknowledge only what its scans have passed.
+// mustPassAll reports whether a scan must visit every entry, because it may be a consumer's read. A consumer may
+// acknowledge only entries that its scans have visited.
 func (r *Stream) mustPassAll(spec *relation.ScanSpec) bool {
 	return r.reader.Consumers != nil && spec.Returned && !spec.Descending && spec.Entries.From > 0
 }
 
-// MaySkip is relation.Log's. A local read succeeds up to the first entry that the node lacks, but counting
-// its entries would fail.
+// MaySkip implements relation.Log. A local read needs care: it succeeds up to the first entry that the node lacks,
+// whereas counting its entries would fail.
 func (v *streamView) MaySkip(ctx context.Context, spec relation.ScanSpec) bool {
 	if v.mustPassAll(&spec) {
 		return false
@@ -29,7 +30,7 @@ func (v *streamView) MaySkip(ctx context.Context, spec relation.ScanSpec) bool {
 	return err == nil
 }
 
-// EntriesDuring is relation.Log's.
+// EntriesDuring implements relation.Log.
 func (v *streamView) EntriesDuring(ctx context.Context, entries relation.Span, times relation.Spans) (relation.Spans, error) {
 	var found []relation.Span
 	if own := v.reader.Buffer.Appends().To(v.desc.ID); own.numbered(v.buffered) > 0 { // its own rows are beyond the pin

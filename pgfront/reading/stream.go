@@ -21,7 +21,7 @@ type Stream struct {
 	reader  *Reader
 	desc    state.Desc
 	rel     *relation.Desc
-	granted *rights.Actor // who was last found to be allowed to read it; nil if nobody was
+	granted *rights.Actor // the role that last passed the check for reading; nil if none has
 
 	entrySize int // 0 until it has been estimated
 }
@@ -37,13 +37,14 @@ func (r *Stream) Planned() *state.Desc { return &r.desc }
 // isNew reports whether r is a table that the transaction has created. It has no log yet, only the transaction's rows.
 func (r *Stream) isNew() bool { return state.IsProvisional(r.desc.ID) }
 
-// stream finds r in a relation that embeds it.
+// stream returns r. It lets this package extract the Stream from a relation that embeds one.
 func (r *Stream) stream() *Stream { return r }
 
-// Authorize returns an error unless the session's role may read the stream. That role then counts for the statement.
+// Authorize returns an error unless the session's role may read the stream. Later checks during the statement use
+// that same role.
 func (r *Stream) Authorize() error { return r.reader.Access.MayRun(&r.desc, rights.Select, &r.granted) }
 
-// MayStill returns an error if a statement that runs must not read the stream any more.
+// MayStill returns an error if a running statement has lost the right to read the stream.
 func (r *Stream) MayStill() error {
 	p := r.permit()
 	return p.Check()
@@ -57,12 +58,12 @@ func (r *Stream) linearizable() bool {
 	return r.reader.Settings.ReadConsistency() == "linearizable"
 }
 
-// Scan is relation.Relation's.
+// Scan implements relation.Relation.
 func (r *Stream) Scan(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
 	return r.newView().Scan(ctx, spec)
 }
 
-// request is what engine is asked for. An end that is not bounded is 0.
+// request returns the engine's read request for a scan. An unbounded end of the range is 0.
 func (r *Stream) request(spec relation.ScanSpec, pin *engine.Pin) engine.ReadRequest {
 	req := engine.ReadRequest{
 		Stream: r.desc.ID, Config: r.desc.Config, Descending: spec.Descending, Follow: spec.Follow, Pin: pin,
@@ -78,7 +79,7 @@ func (r *Stream) request(spec relation.ScanSpec, pin *engine.Pin) engine.ReadReq
 	return req
 }
 
-// The columns of a stream. Declared columns take the place of data, and those after it.
+// The indexes of a stream's columns. If the stream has declared columns, they start at DataColumn.
 const (
 	EntryColumn = iota
 	TermColumn
@@ -91,7 +92,7 @@ func needsData(spec relation.ScanSpec) bool {
 	return spec.Columns == nil || slices.Contains(spec.Columns[DataColumn:], true)
 }
 
-// DiskUsage is relation.Sized's.
+// DiskUsage implements relation.Sized.
 func (r *Stream) DiskUsage() (bytes int64, ok bool, err error) {
 	now, ok := r.reader.Catalog.Snapshot().StreamByID(r.desc.ID)
 	if !ok || !r.reader.Access.Sees(&now) {
@@ -101,12 +102,13 @@ func (r *Stream) DiskUsage() (bytes int64, ok bool, err error) {
 	return int64(n), ok, err
 }
 
-// CountRange is relation.RangeStats'.
+// CountRange implements relation.RangeStats.
 func (r *Stream) CountRange(ctx context.Context, entries relation.Span) (relation.RangeCount, error) {
 	return r.newView().CountRange(ctx, entries)
 }
 
-// countRange counts among the entries within b and the first rows of the transaction.
+// countRange counts the entries in a range. It considers the committed entries within b, and the transaction's first
+// buffered rows.
 func (r *Stream) countRange(entries relation.Span, b engine.Bounds,
 	buffered int) (c relation.RangeCount, err error) {
 	first, last := int64(b.First), int64(b.Commit)
@@ -125,14 +127,15 @@ func (r *Stream) countRange(entries relation.Span, b engine.Bounds,
 			return c, &engine.Error{Op: "read", Stream: r.desc.ID, Name: r.desc.Name, Kind: engine.KindNotHere, Entry: id}
 		}
 	}
-	// Abandoned entries are no error here: the client's Trim counts the whole stream, and it has to get rid of them.
+	// Abandoned entries are not an error here. The client library's Trim counts the whole stream, and must be able to
+	// trim such entries away.
 	now, _ := r.reader.Catalog.Snapshot().StreamByID(r.desc.ID)
 	lost := now.Lost().Count(replication.EntryID(low), replication.EntryID(high))
 	return relation.RangeCount{Count: high - low + 1, Min: low, Max: high, Lost: lost}, nil
 }
 
-// narrow cuts req to the entries whose appended_at may lie in span. They follow
-// each other, since appended_at does not decrease.
+// narrow restricts req to the entries whose appended_at may lie in span. These entries are consecutive, since
+// appended_at never decreases.
 func (r *Stream) narrow(ctx context.Context, req *engine.ReadRequest, span relation.Span) error {
 	if span.Full() {
 		return nil
@@ -150,7 +153,7 @@ func (r *Stream) narrow(ctx context.Context, req *engine.ReadRequest, span relat
 		from, err := r.reader.Engine.FirstSince(ctx, within, Wall(span.From))
 		if lost, ok := errors.AsType[*engine.Error](err); ok && errors.Is(err, engine.ErrAbandoned) {
 			from = min(lost.Entry, high+1) // the scan fails if it needs that entry
-		} else if err != nil && engine.KindOf(err) != engine.KindTrimmed { // or an erased one
+		} else if err != nil && engine.KindOf(err) != engine.KindTrimmed { // a trimmed entry is left to the scan too
 			return err
 		}
 		if from > low {
@@ -175,10 +178,10 @@ func (r *Stream) narrow(ctx context.Context, req *engine.ReadRequest, span relat
 // pgEpoch is 2000-01-01, from which PostgreSQL counts, in µs since 1970.
 const pgEpoch = 946684800 * datum.MicrosPerSecond
 
-// micros is appended_at as PostgreSQL counts.
+// micros returns an entry's appended_at in microseconds since PostgreSQL's epoch.
 func micros(e *replication.Entry) int64 { return e.AppendedAt - pgEpoch }
 
-// Wall is a time of PostgreSQL as entries have it.
+// Wall converts a PostgreSQL timestamp to microseconds since 1970, which is what entries store.
 func Wall(micros int64) int64 {
 	if micros > math.MaxInt64-pgEpoch {
 		return math.MaxInt64
@@ -186,7 +189,7 @@ func Wall(micros int64) int64 {
 	return micros + pgEpoch
 }
 
-// gathered returns once a stream does not wait for the end of a recovery.
+// gathered waits until any recovery of the stream has finished.
 func (n *Node) gathered(ctx context.Context, id replication.StreamID) error {
 	d, _ := n.Catalog.Snapshot().StreamByID(id)
 	_, err := n.Catalog.AwaitRecovered(ctx, d)

@@ -4,7 +4,8 @@ import "github.com/walle-log/walle/pgfront/settings"
 
 // Transaction is what the reads of one transaction share. The zero value has read nothing.
 type Transaction struct {
-	// SeesNothing says that it uses the snapshot of a new replication slot, in which all streams are empty.
+	// SeesNothing means that the transaction uses the snapshot of a new replication slot, in which all streams are
+	// empty.
 	SeesNothing bool
 
 	pins *Pins
@@ -13,7 +14,7 @@ type Transaction struct {
 // Pins returns nil unless the transaction has read at REPEATABLE READ or above.
 func (t *Transaction) Pins() *Pins { return t.pins }
 
-// Unpin ends the transaction's snapshot, and the count of its memory.
+// Unpin ends the transaction's snapshot, and releases its memory.
 func (t *Transaction) Unpin() {
 	if t.pins != nil {
 		t.pins.charge.Release()

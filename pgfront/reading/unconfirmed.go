@@ -59,7 +59,7 @@ func (s *unconfirmedScan) Next(ctx context.Context) bool {
 	return !s.holds
 }
 
-// Ahead has no entries before the checks, because a page may have both old and new ones.
+// Ahead returns no entries until the checks have been repeated, because a page may mix old and new entries.
 func (s *unconfirmedScan) Ahead() []replication.Entry {
 	if !s.confirmed {
 		return nil

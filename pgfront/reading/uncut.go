@@ -11,10 +11,11 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// acceptsSkew reports whether the session reads streams that may show different times.
+// acceptsSkew reports whether the session's read consistency allows streams to show different points in time.
 func (rd *Reader) acceptsSkew() bool { return rd.Consistency() == engine.Recent }
 
-// errUncut is the error for a statement whose cut has failed. first and last name two of the streams.
+// errUncut is the error for a statement whose streams could not be pinned at the same point in time. first and last
+// name two of the streams.
 func (rd *Reader) errUncut(ctx context.Context, cause error, first, last string) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)

@@ -15,18 +15,18 @@ import (
 
 // streamView is a stream in a snapshot. All its reads go through its pin.
 type streamView struct {
-	*Stream       // as it was planned
-	buffered int  // rows that the transaction had when the statement began. Its own come after them
+	*Stream       // the stream as it was planned
+	buffered int  // how many rows the transaction had when the statement began; the statement does not see later ones
 	growing  bool // each read gets a new pin: see snapshot
 
 	onlyFollowed bool // the statement needs the pin only to tell where a tail begins
 
 	found   *Stream     // the stream that the name has turned out to mean
-	pin     *engine.Pin // of found; nil until it is pinned
+	pin     *engine.Pin // the pin of found; nil until it is pinned
 	kept    *KeptPin    // nil unless the transaction keeps the pin
-	failure error       // of any read
+	failure error       // if set, every read fails with it
 
-	tailPages uint64 // that of the reader, when a growing view was last pinned
+	tailPages uint64 // Reader.tailPages when a growing view was last pinned
 }
 
 // newView returns a view that has no pin yet. Outside a snapshot, its first read makes one.
@@ -99,8 +99,9 @@ func (v *streamView) pinAlone(ctx context.Context, level engine.Consistency) err
 	return p.pin(ctx, []*streamView{v})
 }
 
-// pinAgain gives a growing view the present end. One question after each page of the tails finds all that was acknowledged
-// before that page's entries, so its further rows need none.
+// pinAgain moves a growing view's pin to the stream's current end. It asks other nodes only once for each page that
+// the statement's tails have read. That one answer covers everything acknowledged before the page's entries, so it
+// serves all rows of the page.
 func (v *streamView) pinAgain(ctx context.Context) error {
 	p := v.reader.newPinner()
 	if p.level == engine.Fresh && v.tailPages == v.reader.tailPages {
@@ -113,8 +114,9 @@ func (v *streamView) pinAgain(ctx context.Context) error {
 	return err
 }
 
-// checkEvicted keeps a local read from taking evicted entries for trimmed ones. Without a lower bound it reads whatever the
-// node has, which is how an operator rescues that.
+// checkEvicted fails a local read that asks for entries evicted to the archive, which it would otherwise mistake for
+// trimmed ones. A read without a lower bound is allowed, and returns whatever the node has. Operators use that to
+// rescue a node's entries.
 func (v *streamView) checkEvicted(entries relation.Span) error {
 	r, local := v.found, v.pin
 	if !r.reader.Settings.ReadsLocal() || entries.From < 1 {
@@ -129,7 +131,7 @@ func (v *streamView) checkEvicted(entries relation.Span) error {
 		Hint: fmt.Sprintf("RESET read_consistency to read from the archive too, or read from entry_id %d on.", local.First)}
 }
 
-// Scan is relation.Relation's.
+// Scan implements relation.Relation.
 func (v *streamView) Scan(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
 	if spec.Entries.Empty() || spec.Entries.To < 1 {
 		return relation.RowsOf(), nil
@@ -147,7 +149,8 @@ func (v *streamView) Scan(ctx context.Context, spec relation.ScanSpec) (relation
 	return rows, v.explain(err)
 }
 
-// explain marks the error for pinned entries that are erased, since new pins would not meet it. v may be nil.
+// explain wraps the error for pinned entries that a trim has since erased, to show that a retry with new pins would
+// succeed. v may be nil.
 func (v *streamView) explain(err error) error {
 	switch trim, ok := errors.AsType[*engine.Error](err); {
 	case !ok || v == nil || trim.Kind != engine.KindTrimmed || trim.First <= v.pin.First:
@@ -187,8 +190,8 @@ func (v *streamView) scan(ctx context.Context, spec relation.ScanSpec) (relation
 	return rows, nil
 }
 
-// ownRows returns the rows of the transaction that a scan shows, in its order, and how many of them precede the
-// committed rows.
+// ownRows returns the transaction's own rows that a scan shows, in scan order. before is how many of them come before
+// the committed rows.
 func (v *streamView) ownRows(ctx context.Context, spec relation.ScanSpec) (rows [][]query.Value, before int, err error) {
 	r := v.found
 	rows, err = r.reader.Buffer.Rows(ctx, OwnRows{r, v.buffered, v.pin.Commit}, spec)
@@ -202,7 +205,7 @@ func (v *streamView) ownRows(ctx context.Context, spec relation.ScanSpec) (rows 
 	return rows, before, err
 }
 
-// CountRange is relation.RangeStats'.
+// CountRange implements relation.RangeStats.
 func (v *streamView) CountRange(ctx context.Context, entries relation.Span) (relation.RangeCount, error) {
 	if err := v.open(ctx, entries); err != nil {
 		return relation.RangeCount{}, err
@@ -210,7 +213,7 @@ func (v *streamView) CountRange(ctx context.Context, entries relation.Span) (rel
 	return v.found.countRange(entries, v.pin.Bounds, v.buffered)
 }
 
-// CountPending is relation.Pending's.
+// CountPending implements relation.Pending.
 func (v *streamView) CountPending(ctx context.Context, spec relation.ScanSpec) (c relation.RangeCount, _ error) {
 	if v.reader.Buffer.Appends().To(v.found.desc.ID).First != 0 { // these rows are part of CountRange
 		return c, nil

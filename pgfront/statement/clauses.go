@@ -21,7 +21,7 @@ type Clause struct {
 	value *sql.Value // nil if it was left out, which is the same as NULL
 }
 
-// NewClause takes a nil value for a clause that was left out.
+// NewClause returns a Clause. value is nil if the clause was omitted.
 func NewClause(name string, typ query.OID, value *sql.Value) Clause { return Clause{name, typ, value} }
 
 // PlanClauses plans a statement that runs with the values of its clauses, and returns rows with these fields.
@@ -55,7 +55,7 @@ func PlanClauses(
 	return plan, err
 }
 
-// DurationOf returns the interval of a clause, or otherwise if it is NULL.
+// DurationOf converts the interval v of a clause to a duration. If v is NULL, it returns the argument otherwise.
 func DurationOf(name string, v query.Value, otherwise time.Duration) (time.Duration, error) {
 	if v.IsNull() {
 		return otherwise, nil

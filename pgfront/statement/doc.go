@@ -7,4 +7,6 @@
 // data, through copying.Client.
 //
 // Most statements need no type of their own: see NewFunc, and PlanClauses for one with expressions.
+//
+// To test it: go test ./pgfront ./sqltests
 package statement

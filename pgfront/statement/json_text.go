@@ -12,8 +12,9 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// The input of bytea has \\ for one backslash, as in PostgreSQL. So a JSON text that is appended to a stream of bytes
-// as a string would be stored as another document, or as no valid one, and an entry cannot be changed afterwards.
+// As in PostgreSQL, the text form of bytea treats \\ as one backslash. So if a JSON text with escapes is appended to
+// a stream of bytes as a string, it would be stored as a different or invalid document. Entries cannot be corrected
+// afterwards, so such a text is refused.
 
 // CheckJSONText returns an error if a text that is about to be read as the data of an entry is JSON with a backslash.
 func CheckJSONText(text string) error {
@@ -36,7 +37,7 @@ func ByteaCheck(plan Plan) func(string) error {
 
 // dataPlan is a plan that may append to a stream of bytes.
 type dataPlan interface {
-	// GivesData reports whether it gives values to the column data of such a stream.
+	// GivesData reports whether the plan supplies values for the data column of such a stream.
 	GivesData() bool
 }
 

@@ -11,12 +11,12 @@ import (
 // maxOvertaken limits how often one statement starts again.
 const maxOvertaken = 8
 
-// RepeatOvertaken runs a statement, and again with new pins if a trim has erased its entries before it has returned a row.
-// Members that are short of space erase at once. Without this, even the shortest query of a stream that is often trimmed
-// would fail there.
+// RepeatOvertaken runs a statement, and retries it with new pins if a trim erases its entries before it has returned
+// a row. Members that are short of space erase trimmed entries at once. Without the retry, even the shortest query of
+// a frequently trimmed stream would fail there.
 //
-// A statement fails instead if it has changed a slot, or its query has a tail: its second run would succeed without the
-// entries that have arrived during the first. q may be nil.
+// There is no retry if the statement has changed a slot. Nor is there one if its query has a tail, because the second
+// run would miss the entries that arrived during the first. q may be nil.
 func RepeatOvertaken(s *session.Session, q *query.Prepared, run func() (rows int64, err error)) (rows int64, err error) {
 	changed := s.SlotChanges()
 	for range maxOvertaken {

@@ -16,12 +16,12 @@ import (
 type Plan interface {
 	// Params are the types of $1, $2 …
 	Params() []query.OID
-	// Columns describe the rows; nil says that there are none.
+	// Columns describes the result's columns. It is nil if the statement returns no rows.
 	Columns() []query.Field
 	Run(ctx context.Context, args []query.Value) (*session.Result, error)
 }
 
-// Func is the plan of a statement that needs no more than to be done.
+// Func is a plan that only calls a function.
 type Func struct {
 	Types  []query.OID
 	Fields []query.Field

@@ -34,9 +34,10 @@ var claimFields = []query.Field{
 	statement.Field("tail_entry_id", datum.Int8OID), statement.Field("lease_ms", datum.Int8OID), statement.Field("valid_ms", datum.Int8OID),
 }
 
-// claimRow is what CLAIM and RENEW return. Its tail_entry_id is the last committed entry, without those in
-// doubt. Its valid_ms counts from the arrival of the statement, which is after the client sent it. It is 0 for a
-// claim that ends with its session, because a pool may end that at any time.
+// claimRow returns the result row of CLAIM and RENEW. tail_entry_id is the last committed entry, and excludes appends
+// whose outcome is unknown. valid_ms counts from the statement's arrival, so the client can safely count it from the
+// earlier time at which it sent the statement. valid_ms is 0 for a claim that ends with its session, because a pool
+// may end the session at any time.
 func claimRow(c *session.Claim, statementAt time.Time, bound time.Duration) []query.Value {
 	var valid time.Duration
 	if left := c.Assured(bound); left > 0 && c.IsCounted() {
@@ -64,11 +65,12 @@ func claimResult(ctx context.Context, s *session.Session, stmt sql.Statement, c 
 	return session.RowResult(stmt.Tag(), row)
 }
 
-// leaseBound returns how long claims would wait after a recovery. A lease that is longer than that counts in full only if
-// every member has granted it. If one does not, the catalog has to note the lease, which makes all later recoveries slower.
-// A claim with a token has it noted at once, or its successor would have to do that while a node is down.
-// The claim of an independent stream waits for the catalog only if a member has not granted the lease, and the catalog is
-// within reach.
+// leaseBound returns the longest lease that a recovery of the stream is sure to wait out.
+//
+// A longer lease counts in full only if every member has granted it. Otherwise the lease has to be recorded in the
+// catalog, which slows down all later recoveries. A claim with a token records its lease at once, or its successor
+// would have to do so while a node is down. A claim of an independent stream waits for the catalog only if a member
+// has not granted the lease and the catalog is reachable.
 func leaseBound(ctx context.Context, s *session.Session, c *session.Claim, desc state.Desc) time.Duration {
 	if c.Lease() <= desc.LeaseBound() {
 		return desc.LeaseBound()
@@ -127,7 +129,7 @@ func claimStream(ctx context.Context, s *session.Session, stmt *sql.ClaimStream)
 	defer func() { decided(outcomeOfClaim(err)) }()
 	for {
 		r, err := claimNamed(ctx, s, stmt, desc)
-		if !errors.As(err, new(*access.LeaseCapped)) { // else max_lease was lowered meanwhile: the options are read again
+		if !errors.As(err, new(*access.LeaseCapped)) { // if max_lease was lowered meanwhile, read the options again
 			return r, slow.correct(err)
 		}
 	}
@@ -213,7 +215,7 @@ func claimOnce(ctx context.Context, s *session.Session, desc state.Desc, mode en
 	return got, withDetail(failure.Ended(ctx, err), reason)
 }
 
-// withDetail adds a sentence to an error that has none.
+// withDetail sets the DETAIL of an error that has none.
 func withDetail(err error, sentence string) error {
 	told, ok := err.(*pgerror.Error)
 	if !ok || told.Detail != "" || sentence == "" {

@@ -20,7 +20,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// A session claims a consumer as it claims a stream, and the claim has a reader then. This file has what differs.
+// A session claims a consumer in the same way as a stream, except that the claim also gets a consumer.Reader. This
+// file has the differences.
 
 // refuseShared returns an error if a statement about claims names a shared stream.
 func refuseShared(desc *state.Desc) error {
@@ -44,7 +45,8 @@ func fieldsOfClaim(stmt sql.Statement) []query.Field {
 	return claimFields
 }
 
-// readerRow turns the row of a claim into that of its reader: the name and the tail are those of the stream to read.
+// readerRow adapts the result row of a claim for a consumer. The name and the tail become those of the stream that
+// the consumer reads.
 func readerRow(s *session.Session, r *consumer.Reader, row []query.Value) []query.Value {
 	const name, tail = 0, 3
 	stream := r.Stream()
@@ -83,7 +85,7 @@ func FindConsumer(ctx context.Context, s *session.Session, name string) (state.D
 	return d, s.Access().MayClaim(&d)
 }
 
-// resume gives a claim of a consumer its reader. If that fails, it ends the claim.
+// resume creates the reader for a newly claimed consumer. If that fails, it abandons the claim.
 func resume(ctx context.Context, s *session.Session, got *engine.Claim, d state.Desc) (*consumer.Reader, error) {
 	if d.Consumer == nil {
 		return nil, nil
@@ -97,7 +99,8 @@ func resume(ctx context.Context, s *session.Session, got *engine.Claim, d state.
 	return r, failure.Ended(ctx, err)
 }
 
-// refuseWorkers returns the error for a statement that needs the claim of a consumer, if that has workers.
+// refuseWorkers returns an error if a consumer has workers (readers = 'any'), because such a consumer cannot be
+// claimed.
 func refuseWorkers(log *state.Desc) error {
 	if !log.HasWorkers() {
 		return nil

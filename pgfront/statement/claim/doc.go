@@ -3,4 +3,6 @@
 // claiming for its rules.
 //
 // Start at claim.go. wait.go tells a client what its claim waits for.
+//
+// To test it: go test ./pgfront/statement/claim ./pgfront ./sqltests
 package claim

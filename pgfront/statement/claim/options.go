@@ -91,7 +91,8 @@ func bindClaim(stmt sql.ClaimStream, values []query.Value) *sql.ClaimStream {
 // maxWriter is the longest name of a writer, in bytes. Every replica keeps it in memory until the next claim.
 const maxWriter = 4 << 10
 
-// readClaimOptions returns the options of a statement without parameters, which role runs.
+// readClaimOptions parses the options of a CLAIM whose parameters are already bound. role is the role that runs the
+// statement.
 func readClaimOptions(stmt *sql.ClaimStream, desc state.Desc, role rights.OID) (o claiming.Options, err error) {
 	o.Lease = desc.ClaimLease()
 	hasToken := false
@@ -133,8 +134,8 @@ func readClaimOptions(stmt *sql.ClaimStream, desc state.Desc, role rights.OID) (
 	return o, nil
 }
 
-// tokenOption returns the digest of a token. Only that leaves the session. A word is refused: programs that write None
-// or undefined for a missing value would all have the same token.
+// tokenOption returns the digest of a claim's token. The token itself never leaves the session. An unquoted word is
+// refused, because programs that write None or undefined for a missing value would all share one token.
 func tokenOption(stmt sql.Statement, opt sql.Option) ([16]byte, error) {
 	if opt.Kind != sql.OptionString || opt.Value == "" {
 		return [16]byte{}, sql.OptionError(stmt, opt, "option \"token\" must be a string that is not empty")
@@ -143,7 +144,7 @@ func tokenOption(stmt sql.Statement, opt sql.Option) ([16]byte, error) {
 	return [16]byte(digest[:]), nil
 }
 
-// attemptOption does not quote a wrong value, which may be the token in the wrong place.
+// attemptOption parses the option attempt. Its error does not quote the value, which may be a misplaced token.
 func attemptOption(stmt sql.Statement, opt sql.Option) (uint64, error) {
 	n, err := strconv.ParseInt(opt.Value, 10, 64)
 	if err != nil || n < 1 {

@@ -36,8 +36,9 @@ func PlanRenew(s *session.Session, stmt *sql.RenewStream, types []query.OID, r *
 	return planClaimOptions(s, asClaim, types, r, renew)
 }
 
-// renewByToken renews the claim that a session of this node has made with the token and attempt of stmt. On a slow link,
-// a RENEW in that session would wait behind a large append or result for longer than the lease.
+// renewByToken renews a claim that another session on this node has made with the same token and attempt. Clients use
+// it on slow links, where a RENEW in the claiming session could be stuck behind a large append or result for longer
+// than the lease.
 func renewByToken(ctx context.Context, s *session.Session, stmt *sql.ClaimStream) (*session.Result, error) {
 	desc, err := Find(ctx, s, stmt, stmt.Stream)
 	if err != nil {
@@ -56,7 +57,7 @@ func renewByToken(ctx context.Context, s *session.Session, stmt *sql.ClaimStream
 	}
 	ctx, cancel := s.Node().Bounded(ctx, s.Settings().Timeouts.Append, "renew", desc)
 	defer cancel()
-	if err := c.Renew(ctx, nil); err != nil { // only their own session can check the permits of claims
+	if err := c.Renew(ctx, nil); err != nil { // only a claim's own session can check its permit
 		return nil, failure.Ended(ctx, desc.Ref().Named(err))
 	}
 	return claimResult(ctx, s, stmt, c, desc), nil

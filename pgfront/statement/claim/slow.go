@@ -18,7 +18,7 @@ import (
 type slowClaim struct {
 	session *session.Session
 	desc    state.Desc
-	worked  atomic.Bool // a majority has been storing its term
+	worked  atomic.Bool // a majority was busy storing the claim's term
 }
 
 func (c *slowClaim) observe(ctx context.Context) context.Context {
@@ -32,7 +32,8 @@ func (c *slowClaim) correct(err error) error {
 	}
 	switch told := c.session.Node().Explain(err); {
 	case told.Message == failure.ErrStatementTimeout.Message && session.LocksFirst(c.session.Settings().Timeouts):
-		return withDetail(failure.ErrLockTimeout, told.Detail) // it was due first, and programs repeat the CLAIM after it
+		// lock_timeout expired first, and programs retry a CLAIM after that error.
+		return withDetail(failure.ErrLockTimeout, told.Detail)
 	case c.worked.Load() && view.Engine.Patience.Slowness() == "" &&
 		c.desc.Config.Majority(view.Alive) && strings.HasPrefix(told.Message, "no majority of the replicas"):
 		return pgerror.Newf(told.Code, "the replicas of %s \"%s\" are slow", cluster.Noun(c.desc), quote.Line(c.desc.Name)).

@@ -25,9 +25,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// claimWait finds out what a CLAIM waits for, and tells the client in a NOTICE. There is no limit to the
-// wait for a live writer, or for a majority that does not answer, and the client should know which it is. It stops the
-// claim if the role may not append any more.
+// claimWait finds out what a CLAIM is waiting for, and tells the client in a NOTICE. A claim can wait indefinitely
+// for a live writer or for an unreachable majority, and the client should know which of the two it is. claimWait also
+// stops the claim if the role loses the right to append.
 type claimWait struct {
 	session *session.Session
 	permit  access.Permit
@@ -36,10 +36,10 @@ type claimWait struct {
 	force   bool                                // the claim fences another writer
 	own     atomic.Pointer[replication.ClaimID] // nil before the claim has begun
 	since   time.Time
-	won     atomic.Int64 // how long after since a majority has last promised it the stream; 0 before
+	won     atomic.Int64 // when a majority last promised the stream to the claim, relative to since; 0 until then
 	cancel  context.CancelFunc
 	done    chan struct{}
-	reason  string // read after done
+	reason  string // read it only after done is closed
 	plain   string // a kind of wait that no restart has caused, so a standby need not ask again
 }
 
@@ -59,12 +59,13 @@ func (w *claimWait) begun(id replication.ClaimID) { w.own.Store(&id) }
 
 func (w *claimWait) elected() { w.won.Store(int64(time.Since(w.since))) }
 
-// untilElected returns for how long the claim has run before it was elected, or so far.
+// untilElected returns how long the claim ran until it was elected, or how long it has run so far.
 func (w *claimWait) untilElected() time.Duration {
 	return cmp.Or(time.Duration(w.won.Load()), time.Since(w.since))
 }
 
-// end returns what was waited for at last, as the DETAIL of an error; "" if it was not for long.
+// end stops the reporting. It returns the last reason for the wait, for use as an error's DETAIL, or "" if the wait
+// was short.
 func (w *claimWait) end() string {
 	w.cancel()
 	<-w.done
@@ -100,8 +101,8 @@ func (w *claimWait) run(ctx context.Context, quiet bool) {
 	}
 }
 
-// look asks the members. kind changes when something else is waited for; reason
-// is a sentence with the particulars.
+// look asks the members what the claim is waiting for. kind names the cause, and stays the same as long as the cause
+// does. reason is a sentence with the details.
 func (w *claimWait) look(ctx context.Context) (kind, reason string) {
 	view := w.session.Cluster()
 	if now, ok := view.Catalog.Snapshot().StreamByID(w.desc.ID); ok {
@@ -128,8 +129,8 @@ func (w *claimWait) look(ctx context.Context) (kind, reason string) {
 	return kind, reason
 }
 
-// explainHeld adds to the error of NOWAIT that the lease runs because of a restart, if that is so. It asks only
-// the replica on this node: NOWAIT must not wait for a member that hangs.
+// explainHeld extends the error of CLAIM … NOWAIT if the lease is in force only because of a restart. It asks just
+// this node's replica, because NOWAIT must not wait for a member that hangs.
 func (w *claimWait) explainHeld(ctx context.Context, err error) error {
 	held, _ := errors.AsType[*engine.Error](err)
 	explained := *held
@@ -142,8 +143,8 @@ func (w *claimWait) explainHeld(ctx context.Context, err error) error {
 	return &explained
 }
 
-// blocker says what holds up a claim that reaches a majority. Replicas that have promised the stream to the claim report
-// its own reservation and lease, which are no reason to wait.
+// blocker returns what delays a claim that can reach a majority. It ignores the claim's own reservation and lease,
+// which replicas report once they have promised the stream to the claim.
 func (w *claimWait) blocker(replicas []status.Replica, writer status.Writer, written bool) (kind, reason string) {
 	var own, others time.Duration
 	won := false
@@ -170,7 +171,7 @@ func (w *claimWait) blocker(replicas []status.Replica, writer status.Writer, wri
 	return "its replicas", ""
 }
 
-// holder is a sentence about the writer of a stream.
+// holder returns a sentence that describes the stream's current writer and its lease.
 func holder(known *state.Snapshot, w status.Writer) string {
 	return fmt.Sprintf("It belongs to writer \"%s\" on node %s, and runs for another %v unless it is renewed.",
 		quote.Line(w.Name), cluster.NodeName(known, w.Node), w.Remaining.Round(time.Millisecond))

@@ -21,7 +21,8 @@ import (
 
 // These statements about consumers have expressions. Those without any are in package admin.
 
-// PlanAck plans ACK CONSUMER. Its row in the table of statements has appended what the transaction had buffered.
+// PlanAck plans ACK CONSUMER. Before the plan runs, the rule notInBlock has appended any rows that the transaction
+// had buffered.
 func PlanAck(s *session.Session, stmt *sql.AckConsumer, types []query.OID, r *session.Resolver) (statement.Plan, error) {
 	return planWithEntry(s, stmt, &stmt.To, types, r, 0, func(ctx context.Context, n replication.EntryID) error {
 		d, err := claim.Find(ctx, s, stmt, sql.Name{Name: stmt.Consumer})
@@ -51,13 +52,13 @@ func IsRestart(stmt *sql.AlterConsumer) bool {
 	return is
 }
 
-// PlanRestart plans ALTER CONSUMER … RESTART. If the session is the consumer's reader, it stays that.
+// PlanRestart plans ALTER CONSUMER … RESTART. If the session has claimed the consumer, it keeps the claim.
 func PlanRestart(s *session.Session, stmt *sql.AlterConsumer, types []query.OID, r *session.Resolver) (statement.Plan, error) {
 	start := stmt.Action.(sql.RestartConsumer).From
 	return planStart(s, stmt, start, types, r, func(ctx context.Context, from replication.EntryID) error {
 		d, err := admin.RestartConsumer(ctx, s.Admin(), stmt, from)
 		if c := s.Claims().Get(d.ID); err == nil && c != nil && c.Err() == nil {
-			_ = c.Reader().Reload(ctx) // the restart is made: after a failure, the next ACK is fenced
+			_ = c.Reader().Reload(ctx) // the restart has succeeded; if reloading fails, the next ACK is fenced
 		}
 		return err
 	})

@@ -3,4 +3,6 @@
 //
 // It owns only the batch that a RECEIVE is returning. Positions and deliveries are in the packages consumer and dispatch, and the
 // claim of a consumer's one reader is the session's.
+//
+// To test it: go test ./pgfront ./sqltests
 package consume

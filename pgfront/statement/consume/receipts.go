@@ -24,7 +24,7 @@ var (
 		"ACK CONSUMER": dispatch.Ack, "RETRY CONSUMER": dispatch.Retry, "RENEW CONSUMER": dispatch.Renew,
 		"POSTPONE CONSUMER": dispatch.Postpone, "PARK CONSUMER": dispatch.Park,
 	}
-	// lateFields describe a receipt that has not counted.
+	// lateFields describe the result row for a receipt that had no effect.
 	lateFields = []query.Field{statement.Field("receipt", datum.TextOID), statement.Field("entry_id", datum.Int8OID), statement.Field("reason", datum.TextOID)}
 )
 
@@ -105,7 +105,8 @@ func settleReceipts(ctx context.Context, s *session.Session, t dispatch.Target, 
 	return verdicts, s.Acknowledge(ctx, c, position)
 }
 
-// lateReceipts lists the receipts that have not counted. It also warns, since many programs do not look at the rows.
+// lateReceipts returns a row for each receipt that had no effect. It also sends a warning, since many programs ignore
+// the rows.
 func lateReceipts(s *session.Session, log state.Desc, receipts []dispatch.Receipt, verdicts []queue.Verdict) *session.RowList {
 	late, unfinished := &session.RowList{}, 0
 	for i, verdict := range verdicts {
@@ -171,7 +172,8 @@ func PlanControl(s *session.Session, stmt *sql.Control, types []query.OID, r *se
 	})
 }
 
-// explainUnchanged returns why a statement that has listed some entries, or none, may have left entries as they were.
+// explainUnchanged returns a warning if a statement may have left entries unchanged, and otherwise nil. listed is how
+// many entries the statement named.
 func explainUnchanged(log state.Desc, verb dispatch.Verb, listed int, effect dispatch.Effect) *pgerror.Error {
 	fellShort := verb == dispatch.Hasten && len(effect.Changed) < listed || verb == dispatch.HastenAll && len(effect.Changed) == 0
 	switch {

@@ -135,8 +135,8 @@ func (rc *receiver) run(ctx context.Context, values []query.Value) (*session.Res
 	return &session.Result{Rows: rows, Tag: "RECEIVE", Counted: true}, nil
 }
 
-// hasLostColumn reports whether a column of the result was dropped during the wait. It would be null in new entries,
-// and the worker would finish them with that value.
+// hasLostColumn reports whether a column of the result was dropped while RECEIVE waited. The column would be null in
+// new entries, and the worker would process them with that wrong value.
 func (rc *receiver) hasLostColumn() bool {
 	now, ok := rc.session.Cluster().Catalog.Snapshot().StreamByID(rc.stream.Planned().ID)
 	if !ok || now.Schema == rc.stream.Planned().Schema {
@@ -211,12 +211,15 @@ func warningTrimmed(name string) *pgerror.Error {
 		WithHint("To give them up, use SKIP CONSUMER %s TRIMMED.", quote.Name(name))
 }
 
-// fittingEntries ends a batch before an entry with a column that was added after the statement was planned, if the
-// statement asks for all columns. The worker would finish that entry without its value. Its next RECEIVE has the column.
+// fittingEntries ends a batch early, before the first entry that has a column added after the statement was planned.
+// It applies only if the statement asks for all columns. The worker would otherwise process that entry without the
+// new value. The worker's next RECEIVE includes the column.
 type fittingEntries struct {
 	*dispatch.Batch
-	receiver   *receiver
-	mayBeEmpty bool // the worker has waited, or has got an entry, so it does not take the end of the batch for that of the queue
+	receiver *receiver
+	// mayBeEmpty means that the worker has waited or received an entry, so it will not mistake the end of the batch
+	// for an empty queue.
+	mayBeEmpty bool
 	err        error
 }
 
@@ -252,7 +255,7 @@ type receivedRows struct {
 	relation.Rows
 	batch    *dispatch.Batch
 	consumer replication.StreamID
-	delivery *consumer.Delivery // of the one reader; may be nil
+	delivery *consumer.Delivery // tracks a consumer with one reader; may be nil
 	sources  []int              // as in receivedColumns
 	row      []query.Value
 }
@@ -282,7 +285,8 @@ func (r *receivedRows) value(source int) query.Value {
 	return datum.Null
 }
 
-// Close gives the batch back if the statement's columns were too old for one of its entries. That costs no attempt.
+// Close returns the batch to the queue if the statement's columns were too old for one of its entries. That does not
+// count as a delivery attempt.
 func (r *receivedRows) Close() error {
 	if pgerror.HasCode(r.Err(), pgerrcode.SerializationFailure) {
 		r.batch.GiveBack()

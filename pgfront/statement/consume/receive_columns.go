@@ -14,8 +14,8 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// receivedColumns are the columns of a RECEIVE. A name without a qualifier is always one of the stream's, so that an
-// added column cannot change what a statement means.
+// receivedColumns are the result columns of a RECEIVE. An unqualified name always refers to a column of the stream,
+// never to one of the delivery, so that adding a column cannot change a statement's meaning.
 type receivedColumns struct {
 	fields  []query.Field
 	sources []int  // for each field: the index of a column of the stream, or one of the constants below

@@ -14,8 +14,9 @@ type Client interface {
 
 	// BeginOut announces rows to the client.
 	BeginOut(rows Layout)
-	// NewData returns a buffer to append data to, and SendData takes the result. To save a copy, the buffer begins with
-	// earlier messages, which must not be changed. Data that never gets to SendData leaves no trace.
+	// NewData returns a buffer to which the caller appends data, and then passes to SendData. To avoid a copy, the
+	// buffer starts with earlier messages, which the caller must not change. Data that is never passed to SendData is
+	// discarded.
 	NewData() []byte
 	SendData(buf []byte)
 	// Spill writes the data so far to the connection if there is much of it. That may wait for the client.
@@ -32,12 +33,13 @@ type Layout struct {
 
 // Receiver takes the data of a COPY … FROM STDIN. An error of any method ends Client.Receive.
 type Receiver interface {
-	// BeforeRead precedes each message. mayWait says that the message has not been read from the connection yet.
+	// BeforeRead is called before each message is read. mayWait means that the message is not buffered yet, so the
+	// read may block.
 	BeforeRead(ctx context.Context, mayWait bool) error
 	// Data takes some data, which may end within a row. The bytes are valid only during the call.
 	Data(ctx context.Context, data []byte) error
 	// Done is called at the end of the data.
 	Done(ctx context.Context) error
-	// Aborted returns the error of a COPY that the client has given up, for this reason.
+	// Aborted returns the error for a COPY that the client has aborted with the given reason.
 	Aborted(reason error) error
 }

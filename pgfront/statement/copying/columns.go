@@ -12,7 +12,7 @@ import (
 	"github.com/walle-log/walle/query/rowcodec"
 )
 
-// columnsIn makes entries of the rows that COPY reads for a stream with columns.
+// columnsIn encodes the rows of a COPY FROM as entries, for a stream with declared columns.
 type columnsIn struct {
 	*copyIn
 	given  *insert.Columns
@@ -22,7 +22,7 @@ type columnsIn struct {
 	isText bool // the format is lines, and a line is the text form of a value
 
 	waiting insert.UnnumberedRows
-	lines   []int64 // of those rows
+	lines   []int64 // the input line numbers of the waiting rows
 }
 
 func newColumnsIn(in *copyIn) *columnsIn {
@@ -39,7 +39,7 @@ func newColumnsIn(in *copyIn) *columnsIn {
 	return c
 }
 
-// row is copyIn.row for such a stream.
+// row is copyIn.row for a stream with declared columns.
 func (c *columnsIn) row(ctx context.Context, fields [][]byte) error {
 	if err := c.read(fields); err != nil {
 		return err
@@ -60,7 +60,7 @@ func (c *columnsIn) row(ctx context.Context, fields [][]byte) error {
 	return nil
 }
 
-// flush adds the rows that wait for their numbers.
+// flush draws counter numbers for the waiting rows, and adds those rows to the group.
 func (c *columnsIn) flush(ctx context.Context) error {
 	lines := c.lines
 	c.lines = nil
@@ -84,7 +84,7 @@ func (c *columnsIn) addValues(ctx context.Context, values []query.Value) error {
 	return c.add(payload)
 }
 
-// read sets the values of some fields.
+// read parses the fields of one input row into c.values.
 func (c *columnsIn) read(fields [][]byte) (err error) {
 	size, tally := 0, memory.Tally{Room: c.room}
 	for i, field := range fields {
@@ -99,7 +99,7 @@ func (c *columnsIn) read(fields [][]byte) (err error) {
 			c.values[i], err = c.inputs[i].Read(field)
 		}
 		size += len(c.values[i].Str())
-		if err == nil && size > session.MaxGroupBytes { // char(n) grows
+		if err == nil && size > session.MaxGroupBytes { // char(n) is padded, so values can outgrow their input
 			err = datum.CheckLength(size)
 		}
 		if err == nil {

@@ -8,4 +8,6 @@
 //	end.go                         commits them, with spool.go, keys.go, room.go and groups.go if they are many
 //	out.go                         COPY TO
 //	restore.go, restore_roles.go   the statements of walle restore
+//
+// To test it: go test ./pgfront/statement/copying ./pgfront ./sqltests
 package copying

@@ -22,9 +22,10 @@ import (
 //
 //	spool.go   keeps them in a temporary file
 //	keys.go    looks for conflicts among them, and with the stream
-//	groups.go  appends them, group after group. Only a fault now can leave a part
+//	groups.go  appends them, group after group. Only a failure in this step leaves a partial COPY
 
-// copyAppendCost is the memory for a byte of a group, with the copies that the sequencer, the journal and the links make.
+// copyAppendCost is the bytes of memory needed for each byte of a group, including the copies in the sequencer, the
+// journal and the network links.
 const copyAppendCost = 3
 
 // mayAppendEarly reports whether a COPY may append its rows before its transaction ends. The transaction must have no other
@@ -41,7 +42,7 @@ func mayAppendEarly(s *session.Session) bool {
 	return !tx.Block() && !tx.HasWork() && tx.Reads().Pins() == nil && !slices.ContainsFunc(s.Batch().Following(), mayUndo)
 }
 
-// finish ends a COPY whose input has ended, with an error or without. It returns the number of rows.
+// finish completes a COPY after its input has ended. err is the input's error, if any. It returns the number of rows.
 func (in *copyIn) finish(ctx context.Context, err error) (int64, error) {
 	s, g := in.session, in.group
 	loan := &memory.Loan{Account: s.Account(), Purpose: memory.Copy, Cost: copyAppendCost}
@@ -56,7 +57,8 @@ func (in *copyIn) finish(ctx context.Context, err error) (int64, error) {
 		outcome = in.appendSpooled(ctx, loan)
 	case s.Tx().Block(), session.IsNew(&in.plan.desc):
 		outcome.failed = s.Shared().CheckInserted(ctx, g, in.start)
-	case s.Batch().IsAtLastOfQuery() && !s.Tx().HasDraft(): // the commit would follow at once, and its error would not know of the COPY
+	case s.Batch().IsAtLastOfQuery() && !s.Tx().HasDraft():
+		// Append now: the commit would follow at once, but its error could not describe the COPY.
 		s.Meter().CountGroup(g)
 		if outcome.failed = s.CloseGroup(ctx, in.plan.stmt); engine.KindOf(outcome.failed) == engine.KindUnknown {
 			outcome.unknown = rows
@@ -74,13 +76,14 @@ func (in *copyIn) finish(ctx context.Context, err error) (int64, error) {
 	return int64(rows), nil
 }
 
-// unspool brings all rows into the group if they fit, and otherwise all into the spool.
+// unspool gathers all rows in one place: in the group if they fit, and otherwise in the spool.
 func (in *copyIn) unspool(ctx context.Context, loan *memory.Loan) error {
 	s, g := in.session, in.group
 	if err := in.spoolGroup(); err != nil || !in.spool.fitsGroup() {
 		return err
 	}
-	s.Reserved().Release() // the statements that have such loans may need this one for their own long messages
+	// Avoid a deadlock: the statements that we wait for may need this memory for their long messages.
+	s.Reserved().Release()
 	if err := loan.Await(ctx, copyAppendCost*int64(in.spool.bytes+session.RowOverhead*in.spool.rows)); err != nil {
 		return err
 	}
@@ -122,8 +125,8 @@ func (in *copyIn) appendSpooled(ctx context.Context, loan *memory.Loan) copyOutc
 	return outcome
 }
 
-// checkNewRules returns an error if the spool's rows do not fit a rule that the stream has got since the COPY began. The
-// sequencer refuses a null only with its own group, when the earlier groups are in the stream.
+// checkNewRules returns an error if the spooled rows violate a constraint that was added after the COPY began. The
+// sequencer would refuse a null only when it reached that row's group, after the earlier groups had been appended.
 func (in *copyIn) checkNewRules() error {
 	planned := &in.plan.desc
 	now, _ := in.session.Catalog().StreamByID(planned.ID)

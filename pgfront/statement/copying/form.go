@@ -15,9 +15,9 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// A file may have another form than the options of COPY say: other delimiters, or a line with the
-// names of the columns where none is expected. Where that makes an error, the hint tells. Where the
-// lines can be read all the same, a warning does.
+// A file may not match the options of COPY: it may use another delimiter, or start with an unexpected header line. If
+// the mismatch causes an error, the error's hint points it out. If the lines can be read anyway, the client gets a
+// warning.
 
 // copyFormLines is how many lines are compared with the names of the columns.
 const copyFormLines = 10
@@ -35,8 +35,7 @@ var delimiters = []delimiter{
 	{',', "commas", "FORMAT csv, DELIMITER ','"},
 }
 
-// foreignDelimiter finds what may separate the columns of a line that the delimiter of the options
-// does not separate.
+// foreignDelimiter guesses the real delimiter of a line that does not contain the configured one.
 func foreignDelimiter(o *copyformat.Options, line []byte) (delimiter, bool) {
 	if bytes.IndexByte(line, o.Delimiter) < 0 {
 		for _, d := range delimiters {
@@ -48,7 +47,7 @@ func foreignDelimiter(o *copyformat.Options, line []byte) (delimiter, bool) {
 	return delimiter{}, false
 }
 
-// hintForm adds to the error about a row what may be wrong with the form of the file.
+// hintForm adds a hint to a row's error if the file's format may not match the options.
 func (in *copyIn) hintForm(err error) error {
 	told, ok := errors.AsType[*pgerror.Error](err)
 	typed := in.place.Column == "entry_id" || in.place.Column != "" && in.plan.desc.Schema != nil
@@ -68,8 +67,8 @@ func (in *copyIn) hintForm(err error) error {
 	return err
 }
 
-// warnForm tells the client of one of the first lines that was read, but was probably meant in
-// another way. A header comes without fields.
+// warnForm warns if one of the first lines was accepted, but was probably meant differently, for example as a header.
+// fields is nil for a line that was read as the header.
 func (in *copyIn) warnForm(fields [][]byte) {
 	if in.plan.options.Format.Undelimited() != "" || in.place.Text == nil {
 		return
@@ -94,8 +93,8 @@ func (in *copyIn) namesColumns(fields [][]byte) bool {
 	})
 }
 
-// warnHeaderOnly tells the client that nothing came after a header that does not name the columns. It
-// may be the rest of a file in UTF-16: psql sends each line up to the first byte that is zero.
+// warnHeaderOnly warns if the input consists only of a header, and that header does not name the columns. The file
+// may be in UTF-16, because psql cuts each line off at its first zero byte.
 func (in *copyIn) warnHeaderOnly() {
 	header := string(in.place.Text)
 	if !in.plan.options.Header || in.place.Line != 1 || strings.Contains(header, in.columns[0]) {
@@ -121,8 +120,8 @@ func (in *copyIn) warn(message, hint string) {
 	in.session.Out().Notice("WARNING", &pgerror.Error{Code: pgerrcode.Warning, Message: message, Hint: hint})
 }
 
-// noteMarker tells a client that may have meant to end its data with \. that it did not. In the format
-// lines it is an entry.
+// noteMarker sends a notice if the input has a line \. in the format lines. The client may have meant it as the end
+// of the data, but it becomes an entry.
 func (in *copyIn) noteMarker(line int64) {
 	if line > 0 {
 		in.session.Out().Notice("NOTICE", &pgerror.Error{Code: pgerrcode.SuccessfulCompletion, Message: fmt.Sprintf(`line %d is "\." and an entry, as all lines are`, line),

@@ -22,15 +22,15 @@ type copyGroups struct {
 	failedGroup int // the number of the group that has failed
 }
 
-// copyOutcome is what has become of the rows of a COPY.
+// copyOutcome is the outcome of appending the rows of a COPY.
 type copyOutcome struct {
-	durable int   // the first rows
-	unknown int   // rows behind those that may be in the stream, or not
-	failed  error // of the group that is first in the input, among those that failed
+	durable int   // how many rows at the start of the input are durable
+	unknown int   // how many rows after those may or may not be in the stream
+	failed  error // the error of the earliest group that failed
 }
 
-// appendAll appends nothing unless all rows have room. Then it goes on after the statement's cancellation, and
-// without its client, since to stop would leave a part.
+// appendAll appends all groups of the spool. It first checks that there is room for all rows, and appends nothing
+// otherwise. Once started, it ignores a cancellation or a disconnect, because stopping would leave a partial COPY.
 func (c *copyGroups) appendAll(ctx context.Context, spool *copySpool) copyOutcome {
 	s := c.plan.session
 	if err := cmp.Or(checkRoom(ctx, s, c.bulk.Desc(), spool), ctx.Err()); err != nil {
@@ -61,7 +61,8 @@ func (c *copyGroups) appendAll(ctx context.Context, spool *copySpool) copyOutcom
 	return c.outcome()
 }
 
-// expect counts a group as in flight, until the function is called, or the session gives up: see session.UnlimitedWaits.
+// expect counts a group as in flight until answer is called, or until the session stops waiting: see
+// session.UnlimitedWaits.
 func (c *copyGroups) expect(number, rows int) (answer func(rows int, err error)) {
 	c.running.Add(1)
 	disarm := context.AfterFunc(c.plan.session.Unlimited().Over(), func() { c.answered(number, rows, session.ErrAbandoned(c.plan.desc.ID)) })
@@ -94,8 +95,8 @@ func (c *copyGroups) hasFailed() bool {
 	return c.failed != nil
 }
 
-// outcome waits for the groups in flight. Those behind a refused one would leave a hole, and may say so before that one
-// has its answer.
+// outcome waits for the groups in flight, and returns the result. It must wait for all of them, because the groups
+// after a refused one fail too, and their errors may arrive first.
 func (c *copyGroups) outcome() copyOutcome {
 	c.running.Wait()
 	return c.copyOutcome

@@ -27,7 +27,7 @@ func (p *Plan) copyFrom(ctx context.Context, client Client) (int64, error) {
 	if err := s.DropSkipped(ctx, &p.desc); err != nil {
 		return 0, err
 	}
-	if err := s.Out().MustHaveNoGaps(); err != nil { // the request for the rows would have to wait behind that result
+	if err := s.Out().MustHaveNoGaps(); err != nil { // the request for rows would be stuck behind the missing result
 		return 0, err
 	}
 	in := &copyIn{session: s, plan: p, columns: p.inputColumns(), group: s.Tx().GroupOf(p.desc.ID)}
@@ -93,35 +93,35 @@ type copyIn struct {
 	decoder copyformat.Decoder
 	reader  copyformat.Reader
 	group   *session.Group // the transaction's
-	start   int            // rows that it had before
+	start   int            // how many rows the group had before the COPY
 	spool   *copySpool     // nil if the rows have to fit that group
-	rest    []byte         // what has arrived of a row
-	ended   bool           // the rows have: what follows is passed over
+	rest    []byte         // the beginning of an incomplete row
+	ended   bool           // the end of the rows was seen; further data is ignored
 	steps   turn.Counter
 	place   copyformat.Place
-	columns []string                                         // of the input
-	block   []byte                                           // for payloads to come
+	columns []string                                         // the names of the input's columns
+	block   []byte                                           // preallocated memory for the next payloads
 	use     func(ctx context.Context, fields [][]byte) error // takes a row: in.row, if rows are appended
 	typed   *columnsIn                                       // nil unless the stream has columns
 
 	// See memory.go.
 	loan         *memory.Loan // nil for a restore
 	kept         memory.Charge
-	largestInput int // the most bytes that were cut into rows at once, since the buffers were last freed
+	largestInput int // the largest input parsed at once since the buffers were last freed
 }
 
 func (in *copyIn) mayAppend() error {
 	return in.session.Access().MayRun(&in.plan.desc, rights.Insert, new(*rights.Actor))
 }
 
-// openGroup makes the group one for the stream of the COPY.
+// openGroup prepares the transaction's group for the stream of the COPY.
 func (in *copyIn) openGroup(ctx context.Context) error {
 	s, p := in.session, in.plan
 	if p.desc.Shared {
 		if _, err := s.Shared().OpenGroup(&p.desc, nil); err != nil {
 			return err
 		}
-		return s.Shared().Admit(ctx) // now that no data is in the way, it needs no probe
+		return s.Shared().Admit(ctx) // check now: while no data fills the socket, the check needs no probe
 	}
 	if err := s.CheckUndated(true); err != nil {
 		return err
@@ -160,7 +160,8 @@ func (in *copyIn) Done(ctx context.Context) error { return in.readRows(ctx, nil,
 
 func (in *copyIn) Aborted(reason error) error { return in.at(reason) }
 
-// keepClaim renews a lease that appends would have renewed, had they not to wait for the end of the input.
+// keepClaim renews the claim's lease when half of it has passed. Appends normally renew it, but a spooled COPY
+// appends nothing until its input ends.
 func (in *copyIn) keepClaim(ctx context.Context) error {
 	if in.spool == nil || in.group.Claim() == nil || in.group.Claim().Valid() > in.group.Claim().Lease()/2 {
 		return nil
@@ -168,7 +169,7 @@ func (in *copyIn) keepClaim(ctx context.Context) error {
 	return in.session.RenewClaim(ctx, in.group.Claim())
 }
 
-// readRows reads the rows of data, and of what was left of the data before.
+// readRows parses the rows in data, starting with any incomplete row left from the previous call.
 func (in *copyIn) readRows(ctx context.Context, data []byte, last bool) error {
 	if in.ended {
 		return nil
@@ -181,7 +182,8 @@ func (in *copyIn) readRows(ctx context.Context, data []byte, last bool) error {
 	buf := data
 	if len(in.rest) > 0 {
 		if len(in.rest)+len(data) > cap(in.rest) {
-			in.rest = slices.Grow(in.rest, len(in.rest)+len(data)) // append alone gives a long row a quarter more
+			// Double the capacity; append would grow a long row by only a quarter.
+			in.rest = slices.Grow(in.rest, len(in.rest)+len(data))
 		}
 		in.rest = append(in.rest, data...)
 		buf = in.rest
@@ -221,7 +223,7 @@ func (in *copyIn) readRows(ctx context.Context, data []byte, last bool) error {
 	return nil
 }
 
-// at adds to an error where in the input it is.
+// at adds the current input position to an error.
 func (in *copyIn) at(err error) error {
 	told := *in.session.Node().Explain(err)
 	told.Context = in.place.String()
@@ -262,8 +264,8 @@ func (in *copyIn) row(ctx context.Context, fields [][]byte) (err error) {
 	return in.add(payload)
 }
 
-// add adds an entry to the group. If the group has a chunk's worth of rows, they first go to the spool. A large entry
-// follows at once, since the next one may need its memory.
+// add adds an entry to the group. If the group already holds a full chunk, its rows are first moved to the spool. A
+// large entry is spooled at once, since the next entry may need its memory.
 func (in *copyIn) add(payload []byte) error {
 	g := in.group
 	if in.spool != nil && (g.Bytes()+len(payload) > copyChunkBytes || g.Len() == copyChunkRows) {
@@ -309,7 +311,7 @@ func (in *copyIn) checkID(ctx context.Context, id int64) error {
 	return in.session.WrongID(ctx, in.group, id)
 }
 
-// payload reads the field of data.
+// payload decodes the field for the column data.
 func (in *copyIn) payload(field []byte) ([]byte, error) {
 	if in.plan.options.Format.Code() == byte(datum.BinaryFormat) || bytes.IndexByte(field, '\\') < 0 {
 		return append(in.room(len(field)), field...), nil
@@ -326,16 +328,16 @@ func (in *copyIn) payload(field []byte) ([]byte, error) {
 	return []byte(payload), err
 }
 
-// copyBlock is the memory that small payloads share. Those of one block are
-// neighbours in the log, and leave memory together.
+// copyBlock is the size of the blocks from which small payloads are allocated. The payloads of one block are adjacent
+// in the log, so they become garbage at about the same time.
 const copyBlock = 32 << 10
 
-// room returns an empty slice with room for n bytes and no more.
+// room returns an empty slice with a capacity of exactly n bytes.
 func (in *copyIn) room(n int) []byte {
 	if n > copyBlock/8 {
 		return make([]byte, 0, n)
 	}
-	if n >= len(in.block) { // never nil, also for none
+	if n >= len(in.block) { // >=, so that the result is not nil even if n is 0
 		in.block = make([]byte, copyBlock)
 	}
 	room := in.block[:0:n]

@@ -60,8 +60,9 @@ func (k copyKeys) check(ctx context.Context) error {
 	return k.explain(conflict)
 }
 
-// takeVersions returns the versions that rows must get. It changes the rows of a history to take the next version, since
-// a dry run knows nothing of earlier chunks.
+// takeVersions returns the explicit version of each row. In a stream with several versions per key, it also clears
+// those versions in the rows, so that each row asks for the next version. The dry run does not know the earlier
+// chunks, and would see a gap otherwise.
 func takeVersions(schema *state.Schema, payloads [][]byte) []int64 {
 	given := make([]int64, len(payloads))
 	for i, data := range payloads {
@@ -73,8 +74,8 @@ func takeVersions(schema *state.Schema, payloads [][]byte) []int64 {
 	return given
 }
 
-// findStored fails if the stream has a unique key of the rows. For the first row of each key, it sets stored to that key's
-// version in the stream.
+// findStored fails if a unique key of the rows already exists in the stream. For the first row of each key, it sets
+// stored[i] to the key's current version in the stream.
 func (k copyKeys) findStored(ctx context.Context, payloads [][]byte, stored []int64) error {
 	r, err := k.bulk.Try(ctx, payloads)
 	for i, version := range r.Versions {

@@ -15,21 +15,22 @@ import (
 // long as it likes. So the COPY counts this memory before each read. If the node is short of memory, the COPY writes its
 // rows to the spool early and drops its buffers. It neither waits nor fails for that.
 //
-// What it cannot drop, such as the connection's buffer, adds up too when a thousand COPYs are open. So a COPY borrows that
-// much before it begins. The loans of over a hundred are within the floor, and so are granted whatever the node's balance. Any
-// further COPY waits for room, and fails if the node is or gets well beyond its limit.
+// What it cannot drop, such as the connection's buffer, adds up too when a thousand COPYs are open. So a COPY borrows
+// that much before it begins. The memory that is guaranteed for loans covers more than a hundred COPYs, however short
+// of memory the node is. Any further COPY waits for room, and fails if the node is or gets well beyond its limit.
 //
 // Rows that have no spool stay in the transaction's group, which Session.AddRow counts and may refuse.
 
-// copyUncounted is how much a COPY keeps whatever the node's balance, so that a small one never needs a file.
+// copyUncounted is how much a COPY may keep in memory even on a node that is short of it, so that a small COPY never
+// needs a file.
 const copyUncounted = 32 << 10
 
 // copyInputBytes is the loan of an open COPY: the buffers of its connection and its socket, and the beginning of a row.
 const copyInputBytes = 256 << 10
 
-// borrowInput may wait. The caller must repay in.loan.
+// borrowInput borrows the memory for an open COPY, and may wait for it. The caller must repay in.loan.
 func (in *copyIn) borrowInput(ctx context.Context) error {
-	in.session.Reserved().Release() // the COPYs that this one waits for may need that loan for a long row
+	in.session.Reserved().Release() // avoid a deadlock: the COPYs that we wait for may need this memory for a long row
 	// Some drivers send their rows without waiting for the node's request, so even a COPY that waits fills its socket.
 	if err := in.loan.Demand(copyInputBytes); err != nil {
 		return err
@@ -37,7 +38,8 @@ func (in *copyIn) borrowInput(ctx context.Context) error {
 	return failure.Ended(ctx, in.loan.Await(ctx, copyInputBytes))
 }
 
-// limitMemory precedes a read that may wait for the client.
+// limitMemory accounts for the COPY's memory, and frees it if necessary. It is called before a read that may wait for
+// the client.
 func (in *copyIn) limitMemory(ctx context.Context) error {
 	if in.loan != nil {
 		if err := in.loan.Check(); err != nil {

@@ -130,7 +130,7 @@ func (o *copyOptions) readForceQuote(stmt *sql.Copy, opt sql.Option) (err error)
 	return err
 }
 
-// columnsFrom reads a list of columns that is only for what is copied in.
+// columnsFrom reads an option with a list of columns that is valid only in COPY FROM.
 func (o *copyOptions) columnsFrom(stmt *sql.Copy, opt sql.Option, name string) (map[string]bool, error) {
 	columns, err := o.columnsOf(stmt, opt, name)
 	if err == nil && !stmt.From {
@@ -169,7 +169,7 @@ func oneByte(opt sql.Option) (byte, error) {
 	return opt.Value[0], nil
 }
 
-// check looks whether the options can be told apart in what they are for.
+// check returns an error if the options would make the data ambiguous, such as a delimiter that is a newline.
 func (o *copyOptions) check() error {
 	delimiter := string(o.Delimiter)
 	switch {

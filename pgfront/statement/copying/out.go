@@ -50,8 +50,8 @@ type copyOut struct {
 	writer   copyformat.Writer // its options are those of all formats
 	fields   []query.Field
 	encoder  encode.Rows
-	encoding *datum.Encoding // of lines, nil: UTF-8
-	head     string          // of the binary format, until it is sent with the first row: drivers look for it there
+	encoding *datum.Encoding // the encoding of lines; nil means UTF-8
+	head     string          // the binary header, sent with the first row, where drivers expect it
 	scratch  []byte
 	written  int64 // rows, in the format lines
 }
@@ -150,8 +150,7 @@ func (c *copyOut) end() {
 	c.client.EndOut()
 }
 
-// rawLine sends a row in the format lines. What would not be read back as it is
-// written is an error.
+// rawLine sends a row in the format lines. It fails for a value that COPY FROM would not read back unchanged.
 func (c *copyOut) rawLine(ctx context.Context, row []query.Value) (err error) {
 	c.written++
 	field, value := c.fields[c.plan.data], row[c.plan.data]

@@ -29,18 +29,19 @@ type Plan struct {
 	stmt    *sql.Copy
 	options copyformat.Options
 
-	desc     state.Desc
-	given    *insert.Columns // FROM
-	id, data int             // where these columns are in a row of the input, or of the format lines; -1: nowhere
+	desc  state.Desc
+	given *insert.Columns // the columns of COPY FROM
+	// The indexes of entry_id and data in an input row, or in a row written as lines; -1 if absent.
+	id, data int
 	width    int
 
-	source *statement.Select // TO
+	source *statement.Select // the query of COPY TO
 
 	restore  *state.CreateRequest // the stream that COPY walle.restore makes; otherwise nil
 	access   *rights.AccessDump   // its owner and grants; nil: those of a new stream
 	archived bool                 // its entries go to the archive
 
-	inheritance state.Inheritance // of that stream
+	inheritance state.Inheritance // the inheritance of the restored stream
 
 	onlyMissing bool // COPY walle.restore_roles has the option roles 'missing'
 }
@@ -127,8 +128,7 @@ func planCopyTo(s *session.Session, p *Plan, r *session.Resolver) error {
 	return p.checkForced("FORCE_QUOTE", p.options.ForceQuote, copied)
 }
 
-// checkForced looks whether the columns that an option of csv names are among
-// those that are copied.
+// checkForced returns an error if a CSV option, such as FORCE_QUOTE, names a column that is not being copied.
 func (p *Plan) checkForced(option string, named map[string]bool, copied []string) error {
 	for _, name := range slices.Sorted(maps.Keys(named)) {
 		switch {
@@ -144,12 +144,12 @@ func (p *Plan) checkForced(option string, named map[string]bool, copied []string
 	return nil
 }
 
-// checkStreamColumns complains of columns that a relation does not have as COPY
-// does, rather than as the SELECT that it is made into.
+// checkStreamColumns reports unknown columns with COPY's error message. The SELECT that COPY TO is rewritten into
+// would word it differently.
 func (p *Plan) checkStreamColumns(r *session.Resolver) error {
 	stmt := p.stmt
 	if _, err := p.session.StreamName(stmt, stmt.Stream); err != nil {
-		return nil // another relation: the SELECT will tell
+		return nil // not a stream: the SELECT checks the columns
 	}
 	desc, err := r.StreamFor(stmt, stmt.Stream)
 	if err != nil {
@@ -195,8 +195,9 @@ func (p *Plan) Transfer(ctx context.Context, client Client) (rows int64, err err
 	return p.copyTo(ctx, client)
 }
 
-// tableColumns are the columns that COPY s TO reads; nil means all. Without a list, a stream with columns writes what
-// COPY s FROM takes. To write data as lines it reads whole entries, so that an error can name one.
+// tableColumns returns the columns that COPY s TO reads, or nil for all. Without a column list, a stream with
+// declared columns writes the columns that COPY s FROM expects. When writing data as lines, COPY reads whole entries,
+// so that an error can name the entry.
 func (p *Plan) tableColumns() (columns []sql.Column) {
 	columns, lines := p.stmt.Columns, p.options.Format == copyformat.Lines
 	switch {
@@ -212,8 +213,8 @@ func (p *Plan) tableColumns() (columns []sql.Column) {
 	return columns
 }
 
-// rawLinesColumn finds what COPY … TO writes in the format lines: the only column of a query, or the only one that a
-// stream has beside those of all streams. It notes where the entry_id is, for errors.
+// rawLinesColumn finds the column that COPY … TO writes in the format lines. That is the query's only column, or the
+// stream's only column apart from the system columns. It also records the index of entry_id, for error messages.
 func (p *Plan) rawLinesColumn() error {
 	p.id, p.data = -1, 0
 	fields := p.source.Columns()
@@ -230,8 +231,8 @@ func (p *Plan) rawLinesColumn() error {
 
 var errOneColumn = &pgerror.Error{Code: pgerrcode.FeatureNotSupported, Message: "COPY in LINES mode has one column", Hint: "Name one column, or use another format."}
 
-// codec is the session's, for the values of a COPY. Lines are converted as a whole: in some encodings a
-// backslash may be half of a letter.
+// codec returns the codec for the values of a COPY. For text and CSV it does no encoding conversion. Whole lines are
+// converted instead, because in some encodings the second byte of a character can look like a backslash.
 func (p *Plan) codec() *query.Codec {
 	s := p.session
 	if f := p.options.Format; f == copyformat.Binary || f == copyformat.Lines || s.Codec().Client == nil {

@@ -31,11 +31,12 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// COPY walle.restore FROM STDIN (FORMAT binary, stream 's', option 'value', …) makes a stream with the
-// entries of another one, as walle.backup() returns them. Either the whole stream is there when the
-// statement ends, or nothing. The options are those of CREATE STREAM, and three in JSON: access, a rights.AccessDump,
-// columns, a catalog.Schema, and inheritance, a catalog.Inheritance. With archived true, the entries go to the cluster's
-// archive instead of the replicas. A later row with term 0 then says that the entries up to it are abandoned.
+// COPY walle.restore FROM STDIN (FORMAT binary, stream 's', option 'value', …) creates a stream from the rows of
+// walle.backup(). It is atomic: when the statement ends, either the whole stream exists or none of it.
+//
+// It takes the options of CREATE STREAM, and three more in JSON: access (a rights.AccessDump), columns (a
+// catalog.Schema) and inheritance (a catalog.Inheritance). With archived true, the entries go to the cluster's
+// archive instead of the replicas. In that case, a later row with term 0 marks the entries up to it as abandoned.
 
 const hintRestore = "The command walle restore uses this statement."
 
@@ -209,7 +210,7 @@ type restoreIn struct {
 	rows    *rowcodec.Verifier
 	limit   uint64           // the greatest entry id and term
 	log     *restore.Import  // nil before the first row
-	term    replication.Term // the stream's claims begin above it
+	term    replication.Term // claims of the restored stream get higher terms than this
 	last    replication.Position
 	entries int64
 
@@ -217,7 +218,7 @@ type restoreIn struct {
 	objects *archive.Import  // nil before the first row, and without archive
 	keys    *keys.Index
 	schema  *state.Schema
-	index   keys.Import // like objects, and nil without a key
+	index   keys.Import // nil whenever objects is, and if the stream has no key
 }
 
 // row takes a row of walle.backup().
@@ -265,7 +266,7 @@ func (r *restoreIn) row(ctx context.Context, in *copyIn, fields [][]byte) error 
 	return r.objects.Add(&e)
 }
 
-// skipLost takes the last entry of an abandoned range.
+// skipLost skips an abandoned range of entries. end is its last entry.
 func (r *restoreIn) skipLost(ctx context.Context, end replication.Entry) error {
 	r.last = end.Position()
 	r.log.SkipLost(end)
@@ -273,7 +274,7 @@ func (r *restoreIn) skipLost(ctx context.Context, end replication.Entry) error {
 	return r.objects.SkipLost(ctx, end)
 }
 
-// begin takes the first row.
+// begin starts the import with the backup's header row.
 func (r *restoreIn) begin(ctx context.Context, base replication.Entry) (err error) {
 	r.term = r.restore.RaiseTerm(base.Term, r.engine.TimeOfDay(time.Now()))
 	r.last = base.Position()
@@ -313,7 +314,7 @@ func (r *restoreIn) close() {
 // entries matter more than an index, so none fails a restore.
 func restorableIndexes(ctx context.Context, s *session.Session, schema *state.Schema, saved state.Indexes) (list state.Indexes) {
 	for parts := range saved.Grouped() {
-		if !parts.Fit(schema) { // at the time to which the stream is restored
+		if !parts.Fit(schema) { // the columns as of the time to which the stream is restored
 			continue
 		}
 		if err := s.Cluster().Indexes.Check(ctx, schema, parts); err != nil {

@@ -18,9 +18,9 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// COPY walle.restore_roles FROM STDIN (FORMAT binary) takes one row with a rights.Dump as JSON, and restores its roles
-// in one change of the catalog. The dump comes as data and not in the statement, which logs and views would show.
-// The option roles 'missing' leaves alone everything but the roles that do not exist: see rights.Edit.Restore.
+// COPY walle.restore_roles FROM STDIN (FORMAT binary) takes one row with a rights.Dump as JSON, and restores its
+// roles in one change of the catalog. The dump is sent as data because logs and views would show the statement's
+// text. With the option roles 'missing', only roles that do not exist yet are restored: see rights.Edit.Restore.
 
 const restoreRolesName = "restore_roles"
 

@@ -17,8 +17,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A COPY that met a quota or a full disk between two groups would leave a part. So it needs room for all its rows before
-// the first one. It counts on neither compression nor a retention, which both take effect only later.
+// A COPY that hit a quota or a full disk between two groups would be left half done. So it checks that there is room
+// for all its rows before it appends any. The check does not count on compression or retention, which both free space
+// only later.
 
 // storedOverhead is a generous size for an entry's header, and for its record in one index.
 const storedOverhead = 24
@@ -44,8 +45,9 @@ func checkRoom(ctx context.Context, s *session.Session, d *state.Desc, spool *co
 // slowMemberTimeout is how long a COPY waits for a member whose answer decides whether it may begin.
 const slowMemberTimeout = 5 * time.Second
 
-// checkDisks returns an error unless a majority of a stream's members has said that it can take so many bytes. A member that
-// does not answer is likely to take none, and the groups would then stop halfway, when the disk of another one is full.
+// checkDisks returns an error unless a majority of the stream's members confirm that they have room for need bytes. A
+// member that does not answer does not count. It would probably store nothing, so the COPY would stop halfway as soon
+// as another member's disk filled up.
 func checkDisks(ctx context.Context, e *engine.Engine, d *state.Desc, need int64) error {
 	err := judgeDisks(d, e.Status.Spaces(ctx, d.Config.Nodes()), need)
 	if engine.KindOf(err) != engine.KindNoQuorum {
@@ -56,7 +58,8 @@ func checkDisks(ctx context.Context, e *engine.Engine, d *state.Desc, need int64
 	return judgeDisks(d, e.Status.AwaitSpaces(ctx, d.Config.Nodes()), need)
 }
 
-// judgeDisks is checkDisks for the answers of all members. Its error is of KindNoQuorum if the missing ones could decide.
+// judgeDisks decides checkDisks from the members' answers. The error has KindNoQuorum if the missing answers could
+// change the result.
 func judgeDisks(d *state.Desc, spaces []status.NodeSpace, need int64) error {
 	majority := func(counts func(status.NodeSpace) bool) bool {
 		return d.Config.Majority(func(n replication.NodeID) bool {

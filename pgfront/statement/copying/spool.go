@@ -28,8 +28,8 @@ type copySpool struct {
 	chunks []copyChunk
 	buffer idle.Buffer[[]byte]
 
-	// The last part is written while the session parses the next one. Until await, that goroutine owns file,
-	// buffer, failed and the extent of its part.
+	// A background goroutine writes the last part while the session parses the next one. Until await returns, that
+	// goroutine owns file, buffer, failed and the extent of its part.
 	writing sync.WaitGroup
 	failed  error // of a write
 
@@ -43,18 +43,20 @@ type copyChunk struct {
 	rows, bytes int
 }
 
-// copyPart is some entries, each behind its length. A single one has no length, so a large one need not be copied.
+// copyPart is a run of entries in the file, each prefixed with its length. A part with a single entry has no prefix,
+// so that a large entry need not be copied.
 type copyPart struct {
 	extent tempfile.Extent
 	rows   int
 }
 
-// newCopySpool makes no file yet. The caller must close the spool.
+// newCopySpool returns an empty spool, which has no file yet. The caller must close it.
 func newCopySpool(s *session.Session) *copySpool {
 	return &copySpool{file: tempfile.NewSpool(s.Temp(), s.Settings().TempFileLimit())}
 }
 
-// write adds at most a chunk's worth of rows, and keeps none of their memory. It may leave an error to the next write or read.
+// write adds up to one chunk of rows, and keeps no reference to their memory. It writes in the background, so an
+// error may be returned only by the next write or read.
 func (sp *copySpool) write(payloads [][]byte) error {
 	if err := sp.await(); err != nil {
 		return err
@@ -153,7 +155,7 @@ func (sp *copySpool) close() {
 	_ = sp.file.Close() // nothing depends on its content any more
 }
 
-// explainSpool replaces the hint for a lack of room, which is meant for queries.
+// explainSpool replaces the hint of an out-of-space error, which is written for queries, with one for COPY.
 func explainSpool(err error) error {
 	told, ok := errors.AsType[*pgerror.Error](err)
 	if !ok || told.Code == pgerrcode.IOError {

@@ -26,12 +26,12 @@ type Columns struct {
 	desc    state.Desc
 	layout  *rowcodec.Layout
 	targets []query.Target
-	places  []int // of each target in the layout; notDeclared for a column of all streams
+	places  []int // each target's index in the layout; notDeclared for a system column
 	id      int   // the index of entry_id in targets; -1 if it is not given, or the stream is shared
 	version int   // the place of the version in the layout; -1 if the stream has none
 
 	session   *session.Session
-	oidPlaces []int // of the columns that can name relations
+	oidPlaces []int // the places of the columns whose values can refer to relations
 
 	defaults []query.Value // for each column of the layout
 	row      []query.Value // scratch space of the same size
@@ -43,7 +43,8 @@ type Columns struct {
 // notDeclared is the place of entry_id, term and appended_at.
 const notDeclared = -2
 
-// NewColumns checks a list of columns. No list means the declared columns without the version, or data.
+// NewColumns resolves a statement's column list. An empty list means all declared columns except the version, or data
+// for a stream of bytes.
 func NewColumns(s *session.Session, desc state.Desc, stmt sql.Statement, list []sql.Column) (_ *Columns, err error) {
 	if err := checkPublishedVersion(s, desc, stmt); err != nil {
 		return nil, err
@@ -192,7 +193,7 @@ func (g *Columns) encodeRow(codec *query.Codec) ([]byte, error) {
 	return entry.Bytes(), err
 }
 
-// fields returns those for which a row has values of its own. isDefault is as in encode.
+// fields returns the set of fields for which a row has explicit values. isDefault is as for Encode.
 func (g *Columns) fields(isDefault []bool) rowformat.Set {
 	if g.desc.Schema == nil || isDefault == nil && g.named != "" {
 		return g.named
@@ -210,8 +211,9 @@ func (g *Columns) fields(isDefault []bool) rowformat.Set {
 	return fields
 }
 
-// omitDefaults is for VALUES that run as a query, as after WITH. A column that is DEFAULT in all rows counts as omitted.
-// The query cannot generate values, so for a stream with such columns it returns the isDefault of all rows.
+// omitDefaults handles DEFAULT in a VALUES list that runs as a query, as it does after WITH. A column that is DEFAULT
+// in every row counts as omitted. A query cannot generate values, so if the stream has generated columns,
+// omitDefaults returns an isDefault list that applies to every row.
 func (g *Columns) omitDefaults(rows []*pg_query.Node) ([]bool, error) {
 	isDefault := make([]bool, len(g.targets))
 	for i := range isDefault {
@@ -233,9 +235,9 @@ func (g *Columns) omitDefaults(rows []*pg_query.Node) ([]bool, error) {
 	return isDefault, nil
 }
 
-// StillMeant returns an error if the name of a given column belongs to another column by now. That takes two changes
-// of the stream since the statement was planned, or a node that had not heard of them. Such a node may also have
-// missed a redefinition, until it confirmed its claim.
+// StillMeant returns an error if the name of one of the statement's columns now belongs to a different column. That
+// can happen after two changes of the stream since planning, or on a node that had not heard of the changes. Such a
+// node may also have missed a redefinition of a column until it confirmed its claim.
 func (g *Columns) StillMeant(s *session.Session) error {
 	if g.desc.Schema == nil {
 		return nil

@@ -24,7 +24,7 @@ func (t conflictTarget) is(columns ...string) bool {
 	return !slices.ContainsFunc(columns, missing) && !slices.ContainsFunc(t, surplus)
 }
 
-// planConflict reads ON CONFLICT. p.onConflict stays sequencer.Fail where a sequencer has no rows to skip.
+// planConflict plans ON CONFLICT. p.onConflict remains sequencer.Fail if no sequencer has to skip rows.
 func (p *Plan) planConflict() error {
 	if !p.stmt.OnConflictDoNothing {
 		return nil
@@ -47,7 +47,7 @@ func (p *Plan) planConflict() error {
 	return p.planKeyConflict(target)
 }
 
-// planKeyConflict is planConflict for a target that is no further key.
+// planKeyConflict is planConflict for an empty target, entry_id, or the stream's main key.
 func (p *Plan) planKeyConflict(target conflictTarget) error {
 	index, keyed := p.desc.Schema.KeyIndex()
 	switch {
@@ -106,7 +106,8 @@ func constraintColumns(desc state.Desc, name string) (conflictTarget, error) {
 		"constraint \"%s\" for table \"%s\" does not exist", name, desc.Name)
 }
 
-// arbiters returns the keys for which a row may be skipped whatever its other values are. Each is a list of places.
+// arbiters returns the unique keys on which a conflict makes ON CONFLICT skip a row, whatever its other values are.
+// Each key is a list of column places in the layout.
 func (p *Plan) arbiters() (list [][]int) {
 	schema, anyKey := p.desc.Schema, p.onConflict == sequencer.SkipSame
 	if p.onConflict == sequencer.SkipKnown || (anyKey && schema.IsUnique()) {

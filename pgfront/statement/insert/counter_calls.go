@@ -11,15 +11,17 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// An INSERT draws the numbers of many rows at once, after it has computed their values. PostgreSQL draws them one at a
-// time. Calls of currval(), lastval(), nextval() and setval() within the statement can observe its order, which is:
+// An INSERT draws the numbers of many rows at once, after it has computed their values. PostgreSQL draws them one at
+// a time. Calls of currval(), lastval(), nextval() and setval() within the statement can observe the order of the
+// draws. PostgreSQL's order is:
 //
 //	one row of VALUES       all columns are computed in the table's order, the counter among them
 //	several rows            each row in the statement's order, and then the counter if the statement omits it
 //	INSERT … SELECT         a row of the query, and then the counter
 //	RETURNING               before the next row
 //
-// So the statement notes the numbers that PostgreSQL would have drawn by now, and such a call draws them first.
+// To match that, the statement counts the numbers that PostgreSQL would have drawn so far. When one of these
+// functions is called, it draws those numbers first.
 
 var (
 	errCounterInQuery = pgerror.Unsupported("reading the table's own counter in this form of VALUES").
@@ -90,7 +92,7 @@ func (p *Plan) evaluationOrder() []int {
 	return order
 }
 
-// putOffDrawOfQuery is for a query whose rows wait for their numbers until flush.
+// putOffDrawOfQuery postpones the draws for a query's rows. flush draws the numbers for the rows so far.
 func (p *Plan) putOffDrawOfQuery(flush func() error) {
 	p.session.Counters().PutOff(&p.desc, flush)
 	isValues := p.stmt.Query == nil || p.stmt.Query.ValuesLists != nil
@@ -105,8 +107,8 @@ func (p *Plan) drawsOnePerRow() bool {
 		p.given.generates(p.given.counter, p.defaultsOf(0)) && p.numberedRows() == len(p.stmt.Rows)
 }
 
-// checkReturnedCalls returns an error if RETURNING reads a counter whose value after each row is unknown. RETURNING is
-// evaluated only after all rows have been made.
+// checkReturnedCalls returns an error if RETURNING reads a counter, but the counter's value after each row cannot be
+// reconstructed. The problem is that RETURNING is evaluated only after all rows have been built.
 func (p *Plan) checkReturnedCalls(rows int) error {
 	if rows > 1 && p.returningCalls.Reads && !p.rewinds && (p.rowCalls.Moves || p.numberedRows() > 0) {
 		return errCounterInReturning

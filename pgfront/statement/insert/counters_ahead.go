@@ -12,15 +12,16 @@ import (
 //	input   Bind Execute   Bind Execute   Bind Execute   Sync │ Bind Execute …
 //	        draws 7 to 9   takes 8        takes 9             │ has not arrived yet, and draws for itself
 //
-// The numbers keep their order, because the draw happens after each of these statements was sent, and before it is
-// answered. That is not true of later input, which therefore never gets numbers that an error has left over.
+// The numbers are still in real-time order, because the draw happens after each of these statements was sent and
+// before it is answered. That does not hold for statements that arrive later, so they never get numbers left over
+// after an error.
 
 // A lookahead draws at most 1/aheadShare of the column's range. Otherwise a few failed batches would use up a
 // smallserial.
 const aheadShare = 2048
 
-// lookahead counts the numbers that the statements behind a running INSERT are going to need. It plans nothing, so it
-// can be wrong about a statement that is going to fail, which only leaves a gap.
+// lookahead counts the numbers that the statements pipelined after a running INSERT will need. It does not plan them,
+// so it may count a statement that is going to fail. That only leaves a gap in the numbers.
 type lookahead struct {
 	plan  *Plan
 	count int
@@ -39,7 +40,8 @@ func (p *Plan) lookAhead() (count int, until int64) {
 	return l.count, until
 }
 
-// addStatement returns false if the series of INSERTs ends before a statement, which may be nil.
+// addStatement counts the numbers that stmt needs. It returns false if stmt ends the series of INSERTs. stmt may be
+// nil.
 func (l *lookahead) addStatement(stmt sql.Statement) bool {
 	insert, ok := stmt.(*sql.Insert)
 	if !ok || insert.Stream.Name != l.plan.stmt.Stream.Name {

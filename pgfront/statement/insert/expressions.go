@@ -4,8 +4,8 @@ import (
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 )
 
-// expressions returns those that make one value of the rows, as the statement has written them. A nil one stands for a
-// query that does not show its own.
+// expressions returns the expressions that compute the value at the given index in each row. An element is nil if the
+// value comes from a query and has no identifiable expression.
 func (p *Plan) expressions(value int) (list []*pg_query.Node) {
 	for _, row := range p.stmt.Rows {
 		if row[value].Node != nil { // not DEFAULT
@@ -27,7 +27,7 @@ func (p *Plan) expressions(value int) (list []*pg_query.Node) {
 	return append(list, nil)
 }
 
-// withoutCasts returns what an expression converts.
+// withoutCasts returns an expression with its outer casts removed.
 func withoutCasts(n *pg_query.Node) *pg_query.Node {
 	for n.GetTypeCast() != nil {
 		n = n.GetTypeCast().GetArg()

@@ -19,12 +19,12 @@ import (
 // A column is generated if it has a counter or a computed default. A draw from a counter is a round trip to the sequencer,
 // so a statement draws for many rows at once. It draws no more numbers than it needs, or each statement would leave a gap.
 
-// generatedColumns is the part of Columns for those columns, and for checks.
+// generatedColumns is the part of Columns that handles generated columns and CHECK constraints.
 type generatedColumns struct {
 	rules     *rowrule.Rules // nil unless the schema HasRules
 	generated []int          // their places in the layout
 	counter   int            // the place of the counter; -1 if there is none
-	next      int64          // the next of the numbers that the statement has drawn
+	next      int64          // the next unused number of those that the statement has drawn
 }
 
 func planGenerated(s *session.Session, desc state.Desc) (g generatedColumns, err error) {
@@ -41,14 +41,14 @@ func planGenerated(s *session.Session, desc state.Desc) (g generatedColumns, err
 			g.generated = append(g.generated, place)
 		}
 	}
-	if desc.HasTrial() { // StreamDesc leaves trial checks out
+	if desc.HasTrial() { // StreamDesc omits the checks that are still being validated
 		rel.Checks = rowrule.Describe(desc.Name, rel.OID, desc.Schema).Checks
 	}
 	g.rules, err = rowrule.Plan(s.Admin().Planner, s.Node().Cache(), rel)
 	return g, err
 }
 
-// generates reports whether a row leaves the column at a place to be generated. isDefault is as in encode.
+// generates reports whether a row's value for the column at a place has to be generated. isDefault is as for Encode.
 func (g *Columns) generates(place int, isDefault []bool) bool {
 	if !slices.Contains(g.generated, place) {
 		return false
@@ -57,13 +57,14 @@ func (g *Columns) generates(place int, isDefault []bool) bool {
 	return i < 0 || (isDefault != nil && isDefault[i])
 }
 
-// generatesKey reports whether a row gets another key each time that it is sent.
+// generatesKey reports whether a row's key is generated, so that it differs each time the row is sent.
 func (g *Columns) generatesKey(isDefault []bool) bool {
 	key, keyed := g.desc.Schema.KeyIndex()
 	return keyed && g.generated != nil && g.generates(g.desc.Schema.Visible(key), isDefault)
 }
 
-// Identifier returns the kind of generated value that tells a row from those of all other statements; 0 if it has none.
+// Identifier returns the kind of generated value that distinguishes a row from the rows of all other statements, or 0
+// if there is none.
 func (g *Columns) Identifier(isDefault []bool) (kind sequencer.Generated) {
 	for _, place := range g.generated {
 		switch {
@@ -85,7 +86,7 @@ func (g *Columns) draw(ctx context.Context, s *session.Session, count int) (err 
 	return err
 }
 
-// generate completes g.row.
+// generate fills in the generated columns of g.row.
 func (g *Columns) generate(ctx context.Context, isDefault []bool) (err error) {
 	for _, place := range g.generated {
 		switch {
@@ -135,7 +136,7 @@ func (p *Plan) checkIdentity() error {
 		WithDetail("Column \"%s\" is an identity column defined as GENERATED ALWAYS.", name).WithHint("Use OVERRIDING SYSTEM VALUE to override.")
 }
 
-// UnnumberedRows are rows of a query or of COPY that wait for a common draw.
+// UnnumberedRows buffers rows of a query or COPY, so that their counter numbers can be drawn in one round trip.
 type UnnumberedRows struct {
 	rows  [][]query.Value
 	bytes int64

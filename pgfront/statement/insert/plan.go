@@ -23,7 +23,8 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// Plan is INSERT: its rows come from direct, values or query.
+// Plan is the plan of an INSERT. Its rows come from the field direct if all values are plain parameters, from values
+// for any other VALUES list, and from query for INSERT … SELECT.
 type Plan struct {
 	session *session.Session
 	stmt    *sql.Insert
@@ -34,17 +35,21 @@ type Plan struct {
 	bare    bool // see isBare
 
 	direct    []int           // if every value is a parameter of its column's type: the indices of these parameters
-	verbatim  bool            // and these are $1, $2 … in order, for columns without a type modifier
-	values    *query.Exprs    // else all values, row by row
-	defaults  []bool          // of values, or of each row of query: DEFAULT; nil: none is
+	verbatim  bool            // direct is $1, $2 … in order, and no column has a type modifier
+	values    *query.Exprs    // otherwise, all values of VALUES, row by row
+	defaults  []bool          // which values are DEFAULT; nil if none is. For query, one list applies to every row
 	query     *query.Prepared // of INSERT … SELECT
 	returning *query.Exprs
 	decoder   *rowcodec.Decoder // for RETURNING
 	stamped   bool              // RETURNING has the term or appended_at
 	dated     bool              // RETURNING has appended_at, of a stream that is not shared
-	needsDate bool              // and not only as a part of *, which JDBC sends for generated keys. In a block, * has null for it
-	mixes     bool              // one target of RETURNING needs both what the append assigns, and a subquery or the session
-	wholeRow  bool              // RETURNING has * or the relation's name, so a new column changes its result
+	// needsDate means that RETURNING names appended_at explicitly. JDBC sends * to get generated keys, and in a
+	// transaction block * returns null for appended_at.
+	needsDate bool
+	// mixes means that one RETURNING expression needs both a value that the append assigns, and a subquery or session
+	// state.
+	mixes    bool
+	wholeRow bool // RETURNING has * or the relation's name, so a new column changes its result
 
 	rowCalls, returningCalls query.CounterCalls   // see counter_calls.go
 	rewinds                  bool                 // RETURNING needs rewindCounter
@@ -56,8 +61,8 @@ type Plan struct {
 	sharedInsert
 
 	reads    bool                // some part of the statement reads a stream
-	tables   []relation.Relation // of all parts
-	snapshot relation.Snapshot   // of the latest run, for all parts; nil unless reads
+	tables   []relation.Relation // the relations that any part of the statement reads
+	snapshot relation.Snapshot   // the snapshot of the latest run; nil unless reads is set
 }
 
 func (p *Plan) Params() []query.OID { return p.types }
@@ -84,7 +89,7 @@ func (p *Plan) IsPipelined() bool { return p.query == nil && !p.reads }
 // IsPlain reports whether all values are parameters, and there is no RETURNING.
 func (p *Plan) IsPlain() bool { return p.direct != nil && p.returning == nil }
 
-// PinsStreams reports whether a run finds out by itself that its columns are outdated.
+// PinsStreams reports whether running the plan detects outdated columns by itself.
 func (p *Plan) PinsStreams() bool { return p.reads || p.wholeRow }
 
 func (p *Plan) GivesData() bool {
@@ -269,7 +274,7 @@ func (p *Plan) Run(ctx context.Context, args []query.Value) (*session.Result, er
 	return in.result(ctx, args)
 }
 
-// JudgeRefusal is session.Resolver's, for a row or a parameter of the statement.
+// JudgeRefusal calls session.Resolver.JudgeRefusal for an error about a row or a parameter of the statement.
 func (p *Plan) JudgeRefusal(err error) error {
 	return p.session.NewResolver(nil).JudgeRefusal(&p.desc, err)
 }
@@ -316,7 +321,7 @@ func (p *Plan) addRows(ctx context.Context, in *insertion, g *session.Group, arg
 	return err
 }
 
-// openGroup makes the transaction's group one for the plan's stream.
+// openGroup prepares the transaction's group for the plan's stream.
 func (p *Plan) openGroup(ctx context.Context) error {
 	if p.desc.Shared {
 		return p.openShared()
@@ -342,10 +347,11 @@ func (p *Plan) openGroup(ctx context.Context) error {
 type insertion struct {
 	plan  *Plan
 	group *session.Group
-	start int // rows that the group had before
-	rows  int // of the statement so far, with those that were skipped
-	// trimmedTo is the first entry of the stream, if a row has had a lower entry_id. That fails the statement, unless
-	// one of its other rows turns out to differ from its entry, which tells the client more.
+	start int // how many rows the group had before the statement
+	rows  int // how many rows the statement has produced, including skipped ones
+	// trimmedTo is the stream's first entry, and is set if a row has an entry_id below it. Such a row cannot be
+	// compared, so the statement fails. The error is delayed, because a later row that differs from its entry gives
+	// the client a more useful error.
 	trimmedTo replication.EntryID
 }
 
@@ -386,7 +392,7 @@ func (p *Plan) evalValues(ctx context.Context, args []query.Value) (values []que
 		values[i] = args[n]
 		if t := &targets[i%len(targets)]; t.Typmod >= 0 {
 			values[i], err = p.session.Codec().Fit(args[n], t.Type, t.Typmod, false)
-			size += len(values[i].Str()) // char(n) grows
+			size += len(values[i].Str()) // char(n) is padded, so values can outgrow their parameters
 			if err = cmp.Or(err, datum.CheckLength(size)); err != nil {
 				return nil, err
 			}
@@ -433,7 +439,7 @@ func (in *insertion) addQuery(ctx context.Context, args []query.Value) error {
 	return flush()
 }
 
-// add adds one row, unless its entry is there already and that is no error.
+// add adds one row to the group. It skips the row if its entry already exists and ON CONFLICT allows that.
 func (in *insertion) add(ctx context.Context, row []query.Value, defaults []bool) error {
 	p := in.plan
 	data, err := p.given.Encode(ctx, p.session.Codec(), row, defaults)
@@ -461,8 +467,8 @@ func (in *insertion) add(ctx context.Context, row []query.Value, defaults []bool
 	return nil
 }
 
-// place checks that the next row gets the id that it asks for. With ON CONFLICT DO
-// NOTHING a row that the stream has already is passed over.
+// place checks that the next row can get the entry_id that it asks for. With ON CONFLICT DO NOTHING, a row that is
+// already in the stream is skipped, and taken is true.
 func (in *insertion) place(ctx context.Context, id int64, data []byte, defaults []bool) (taken bool, err error) {
 	g, p := in.group, in.plan
 	if id >= int64(g.Next()) {
@@ -470,7 +476,7 @@ func (in *insertion) place(ctx context.Context, id int64, data []byte, defaults 
 			return false, err
 		}
 	}
-	if g.Empty() { // what is in flight may yet fail, and then the next id is another
+	if g.Empty() { // appends in flight may still fail, which would change the next id
 		if err := p.session.Out().AwaitAppends(ctx); err != nil {
 			return false, err
 		}

@@ -8,9 +8,12 @@ import (
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
-// checkPublishedVersion returns an error if an INSERT gives the other "version" than its client means. A publisher remembers
-// a table across sessions, so only its statement can tell. It sets shared_stream_id because it relies on what it remembers,
-// and it asks for a receipt: the entry's ids, with the version exactly if it knows of a key.
+// checkPublishedVersion returns an error if the column "version" means something else in the table than the INSERT's
+// client believes: see session/table_view.go.
+//
+// A publisher remembers a table's definition across sessions, so only the statement itself reveals that belief. The
+// publisher sets shared_stream_id, and asks for the entry's ids with RETURNING. That list includes version if and
+// only if the publisher believes that the table has a key.
 func checkPublishedVersion(s *session.Session, desc state.Desc, stmt sql.Statement) error {
 	insert, ok := stmt.(*sql.Insert)
 	if !ok || insert.Returning == nil || !session.VersionMayChange(s, desc.Schema) || s.Settings().Get("shared_stream_id") == "" {

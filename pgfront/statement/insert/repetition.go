@@ -13,14 +13,14 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// repetitionCheck serves the setting strict, with which a client says that it repeats appends by itself. It refuses a row
-// whose ON CONFLICT could not recognize a repetition, since the client would then store the row twice.
+// repetitionCheck implements the setting strict, by which a client declares that it retries appends automatically. It
+// refuses a row if ON CONFLICT could not recognize a retry of it, because the client would then store the row twice.
 type repetitionCheck struct {
 	plan     *Plan
 	arbiters [][]int // see Plan.arbiters
 
 	needsIdentity bool // only an entry_id or a version can make ON CONFLICT skip a row
-	changes       bool // a row is recognized by a value that differs in each attempt
+	changes       bool // ON CONFLICT compares a value that differs in each attempt, such as now()
 	mayBeRenamed  bool // checkName has not yet ruled out that another stream has had the name
 }
 
@@ -57,7 +57,8 @@ func (c *repetitionCheck) checkRow(row []query.Value, isDefault []bool) error {
 	return c.checkName()
 }
 
-// spoilsArbiters reports whether each of the arbiters has a place that differs from one attempt to the next.
+// spoilsArbiters reports whether every arbiter key has a column whose value differs between attempts, so that no key
+// can detect a retry.
 func (c *repetitionCheck) spoilsArbiters(differs func(place int) bool) bool {
 	return !slices.ContainsFunc(c.arbiters, func(places []int) bool { return !slices.ContainsFunc(places, differs) })
 }

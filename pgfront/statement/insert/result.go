@@ -50,7 +50,8 @@ func (p *Plan) planReturning(planner *query.Planner) (err error) {
 	return nil
 }
 
-// assignedColumns are those that only the append decides. A claim knows its ids, and may have to revise only its term.
+// assignedColumns returns the columns whose values are final only after the append. For a claimed stream that is just
+// the term, because the claim knows its ids in advance.
 func (p *Plan) assignedColumns() []int {
 	if !p.desc.Shared {
 		return []int{reading.TermColumn}
@@ -102,7 +103,8 @@ func inserted(rows int) *session.Result {
 	return &session.Result{Tag: session.CountedTag(session.InsertTag, int64(rows))}
 }
 
-// result is what the client is told. Outside of a transaction block that waits for the append, in a reply.
+// result returns the statement's result. Outside a transaction block, the result is held in a reply until the append
+// has succeeded.
 func (in *insertion) result(ctx context.Context, args []query.Value) (*session.Result, error) {
 	p, s := in.plan, in.plan.session
 	payloads := in.group.RowsFrom(in.start)
@@ -131,7 +133,7 @@ func (p *Plan) RowOf(e session.EntryRow, data []byte) ([]query.Value, error) {
 // evaluator is the method of RETURNING that evaluates all its targets, or only the early ones.
 type evaluator func(ctx context.Context, args, row []query.Value) ([]query.Value, error)
 
-// evalReturning evaluates RETURNING at the INSERT, for rows that begin with e.
+// evalReturning evaluates RETURNING while the INSERT runs. e holds the system columns of the first row.
 func (p *Plan) evalReturning(ctx context.Context, eval evaluator, args []query.Value, payloads [][]byte, e session.EntryRow) ([][]query.Value, error) {
 	rows := make([][]query.Value, len(payloads))
 	for i, data := range payloads {

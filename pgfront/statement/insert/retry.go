@@ -11,9 +11,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// repeats checks that a row with the entry_id of an entry that exists has its
-// data too: then the client has sent it before, and it is passed over. Else the
-// entry is another writer's, and what the client sent before is lost.
+// repeats checks that a row whose entry_id already exists has the same data as that entry. If so, the client has sent
+// the row before, and it is skipped. If not, the entry is another writer's, and the client's earlier attempt was
+// lost.
 func (in *insertion) repeats(ctx context.Context, id replication.EntryID, data []byte, given rowformat.Set) error {
 	g, s := in.group, in.plan.session
 	if id < g.First() && id < in.trimmedTo {

@@ -19,7 +19,7 @@ import (
 
 // sharedInsert has the fields of a Plan that only a shared stream needs.
 type sharedInsert struct {
-	stream     *session.SharedStream // of the last run; nil before the first
+	stream     *session.SharedStream // the stream as of the last run; nil before the first
 	onConflict sequencer.OnConflict
 	hasTarget  bool
 
@@ -68,7 +68,7 @@ func (p *Plan) IsLike(other *Plan) bool {
 	return p.desc.ID == other.desc.ID && p.desc.Schema == other.desc.Schema && p.onConflict == other.onConflict
 }
 
-// openShared makes the transaction's group one for the plan's stream.
+// openShared prepares the transaction's group for the plan's shared stream.
 func (p *Plan) openShared() (err error) {
 	s := p.session
 	if (s.Tx().Block() || session.IsNew(&p.desc)) && p.showsEntry {
@@ -78,7 +78,8 @@ func (p *Plan) openShared() (err error) {
 	return err
 }
 
-// runSkipped is Run for a transaction that appends to another stream, so that ON CONFLICT has to skip all rows.
+// runSkipped is Run in a transaction that already appends to another stream. It succeeds only if ON CONFLICT skips
+// all rows.
 func (p *Plan) runSkipped(ctx context.Context, args []query.Value) (*session.Result, error) {
 	shared := p.session.Shared()
 	spare, err := shared.OpenSpare(&p.desc)
@@ -132,7 +133,7 @@ func (in *insertion) deferReturning(ctx context.Context, args []query.Value) (_ 
 	return p.session.DeferredResult(p, in.start, early, p.returning.Defer(args)), nil
 }
 
-// BufferedResult is the result of a statement that shows nothing that the sequencer assigns to its rows.
+// BufferedResult returns the result of a statement whose RETURNING needs no value that the sequencer assigns.
 func (p *Plan) BufferedResult(ctx context.Context, args []query.Value, payloads [][]byte) (*session.Result, error) {
 	if p.returning == nil {
 		return inserted(len(payloads)), nil

@@ -6,13 +6,14 @@ import (
 	"github.com/walle-log/walle/query"
 )
 
-// The usual append is a prepared INSERT that runs again and again under one claim. With a statement for each of hundreds
-// of streams, it costs mainly the memory that it touches. This file lets it touch little.
+// The most common append is a prepared INSERT that runs repeatedly under one claim. If a session has such a statement
+// for each of hundreds of streams, the main cost is cache misses. This file is a fast path that touches little
+// memory.
 
 // keptClaim is the claim that a plan has last appended with.
 type keptClaim struct {
 	claim *session.Claim
-	desc  *state.Desc // the claim's at that time, which has the plan's name
+	desc  *state.Desc // the claim's Desc at that time, whose name matched the plan's
 }
 
 // current returns the claim if session.Claims.ForAppend would do so without further work; otherwise nil.

@@ -14,8 +14,9 @@ import (
 
 // givenVersions is what an INSERT says of the versions that its rows must get.
 //
-// ORMs send null for a field that the program has not set, so a null that the client has sent means DEFAULT. But a null
-// that SQL has computed is a mistake. With max(version) + 1 of a new key, two rivals would both append unchecked.
+// ORMs send null for a field that the program has not set, so a null that the client has sent means DEFAULT. But a
+// null that SQL has computed is a mistake. For example, max(version) + 1 is null for a new key, so two competing
+// writers would both append without a version check.
 type givenVersions struct {
 	index int // among the values of a row; -1 if the statement has no version
 	// computed says for each row of VALUES whether SQL computes its version. For a query, one element stands for all rows.

@@ -10,9 +10,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Cache keeps what Parse made of the texts that were used lately, so that a
-// statement that is sent again costs a look-up. Errors and passwords are not kept. It is safe
-// for use by many goroutines.
+// Cache holds the parsed statements of recently used texts, so that a statement that is sent again costs only a
+// look-up. Errors and statements with secrets are not cached. A Cache is safe for concurrent use.
 type Cache struct {
 	limits  CacheLimits
 	grammar []Syntax
@@ -30,13 +29,13 @@ type CacheLimits struct {
 	Bytes   int // estimated bytes of the texts and their statements
 }
 
-// cached is an entry. Only used changes, without the lock: a look-up marks the
-// entry, and the hand, which takes the mark away as it passes, drops the first
-// entry that is found without one.
+// cached is a cache entry. Eviction uses the CLOCK algorithm: a look-up sets used, and the clock hand clears it in
+// passing. The hand evicts the first entry whose flag is already clear. used is the only field that changes without
+// the lock.
 type cached struct {
 	key        cacheKey
-	statements []Statement // of a query
-	template   *template   // of a shape
+	statements []Statement // set if the key is a query
+	template   *template   // set if the key is a shape
 	index      int         // in ring
 	used       atomic.Bool
 }
@@ -52,10 +51,10 @@ func NewCache(limits CacheLimits, grammar ...Syntax) *Cache {
 	return &Cache{limits: limits, grammar: grammar, byText: make(map[cacheKey]*cached)}
 }
 
-// Parse is Parse, remembered.
+// Parse is like the function Parse, but caches the result.
 func (c *Cache) Parse(query string) ([]Statement, error) { return c.ParseAdmitted(query, nil) }
 
-// ParseAdmitted is Parse that asks admit for its memory.
+// ParseAdmitted is like Parse, but calls admit before each step that needs memory.
 func (c *Cache) ParseAdmitted(query string, admit Admit) ([]Statement, error) {
 	if e := c.find(cacheKey{text: query}); e != nil {
 		return e.statements, nil
@@ -140,7 +139,7 @@ func (c *Cache) keep(e *cached) {
 	c.bytes += size
 }
 
-// victim turns the hand to an entry that was not used since its last visit.
+// victim advances the clock hand to an entry that was not used since the hand last passed it, and returns that entry.
 func (c *Cache) victim() *cached {
 	for {
 		c.hand = (c.hand + 1) % len(c.ring)
@@ -150,7 +149,7 @@ func (c *Cache) victim() *cached {
 	}
 }
 
-// drop puts the last entry of the ring in the place of one that goes.
+// drop removes e, and moves the ring's last entry into its slot.
 func (c *Cache) drop(e *cached) {
 	last := len(c.ring) - 1
 	c.ring[e.index] = c.ring[last]
@@ -161,6 +160,6 @@ func (c *Cache) drop(e *cached) {
 	c.bytes -= sizeOf(e.key.text)
 }
 
-// sizeOf estimates what a text takes with its statements: the trees of the
-// statements that clients send take 50 to 90 bytes for each of the text.
+// sizeOf estimates the memory of a text and its statements. The trees of typical statements take 50 to 90 bytes for
+// each byte of text.
 func sizeOf(query string) int { return 512 + 64*len(query) }

@@ -15,7 +15,7 @@ type ColumnDef struct {
 	Type        *pg_query.TypeName
 	NotNull     bool
 	Nullable    bool           // it says NULL
-	Collated    bool           // it has COLLATE, with the order that all texts have
+	Collated    bool           // it has a COLLATE clause, which names the one order that WALLE supports
 	Default     *pg_query.Node // nil if there is none
 	Counter     *CounterDef    // likewise
 	IfNotExists bool           // of ADD COLUMN
@@ -46,8 +46,8 @@ func (p *Parser) columnDefs(s *CreateStream) {
 	}
 }
 
-// asTableStatement has PostgreSQL's parser read the tokens before end as the rest of a statement about a table.
-// They keep their places, as in parseExpression.
+// asTableStatement parses the tokens before index end with PostgreSQL's parser, as if they followed beginning, such
+// as "CREATE TABLE t". The tokens keep their offsets, as in parseExpression.
 func (p *Parser) asTableStatement(beginning string, end int) *pg_query.Node {
 	tokens := p.tokens[p.next:end]
 	p.next = end
@@ -158,7 +158,7 @@ func (p *Parser) refuseConstraint(c *pg_query.Constraint) {
 	p.refuse(what, hint, c.GetLocation())
 }
 
-// refuse fails with something that only PostgreSQL's tables can have.
+// refuse fails the parse because of a feature of PostgreSQL's tables that streams lack.
 func (p *Parser) refuse(what, hint string, location int32) {
 	err := pgerror.Newf(pgerrcode.FeatureNotSupported, "%s is not supported for streams", what)
 	if p.table {

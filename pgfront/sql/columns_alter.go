@@ -5,8 +5,8 @@ import pg_query "github.com/pganalyze/pg_query_go/v5"
 // ColumnVerb says what a ColumnAction does.
 type ColumnVerb uint8
 
-// The verbs are in the order in which PostgreSQL carries out the actions of one statement. It does not tell the first
-// four apart.
+// The verbs are listed in the order in which PostgreSQL carries out the actions of one statement. The first four
+// share one pass.
 const (
 	DropColumn ColumnVerb = iota
 	DropCheck
@@ -32,7 +32,7 @@ type ColumnAction struct {
 	Using    *pg_query.TypeName // of SetType: the type in USING name::type, or nil
 }
 
-// Pass returns when an action is carried out: the lowest first.
+// Pass returns the pass in which an action is carried out. Lower passes run first.
 func (a ColumnAction) Pass() int { return int(max(a.Verb, DropDefault)) }
 
 // Tightens reports whether an action adds a key or NOT NULL, which the existing rows may violate.
@@ -64,7 +64,7 @@ func (p *Parser) columnActions() AlterAction {
 	return all
 }
 
-// columnAction also returns the keys that a new column declares.
+// columnAction converts one action of ALTER TABLE. It also returns the keys that a new column declares.
 func (p *Parser) columnAction(cmd *pg_query.AlterTableCmd, at int32) (a ColumnAction, keys []UniqueKey) {
 	a.Name = cmd.GetName()
 	switch def := cmd.GetDef().GetColumnDef(); cmd.GetSubtype() {

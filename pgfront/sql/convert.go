@@ -76,8 +76,8 @@ func (p piece) convert(node *pg_query.Node) (Statement, *pgerror.Error) {
 	return p.unsupported(src), nil
 }
 
-// sub converts the statement within this one. A stream verb is only a blank in
-// the tree; its own text says what it is.
+// sub converts the statement nested in this one. If that is one of WALLE's own statements, the tree has only a
+// placeholder for it, so its text is parsed separately.
 func (p piece) sub(node *pg_query.Node) (Statement, *pgerror.Error) {
 	inner, ok := p.inner()
 	if !ok {

@@ -9,8 +9,8 @@ import (
 // maxNameParts bounds a dotted name.
 const maxNameParts = 256
 
-// checkCopies refuses the two forms for which the memory of PostgreSQL's parser does not follow from the length of the
-// text. That memory is outside the heap, so no account of the node sees it.
+// checkCopies refuses the two constructs for which PostgreSQL's parser needs memory out of proportion to the text's
+// length. That memory is outside Go's heap, so the node's accounting would not see it.
 func (p piece) checkCopies() *pgerror.Error {
 	dots, updates := 0, false
 	for i, t := range p.tokens {
@@ -32,12 +32,13 @@ func (p piece) checkCopies() *pgerror.Error {
 	return nil
 }
 
-// checkAssignments bounds UPDATE … SET (a, b) = source. Its tree has a copy of the source for each column, and the
-// source may contain another UPDATE. The check takes the whole statement for the source.
+// checkAssignments limits UPDATE … SET (a, b) = source. The tree has a copy of the source for each column, and the
+// source may contain another UPDATE. To be safe, the check assumes that the source is as large as the whole
+// statement.
 func (p piece) checkAssignments() *pgerror.Error {
 	most := min(maxTokens/len(p.tokens), MaxQuery/int(p.after.end-p.base))
 	copies, sets := 1, false
-	var columns []int // of each open bracket
+	var columns []int // the number of columns in each open bracket
 	for i, t := range p.tokens {
 		top := len(columns) - 1
 		switch {

@@ -6,8 +6,8 @@ import (
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 )
 
-// noticesDraws reports whether an expression could tell when a counter was drawn from: it moves a counter itself, or has
-// a subquery, which may see the numbers of other sessions.
+// noticesDraws reports whether an expression could observe when numbers were drawn from a counter. It could if it
+// moves a counter itself, or if it has a subquery, which may see the numbers of other sessions.
 func noticesDraws(e *pg_query.Node) bool {
 	for range nodesOf[*pg_query.SubLink](e) {
 		return true
@@ -30,5 +30,5 @@ func (s *Insert) NoticesDraws() bool {
 		(s.Returning != nil && slices.ContainsFunc(s.Returning.Targets, noticesDraws))
 }
 
-// NoticesDraws is as for Insert, about the arguments.
+// NoticesDraws reports whether an argument has a subquery, or calls nextval() or setval().
 func (s *Execute) NoticesDraws() bool { return valuesNoticeDraws(s.Args) }

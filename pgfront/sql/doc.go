@@ -19,12 +19,10 @@
 //	         parseOwn, or parseSQL and convert
 //	values   []Statement
 //
-// An expression within a stream verb (TRIM STREAM s TO $1 - 10) is SQL again. It
-// is given to PostgreSQL's parser behind blanks that put it at its place in the
-// statement, and a TAIL STREAM within COPY, EXPLAIN, PREPARE or DECLARE is
-// hidden from PostgreSQL's parser behind an empty SELECT of the same length: so
-// every location in a tree is a byte of the statement, and Position makes of it
-// what the client is told.
+// An expression within a stream verb (TRIM STREAM s TO $1 - 10) is SQL again. It is passed to PostgreSQL's parser
+// with leading blanks, so that it keeps its offset in the statement. Likewise, a TAIL STREAM within COPY, EXPLAIN,
+// PREPARE or DECLARE is replaced by an empty SELECT of the same length. So every location in a tree is a byte offset
+// in the statement, and Position converts it to the position that the client is told.
 //
 // Most rows of a long VALUES are read here and not by PostgreSQL's parser, which takes much longer for them: see
 // rows.go. A SELECT that differs from an earlier one only in its integers is not parsed at all: see shape.go.
@@ -40,7 +38,8 @@
 //
 // # Where to start
 //
-// statement.go has the values, testdata/parse shows them with their texts,
-// parse.go is the way from one to the other. A session calls Cache.Parse for
-// the simple protocol, and Cache.ParseOne for the extended one.
+// statement.go has the values, testdata/parse shows them with their texts, and parse.go turns texts into values. A
+// session calls Cache.Parse for the simple protocol, and Cache.ParseOne for the extended one.
+//
+// To test it: go test ./pgfront/sql
 package sql

@@ -9,7 +9,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Err is what running the statement comes to.
+// Err returns the error with which the statement fails when it is run.
 func (u *Unsupported) Err() *pgerror.Error {
 	return &pgerror.Error{
 		Code:     pgerrcode.FeatureNotSupported,
@@ -21,8 +21,7 @@ func (u *Unsupported) Err() *pgerror.Error {
 
 func (s *scanned) position(t token) int { return position(s.query, int(t.start)) }
 
-// errSyntax is PostgreSQL's complaint about a token that nothing can begin or
-// go on with.
+// errSyntax returns PostgreSQL's syntax error for an unexpected token.
 func (s *scanned) errSyntax(t token) *pgerror.Error {
 	err := &pgerror.Error{Code: pgerrcode.SyntaxError, Position: s.position(t)}
 	switch t.kind {
@@ -44,7 +43,7 @@ func (s *scanned) errNoParam(t token) *pgerror.Error {
 	}
 }
 
-// errJunk is about a letter right behind a number or parameter.
+// errJunk returns the error for a letter directly after a number or parameter.
 func (s *scanned) errJunk(t token, what string) *pgerror.Error {
 	end := int(t.end)
 	for end < len(s.query) && isIdent(s.query[end]) {
@@ -57,7 +56,7 @@ func (s *scanned) errJunk(t token, what string) *pgerror.Error {
 	}
 }
 
-// errConflict is about an option that is given twice.
+// errConflict returns the error for an option that is given twice.
 func (p piece) errConflict(location int32) *pgerror.Error {
 	return &pgerror.Error{
 		Code:     pgerrcode.SyntaxError,
@@ -69,8 +68,8 @@ func (p piece) errConflict(location int32) *pgerror.Error {
 // maxQuoted bounds how much of a query an error message repeats.
 const maxQuoted = 1000
 
-// clip shortens a text for a message. It leaves whole characters, which
-// PostgreSQL's scanner does not: it takes 0é for a number and half a letter.
+// clip shortens a text for an error message, and removes partial characters. PostgreSQL's scanner can produce those:
+// it reads 0é as a number followed by half a character.
 func clip(text string) string {
 	if len(text) <= maxQuoted {
 		return strings.ToValidUTF8(text, "")
@@ -78,7 +77,7 @@ func clip(text string) string {
 	return strings.ToValidUTF8(text[:maxQuoted], "") + "…"
 }
 
-// Located gives an error of the planner its place in the whole query.
+// Located converts the position in a planner's error to a position in the whole query.
 func Located(stmt Statement, err error) error {
 	told, ok := err.(*pgerror.Error)
 	if !ok || told.Position == 0 {

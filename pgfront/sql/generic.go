@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// Generic is a query with parameters in the place of the literals that a driver has probably written into it. The
-// queries of one statement of a program then have the same Text, and can share a plan.
+// Generic is a query with parameters in the place of the literals that a driver has probably written into it. All
+// queries that come from the same statement in a program then have the same Text, and can share a plan.
 //
-// A parameter does not always mean what a literal does: ORDER BY 1, date '2026-01-01', tail('s'). So only these literals
-// are replaced, of which a string may have a cast:
+// A parameter does not always mean what a literal does: ORDER BY 1, date '2026-01-01', tail('s'). So only literals in
+// the following places are replaced. A string literal may have a cast.
 //
 //	INSERT … VALUES (literal, …), …
 //	SELECT … WHERE … name <comparison> literal … BETWEEN literal AND literal …
@@ -18,7 +18,7 @@ import (
 // A query with OR or a subquery keeps all its literals, because the planner may do better if it knows them.
 type Generic struct {
 	Text     string
-	Literals []Literal // of $1, $2 …
+	Literals []Literal // the values of $1, $2 …
 	original Source
 }
 
@@ -64,8 +64,8 @@ func MaybeGeneric(query string) (g Generic, ok bool) {
 	return Generic{Text: b.generic.String(), Literals: b.literals, original: original}, true
 }
 
-// AsWritten returns the statement that was parsed from g.Text, with the text of the original query, for those who watch
-// the session. It is not for planning, since its locations are those of g.Text.
+// AsWritten returns a copy of parsed, the statement parsed from g.Text, that shows the original query's text. It is
+// for monitoring views. Do not plan it, since its locations refer to g.Text.
 func (g *Generic) AsWritten(parsed Statement) Statement {
 	g.original.fingerprint = parsed.Fingerprint()
 	if s, ok := parsed.(*Select); ok {
@@ -80,7 +80,7 @@ func (g *Generic) AsWritten(parsed Statement) Statement {
 type generalizer struct {
 	piece
 	generic  strings.Builder
-	copied   int32 // the bytes of the query that generic stands for
+	copied   int32 // how many bytes of the query have been copied to generic
 	literals []Literal
 }
 

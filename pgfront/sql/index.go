@@ -103,8 +103,8 @@ func unsupportedInIndex(n *pg_query.IndexStmt) (what, hint string) {
 	return "", ""
 }
 
-// hasOwnOrder reports whether a column of an index has a collation or an operator class. The classes that compare
-// bytes do not count, since every index does that.
+// hasOwnOrder reports whether an index column specifies a collation or an operator class. Classes that compare bytes
+// do not count, since that is what every index does anyway.
 func hasOwnOrder(param *pg_query.Node) bool {
 	elem := param.GetIndexElem()
 	if class := elem.GetOpclass(); class != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/walle-log/walle/query/syntax"
 )
 
-// insert reads INSERT. What it cannot say in its own terms is a row of
-// expressions, or a Query; what streams cannot do is Unsupported.
+// insert converts an INSERT. A plain VALUES list becomes Rows, and any other source becomes a Query. A form that
+// streams do not support becomes an Unsupported.
 func (p piece) insert(src Source, n *pg_query.InsertStmt) (Statement, *pgerror.Error) {
 	if hint := insertHint(n); hint != "" {
 		return &Unsupported{Source: src, What: "this form of INSERT", Hint: hint}, nil
@@ -43,7 +43,7 @@ func (p piece) insert(src Source, n *pg_query.InsertStmt) (Statement, *pgerror.E
 	return s, p.rows(s, n)
 }
 
-// insertHint says what is wrong with an INSERT that a stream has no answer to.
+// insertHint returns the hint for an INSERT that streams do not support, or "" if it is supported.
 func insertHint(n *pg_query.InsertStmt) string {
 	conflict := n.GetOnConflictClause()
 	switch {
@@ -71,7 +71,7 @@ func insertHint(n *pg_query.InsertStmt) string {
 	return ""
 }
 
-// writesData tells of INSERT and its like in a WITH.
+// writesData reports whether a WITH clause contains INSERT or another statement that is not a query.
 func writesData(with *pg_query.WithClause) bool {
 	for _, cte := range with.GetCtes() {
 		if cte.GetCommonTableExpr().GetCtequery().GetSelectStmt() == nil {
@@ -89,9 +89,8 @@ func returningReadsWith(n *pg_query.InsertStmt) bool {
 	})
 }
 
-// relation is the name that a statement of PostgreSQL's grammar writes to or
-// copies from. PostgreSQL's parser has cut it to 63 bytes already, so its length
-// is that of its tokens.
+// relation returns the name of the relation that a statement writes to or copies from. PostgreSQL's parser has
+// already truncated the name to 63 bytes, so its length is checked on the original tokens.
 func (p piece) relation(r *pg_query.RangeVar) (Name, *pgerror.Error) {
 	n := Name{
 		Database: r.GetCatalogname(),
@@ -112,7 +111,7 @@ func (p piece) relation(r *pg_query.RangeVar) (Name, *pgerror.Error) {
 	return n, nil
 }
 
-// rows takes over a plain list of VALUES; any other source of rows is a query.
+// rows sets s.Rows for a plain VALUES list, and s.Query for any other source of rows.
 func (p piece) rows(s *Insert, n *pg_query.InsertStmt) *pgerror.Error {
 	query := n.GetSelectStmt().GetSelectStmt()
 	if query == nil {
@@ -138,8 +137,8 @@ func (p piece) rows(s *Insert, n *pg_query.InsertStmt) *pgerror.Error {
 	return nil
 }
 
-// errRagged is about the first row that is not as long as the one before it. No
-// row is empty in PostgreSQL's grammar.
+// errRagged returns the error for a row of VALUES whose length differs from the previous row's. PostgreSQL's grammar
+// has no empty rows, so row[0] exists.
 func (p piece) errRagged(row []Value) *pgerror.Error {
 	return &pgerror.Error{
 		Code:     pgerrcode.SyntaxError,
@@ -154,8 +153,8 @@ func isPlainValues(q *pg_query.SelectStmt) bool {
 		q.GetLimitOffset() == nil && q.GetWithClause() == nil && q.GetLockingClause() == nil
 }
 
-// addWith moves the WITH in front of INSERT into its query, which is the same
-// thing unless the query has one too.
+// addWith moves a WITH clause from before INSERT into the INSERT's query. The meaning is the same, unless the query
+// has its own WITH.
 func (p piece) addWith(query *pg_query.SelectStmt, with *pg_query.WithClause) *pgerror.Error {
 	if with == nil {
 		return nil

@@ -9,25 +9,23 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// The parser for SQL is C in our process: a stack that overflows in it is the
-// death of the node, and not an error. It recurses once for each level of the
-// tree, so the depth of the tree is bounded here, before it is called. Measured
-// on pg_query 5.1, a level costs at most 345 bytes of C stack in a chain
-// (1+1+…, a::t::t…, JOIN … JOIN) and 1.2 kB in a subselect. The limits below
-// keep any text under 2.5 MiB, and a thread has at least 4 MiB: see CheckStack.
+// The SQL parser is C code in our process, so a stack overflow in it would crash the node. The parser recurses once
+// for each level of the tree, so these limits bound the tree's depth before the parser is called.
+//
+// Measured on pg_query 5.1, a level costs at most 345 bytes of C stack in a chain (1+1+…, a::t::t…, JOIN … JOIN), and
+// 1.2 kB in a subselect. With these limits no text needs more than 2.5 MiB, and a thread has at least 4 MiB: see
+// CheckStack.
 const (
 	// MaxQuery is the longest query, in bytes.
 	MaxQuery = 16 << 20
 	// maxTokens bounds the memory of a tree: a token costs about 125 bytes
 	// while it is parsed, and 90 afterwards.
 	maxTokens = 1_000_000
-	// maxWeight bounds the depth of a tree by the number of tokens that can
-	// have to do with each other; see weigh.
+	// maxWeight bounds the depth of a tree, by limiting how many tokens can lie on one branch of it: see weigh.
 	maxWeight = 10_000
 	// maxNesting bounds nested brackets.
 	maxNesting = 500
-	// maxEffort bounds what a text can cost PostgreSQL's scanner beyond twice
-	// its length, in bytes that are read once more.
+	// maxEffort limits how many bytes PostgreSQL's scanner may have to reread, beyond twice the length of the text.
 	maxEffort = 4 << 20
 	// maxParam is the highest $n that a Bind message has room for.
 	maxParam = 65535
@@ -46,7 +44,7 @@ func checkText(query string) *pgerror.Error {
 	return nil
 }
 
-// ErrTooLong is about a query that is longer than MaxQuery.
+// ErrTooLong returns the error for a query that is longer than MaxQuery.
 func ErrTooLong(bytes int) *pgerror.Error {
 	return &pgerror.Error{
 		Code:    pgerrcode.ProgramLimitExceeded,
@@ -56,17 +54,17 @@ func ErrTooLong(bytes int) *pgerror.Error {
 	}
 }
 
-// badEncoding tells a broken byte from a U+FFFD that was really sent.
+// badEncoding reports whether s starts with an invalid byte, as opposed to a real U+FFFD character.
 func badEncoding(s string) bool {
 	_, size := utf8.DecodeRuneInString(s)
 	return size == 1
 }
 
-// errBadEncoding names the bytes of the character that s fails to begin with.
+// errBadEncoding returns the error for invalid UTF-8 at the start of s. It lists the offending bytes.
 func errBadEncoding(s string) *pgerror.Error {
 	size := 1
 	switch c := s[0]; {
-	case c >= 0xf8: // begins nothing
+	case c >= 0xf8: // not a valid first byte
 	case c >= 0xf0:
 		size = 4
 	case c >= 0xe0:
@@ -101,12 +99,11 @@ type level struct {
 
 func (l *level) weight() int { return l.chain + max(l.longest, l.run) }
 
-// weigh refuses a statement whose tree could be too deep. Its measure is the
-// weight of an element: the tokens between two commas of a list, where a list
-// within it counts as the heaviest of its elements. A list is flat in the tree,
-// and therefore no branch is deeper than the weight of the whole, while VALUES
-// and IN lists of any length weigh as much as one row. The commas of a target
-// list do not make UNION flat: the arms of UNION add up.
+// weigh refuses a statement whose tree could be too deep. It computes a weight that is an upper bound on the depth.
+//
+// The weight of a list element is the number of its tokens, where a nested list counts only as much as its heaviest
+// element. That works because lists are flat in the tree. So a VALUES or IN list of any length weighs as much as one
+// row. The arms of a UNION do nest, however, so their weights add up despite the commas in their target lists.
 func (s *scanned) weigh(tokens []token) *pgerror.Error {
 	levels := make([]level, 1, 16)
 	prefix := false
@@ -142,8 +139,8 @@ func (s *scanned) isSetOperation(t token) bool {
 	return s.isWord(t, "union") || s.isWord(t, "intersect") || s.isWord(t, "except")
 }
 
-// levelsOf is what a token weighs: 2 when it can make a level of the tree with
-// no second token's help, which every other level needs.
+// levelsOf returns the weight of a token. Most levels of a tree take at least two tokens, each of weight 1. A token
+// that can form a level by itself, such as NOT, weighs 2.
 func (s *scanned) levelsOf(t token, afterPrefix bool) int {
 	switch {
 	case t.kind == tokenOperator && afterPrefix,

@@ -14,8 +14,8 @@ import (
 // The parser hashes that form while it has the tokens, so a statement whose tree or plan is cached costs nothing more.
 // The text is made only when it is needed.
 
-// Fingerprint is equal for statements with the same normal form, whatever their white space and the case of their words.
-// It is the same on all nodes.
+// Fingerprint returns a hash of the statement's normal form, which ignores white space and letter case. It is the
+// same on all nodes.
 func (s *Source) Fingerprint() uint64 { return s.fingerprint }
 
 // maxNormalized is about how many bytes of the normal form Normalized returns.
@@ -134,8 +134,8 @@ func (p piece) expectsOperand(i int) bool {
 		p.isOneOf(i, "select", "between", "and", "then", "else", "to")
 }
 
-// repetitions returns the range of tokens after the first item of the list that the word at i begins. It is empty if
-// there is no such list.
+// repetitions returns the range of tokens after the first item of a list. The word at index i introduces the list.
+// The range is empty if no list starts there.
 func (p piece) repetitions(i int) (from, to int) {
 	switch {
 	case !p.at(i+1, '(') && !p.at(i+1, '['):

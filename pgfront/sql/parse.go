@@ -10,18 +10,19 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Parse reads every statement of a query. The statements between semicolons
-// that have no token are left out, so that an empty query has none. An error is
-// always an *pgerror.Error, and then no statement of the query is to be run.
-// grammar has the statements that there are beside SQL and the stream verbs.
+// Parse parses all statements of a query. It omits empty statements, so an empty query yields none. An error is
+// always a *pgerror.Error, and means that none of the statements may be run. grammar lists additional statements,
+// beyond SQL and the stream verbs.
 func Parse(query string, grammar ...Syntax) ([]Statement, error) {
 	return parseAdmitted(query, grammar, nil)
 }
 
-// Admit is asked before each step of the parser that takes about so many bytes. Its error ends the parsing.
+// Admit is called before each parsing step, with an estimate of the bytes that the step needs. If it returns an
+// error, parsing stops.
 type Admit func(bytes int64) error
 
-// What a statement takes, and each token that PostgreSQL's parser reads, with the copies of its tree in C.
+// These estimate the parser's memory for each statement, and for each token that PostgreSQL's parser reads. They
+// include the copies of the tree in C.
 const bytesPerStatement, bytesPerToken = 2 << 10, 460
 
 // ask asks Admit, if there is one.
@@ -69,8 +70,8 @@ func parse(query string, grammar []Syntax, admit Admit) ([]Statement, error) {
 	return statements, nil
 }
 
-// piece is the part of a query that is one statement, or a statement within
-// one: EXPLAIN's, say.
+// piece is the part of a query that forms one statement. It may also be a nested statement, such as the one after
+// EXPLAIN.
 type piece struct {
 	*scanned
 	tokens []token // without the semicolon
@@ -78,8 +79,8 @@ type piece struct {
 	base   int32   // byte of the query where the parser begins to read
 }
 
-// cut takes the first statement off the tokens. A semicolon in brackets does
-// not end one: it is an error there, which the parser tells best.
+// cut splits the first statement off the tokens. A semicolon inside brackets does not end a statement. It is a syntax
+// error, which is left to the parser to report.
 func (s *scanned) cut(tokens []token) (p piece, rest []token) {
 	depth := 0
 	for i, t := range tokens {
@@ -125,7 +126,7 @@ func (p piece) parseAny() (Statement, *pgerror.Error) {
 	return p.parseSQL()
 }
 
-// source is what the piece's statement remembers of its text.
+// source returns the Source for the piece's statement.
 func (p piece) source() (Source, *pgerror.Error) {
 	src := Source{
 		query:  p.query,

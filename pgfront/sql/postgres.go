@@ -113,14 +113,15 @@ func (p piece) parseTree(text string) (*pg_query.Node, *pgerror.Error) {
 		return nil, p.errPostgres(text, err)
 	}
 	if len(tree.Stmts) != 1 {
-		// Our scanner found one statement where PostgreSQL's finds several, or
-		// none: nothing that is read by such different rules may be run.
+		// Our scanner found one statement, but PostgreSQL's found several or none. It is not safe to run a text on
+		// which the two disagree.
 		return nil, p.errSyntax(p.tokens[0])
 	}
 	return tree.Stmts[0].Stmt, nil
 }
 
-// tokensIn counts the tokens of the piece that a text for parseTree has, and has not replaced with blanks.
+// tokensIn counts the piece's tokens that are present in text, an argument for parseTree. Tokens that were replaced
+// with blanks do not count.
 func (p piece) tokensIn(text string) (n int) {
 	for _, t := range p.tokens {
 		if at := int(t.start - p.base); at >= 0 && at < len(text) && text[at] != ' ' {
@@ -130,13 +131,13 @@ func (p piece) tokensIn(text string) (n int) {
 	return n
 }
 
-// errPostgres places an error of PostgreSQL's parser in the whole query, and
-// gives it the SQLSTATE that pg_query leaves out. The text that was parsed has
-// the bytes of the query at their places, but blanks may stand for letters.
+// errPostgres converts an error of PostgreSQL's parser. It makes the position relative to the whole query, and adds
+// the SQLSTATE that pg_query omits. text has the same byte offsets as the query, but blanks may have replaced some
+// characters.
 func (p piece) errPostgres(text string, err error) *pgerror.Error {
 	var failed *parser.Error
 	if !errors.As(err, &failed) {
-		// The tree is too deep to be carried over from C: see maxWeight.
+		// The tree is too deep to be converted from C to Go: see maxWeight.
 		return p.errTooHeavy(p.tokens[0])
 	}
 	at := 0
@@ -150,7 +151,7 @@ func (p piece) errPostgres(text string, err error) *pgerror.Error {
 	return &pgerror.Error{Code: code, Message: clip(failed.Message), Hint: hint, Position: at}
 }
 
-// byteOf is the byte of a text at a position, the inverse of position.
+// byteOf converts a 1-based character position in text to a byte offset. It is the inverse of the function position.
 func byteOf(text string, position int) int {
 	for i := range text {
 		position--

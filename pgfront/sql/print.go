@@ -48,9 +48,9 @@ func CutAtColumns(e *pg_query.Node) (texts, columns []string, err error) {
 	return append(texts, text[at:]), columns, nil
 }
 
-// printFaithfully returns a text whose operators have the operands that they have in e. The library's printer leaves out
-// parentheses that are needed, as in (a IS NULL)::int + 1. Its text is kept wherever it is right, because catalogs have
-// stored it, and CREATE OR ALTER recognizes a check, a default or an index by its text.
+// printFaithfully prints e so that the text parses back to the same structure. pg_query's printer omits some
+// necessary parentheses, as in (a IS NULL)::int + 1. Its text is still used whenever it is correct, because catalogs
+// have stored such texts, and CREATE OR ALTER recognizes a check, default or index by its text.
 func printFaithfully(e *pg_query.Node) (string, error) {
 	plain, err := printPlain(e)
 	if err != nil {
@@ -76,8 +76,8 @@ func structureOf(expression string) string {
 	return text
 }
 
-// maxPrintedDepth bounds the messages within each other that the library prints. It unpacks them in C, with about 1 kB
-// of stack for each, and a thread may have only 4 MiB: see CheckStack.
+// maxPrintedDepth limits the nesting of the protobuf messages that pg_query prints. It unpacks them in C, with about
+// 1 kB of stack for each level, and a thread may have only 4 MiB: see CheckStack.
 const maxPrintedDepth = 3400
 
 func printPlain(e *pg_query.Node) (string, error) {

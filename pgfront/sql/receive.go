@@ -89,7 +89,8 @@ func (s *Control) Parse(p *Parser) {
 	}
 }
 
-// clause reads a keyword and its expression, which ends before any of some words. It returns nil without the keyword.
+// clause reads a keyword and the expression after it, which stops before any word in ends. It returns nil if the
+// keyword is absent.
 func (p *Parser) clause(keyword string, ends ...string) *Value {
 	if !p.Maybe(keyword) {
 		return nil

@@ -114,7 +114,7 @@ type RoleOption struct {
 	Roles []Role // of IN ROLE, ROLE and ADMIN
 }
 
-// GrantTarget is the kind of objects of a GRANT, in the words of an error.
+// GrantTarget is the kind of object that a GRANT applies to, as error messages name it.
 type GrantTarget string
 
 const (
@@ -124,7 +124,7 @@ const (
 	GrantTypes     GrantTarget = "type"
 	GrantSchemas   GrantTarget = "schema"
 	GrantDatabases GrantTarget = "database"
-	GrantOthers    GrantTarget = "other" // there are none here
+	GrantOthers    GrantTarget = "other" // a kind of object that WALLE does not have
 )
 
 var grantTargets = map[pg_query.ObjectType]GrantTarget{
@@ -329,8 +329,8 @@ func (p piece) hasPassword() bool {
 	return p.find("password") > 0
 }
 
-// withoutPassword is the text of a piece as others may see it, in logs and catalogs: without any text in quotes after
-// the name of the role.
+// withoutPassword returns the piece's text for logs and catalogs, with every quoted text after the role's name
+// masked.
 func (p piece) withoutPassword() string {
 	var b strings.Builder
 	at := p.tokens[0].start

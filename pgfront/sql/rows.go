@@ -7,11 +7,11 @@ import (
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 )
 
-// PostgreSQL's parser, and the way of its tree from C to Go, take 6 µs for a row of VALUES. So in a long list
-// it reads only the first of the rows that are plain: there are blanks in the place of the others, which are
-// read here and added to the tree. All locations stay as they are.
+// PostgreSQL's parser takes 6 µs for each row of VALUES, including the conversion of its tree from C to Go. So in a
+// long list of plain rows it is given only the first row, with blanks in place of the others. This file parses those
+// rows and adds them to the tree. All locations stay the same.
 
-// manyTokens is how many tokens a statement has if that is worth the search.
+// manyTokens is the number of tokens from which a statement is searched for plain rows.
 const manyTokens = 1000
 
 // plainRows are rows of VALUES that consist of numbers, strings, parameters and nulls.
@@ -138,8 +138,8 @@ func plainString(text string, at int32) *pg_query.Node {
 	return nil
 }
 
-// maybePlainText returns the content of a string between quotes, which are doubled in it. A string that goes on in the
-// next line has other quotes too.
+// maybePlainText returns the content of a simple quoted string, with doubled quotes undone. ok is false for any other
+// kind of string, including one that continues on the next line.
 func maybePlainText(text string) (content string, ok bool) {
 	inner := text[1 : len(text)-1]
 	if text[0] != '\'' || strings.Count(inner, "'") != 2*strings.Count(inner, "''") {

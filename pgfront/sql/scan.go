@@ -6,16 +6,16 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// scanner cuts a query into tokens by PostgreSQL's lexical rules, with
-// standard_conforming_strings on. It decides where statements end, which text
-// is too complex to be given to the parser, and what the stream verbs say; the
-// caller reads what is inside a string or number. Both scanners must
-// agree about where tokens begin and end: a quote that one of them misses would
-// hide a semicolon, or a million parentheses.
+// scanner splits a query into tokens by PostgreSQL's lexical rules, with standard_conforming_strings on. The tokens
+// are used to find where statements end, to refuse texts that are too complex for the parser, and to parse the stream
+// verbs. The scanner does not interpret the content of strings and numbers.
+//
+// This scanner and PostgreSQL's must agree on where tokens begin and end. A quote that one of them missed could hide
+// a semicolon, or a million parentheses.
 type scanner struct {
 	scanned
 	at      int
-	runEnd  int // where the run of operators ends that was met last
+	runEnd  int // the end of the latest run of operator characters
 	effort  int // bytes that such runs cost PostgreSQL's scanner; see readRun
 	allowed int // effort beyond which the text is refused
 }
@@ -39,7 +39,7 @@ func scan(query string, limit int) (*scanned, *pgerror.Error) {
 	}
 }
 
-// peek is the byte n beyond the current one; 0, which no query holds, at the end.
+// peek returns the byte n positions ahead. Past the end it returns 0, which no valid query contains.
 func (s *scanner) peek(n int) byte {
 	if s.at+n >= len(s.query) {
 		return 0
@@ -78,15 +78,15 @@ func (s *scanner) endToken(kind tokenKind, start, n int) token {
 	return token{kind, int32(start), int32(s.at)}
 }
 
-// breakAt makes the rest of the query a token that says what is wrong with it.
+// breakAt turns the rest of the query into a tokenBroken, and records the error message.
 func (s *scanner) breakAt(start int, message string) token {
 	s.broken = message
 	s.at = len(s.query)
 	return token{tokenBroken, int32(start), int32(s.at)}
 }
 
-// skipBlank goes to the next token and returns where it starts, or where the
-// comment starts that has no end.
+// skipBlank skips white space and comments, and returns where the next token starts. If a comment is unterminated, it
+// returns the comment's start and false.
 func (s *scanner) skipBlank() (start int, ok bool) {
 	for s.at < len(s.query) {
 		switch c := s.query[s.at]; {
@@ -111,7 +111,7 @@ func (s *scanner) skipLine() {
 	}
 }
 
-// skipComment passes a comment and those in it: /* a /* b */ c */ is one.
+// skipComment skips a block comment, including nested ones: /* a /* b */ c */ is one comment.
 func (s *scanner) skipComment() bool {
 	depth := 0
 	for s.at < len(s.query) {
@@ -156,7 +156,7 @@ func (s *scanner) word(start int) token {
 	return token{tokenWord, int32(start), int32(s.at)}
 }
 
-// quoting is how a quote can be part of what is quoted.
+// quoting is the set of ways in which a quote character can appear inside a quoted text.
 type quoting uint8
 
 const (
@@ -164,7 +164,7 @@ const (
 	escapes                     // behind a backslash, in E'…' alone
 )
 
-// quoted passes a string or an identifier, whose opening quote is here.
+// quoted scans a string or quoted identifier, starting at its opening quote.
 func (s *scanner) quoted(start int, how quoting) token {
 	quote := s.peek(0)
 	s.at++
@@ -198,9 +198,9 @@ func unterminated(first byte) string {
 	return "unterminated quoted string"
 }
 
-// continued tells whether the string that just ended goes on behind a line
-// break, as 'a'⏎'b' does, and goes there. It goes on by its own rules: in
-// E'a'⏎'b\'c' the second part has an escape.
+// continued reports whether the string that just ended continues after a line break, as in 'a'⏎'b', and if so
+// advances to the continuation. The continuation follows the rules of the first part: in E'a'⏎'b\'c', the backslash
+// is an escape.
 func (s *scanner) continued() bool {
 	newline := false
 	for n := 0; ; n++ {
@@ -216,7 +216,7 @@ func (s *scanner) continued() bool {
 	}
 }
 
-// number takes what can be in a number; whether it is one, its reader says.
+// number scans the characters that can form a number. It leaves checking them to the token's consumer.
 func (s *scanner) number(start int) token {
 	if c := s.peek(1) | 0x20; s.peek(0) == '0' && (c == 'x' || c == 'o' || c == 'b') {
 		s.at += 2
@@ -241,7 +241,7 @@ func (s *scanner) number(start int) token {
 	return token{tokenNumber, int32(start), int32(s.at)}
 }
 
-// digits passes digits, with single underscores between them.
+// digits skips digits, with single underscores between them.
 func (s *scanner) digits(digit func(byte) bool) {
 	for digit(s.peek(0)) || s.peek(0) == '_' && digit(s.peek(1)) {
 		s.at++
@@ -279,9 +279,9 @@ func (s *scanner) dollar(start int) token {
 	return s.endToken(tokenString, start, end+len(tag))
 }
 
-// operator takes the longest operator before a comment. One that ends in + or -
-// loses these unless it has a character that only operators of users have: *-
-// is two, and +-+- four operators, but @- is one.
+// operator scans the longest operator that does not run into a comment. As in PostgreSQL, trailing + and - are split
+// off, unless the operator contains a character that only user-defined operators have. So *- is two operators and
+// +-+- is four, but @- is one.
 func (s *scanner) operator(start int) token {
 	s.readRun()
 	n := 0
@@ -296,10 +296,9 @@ func (s *scanner) operator(start int) token {
 	return s.endToken(tokenOperator, start, n)
 }
 
-// readRun accounts for what PostgreSQL's scanner does at an operator or at the
-// beginning of a comment: it reads all operators that follow without a blank,
-// and gives back those that it does not need. A long run with many beginnings,
-// /*/*/*/* or +-+-+-, would keep it busy for days.
+// readRun adds up the work that PostgreSQL's scanner does at an operator or the start of a comment. That scanner
+// reads the whole run of operator characters, and then backs up to the end of the token. So a long run of short
+// tokens, such as /*/*/*/* or +-+-+-, would keep it busy for days.
 func (s *scanner) readRun() {
 	if s.at >= s.runEnd {
 		s.runEnd = s.at

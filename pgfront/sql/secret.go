@@ -14,13 +14,13 @@ const hidden = "********"
 
 var (
 	wordPassword = regexp.MustCompile(`(?i)password\b`)
-	// setsPassword matches a statement with a password, whether it is correct or not: by its beginning, or by a
-	// string right after the word.
+	// setsPassword matches a statement that contains a password, even if it has a syntax error. It looks for the
+	// statement's keywords, or for a string directly after the word password.
 	setsPassword = regexp.MustCompile(`(?is)\b(create|alter)\b.*\b(user|role|group)\b.*password\b|\bpassword\s*('|e'|u&'|\$\w*\$)`)
 )
 
-// hidePassword takes what may be a password out of an error about a query. Such errors quote the text that is
-// wrong, which may be all up to the end of the query.
+// hidePassword removes a possible password from a syntax error. Such errors quote the offending text, which may
+// extend to the end of the query.
 func hidePassword(query string, err *pgerror.Error) *pgerror.Error {
 	before, quoted, found := strings.Cut(strings.TrimSuffix(err.Message, `"`), `"`)
 	if !found {
@@ -63,8 +63,8 @@ func hideToken(query string, err *pgerror.Error) *pgerror.Error {
 	return &told
 }
 
-// withoutToken is the text of a piece as others may see it; "" if it has no token, or a parameter for it.
-// The CLAIM or RENEW may be inside another statement, such as EXPLAIN.
+// withoutToken returns the piece's text with the claim's token masked. It returns "" if there is no token, or if the
+// token is a parameter. The CLAIM or RENEW may be nested in another statement, such as EXPLAIN.
 func (p piece) withoutToken() string {
 	if inner, ok := p.inner(); !p.takesToken() && !(ok && inner.takesToken()) {
 		return ""
@@ -97,7 +97,8 @@ func (p piece) mayNameToken(t token) bool {
 	return !slices.Contains([]string{"lease", "writer", "reader", "renew", "attempt"}, lower(unquote(p.text(t))))
 }
 
-// isPlain reports whether the token at i tells nothing of a value: it is a parameter, a cast, or a bracket.
+// isPlain reports whether the token at i is safe to show because it reveals no value: a parameter, a cast, or a
+// bracket.
 func (p piece) isPlain(i int) bool {
 	t, isCast := p.tokens[i], func(t token) bool { return strings.Trim(p.text(t), ":") == "" }
 	return t.kind == tokenParam || p.is(t, ')') || isCast(t) || isCast(p.tokens[i-1])
@@ -108,8 +109,8 @@ func MayHaveCredentials(address string) bool {
 	return !strings.HasPrefix(address, "/") && strings.ContainsAny(address, "@?")
 }
 
-// withoutCredentials is the text of an ALTER CLUSTER as others may see it; "" if it has nothing to hide. A URL with
-// credentials is refused, but the audit trail has refused statements too.
+// withoutCredentials returns the text of an ALTER CLUSTER with credentials masked, or "" if there are none. A URL
+// with credentials is refused, but refused statements appear in the audit trail too.
 func (p piece) withoutCredentials() string {
 	if !p.beginsWith([]string{"alter", "cluster"}) {
 		return ""

@@ -15,11 +15,12 @@ import (
 
 const (
 	maxShapeBytes  = 4 << 10
-	maxShapeDigits = 9 // a longer integer may be no int4, and has another node then
+	maxShapeDigits = 9 // a longer integer may not fit int4, and would then be a different kind of node
 )
 
-// shapeOf returns a SELECT with a 1 for each digit of its integers, and these integers. It returns none for
-// other statements. A 0 would not do: it would give 1x2, which is an error, the shape of the number 0x2.
+// shapeOf returns the shape of a SELECT: its text with each digit of its integers replaced by 1. It also returns
+// those integers, or nil for any other statement. The digit cannot be 0, because the invalid text 1x2 would then have
+// the same shape as the number 0x2.
 func shapeOf(query string) (shape string, integers []token) {
 	const verb = "select"
 	text := strings.TrimSpace(query)
@@ -47,12 +48,12 @@ type template struct {
 	integers []token
 
 	mu     sync.Mutex                  // guards what follows
-	model  Select                      // of the first query; it has a tree of its own once values is set
-	values map[int32]*pg_query.Integer // of that tree, by their place in the query; nil until the second query
+	model  Select                      // the first query's statement; it gets its own tree when values is set
+	values map[int32]*pg_query.Integer // the tree's integer nodes by offset in the query; nil until the second query
 }
 
-// maybeFill returns the statement of a query that has t's shape. ok is false if an integer is not in the tree as it
-// was written: the parser computes -1, and chooses a type for float(24).
+// maybeFill returns the statement for a query that has t's shape. ok is false if one of the integers does not appear
+// in the tree as written. For example, the parser folds the sign into -1, and turns float(24) into a type name.
 func (t *template) maybeFill(query string) (s *Select, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

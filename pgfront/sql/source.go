@@ -14,7 +14,7 @@ func (s *Source) Text() string {
 	return s.query[s.offset:s.end]
 }
 
-// Tag is the keywords of an OwnStatement. Other statements have their own method: see tag.go.
+// Tag returns the keywords of an OwnStatement. Other statements override this method: see tag.go.
 func (s *Source) Tag() string { return s.tag }
 
 func (s *Source) setSource(src Source) { *s = src }
@@ -30,8 +30,8 @@ func hasSecret(s Statement) bool {
 // Offset is where Text begins in the query, in bytes.
 func (s *Source) Offset() int { return s.offset }
 
-// Footprint estimates how many bytes the statement takes in memory, with its tree and a plan. It keeps the whole
-// query alive that it was part of.
+// Footprint estimates the memory of the statement, with its tree and a plan. That includes the whole query text,
+// which the statement keeps alive.
 func (s *Source) Footprint() int64 {
 	const fixed, perToken, copies = 2 << 10, 160, 2
 	return int64(fixed + len(s.query) + copies*(s.end-s.offset) + perToken*s.tokens)
@@ -46,8 +46,8 @@ func OwnFootprint(s Statement) int64 { return s.Footprint() - int64(len(s.WholeT
 // Params is the highest n of the $n in the statement.
 func (s *Source) Params() int { return s.params }
 
-// Position is the 1-based character of the query at a location, which counts
-// bytes from where the parser began to read; 0 when the location is not known.
+// Position converts a location, a byte offset from where the parser started, to a 1-based character position in the
+// query. It returns 0 for an unknown location.
 func (s *Source) Position(location int32) int {
 	at := s.base + int(location)
 	if location < 0 || at > len(s.query) {

@@ -6,8 +6,8 @@ type Lexeme struct {
 	Bare       bool // it is not in quotes
 }
 
-// Split returns the tokens of each statement of a script, without the semicolons. It does not parse them. A quote or a
-// comment without an end is the last token, so Parse reports it when it is given that statement.
+// Split returns the tokens of each statement of a script, without the semicolons. It does not parse them. An
+// unterminated quote or comment becomes the last token, and Parse reports the error later.
 func Split(script string) (statements [][]Lexeme, err error) {
 	s, refusal := scan(script, len(script))
 	if refusal != nil {

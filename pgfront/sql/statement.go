@@ -2,9 +2,8 @@ package sql
 
 import pg_query "github.com/pganalyze/pg_query_go/v5"
 
-// Statement is one parsed statement. Its dynamic type, a pointer to a struct that
-// embeds a Source, says which. Statements are never changed once they
-// are made, so they are shared between sessions and kept in a Cache.
+// Statement is one parsed statement. Its dynamic type, a pointer to a struct that embeds a Source, identifies the
+// kind of statement. Statements are immutable, so sessions can share them through a Cache.
 type Statement interface {
 	// Tag is the command tag without counts: "INSERT", "CREATE STREAM".
 	Tag() string
@@ -30,11 +29,11 @@ type Statement interface {
 // statement embeds one.
 type Source struct {
 	query  string
-	base   int // byte of the query that location 0 is
-	offset int // bytes of the query that are the statement
+	base   int // the byte offset in the query that location 0 refers to
+	offset int // the statement's byte range in the query
 	end    int
 	params int
-	tag    string // of an OwnStatement
+	tag    string // the command tag of an OwnStatement
 	tokens int
 	shown  string // the text without a password; "" if there is none
 
@@ -110,7 +109,7 @@ type AlterStream struct {
 	IfExists bool
 	Action   AlterAction
 	Table    bool   // it said ALTER TABLE
-	Other    string // what it took the relation for, such as "a view", if no stream can be that
+	Other    string // the kind of relation that the statement expects, such as "a view", if a stream cannot be one
 }
 
 // ClaimStream is CLAIM STREAM s [WAIT | NOWAIT | FORCE] [WITH (…)], or CLAIM CONSUMER: see OfConsumer.
@@ -121,7 +120,7 @@ type ClaimStream struct {
 	Options []Option
 }
 
-// ClaimMode says what a claim does about a living writer.
+// ClaimMode says what a claim does if the stream has a live writer.
 type ClaimMode uint8
 
 const (
@@ -143,8 +142,8 @@ type ReleaseStream struct {
 	Stream Name
 }
 
-// TrimStream is TRIM STREAM s TO n [FORCE]: the entries below n go. BEFORE is
-// followed by an entry or by a time.
+// TrimStream is TRIM STREAM s TO n [FORCE], which deletes the entries below n. The form with BEFORE takes an entry id
+// or a time.
 type TrimStream struct {
 	Source
 	Stream Name
@@ -224,8 +223,7 @@ type Begin struct {
 	start bool
 }
 
-// TransactionModes are what BEGIN and SET TRANSACTION ask for; what was not
-// said is empty or nil.
+// TransactionModes are the modes that BEGIN and SET TRANSACTION request. An omitted mode is empty or nil.
 type TransactionModes struct {
 	Isolation  string // "read committed", "serializable", …
 	ReadOnly   *bool
@@ -262,8 +260,8 @@ type RollbackTo struct {
 	Name string
 }
 
-// Set is SET name = values. SET TIME ZONE and SET NAMES are it too, by the
-// name of the setting that they stand for.
+// Set is SET name = values. SET TIME ZONE and SET NAMES also parse to a Set, with the name of the setting that they
+// change.
 type Set struct {
 	Source
 	Name    string // in lower case
@@ -386,9 +384,8 @@ type Unlisten struct {
 // Empty is a query without a statement in it. Only ParseOne returns it.
 type Empty struct{ Source }
 
-// Unsupported is a statement of SQL that WALLE does not have. It is a value
-// rather than an error because a session has more pressing things to say first,
-// such as that the transaction has failed.
+// Unsupported is a valid SQL statement that WALLE does not implement. It is a statement rather than a parse error so
+// that other errors can take precedence, such as the one for a failed transaction.
 type Unsupported struct {
 	Source
 	What string // "UPDATE", "CREATE TABLE"

@@ -52,7 +52,8 @@ func (s *CreateStream) Parse(p *Parser) {
 	}
 }
 
-// creationMode reads what CREATE does if the name exists. Like OR REPLACE in PostgreSQL, OR ALTER is not part of the tag.
+// creationMode parses OR ALTER and IF NOT EXISTS. Like OR REPLACE in PostgreSQL, OR ALTER is not part of the command
+// tag.
 func (p *Parser) creationMode(src *Source) (orAlter, ifNotExists bool) {
 	if noun, ok := strings.CutPrefix(src.tag, "CREATE OR ALTER "); ok {
 		src.tag = "CREATE " + noun

@@ -10,12 +10,12 @@ import (
 // OwnStatement is a statement that PostgreSQL's grammar does not have: a pointer to a struct that embeds a Source.
 type OwnStatement interface {
 	Statement
-	// Parse reads what follows the statement's keywords. Anything that it leaves is a syntax error.
+	// Parse reads what follows the statement's keywords. Any token that it leaves unread is a syntax error.
 	Parse(*Parser)
 	setSource(Source)
 }
 
-// Syntax tells the parser of an OwnStatement.
+// Syntax registers an OwnStatement with the parser.
 type Syntax struct {
 	tag   string
 	words []string // in lower case
@@ -23,12 +23,13 @@ type Syntax struct {
 	new   func() OwnStatement
 }
 
-// NewSyntax says that statements of type T begin with some keywords, such as "DROP NODE". These are their tag, too.
+// NewSyntax declares that statements of type T begin with the given keywords, such as "DROP NODE". The keywords are
+// also the command tag.
 func NewSyntax[T any, S interface {
 	*T
 	OwnStatement
 }](keywords string) Syntax {
-	if len(keywords) < len("SELECT(") { // parseSQL and parseExpression write that over them
+	if len(keywords) < len("SELECT(") { // parseSQL and parseExpression overwrite the keywords with this text
 		panic("sql: the keywords of a statement are too short: " + keywords)
 	}
 	return Syntax{tag: keywords, words: strings.Fields(lower(keywords)), new: func() OwnStatement { return S(new(T)) }}
@@ -37,7 +38,7 @@ func NewSyntax[T any, S interface {
 // syntax returns the syntax with the most keywords that the piece begins with; nil if it is for PostgreSQL's parser.
 func (p piece) syntax() (found *Syntax) {
 	verb := lower(p.text(p.tokens[0]))
-	if verb == "release" && len(p.tokens) == 2 { // of a savepoint, whatever its name
+	if verb == "release" && len(p.tokens) == 2 { // this releases a savepoint, whatever its name
 		return nil
 	}
 	for _, grammar := range [...][]Syntax{streamVerbs, consumerVerbs, p.grammar} {
@@ -51,8 +52,8 @@ func (p piece) syntax() (found *Syntax) {
 	return found
 }
 
-// afterName limits a syntax to the statements that have a word after their keywords and one name. It has to precede
-// the syntax of the others.
+// afterName restricts a syntax to statements in which word follows the keywords and one name. In a grammar, it must
+// come before the unrestricted syntax with the same keywords.
 func (s Syntax) afterName(word string) Syntax {
 	s.mark = word
 	return s
@@ -68,8 +69,8 @@ func (p piece) beginsWith(words []string) bool {
 	return len(p.tokens) >= len(words) && slices.EqualFunc(p.tokens[:len(words)], words, p.isWord)
 }
 
-// hasOwnVerb tells of the verbs that SQL does not have, of which PostgreSQL's
-// parser would only say that it knows none such.
+// hasOwnVerb reports whether the statement starts with a verb that only WALLE has. PostgreSQL's parser could only
+// report an unhelpful syntax error for it.
 func (p piece) hasOwnVerb() bool {
 	verb := p.tokens[0]
 	return p.isWord(verb, "claim") || p.isWord(verb, "renew") || p.isWord(verb, "trim") || p.isWord(verb, "tail") ||

@@ -18,7 +18,7 @@ type (
 		Cascade  bool
 		Force    bool
 	}
-	// CreateSchema is CREATE SCHEMA IF NOT EXISTS public, with which tools begin.
+	// CreateSchema is CREATE SCHEMA IF NOT EXISTS public, which many tools send first.
 	CreateSchema struct{ Source }
 
 	// CheckDef is CHECK (…), after a column or on its own.
@@ -126,7 +126,7 @@ var serialTypes = map[string]string{
 	"smallserial": "int2", "serial2": "int2", "serial": "int4", "serial4": "int4", "bigserial": "int8", "serial8": "int8",
 }
 
-// serial turns a column of such a type into an integer with a counter.
+// serial turns a column of type serial, smallserial or bigserial into an integer column with a counter.
 func (p *Parser) serial(def *ColumnDef) {
 	name, _ := simpleType(def.Type)
 	if serialTypes[name] == "" {
@@ -176,8 +176,8 @@ func otherTable(src Source, n *pg_query.RangeVar) Statement {
 	return &Unsupported{Source: src, What: "CREATE TEMPORARY TABLE", Hint: "Use WITH in the query, or CREATE TABLE and later DROP TABLE."}
 }
 
-// IsOperand reports whether a text can be put into a statement without changing what is around it: it is a name, a call or
-// something in parentheses, and has no comment, parameter or semicolon.
+// IsOperand reports whether a text can be embedded in a statement without changing how the rest is parsed. It must be
+// a name, a call or a parenthesized expression, with no comment, parameter or semicolon.
 func IsOperand(text string) bool {
 	s, err := scan(text, maxTokens)
 	if err != nil {

@@ -2,7 +2,7 @@ package sql
 
 import "strings"
 
-// token is one lexical element of a query. Whitespace and comments are none.
+// token is one lexical element of a query. White space and comments are not tokens.
 type token struct {
 	kind       tokenKind
 	start, end int32 // bytes of the query
@@ -19,14 +19,14 @@ const (
 	tokenParam                     // $1
 	tokenOperator                  // +, <=, ::
 	tokenPunct                     // one of ( ) [ ] , ; . and any stray character
-	tokenBroken                    // what has no end: the rest of the query
+	tokenBroken                    // an unterminated quote or comment, up to the end of the query
 )
 
 // scanned is a query in tokens, the last of which is tokenEnd or tokenBroken.
 type scanned struct {
 	query   string
 	tokens  []token
-	grammar []Syntax // that the caller of Parse has added
+	grammar []Syntax // the additional statements that were passed to Parse
 	admit   Admit    // or nil
 	broken  string   // what is wrong with a tokenBroken, in PostgreSQL's words
 }
@@ -40,12 +40,12 @@ func (s *scanned) is(t token, c byte) bool {
 
 // isWord tells whether t is a plain word, given in lower case.
 func (s *scanned) isWord(t token, word string) bool {
-	// A letter beyond ASCII that folds to one within it has more bytes, so the lengths rule it out.
+	// The length check rules out non-ASCII letters that fold to ASCII ones, because those take more bytes.
 	return t.kind == tokenWord && int(t.end-t.start) == len(word) && strings.EqualFold(s.text(t), word)
 }
 
-// lower folds an identifier as PostgreSQL does: ASCII alone, so that the two
-// agree about which names are equal.
+// lower converts an identifier to lower case. Like PostgreSQL, it folds only ASCII letters, so that both agree on
+// which names are equal.
 func lower(s string) string {
 	for i := 0; i < len(s); i++ {
 		if isUpper(s[i]) {

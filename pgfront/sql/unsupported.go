@@ -35,8 +35,8 @@ func (p piece) command() string {
 	return strings.Join(words, " ")
 }
 
-// commandOfWith is what stands behind WITH's queries, none of which has a word
-// outside of brackets that could be mistaken for it.
+// commandOfWith returns the main verb of a statement that starts with WITH. The WITH queries cannot confuse the
+// search, because their bodies are in brackets.
 func (p piece) commandOfWith() string {
 	for _, word := range []string{"update", "delete", "merge"} {
 		if p.find(word) > 0 {
@@ -46,7 +46,7 @@ func (p piece) commandOfWith() string {
 	return "WITH"
 }
 
-// isNoise tells of words before the kind of a thing that do not change it.
+// isNoise reports whether a word is a modifier, such as TEMPORARY, that does not change the kind of object.
 func isNoise(word string) bool {
 	switch word {
 	case "OR", "REPLACE", "UNIQUE", "TEMP", "TEMPORARY", "GLOBAL", "LOCAL", "UNLOGGED",
@@ -56,7 +56,7 @@ func isNoise(word string) bool {
 	return false
 }
 
-// isAdjective tells of words that belong to the next one.
+// isAdjective reports whether a word forms one name with the next word, as in MATERIALIZED VIEW.
 func isAdjective(word string) bool {
 	switch word {
 	case "MATERIALIZED", "FOREIGN", "EVENT", "TEXT", "SEARCH", "ACCESS", "DEFAULT":
@@ -65,7 +65,7 @@ func isAdjective(word string) bool {
 	return false
 }
 
-// HintImport ends the hint of each error that the output of pg_dump meets.
+// HintImport is appended to the hint of each error that loading a pg_dump script can run into.
 const HintImport = `A dump does not load as it is: follow "Import from PostgreSQL" in docs/guide/programs.md.`
 
 // hintFor says what to use instead.

@@ -82,8 +82,8 @@ func (p piece) set(src Source, n *pg_query.VariableSetStmt) Statement {
 	return &Unsupported{Source: src, What: "SET FROM CURRENT"}
 }
 
-// values are the arguments of SET as text. That of SET TIME ZONE INTERVAL '-08:00' keeps the word:
-// without it the offset would be west.
+// values returns the arguments of SET as text. For SET TIME ZONE INTERVAL '-08:00' it keeps the word INTERVAL,
+// because a bare offset has the opposite sign.
 func values(nodes []*pg_query.Node) []string {
 	list := make([]string, len(nodes))
 	for i, node := range nodes {
@@ -148,7 +148,7 @@ func (p piece) session(src Source, node *pg_query.Node) Statement {
 	return nil
 }
 
-// nameOrAll tells a name from what the tree has in the place of ALL.
+// nameOrAll returns name and false, or "" and true if name is the value all, with which the tree represents ALL.
 func nameOrAll(name, all string) (string, bool) {
 	if name == all {
 		return "", true
@@ -217,8 +217,8 @@ func options(nodes []*pg_query.Node) []Option {
 // WriterChannel, followed by a stream's name, is the channel that tells who the stream's writer is.
 const WriterChannel = "writer:"
 
-// channel is the name in LISTEN or UNLISTEN. PostgreSQL's parser has cut it to 63 bytes, which with WriterChannel is
-// not enough for the names of all streams.
+// channel returns the channel name in LISTEN or UNLISTEN. PostgreSQL's parser truncates it to 63 bytes, which is too
+// short for WriterChannel plus a long stream name. So such a name is taken from the original text.
 func (p piece) channel(cut string) string {
 	if written := p.text(p.tokens[1]); strings.HasPrefix(written, `"`+WriterChannel) {
 		return unquote(written)

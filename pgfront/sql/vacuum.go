@@ -13,7 +13,8 @@ type VacuumFull struct{ Source }
 func (*VacuumFull) Tag() string    { return "VACUUM" }
 func (*VacuumFull) Object() string { return "" }
 
-// vacuum leaves all other forms unsupported. A script that vacuums each of its tables must not purge the cluster each time.
+// vacuum accepts only VACUUM FULL without a table. Otherwise a script that vacuums each of its tables would purge the
+// whole cluster each time.
 func (p piece) vacuum(src Source, n *pg_query.VacuumStmt) Statement {
 	full := false
 	for _, o := range options(n.GetOptions()) {

@@ -8,9 +8,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// Value is one value of VALUES, or an argument of a stream verb: the shapes
-// that a client repeats are told apart here, once, so that running them needs
-// no look at a tree.
+// Value is one value of VALUES, or an argument of a stream verb. Common forms, such as literals and parameters, are
+// classified once at parse time, so that running the statement need not inspect the tree.
 type Value struct {
 	Kind ValueKind
 	// Param is the n of ValueParam's $n.
@@ -69,8 +68,8 @@ func (p piece) valueOf(node *pg_query.Node) Value {
 	return v
 }
 
-// locationOf is where an expression says that it is: a function's name, an
-// operator's sign. It is -1 when the expression does not know.
+// locationOf returns the location of an expression's node, such as that of a function's name or an operator. It
+// returns -1 if the node has none.
 func locationOf(node *pg_query.Node) int32 {
 	location := int32(-1)
 	node.ProtoReflect().Range(func(_ protoreflect.FieldDescriptor, v protoreflect.Value) bool {
@@ -99,8 +98,8 @@ func literal(c *pg_query.A_Const) (ValueKind, string) {
 	return ValueNull, ""
 }
 
-// number is a number beyond int4, which the parser leaves as it was written:
-// with underscores, and in base 2, 8 or 16.
+// number classifies and normalizes a number that does not fit int4. The parser leaves such a number as written, so it
+// may have underscores, or be in base 2, 8 or 16.
 func number(written string) (ValueKind, string) {
 	text := strings.ReplaceAll(written, "_", "")
 	base := 10

@@ -12,8 +12,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Parser reads a statement of WALLE's own grammar, one token after the other. It keeps the first error and reads on,
-// so the Parse method of a statement handles none.
+// Parser reads a statement of WALLE's own grammar, token by token. It records the first error and keeps going, so a
+// statement's Parse method needs no error handling.
 type Parser struct {
 	piece
 	next  int
@@ -27,7 +27,7 @@ func (p *Parser) fail(err *pgerror.Error) {
 	}
 }
 
-// peek is the next token; behind the last one, what ends the statement.
+// peek returns the next token. After the last one, it returns the token that ends the statement.
 func (p *Parser) peek() token {
 	if p.next < len(p.tokens) {
 		return p.tokens[p.next]
@@ -40,7 +40,7 @@ func (p *Parser) errUnexpected() *pgerror.Error { return p.errSyntax(p.peek()) }
 // Unexpected reports a syntax error at the next token.
 func (p *Parser) Unexpected() { p.fail(p.errUnexpected()) }
 
-// Maybe takes these keywords, all or none, and reports which. They are given in lower case.
+// Maybe consumes the given keywords if all of them come next, and reports whether it did. Pass them in lower case.
 func (p *Parser) Maybe(words ...string) bool {
 	if rest := (piece{scanned: p.scanned, tokens: p.tokens[p.next:]}); !rest.beginsWith(words) {
 		return false
@@ -120,7 +120,7 @@ func (p *Parser) Identifier() string {
 	return text
 }
 
-// escapedIdentifier leaves the escapes of U&"…" to the parser that knows them.
+// escapedIdentifier decodes a U&"…" identifier with PostgreSQL's parser.
 func (p *Parser) escapedIdentifier(t token) string {
 	fields := p.parseExpression(t.start, t.end).GetColumnRef().GetFields()
 	if len(fields) != 1 {
@@ -130,7 +130,7 @@ func (p *Parser) escapedIdentifier(t token) string {
 	return fields[0].GetString_().GetSval()
 }
 
-// unquote returns the name that an identifier stands for, but for its case.
+// unquote removes the double quotes from an identifier. It does not fold case.
 func unquote(text string) string {
 	if text[0] != '"' {
 		return text
@@ -141,8 +141,8 @@ func unquote(text string) string {
 // maxIdentifier is NAMEDATALEN-1.
 const maxIdentifier = 63
 
-// checkIdentifier refuses what PostgreSQL would cut to 63 bytes: the rest could
-// be what tells two streams apart.
+// checkIdentifier refuses a name that PostgreSQL would truncate to 63 bytes, because truncating could make two
+// streams' names equal.
 func (s *scanned) checkIdentifier(t token, name string) *pgerror.Error {
 	switch {
 	case name == "":
@@ -179,8 +179,7 @@ func (p *Parser) nodes() []string {
 	return names
 }
 
-// Literal is a constant in single quotes or in dollars. The kinds with escapes
-// are left to the parser that knows them.
+// Literal reads a single-quoted or dollar-quoted string. It passes strings with escapes to PostgreSQL's parser.
 func (p *Parser) Literal() string {
 	t := p.peek()
 	text := p.text(t)
@@ -206,7 +205,7 @@ func (p *Parser) Literal() string {
 // Options is (name = value, …).
 func (p *Parser) Options() []Option { return p.options(false) }
 
-// options is Options. With parameters, a value may be one.
+// options is like Options. If parameters is set, a value may be a parameter.
 func (p *Parser) options(parameters bool) []Option {
 	var options []Option
 	seen := make(map[string]bool)
@@ -240,7 +239,7 @@ func (p *Parser) option(parameters bool) Option {
 	t := p.peek()
 	o := Option{Kind: OptionBool, Value: "true", Location: t.start - p.base}
 	if t.kind == tokenWord {
-		o.Name = lower(p.text(t)) // any word: no reserved one can be misread here
+		o.Name = lower(p.text(t)) // even a reserved word is unambiguous here
 		p.next++
 	} else {
 		o.Name = p.Identifier()
@@ -267,8 +266,8 @@ func (p *Parser) option(parameters bool) Option {
 	return o
 }
 
-// atParameter reports whether a parameter comes next, or what a driver writes in its place if that is more than a
-// plain literal: NULL, '5s'::interval, INTERVAL '5s' or ('5s').
+// atParameter reports whether the next value must be treated as an expression. That is a parameter, or a form that
+// drivers substitute for one: NULL, '5s'::interval, INTERVAL '5s' or ('5s').
 func (p *Parser) atParameter() bool {
 	t := p.peek()
 	if t.kind == tokenParam || p.isWord(t, "null") || p.is(t, '(') {
@@ -312,13 +311,11 @@ func (p *Parser) Number() string {
 	return sign + p.text(t)
 }
 
-// Value is an expression of SQL, with the shapes told apart that need no
-// evaluation.
+// Value reads a SQL expression, and classifies it if it is a literal or a parameter.
 func (p *Parser) Value() Value { return p.valueOf(p.Expression()) }
 
-// Expression is an expression of SQL, up to the end of the statement, or up to
-// a WHERE, a comma or WITH (…) outside of brackets, none of which can be in one.
-// The words in ends count like WHERE.
+// Expression reads a SQL expression. It stops at the end of the statement, or at a WHERE, a comma, WITH (…) or a word
+// in ends that is outside brackets.
 func (p *Parser) Expression(ends ...string) *pg_query.Node {
 	first := p.next
 	for depth := 0; p.next < len(p.tokens); p.next++ {
@@ -343,15 +340,13 @@ func (p *Parser) Expression(ends ...string) *pg_query.Node {
 	return p.parseExpression(p.tokens[first].start, p.tokens[p.next-1].end)
 }
 
-// startsQuery tells of the words that begin a subquery, which as an expression
-// must be in brackets.
+// startsQuery reports whether t begins a query. Within an expression, a query must be in brackets.
 func (s *scanned) startsQuery(t token) bool {
 	return s.isWord(t, "select") || s.isWord(t, "values") || s.isWord(t, "with") || s.isWord(t, "table")
 }
 
-// parseExpression has an expression read as a target list of one, in a text of
-// blanks that puts it where it is in the query: so the positions are right, in
-// errors and in the nodes.
+// parseExpression parses the query's bytes from start to end as the only target of a SELECT. It pads the text with
+// blanks to keep the expression at its original offset, so that positions in errors and nodes are correct.
 func (p *Parser) parseExpression(start, end int32) *pg_query.Node {
 	if p.err != nil {
 		return nil
@@ -361,7 +356,7 @@ func (p *Parser) parseExpression(start, end int32) *pg_query.Node {
 	node, err := p.parseTree(text)
 	if err != nil {
 		if err.Position == position(p.query, int(end)) {
-			err = p.errUnexpected() // it complains about our own bracket
+			err = p.errUnexpected() // the error is about the closing bracket that we added
 		}
 		p.fail(err)
 		return nil

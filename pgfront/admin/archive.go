@@ -76,7 +76,8 @@ func relocateArchive(ctx context.Context, s Session, to state.Location, force bo
 	return nil
 }
 
-// warnOfOrphans is for a cluster that returns to a location. A recovery has yet to add the streams that it finds there.
+// warnOfOrphans warns if the archive holds streams that the cluster does not know, as it may after a return to an
+// earlier location. It says nothing during a recovery, which has yet to add the streams that it finds there.
 func warnOfOrphans(ctx context.Context, s Session) {
 	if _, recovering := s.Cluster().Catalog.Snapshot().AwaitsRemaining(); recovering {
 		return
@@ -181,7 +182,8 @@ func endpointOption(stmt sql.Statement, opt sql.Option) (string, error) {
 // addressBytesMax leaves room for the names of objects: a key in S3 has at most 1024 bytes.
 const addressBytesMax = 512
 
-// checkAddress refuses what must not get into the catalog. Its errors do not repeat the value.
+// checkAddress refuses an address that must not be stored in the catalog, such as one with credentials. Its errors do
+// not quote the value.
 func checkAddress(stmt sql.Statement, opt sql.Option) error {
 	switch {
 	case sql.MayHaveCredentials(opt.Value):

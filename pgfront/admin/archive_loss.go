@@ -39,7 +39,8 @@ func abandonEntries(ctx context.Context, s Session, stmt *sql.AlterStream, actio
 	lost := object.Span{First: replication.EntryID(first), Last: replication.EntryID(last)}
 	if !action.Force {
 		if held, _ := errHeld(ctx, s, d, max(d.Extent().First, 1), lost.Last+1); held != nil {
-			// The hint below leads to FORCE, which would also give up entries that can still be saved.
+			// Check this first. The hint below suggests FORCE, which would also give up entries that can still be
+			// saved.
 			if err := s.Cluster().Archive.CheckAbandon(ctx, d, lost); err != nil {
 				return d.Ref().Named(err)
 			}
@@ -55,11 +56,13 @@ func abandonEntries(ctx context.Context, s Session, stmt *sql.AlterStream, actio
 	return nil
 }
 
-// NoticeArchivedDeleted names the archived entries that a statement has deleted: those of d below an entry.
+// NoticeArchivedDeleted tells the client which archived entries a statement has deleted: the entries of d with ids
+// less than below.
 func NoticeArchivedDeleted(s Session, d state.Desc, below replication.EntryID) {
 	x := d.Extent()
 	last := min(x.Last.ID, below-1)
-	var holes state.LostRanges // a restore crosses the ranges in the stream's record, which a drop keeps and a trim removes
+	// A restore can skip the lost ranges in the stream's record, which a drop keeps and a trim removes.
+	var holes state.LostRanges
 	if _, trimmed := s.Cluster().Catalog.Snapshot().StreamByID(d.ID); trimmed {
 		holes = d.Lost()
 	}
@@ -79,7 +82,8 @@ func NoticeArchivedDeleted(s Session, d state.Desc, below replication.EntryID) {
 	}
 }
 
-// namedSurvivors returns the nodes of a RECOVER FROM; none for RECOVER FROM ARCHIVE, unless that means a node of this name.
+// namedSurvivors returns the nodes that RECOVER FROM names. For RECOVER FROM ARCHIVE it returns none, unless the
+// statement means a node that is named "archive".
 func namedSurvivors(snapshot *state.Snapshot, d state.Desc, names []string) ([]replication.NodeID, error) {
 	n, isNode := snapshot.Node("archive")
 	switch {
@@ -92,8 +96,9 @@ func namedSurvivors(snapshot *state.Snapshot, d state.Desc, names []string) ([]r
 	return nil, nil
 }
 
-// heirOf chooses the node on which a stream goes on if the archive is its only survivor: this one, unless it has a
-// damaged replica and another node is connected. The stream then grows back to its replicas, in its regions.
+// heirOf chooses the node on which a stream continues when only its archive has survived. That is this node, unless
+// this node has a damaged replica and another node is connected. The stream later regains its full number of replicas
+// in its regions.
 func heirOf(v *cluster.View, d state.Desc) replication.NodeID {
 	snapshot := v.Catalog.Snapshot()
 	self, _ := snapshot.Node(v.Node)
@@ -105,7 +110,8 @@ func heirOf(v *cluster.View, d state.Desc) replication.NodeID {
 	return self.ID
 }
 
-// hintArchived says how the first archived one of some streams can go on without any replica; "" if there is none.
+// hintArchived returns a hint on how to recover from the archive, for the first of the named streams that has
+// archived entries. It returns "" if none has.
 func hintArchived(snapshot *state.Snapshot, names []string) string {
 	for _, name := range names {
 		if d, _ := snapshot.Stream(name); !d.Extent().Empty() {

@@ -43,14 +43,15 @@ func noticeRelocation(s Session, before *state.Archive, to state.Location, force
 	}
 }
 
-// unnotedMove says that the previous location does not lead to the next one.
+// unnotedMove returns the message for a move of the archive that could not be recorded at the old location. A restore
+// from there would not find the new location.
 func unnotedMove(code string, cause *archive.NoteError) *pgerror.Error {
 	return pgerror.Newf(code, "\"%s\" takes no note of the move", cause.At.URL).
 		WithDetail("A restore from it, or a recovery from earlier snapshots, would miss all later entries, and issue their ids again. Cause: %s.",
 			strings.TrimSuffix(cause.Err.Error(), "."))
 }
 
-// errUnnoted refuses such a move. to is zero for a RESET.
+// errUnnoted refuses a move of the archive that could not be recorded at the old location. to is zero for a RESET.
 func errUnnoted(cause *archive.NoteError, to state.Location) error {
 	hint := "Let the nodes write there, and repeat the statement. If you cannot, "
 	if to.URL == "" {
@@ -61,13 +62,15 @@ func errUnnoted(cause *archive.NoteError, to state.Location) error {
 	return unnotedMove(pgerrcode.IOError, cause).WithHint("%s", hint)
 }
 
-// warnUnnoted is for such a move with FORCE, or away from another cluster's archive.
+// warnUnnoted warns of a move that went ahead without being recorded at the old location, because of FORCE or because
+// that location is another cluster's archive.
 func warnUnnoted(s Session, cause *archive.NoteError) {
 	s.Notice("WARNING", unnotedMove(pgerrcode.Warning, cause).
 		WithHint("Restore only from the new location, and give it to walle recover with --archive for such snapshots."))
 }
 
-// warnIfForeign says that nothing will be written to the current location.
+// warnIfForeign warns if the archive's current location belongs to another cluster, so that nothing will be written
+// there.
 func warnIfForeign(ctx context.Context, s Session) {
 	a := s.Cluster().Catalog.Snapshot().Archive()
 	if at, ok := a.Location(a.Current); ok && s.Cluster().Archive.Ownership.Establish(ctx, at) == timeline.Foreign {
@@ -77,7 +80,8 @@ func warnIfForeign(ctx context.Context, s Session) {
 	}
 }
 
-// noticeLocalLimits says what a change of options means for the archiving of d, which has the new ones.
+// noticeLocalLimits tells the client how a change of options affects the archiving of d. d already has the new
+// options.
 func noticeLocalLimits(s Session, d state.Desc, change state.Options) {
 	if d.Archived != nil && !d.Archives() && change.Local != (state.Retention{}) {
 		s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "new entries of stream \"%s\" are no longer archived", d.Name).

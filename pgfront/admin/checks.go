@@ -18,7 +18,8 @@ func readChecks(s Session, req *state.CreateRequest, defs []sql.CheckDef) error 
 			return err
 		}
 		req.Schema.Checks = append(req.Schema.Checks, check)
-		if err := req.Schema.Check(); err != nil { // long before a statement with very many checks has planned them all
+		// Check after each one, so that a statement with too many checks fails early.
+		if err := req.Schema.Check(); err != nil {
 			return explainColumns("", engine.Named(err, req.Name))
 		}
 	}

@@ -125,7 +125,8 @@ func AlterCluster(ctx context.Context, s Session, stmt *AlterClusterStmt) error 
 	return clusterError(stmt.Cluster, unlessAbsent(s, stmt.Cluster, stmt.IfExists, err))
 }
 
-// checkThisCluster returns an error if a statement names another cluster, and changes what each one sets for itself.
+// checkThisCluster returns an error if a statement names another cluster. It is for options that each cluster can set
+// only for itself.
 func checkThisCluster(s Session, stmt *AlterClusterStmt, what string) error {
 	v := s.Cluster()
 	if named, ok := v.Catalog.Snapshot().Cluster(stmt.Cluster); stmt.Cluster == "" || stmt.Cluster == v.Database || ok && named.IsSelf() {
@@ -136,7 +137,7 @@ func checkThisCluster(s Session, stmt *AlterClusterStmt, what string) error {
 		WithHint("Connect to that cluster, and use ALTER CLUSTER %s.", quote.Name(v.Database))
 }
 
-// renameCluster changes the name of another cluster, or gives one to this cluster. That keeps its old names, too.
+// renameCluster renames another cluster, or gives this cluster a new name. This cluster also keeps its old names.
 func renameCluster(ctx context.Context, s Session, stmt *AlterClusterStmt, to string) error {
 	if err := checkClusterName(s, to); err != nil {
 		return err
@@ -189,8 +190,8 @@ func noticeSkipped(s Session, format, name string) {
 	s.Notice("NOTICE", &pgerror.Error{Code: pgerrcode.SuccessfulCompletion, Message: fmt.Sprintf(format, name)})
 }
 
-// checkClusterName returns an error if a name has a meaning already: tools connect to some databases without being
-// told.
+// checkClusterName returns an error if a name is reserved. Tools connect to some databases, such as "postgres", by
+// default.
 func checkClusterName(s Session, name string) error {
 	if slices.Contains([]string{s.Cluster().Database, login.MaintenanceDatabase, "template0", "template1"}, name) {
 		return &pgerror.Error{

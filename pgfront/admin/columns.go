@@ -65,9 +65,9 @@ func readDefault(ctx context.Context, s Session, c *state.Column, node *pg_query
 	return err
 }
 
-// maybeZonedDefault returns the text of a default that has only literals, and yet depends on the time zone of the
-// session that appends, as a date for a timestamptz does. A default that cannot be stored as text, such as
-// 'today'::date, stays a constant.
+// maybeZonedDefault returns the text of a default that consists of literals but depends on the appending session's
+// time zone, such as a date used for a timestamptz. A default that cannot be stored as text, such as 'today'::date,
+// is treated as a constant instead.
 func maybeZonedDefault(s Session, c state.Column, node *pg_query.Node) (text string, ok bool) {
 	planned, err := s.Planner().Default(node, query.Target{Name: c.Name, Type: datum.OID(c.Type), Typmod: c.Typmod})
 	if err != nil || !planned.UsesTimeZone() {
@@ -137,7 +137,8 @@ func setKey(schema *state.Schema, opt sql.Option) error {
 		At(opt.Location)
 }
 
-// addVersion gives a shared stream with a key its column version. It comes first, after the columns of all streams.
+// addVersion adds the column version to a shared stream with a key. It is placed first, right after the system
+// columns.
 func addVersion(schema *state.Schema) error {
 	if schema.Index(schema.VersionName()) >= 0 {
 		return pgerror.Newf(pgerrcode.DuplicateColumn, "column name \"%s\" conflicts with a system column name", schema.VersionName()).
@@ -245,7 +246,7 @@ func noticeColumnExists(stream, column string) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.DuplicateColumn, "column \"%s\" of relation \"%s\" already exists, skipping", column, stream)
 }
 
-// skippedColumn returns the index of the column with IF NOT EXISTS that err says exists, or -1.
+// skippedColumn returns the index of the IF NOT EXISTS column that err reports as existing, or -1.
 func skippedColumn(defs []sql.ColumnDef, err error) int {
 	if refused, ok := errors.AsType[*state.ColumnError](err); ok && refused.Problem == state.ColumnExists {
 		for i, def := range slices.Backward(defs) {

@@ -48,7 +48,8 @@ type columnActions struct {
 	actions []sql.ColumnAction
 }
 
-// apply changes the stream, unless accept refuses the rules that its rows have yet to be tested for.
+// apply applies the actions to the stream. It calls accept with the new constraints that the existing rows have not
+// been checked against, and makes no change if accept fails.
 func (a columnActions) apply(ctx context.Context, st *catalog.Statements, accept func(commit.Rules) error) (e *columnsEdit, changed state.Desc, err error) {
 	var found state.Desc
 	guard := func(d state.Desc) error {
@@ -65,7 +66,8 @@ func (a columnActions) apply(ctx context.Context, st *catalog.Statements, accept
 	return e, changed, judgeUnheard(explainColumns(a.stream, err))
 }
 
-// addTo makes the change in a draft, and tests the rows so far. If they pass, it calls then, which may continue that test.
+// addTo applies the actions to a draft, and checks the existing rows against the new constraints. If they pass, it
+// calls the function then, which may continue the check with later rows.
 func (a columnActions) addTo(ctx context.Context, draft *commit.Draft, then func(*rowTest) error) error {
 	t := &rowTest{session: a.session}
 	defer t.close()
@@ -85,10 +87,10 @@ func (a columnActions) addTo(ctx context.Context, draft *commit.Draft, then func
 	return err
 }
 
-// overtakenMax limits how often a statement begins again because others have changed its table first.
+// overtakenMax limits how often a statement starts over because another one has changed its table first.
 const overtakenMax = 100
 
-// commitAlone runs a statement with new rules as a transaction of its own.
+// commitAlone runs a statement that adds constraints, in a transaction of its own.
 func (a columnActions) commitAlone(ctx context.Context) error {
 	s := a.session
 	for range overtakenMax {
@@ -115,7 +117,7 @@ type columnsEdit struct {
 	session     Session
 	stream      string
 	schema      *state.Schema
-	canValidate bool // the statement tests the rows for the rules that it makes valid
+	canValidate bool // the statement checks the existing rows against the constraints that it validates
 
 	skipped  []string           // the columns of ADD IF NOT EXISTS that exist
 	lostKeys []state.FurtherKey // the valid keys that it drops without CASCADE
@@ -123,7 +125,8 @@ type columnsEdit struct {
 	notices []*pgerror.Error // for the client, once the change is made
 }
 
-// hintCopyRows follows the advice to create another table or stream. INSERT … SELECT would fail beyond the limits of a group.
+// hintCopyRows follows the advice to create another table or stream. It recommends COPY, because INSERT … SELECT is
+// limited to the size of one group.
 const hintCopyRows = "Stop the writers of the old one. Then pipe COPY (SELECT … FROM old) TO STDOUT into COPY new FROM STDIN, " +
 	"as with two calls of psql."
 
@@ -269,7 +272,8 @@ func (e *columnsEdit) setDefault(ctx context.Context, i int, a sql.ColumnAction)
 	return e.checkDefaults()
 }
 
-// checkDefaults ends a statement with many large defaults before it has evaluated them all.
+// checkDefaults fails as soon as the defaults are too large in total, so that a statement does not evaluate all of
+// them first.
 func (e *columnsEdit) checkDefaults() error {
 	if e.schema.DefaultsSize() > state.DefaultsMax {
 		return errDefaultsTooLarge()

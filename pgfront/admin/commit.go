@@ -9,7 +9,7 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// refresh is Session.Snapshot, with every change that had been made on any node when the call began.
+// refresh is like Session.Snapshot, but includes every change that was made on any node before the call.
 func refresh(ctx context.Context, s Session) (*state.Snapshot, error) {
 	if d := s.Draft(); d != nil {
 		return d.Refresh(ctx)
@@ -17,7 +17,7 @@ func refresh(ctx context.Context, s Session) (*state.Snapshot, error) {
 	return s.Cluster().Catalog.Refresh(ctx)
 }
 
-// Committed is a draft that the catalog has taken.
+// Committed is the outcome of a draft whose changes the catalog has committed.
 type Committed struct {
 	// Unappended is as in commit.Result.
 	Unappended error

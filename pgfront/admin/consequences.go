@@ -17,14 +17,15 @@ import (
 // This file has the warnings about what a statement does to other programs.
 
 const (
-	// A statement waits this long for the positions of consumers, or for the stream, that it may have to warn of.
+	// warningTimeout is how long a statement waits for the information that a warning needs, such as the positions of
+	// consumers.
 	warningTimeout = 2 * time.Second
 	// consumersNamed is how many consumers a warning names.
 	consumersNamed = 10
 )
 
-// WarnLostConsumers names the consumers that a trim has made lost, or may make lost later. The trim has removed
-// the entries from first up to, but not including, end.
+// WarnLostConsumers warns of the consumers whose unread entries a trim has removed, so that they are lost or may
+// become lost. The trim has removed the entries in [first, end).
 func WarnLostConsumers(ctx context.Context, s Session, stream state.Desc, first, end replication.EntryID) {
 	if first >= end {
 		return

@@ -65,8 +65,8 @@ func readConsumerRequest(
 	return req, nil
 }
 
-// withPresentNames replaces the former names of columns in WHERE and due. An existing consumer follows its columns
-// through a RENAME, so the statement that has created it still means the same.
+// withPresentNames replaces old column names in WHERE and due with the current ones. An existing consumer follows its
+// columns through a RENAME, so the statement that created it must keep working unchanged.
 func withPresentNames(stmt sql.CreateConsumer, snapshot *state.Snapshot, stream state.Desc) *sql.CreateConsumer {
 	present := func(name string) string {
 		if i := snapshot.ColumnKnownAs(stream, name); i >= 0 && !stream.Schema.Columns[i].Dropped {
@@ -132,8 +132,8 @@ func reportNewConsumer(s Session, req consumer.CreateRequest, d state.Desc) {
 	WarnFewMembers(s, d)
 }
 
-// noticeBacklog says with how many entries a new consumer begins, if there are any. Choosing its start has told this
-// node where the stream ends.
+// noticeBacklog tells the client how many existing entries a new consumer starts with, if any. This node learned
+// where the stream ends when it chose the consumer's start.
 func noticeBacklog(s Session, d, stream state.Desc) {
 	known, _ := s.Cluster().Engine.Known(stream.ID)
 	start := d.Consumer.Start.Entry
@@ -149,7 +149,8 @@ func noticeBacklog(s Session, d, stream state.Desc) {
 		WithHint("To skip them, run ALTER CONSUMER %s RESTART FROM %d before it is read.", quote.Name(d.Name), known.Commit+1))
 }
 
-// createConsumer creates a consumer. With IF NOT EXISTS, a role that may not hold entries still finds one that does.
+// createConsumer creates a consumer. A role that may not create a consumer with a hold can still find an existing one
+// with IF NOT EXISTS.
 func createConsumer(ctx context.Context, s Session, req consumer.CreateRequest) (d state.Desc, created bool, err error) {
 	refusal := mayHold(s, req.Stream)
 	if !req.Hold || refusal == nil {
@@ -189,7 +190,7 @@ func hasOption(stmt *sql.CreateConsumer, name string) bool {
 // ErrAwaited is the error of CreateConsumer for a consumer that a restore has yet to create.
 var ErrAwaited = errors.New("the consumer is being restored")
 
-// mayCreateConsumer returns an error if a request does what is left to a restore.
+// mayCreateConsumer returns an error if a request does something that is reserved for a restore.
 func mayCreateConsumer(s Session, req consumer.CreateRequest) error {
 	switch {
 	case req.FormerNames != nil && s.MustOwn(req.Stream) != nil: // otherwise any reader could block names
@@ -225,8 +226,8 @@ func errConsumerOption(stmt sql.Statement, opt sql.Option) error {
 	return sql.OptionError(stmt, opt, fmt.Sprintf("unrecognized option \"%s\" of a consumer", opt.Name))
 }
 
-// checkUnheld returns an error if a retention could delete the unfinished jobs of a new consumer, only because its creator
-// may not hold them. Such a role has to say hold = false.
+// checkUnheld returns an error if the stream's retention could delete a new consumer's unfinished jobs, just because
+// its creator lacks the right to set a hold. Such a role must accept that risk explicitly, with hold = false.
 func checkUnheld(ctx context.Context, s Session, stmt *sql.CreateConsumer, req consumer.CreateRequest) error {
 	if req.Workers == nil || req.Hold || hasOption(stmt, "hold") || req.Stream.Retention.Age <= 0 {
 		return nil
@@ -239,7 +240,8 @@ func checkUnheld(ctx context.Context, s Session, stmt *sql.CreateConsumer, req c
 		WithHint("Let the stream's owner create the consumer. To do without a hold, add the option hold = false.")
 }
 
-// mayHold returns an error unless the session owns a stream. Otherwise any reader could fill the disks.
+// mayHold returns an error unless the session owns the stream. A hold keeps entries from being trimmed, so otherwise
+// any reader could fill the disks.
 func mayHold(s Session, stream state.Desc) error {
 	if s.MustOwn(stream) == nil {
 		return nil

@@ -93,8 +93,8 @@ func checkSchemas(names []string) error {
 	return nil
 }
 
-// checkDatabases returns an error unless the names mean this cluster's database. The name postgres alone does not:
-// scripts open or close that database, and expect the others to stay as they are.
+// checkDatabases returns an error unless the names refer to this cluster's database. The alias postgres is refused on
+// its own, because scripts that change the rights on that database expect the other databases to be unaffected.
 func checkDatabases(s Session, names []string) error {
 	own := s.Cluster().Database
 	for _, name := range names {

@@ -119,7 +119,7 @@ func DropIndex(ctx context.Context, s Session, stmt *sql.DropIndex) error {
 	return nil
 }
 
-// checkKeyDrops returns the error that a statement would meet while it drops some indexes one after the other.
+// checkKeyDrops returns the error that dropping the indexes one after the other would run into, without dropping any.
 func checkKeyDrops(ctx context.Context, s Session, now *state.Snapshot, indexes []string, cascade bool) error {
 	drops := make(map[string][]sql.ColumnAction) // by table
 	for _, name := range indexes {

@@ -18,12 +18,13 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// eviction is a commit.Eviction with the errors that a client gets.
+// eviction ends the claims on streams and consumers that a statement drops or renames. It wraps commit.Eviction, and
+// converts its errors for the client.
 type eviction struct {
 	*commit.Eviction
 	session Session
 	force   bool
-	hint    func(state.Desc) string // how to go on although that stream or consumer is claimed
+	hint    func(state.Desc) string // advises the client what to do if the stream or consumer is claimed
 }
 
 func newEviction(s Session, force bool) *eviction {
@@ -32,7 +33,8 @@ func newEviction(s Session, force bool) *eviction {
 
 func addForce(state.Desc) string { return "add FORCE at the end of the statement" }
 
-// remove runs a DROP or a RENAME. In a transaction it only makes the change, and the commit evicts the leaders.
+// remove runs a DROP or a RENAME. In a transaction it only records the change, and the leaders are evicted at the
+// commit.
 func (e *eviction) remove(ctx context.Context, r commit.Removal) error {
 	if draft := e.session.Draft(); draft != nil {
 		return r.Publish(func(d state.Desc) error {
@@ -83,10 +85,10 @@ func explainOccupied(s Session, err error, hint func(state.Desc) string) error {
 		WithFact("lease_ms", held.Remaining.Milliseconds())
 }
 
-// judgeLostName takes the outcome of a DROP or a RENAME in the catalog, and returns that of the statement.
+// judgeLostName converts the catalog's outcome of a DROP or RENAME into the statement's outcome.
 //
-// The sequencer of a shared stream is not evicted. If its node has not heard of the change, it may acknowledge rows that
-// the next stream with this name lacks, so only FORCE accepts that as a success.
+// The sequencer of a shared stream is not evicted. If its node has not heard of the change, it may still acknowledge
+// rows that the next stream with this name will lack. So that case counts as a success only with FORCE.
 func judgeLostName(s Session, outcome error, force bool) error {
 	if unheard, ok := errors.AsType[*catalog.UnheardError](outcome); ok && force {
 		noticeForced(s, unheard)

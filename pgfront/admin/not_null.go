@@ -12,8 +12,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Releases 0.10 and 0.11 stood a check in for NOT NULL while they tested the rows, and left it behind if their node crashed.
-// SET NOT NULL, DROP NOT NULL and VALIDATE CONSTRAINT remove such a check.
+// Releases 0.10 and 0.11 added a temporary check in place of NOT NULL while they validated the rows, and left it
+// behind if their node crashed. notNullName returns the name of such a check. SET NOT NULL, DROP NOT NULL and
+// VALIDATE CONSTRAINT remove it.
 
 func notNullName(column int) string { return fmt.Sprintf("walle_not_null_%d", column+1) }
 

@@ -46,7 +46,7 @@ func membersOption(stmt sql.Statement, opt sql.Option) ([]string, error) {
 	return names, nil
 }
 
-// regionNames reads '{eu,us}'; '{}' is no region, which means all.
+// regionNames parses a list of regions such as '{eu,us}'. The empty list '{}' allows all regions.
 func regionNames(stmt sql.Statement, opt sql.Option) ([]string, error) {
 	if strings.Trim(opt.Value, " {}") == "" {
 		return nil, nil
@@ -58,10 +58,11 @@ func regionNames(stmt sql.Statement, opt sql.Option) ([]string, error) {
 	return names, nil
 }
 
-// noLimit is how a limit of a stream is written that does not exist, as in PostgreSQL and Kafka.
+// noLimit is the option value that means "no limit", as in PostgreSQL and Kafka.
 const noLimit = "-1"
 
-// ageOption reads how long entries are kept. A mistaken unit would delete nearly all of them, so it has to be clear.
+// ageOption parses how long entries are kept. It requires an unambiguous unit, because a mistaken one could delete
+// nearly all entries.
 func ageOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
 	if opt.Value == noLimit {
 		return state.NoLimit, nil
@@ -81,7 +82,8 @@ func ageOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
 // leadingZeros matches the zeros that would make the number of a setting octal: '030d' means 30 days, not 24.
 var leadingZeros = regexp.MustCompile(`^(\s*[-+]?)0+([0-9])`)
 
-// parseDuration reads the duration of an option as that of a setting, but never as an octal number, or as an interval.
+// parseDuration parses an option's duration. It accepts the syntax of a setting, without octal numbers, and that of
+// an interval.
 func parseDuration(text string) (time.Duration, bool) {
 	if d, ok := settings.ParseDuration(leadingZeros.ReplaceAllString(text, "$1$2")); ok {
 		return d, true
@@ -101,8 +103,8 @@ func parseInterval(text string) (time.Duration, bool) {
 	return d, ok && err == nil
 }
 
-// Duration converts an interval, whose years have 365.25 days and whose other months 30, as in extract(epoch). ok is
-// false if it is too long.
+// Duration converts an interval to a duration. As in extract(epoch), a year has 365.25 days and a month has 30. ok is
+// false if the interval is too long.
 func Duration(iv datum.Interval) (d time.Duration, ok bool) {
 	days := 365.25*float64(iv.Months/12) + 30*float64(iv.Months%12) + float64(iv.Days)
 	ms := days*24*3600*1000 + float64(iv.Micros)/1000
@@ -145,7 +147,7 @@ func maxLeaseOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
 	return LeaseOption(stmt, opt)
 }
 
-// CheckLease returns an error if a statement asks for a lease beyond a stream's max_lease, if that is above 0.
+// CheckLease returns an error if lease exceeds the stream's max_lease. A maxLease of 0 or less means no limit.
 func CheckLease(lease, maxLease time.Duration) error {
 	if maxLease <= 0 || lease <= maxLease {
 		return nil

@@ -16,8 +16,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// restoreQueue runs CREATE CONSUMER with the option queue. The consumer is paused until it has that state, or a worker
-// would get finished entries. If the statement fails in between, it can be repeated.
+// restoreQueue runs CREATE CONSUMER with the option queue, which carries a saved queue state. The consumer stays
+// paused until that state is loaded, or workers would receive finished entries again. If the statement fails halfway,
+// it can be repeated.
 func restoreQueue(ctx context.Context, s Session, stmt *sql.CreateConsumer, req consumer.CreateRequest) error {
 	saved, err := readSaved(stmt, req.Workers)
 	if err != nil {

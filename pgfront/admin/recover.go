@@ -25,7 +25,7 @@ import (
 type recovery struct {
 	survivors map[replication.NodeID]replication.Status
 	lost      []string // the nodes of the other replicas
-	void      []string // nodes with void copies that go beyond all survivors
+	void      []string // nodes whose void copies are longer than every survivor's log
 }
 
 // IsRecovery reports whether a statement is ALTER STREAM … RECOVER.
@@ -34,7 +34,7 @@ func IsRecovery(stmt *sql.AlterStream) bool {
 	return is
 }
 
-// recoverStream lets a stream go on with the replicas of the named nodes, and the copies of former members.
+// recoverStream lets a stream continue with the replicas on the named nodes, and with any copies on former members.
 func recoverStream(ctx context.Context, s Session, name state.Ref, nodes []string) error {
 	d, ok, err := s.Cluster().Catalog.FindFresh(ctx, name)
 	if err == nil && !ok {
@@ -81,18 +81,18 @@ func recoverStream(ctx context.Context, s Session, name state.Ref, nodes []strin
 	return nil
 }
 
-// claimsWait is how long claims may have to wait after the recovery of d: its lease wait, or a longer lease that a
-// survivor has granted and that was not released.
+// claimsWait returns how long claims may have to wait after the recovery of d. That is the stream's lease bound, or a
+// longer lease that a survivor has granted and that was not released.
 func (r recovery) claimsWait(d state.Desc) time.Duration {
 	wait := d.LeaseBound()
 	for _, status := range r.survivors {
-		wait = max(wait, status.Lease) // a copy that was set aside does not know when it began
+		wait = max(wait, status.Lease) // a copy that was set aside does not know when its lease began
 	}
 	return wait
 }
 
-// planRecovery returns an error if a stream can go on without a recovery, or if more of its members are left than
-// the named nodes.
+// planRecovery finds the survivors of a stream. It returns an error if the stream needs no recovery, or if a member
+// survives that the statement does not name.
 func planRecovery(ctx context.Context, v *cluster.View, d state.Desc, nodes []string) (recovery, error) {
 	snapshot := v.Catalog.Snapshot()
 	named, err := namedSurvivors(snapshot, d, nodes)
@@ -194,9 +194,9 @@ func (r recovery) longerVoid(d state.Desc, kept catalog.SetAside) (nodes []repli
 	return nodes
 }
 
-// usableCopies describes the copies of a stream that do not answer as replicas, and with which it can go on
-// all the same. Former members have such copies, also if they have not yet set their replicas aside. It asks for
-// replicas first, and so does not miss one that is set aside meanwhile.
+// usableCopies finds the copies of a stream that are not current replicas, but can still serve for a recovery. Former
+// members have such copies, whether or not they have set them aside yet. It asks for replicas before it asks for
+// copies that are set aside, so it cannot miss one that is set aside in between.
 func usableCopies(
 	ctx context.Context, v *cluster.View, snapshot *state.Snapshot, d state.Desc,
 ) (map[replication.NodeID]replication.Status, catalog.SetAside) {
@@ -217,8 +217,9 @@ func usableCopies(
 	return usable, kept
 }
 
-// copiesLeft asks all replicas of a stream. One that is taken for lost loses its entries. So it also asks nodes that
-// are not connected, since they may be back in a moment, and waits for connected ones that do not answer.
+// copiesLeft asks all replicas of a stream what they hold. A replica that is wrongly considered lost would lose its
+// entries. So copiesLeft also asks disconnected nodes, which may be back in a moment, and waits for connected nodes
+// that are slow to answer.
 func copiesLeft(ctx context.Context, v *cluster.View, d state.Desc) cluster.Copies {
 	const tries = 5 // of a second each
 	nodes := d.Config.Nodes()

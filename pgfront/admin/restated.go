@@ -12,12 +12,16 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// A program applies its file of definitions whenever it starts, and it has to start in a region that is cut off from the
-// catalog too. The members of its independent streams confirm those, but the file also has owners, grants and other
-// streams. So in such a region, a statement of the kinds that walle schema prints succeeds if it would change nothing
-// in the catalog that this node knows. It warns, because the catalog may have changed on the other side of the cut.
+// A program applies its file of definitions at every start, and must be able to start in a region that is cut off
+// from the catalog. The members of its independent streams can confirm their own definitions. But the file also has
+// owners, grants and other streams.
+//
+// So in such a region, a statement of the kind that walle schema prints succeeds if it only restates what this node's
+// catalog already has. The client gets a warning, because the catalog may have changed on the other side of the
+// network partition.
 
-// isCutOff reports whether this node is connected to no majority of the catalog, but to that of an independent stream.
+// isCutOff reports whether this node cannot reach a majority of the catalog's replicas, but can reach a majority of
+// some independent stream.
 func isCutOff(s Session) bool {
 	snapshot := s.Cluster().Catalog.Snapshot()
 	if snapshot.System().Majority(s.Cluster().Alive) {
@@ -43,7 +47,8 @@ func warnUnconfirmed(s Session) {
 		WithHint("To be sure of its effect, run the statement again once the catalog can be reached."))
 }
 
-// restatesInCutOffRegion reports whether a CREATE OR ALTER that nobody can confirm is done, with a warning.
+// restatesInCutOffRegion reports whether a CREATE OR ALTER can succeed without confirmation, because this node is cut
+// off and already has that definition. If so, it warns the client.
 func (c *creation) restatesInCutOffRegion(ctx context.Context) bool {
 	s := c.session
 	if !isCutOff(s) || worksHere(s, c.name()) {
@@ -76,13 +81,14 @@ func restatesIndex(s Session, stmt *sql.CreateIndex) bool {
 
 // statedRights is a statement about owners or grants.
 type statedRights struct {
-	roles []sql.Role // that it names
+	roles []sql.Role // the roles that the statement names
 	takes bool       // as for changeRights
-	// revokes is set for a REVOKE that walle schema never prints. It must not pass for done while a grant may exist.
+	// revokes is set for a REVOKE that walle schema never prints. Such a statement must not appear to succeed while a
+	// grant may still exist.
 	revokes bool
 }
 
-// change is changeRights for such a statement.
+// change is changeRights for a statement that may only restate existing rights.
 func (r statedRights) change(ctx context.Context, s Session, edit func(*rights.Edit) error) error {
 	restates := !r.revokes && changesNothing(s, edit)
 	if restates && isCutOff(s) {

@@ -17,7 +17,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// ageText writes an age in the largest unit of which it has at least one.
+// ageText formats an age in the largest unit that fits into it.
 func ageText(age time.Duration) string {
 	unit, name := time.Second, "second"
 	switch {
@@ -34,18 +34,20 @@ func ageText(age time.Duration) string {
 	return fmt.Sprintf("%.6g %s", float64(age)/float64(unit), name)
 }
 
-// expiryTimeout limits the wait for a stream without a majority, whose limits must still be alterable.
+// expiryTimeout limits how long to wait for a stream's entries. It must be possible to alter the limits of a stream
+// that has no majority.
 const expiryTimeout = time.Second
 
-// expiry is the entries of a stream that are beyond new limits already.
+// expiry describes the entries of a stream that already exceed its new retention limits.
 type expiry struct {
 	entries, of replication.EntryID
-	held        bool   // they are beyond the age, for which consumers with a hold make it wait
+	held        bool   // the entries exceed the age limit, which waits for consumers with a hold
 	archived    string // a sentence about the archived ones
 	uncounted   bool   // the size limit could not be checked, or the stream could not be read
 }
 
-// findExpiry is called before the limits change, because the trim follows at once.
+// findExpiry finds the entries that new limits would remove. It must be called before the limits change, because the
+// trim follows at once.
 func findExpiry(ctx context.Context, s Session, name string, r state.Retention) (x expiry) {
 	if r.Age <= 0 && r.Bytes <= 0 {
 		return x
@@ -53,13 +55,13 @@ func findExpiry(ctx context.Context, s Session, name string, r state.Retention) 
 	ctx, cancel := context.WithTimeout(ctx, expiryTimeout)
 	defer cancel()
 	d, _, err := s.Cluster().Catalog.Stream(ctx, name)
-	if err != nil || s.MustOwn(d) != nil { // the change reports it
+	if err != nil || s.MustOwn(d) != nil { // the ALTER itself reports these errors
 		return x
 	}
 	return measureExpiry(ctx, s, d, r)
 }
 
-// measureExpiry checks no privilege, and waits until ctx ends.
+// measureExpiry is findExpiry without the privilege check and the timeout.
 func measureExpiry(ctx context.Context, s Session, d state.Desc, r state.Retention) (x expiry) {
 	e := s.Cluster().Engine
 	if r.Bytes > 0 && !d.Extent().Empty() { // only the store has the size of each object
@@ -92,10 +94,11 @@ func measureExpiry(ctx context.Context, s Session, d state.Desc, r state.Retenti
 	return x
 }
 
-// mayExpire reports whether a limit would remove entries of a stream now, or whether that cannot be ruled out. A role that
-// neither owns nor reads the stream must not learn the age or the size of its entries, and always gets true.
+// mayExpire reports whether a limit might remove entries of a stream right away. It always returns true for a role
+// that can neither alter nor read the stream, which must not learn the age or size of the entries.
 func mayExpire(ctx context.Context, s Session, stmt sql.Statement, d state.Desc, limit state.Retention) bool {
-	ctx, cancel := context.WithTimeout(ctx, 10*expiryTimeout) // the answer decides, so a busy node gets more time
+	// The outcome depends on the answer, so give a busy node more time.
+	ctx, cancel := context.WithTimeout(ctx, 10*expiryTimeout)
 	defer cancel()
 	var needs rights.Privileges
 	if s.MustOwn(d) != nil {

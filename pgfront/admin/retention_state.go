@@ -12,9 +12,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// client.Replicate and walle postgres trim their streams up to their last snapshot or base backup, which a retention or
-// somebody else's trim could delete. Unless such a stream has the option service, only its last entries tell what it is.
-// That is a weak protection: if the entries are too few, or cannot be read, the statement is accepted.
+// client.Replicate and walle postgres keep their only snapshot or base backup in their stream, and trim the stream
+// themselves. A retention, or a trim by someone else, could delete that state. Unless such a stream has the option
+// service, it can be recognized only by its last entries. That protection is weak: if there are too few entries, or
+// they cannot be read, the statement is accepted.
 
 const detailHoldsState = "Its entries look like those of Replicate or walle postgres, which trim their streams themselves."
 
@@ -26,7 +27,8 @@ func checkKeepsState(ctx context.Context, s Session, name string, limits state.R
 	ctx, cancel := context.WithTimeout(ctx, expiryTimeout)
 	defer cancel()
 	d, _, err := s.Cluster().Catalog.Stream(ctx, name)
-	if err != nil || s.MustOwn(d) != nil || !health.MayHoldState(&d) { // for the first two, the change reports an error
+	// The ALTER itself reports an error in the first two cases.
+	if err != nil || s.MustOwn(d) != nil || !health.MayHoldState(&d) {
 		return nil
 	}
 	if _, holds := firstOfState(ctx, s.Cluster().Engine, d); !holds {
@@ -37,9 +39,9 @@ func checkKeepsState(ctx context.Context, s Session, name string, limits state.R
 		WithHint("For walle postgres, use --keep. If another program writes the stream, use ALTER STREAM … SET (…) FORCE.")
 }
 
-// checkTrimKeepsState refuses a trim of the entries below end, if the stream looks like a service's and has no writer. A
-// leader trims from another session than that of its claim, so while there is a writer the trim may be its own. A running
-// leader also replaces a snapshot that was trimmed.
+// checkTrimKeepsState refuses a trim of the entries below end, if the stream looks like a service's and has no
+// writer. While there is a writer, the trim may be the leader's own, because a leader trims from a different session
+// than it claims in. A running leader also replaces a snapshot that was trimmed.
 func checkTrimKeepsState(ctx context.Context, s Session, d state.Desc, end replication.EntryID) error {
 	if s.Service() != "" || !health.MayHoldState(&d) {
 		return nil

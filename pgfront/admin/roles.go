@@ -17,10 +17,11 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Statements about roles. Package catalog/rights knows what they do, and who may run them.
+// This file has the statements about roles. Package catalog/rights implements their effects and their permission
+// checks.
 
-// changeRights carries out a statement. If it takes rights away, the client is warned of nodes that do not know
-// that yet.
+// changeRights applies edit to the roles and rights. takes means that the change removes rights, in which case the
+// client is warned of nodes that have not learned of it yet.
 func changeRights(ctx context.Context, s Session, takes bool, edit func(*rights.Edit) error) error {
 	var notices []*rights.Error
 	var scope rights.Scope
@@ -200,7 +201,8 @@ func readRoleOption(s Session, e *rights.Edit, o *rights.RoleOptions, opt sql.Ro
 	return nil
 }
 
-// verifierOf is what is stored of a password: "" for none. No error has any of it.
+// verifierOf returns the verifier to store for a password, or "" for no password. Its errors never contain any part
+// of the password.
 func verifierOf(e *rights.Edit, opt sql.RoleOption) (string, error) {
 	switch _, isVerifier := password.Parse(opt.Value); {
 	case opt.Kind != sql.OptionString: // NULL
@@ -251,8 +253,9 @@ func setRoleDefault(s Session, e *rights.Edit, role string, stmt sql.Statement) 
 		WithHint("Set default_transaction_read_only, default_transaction_isolation or default_transaction_deferrable.")
 }
 
-// resetRoleDefaults checks the right to remove each parameter under its stored name, whatever the statement calls it.
-// As in PostgreSQL, RESET ALL silently keeps those that the session may not change.
+// resetRoleDefaults runs ALTER ROLE … RESET. It checks the right to remove each parameter by its stored name,
+// whichever alias the statement uses. As in PostgreSQL, RESET ALL silently keeps the parameters that the session may
+// not change.
 func resetRoleDefaults(s Session, e *rights.Edit, role string, stmt *sql.Reset) error {
 	if err := s.MayResetDefault(stmt.Name); err != nil {
 		return err

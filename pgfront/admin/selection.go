@@ -48,7 +48,8 @@ func readFilter(ctx context.Context, s Session, stream state.Desc, where *sql.Fi
 	if err != nil {
 		return nil, err
 	}
-	if datum.OID(c.Type) == datum.NumericOID && c.Typmod < 0 { // a filter from before its widening can be stated again
+	// Allow restating a filter that was defined before the column was widened.
+	if datum.OID(c.Type) == datum.NumericOID && c.Typmod < 0 {
 		c = &state.Column{Name: c.Name, Type: c.Type, Typmod: c.First().Typmod}
 	}
 	if rowcodec.CheckKey(*c) != nil {
@@ -73,8 +74,9 @@ func readFilter(ctx context.Context, s Session, stream state.Desc, where *sql.Fi
 	return f, nil
 }
 
-// readConstant returns a value as a column stores it, and as a text that any session can read. It refuses one that the
-// column would round or cut: the filter would select entries that are not equal to it.
+// readConstant returns a filter's constant in two forms: as the column stores it, and as a text that any session can
+// parse. It refuses a constant that the column would round or truncate, because the filter would then match entries
+// with a different value.
 func readConstant(ctx context.Context, s Session, c *state.Column, constant string) (stored []byte, text string, err error) {
 	t, node := datum.OID(c.Type), pg_query.MakeAConstStrNode(constant, -1)
 	exprs, err := s.Planner().Exprs([]*pg_query.Node{node, node},

@@ -12,8 +12,9 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// This file has the refusals for a stream that belongs to a service: see catalog/state/service.go. FORCE overrides none of
-// them. The hint for a held stream recommends FORCE, so people would depose the leader and then corrupt its log.
+// This file has the checks that protect a stream which belongs to a service: see catalog/state/service.go. FORCE
+// overrides none of them. The error for a claimed stream recommends FORCE, so if FORCE worked here, people would
+// depose the service's leader and then corrupt its log.
 
 // hintFreeSpace says how a service gives back space.
 const hintFreeSpace = "To free space, let the service trim: Replicate does so after each snapshot, and walle postgres by --keep."
@@ -25,8 +26,8 @@ func serviceOption(stmt sql.Statement, opt sql.Option) (string, error) {
 	return opt.Value, nil
 }
 
-// CheckClaimant returns an error if a stream belongs to another service than the session does. Some programs stop for
-// good at that error, so it never rests on an old catalog if a fresh one can be had.
+// CheckClaimant returns an error if the stream belongs to a service that the session is not part of. Some programs
+// stop permanently on that error, so it is first confirmed with a fresh catalog, if one is available.
 func CheckClaimant(ctx context.Context, s Session, d state.Desc) error {
 	if d.Admits(s.Service()) {
 		return nil
@@ -40,7 +41,7 @@ func CheckClaimant(ctx context.Context, s Session, d state.Desc) error {
 			"Its connection string or its role can have that setting too.", settings.Service, quote.Literal(d.Service))
 }
 
-// checkTrimmer returns an error if a stream belongs to another service than the session does.
+// checkTrimmer returns an error if the stream belongs to a service that the session is not part of.
 func checkTrimmer(s Session, d state.Desc) error {
 	if d.Admits(s.Service()) {
 		return nil
@@ -67,14 +68,16 @@ func checkServiceRetention(d state.Desc, change state.Options) error {
 	return refusal.WithHint("Run ALTER STREAM %s RESET (retention, retention_bytes) first.", quote.Name(d.Name))
 }
 
-// checkDeclaration returns an error if a stream is to be given to a service whose program does not seem to name it: its
-// next claim would be refused, which stops some programs for good. Only the last claim is known, and no standby.
+// checkDeclaration refuses to assign a stream to a service if the stream's program does not seem to declare that
+// service. The program's next claim would be refused, which stops some programs permanently. The check can see only
+// the last claim, not the standbys.
 func checkDeclaration(ctx context.Context, s Session, name, service string) error {
 	if service == "" || service == state.NoService || s.Snapshot().ClusterVersion() < state.Version14 {
 		return nil
 	}
 	d, exists, err := s.Cluster().Catalog.Stream(ctx, name)
-	if err != nil || !exists || s.MustOwn(d) != nil || d.Shared || d.Service == service { // the change reports any error
+	// The ALTER itself reports any error.
+	if err != nil || !exists || s.MustOwn(d) != nil || d.Shared || d.Service == service {
 		return nil
 	}
 	inspector := s.Cluster().Engine.Status

@@ -54,14 +54,16 @@ type Session interface {
 	MustOwn(state.Desc) error
 	// MayCreate returns the owner of a new stream, or an error if the role may not create one.
 	MayCreate() (owner rights.OID, err error)
-	// WillDrop keeps the client from being told that it has lost its claim of a stream that it drops itself.
+	// WillDrop announces that the session is about to drop a stream, so that the end of its own claim is not reported
+	// as a loss.
 	WillDrop(state.Ref)
 
 	// Codec reads values as the session's settings say.
 	Codec() *query.Codec
 	// Planner returns a new planner, for the types and expressions of a statement.
 	Planner() *query.Planner
-	// NewKeyCheck waits for the memory of a check. end frees that, and its temporary file.
+	// NewKeyCheck returns a new check for duplicate keys, after waiting for its memory. end frees the memory and the
+	// check's temporary file.
 	NewKeyCheck(context.Context) (_ *keycheck.Check, end func(), err error)
 	// RoleDefault checks a setting for ALTER ROLE … SET, and returns it as the catalog stores it.
 	RoleDefault(*sql.Set) (string, error)

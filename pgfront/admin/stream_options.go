@@ -12,7 +12,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// alteration is what the options of a statement ask for. CREATE alters the defaults.
+// alteration holds the changes that a statement's options ask for. CREATE applies them to the defaults.
 type alteration = catalog.AlterRequest
 
 // streamOption is an option of CREATE STREAM that ALTER STREAM can set and reset.
@@ -47,7 +47,7 @@ var streamOptions = map[string]streamOption{
 
 const ofAll, ofStreams = true, false
 
-// option makes a row of streamOptions. SET stores what read returns, and RESET stores standard.
+// option returns an element of streamOptions. SET passes the result of read to store, and RESET passes standard.
 func option[T any](
 	read func(sql.Statement, sql.Option) (T, error), standard T, ofConsumer bool, store func(*alteration, T),
 ) streamOption {
@@ -75,7 +75,7 @@ func checkRetries(given state.Switch, schema *state.Schema) error {
 		WithDetail("Rows with an entry_id or a unique key are always skipped one by one.").WithHint("Leave the option out.")
 }
 
-// placement returns what the statement says about the members, to add to it.
+// placement returns a.Place, and creates it first if it is nil.
 func placement(a *alteration) *state.Placement {
 	if a.Place == nil {
 		a.Place = &state.Placement{}

@@ -136,7 +136,7 @@ func noticeMove(ctx context.Context, s Session, d state.Desc, to state.Placement
 	}
 }
 
-// noticeEven says what an even number of replicas, of a stream or of the catalog, does not gain.
+// noticeEven points out that an even number of replicas tolerates no more failures than one replica fewer.
 func noticeEven(s Session, of string, replicas int) {
 	if replicas%2 == 0 {
 		s.Notice("NOTICE", &pgerror.Error{

@@ -61,7 +61,7 @@ func (e *eviction) drop(ctx context.Context, req catalog.DropRequest, victims fu
 	return dropped, err
 }
 
-// dropVictims finds the victims of a DROP: the stream or consumer itself, and with cascade a stream's consumers.
+// dropVictims returns what a DROP removes: the stream or consumer itself and, with cascade, the stream's consumers.
 func dropVictims(s Session, d state.Desc, cascade bool) ([]state.Desc, error) {
 	if err := s.MustOwn(d); err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ func dropVictims(s Session, d state.Desc, cascade bool) ([]state.Desc, error) {
 	return lostWith(s.Snapshot(), d, cascade)
 }
 
-// lostWith is dropVictims for a role that may drop d.
+// lostWith is dropVictims without the check of ownership.
 func lostWith(known *state.Snapshot, d state.Desc, cascade bool) ([]state.Desc, error) {
 	if !cascade {
 		return []state.Desc{d}, known.MayDropTogether([]rights.Stream{d.ForRights()})

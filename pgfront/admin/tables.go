@@ -22,7 +22,8 @@ func noticeAppendOnly(s Session, d state.Desc) {
 	}
 }
 
-// mustBeTable keeps a tool that replaces its table from dropping a log of the same name. verb begins the statement.
+// mustBeTable returns an error unless d is a table. It keeps a tool that replaces its tables from dropping a stream
+// of the same name. verb is the statement's first word.
 func mustBeTable(d state.Desc, verb string) error {
 	if d.Schema.IsTable() {
 		return nil
@@ -31,8 +32,8 @@ func mustBeTable(d state.Desc, verb string) error {
 		WithDetail("It was not made by CREATE TABLE.").WithHint("Use %s STREAM name.", verb)
 }
 
-// tablesOnly is a session that may change nothing but tables. MustOwn guards the very change in the catalog, so this also
-// holds if a stream takes the name meanwhile.
+// tablesOnly wraps a session so that it can change only tables. The check is in MustOwn, which guards the catalog
+// change itself, so it holds even if a stream takes over the name in the meantime.
 type tablesOnly struct {
 	Session
 	verb string
@@ -42,7 +43,8 @@ func (s tablesOnly) MustOwn(d state.Desc) error {
 	return cmp.Or(s.Session.MustOwn(d), mustBeTable(d, s.verb))
 }
 
-// limitedFor returns the session that runs an ALTER. Dumps say ALTER TABLE … OWNER TO for any relation.
+// limitedFor restricts the session to tables if the statement is ALTER TABLE. OWNER TO is exempt, because dumps use
+// ALTER TABLE … OWNER TO for every kind of relation.
 func limitedFor(s Session, stmt *sql.AlterStream) Session {
 	if _, setsOwner := stmt.Action.(sql.SetOwner); stmt.Table && !setsOwner {
 		return tablesOnly{s, "ALTER"}
@@ -80,7 +82,7 @@ func DropTable(ctx context.Context, s Session, stmt *sql.DropTable) error {
 	}
 	leaders := newEviction(s, stmt.Force)
 	defer leaders.End(ctx)
-	if s.Draft() == nil { // or else its commit does
+	if s.Draft() == nil { // in a transaction, the commit does this
 		if err := leaders.clear(ctx, consumers); err != nil {
 			return err
 		}

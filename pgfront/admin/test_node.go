@@ -11,9 +11,9 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// A program's tests apply production's definitions to an empty node, which has none of the roles, nodes and regions that
-// these name, and no archive. A node that was started with --for-tests makes up for that. On other nodes, the functions
-// of this file do nothing.
+// A program's tests apply the production definitions to a single empty node. That node has no archive, and none of
+// the roles, nodes and regions that the definitions name. If it was started with --for-tests, it adapts the
+// statements so that they succeed. On other nodes, the functions in this file do nothing.
 
 // fitToTestNode returns the options of a CREATE without those that the cluster is too small for.
 func fitToTestNode(s Session, stmt sql.Statement, options []sql.Option) []sql.Option {

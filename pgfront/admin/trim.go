@@ -13,9 +13,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// CheckTrim returns an error if a trim of the entries below end could destroy the state of a service, would let versions
-// be issued again, or would delete entries that a hold needs. force overrides only the holds, and the guess that a stream
-// without the option service has a state.
+// CheckTrim returns an error if trimming the entries below end could destroy a service's state, let versions be
+// issued again, or delete entries that a consumer holds. force overrides only two of the checks: holds, and the guess
+// that a stream without the option service contains a service's state.
 func CheckTrim(ctx context.Context, s Session, stream state.Desc, end replication.EntryID, force bool) error {
 	if err := checkTrimmer(s, stream); err != nil {
 		return err
@@ -38,7 +38,9 @@ func CheckTrim(ctx context.Context, s Session, stream state.Desc, end replicatio
 	switch {
 	case end <= first:
 		return nil
-	case end > last+1: // left to the engine, an append could make this bound valid, and the trim would be unchecked
+	case end > last+1:
+		// Refuse it here: an append could make the bound valid before the engine sees it, and the trim would go
+		// unchecked.
 		return state.Invalid(fmt.Sprintf("The last committed entry is %d.", last), "")
 	case keepsVersions:
 		return errVersionsReissued(pgerrcode.ObjectNotInPrerequisiteState, "a trim", stream.Name).
@@ -63,8 +65,8 @@ func CheckTrim(ctx context.Context, s Session, stream state.Desc, end replicatio
 	return held.WithHint("Trim when they are acknowledged. " + orForce)
 }
 
-// errHeld returns an error without a hint if a hold needs an entry below end, and the earliest such hold. first is the
-// first entry that the stream keeps.
+// errHeld returns an error if a consumer holds an entry below end, together with the earliest such hold. The caller
+// adds the hint. first is the stream's first entry.
 func errHeld(ctx context.Context, s Session, stream state.Desc, first, end replication.EntryID) (*pgerror.Error, consumer.Hold) {
 	holds := s.Cluster().Consumers().HoldsBelow(ctx, stream.ID, first, end)
 	if len(holds) == 0 {

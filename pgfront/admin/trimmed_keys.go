@@ -12,11 +12,13 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// A key that has lost all its entries begins again at version 1. So a stream whose keys have histories needs the option
-// expiring_keys for a trim or a new retention. A stream from a release without this rule keeps the retention that it has.
+// A key whose entries have all been trimmed starts again at version 1. So a stream with several versions per key can
+// be trimmed, or get a new retention, only if it has the option expiring_keys. A stream from a release before this
+// rule keeps its existing retention.
 
-// checkExpiringKeys returns an error if a statement gives the option expiring_keys to a stream on which it has no effect.
-// A table can get its key later, and keeps the option when it loses the key. Its printed definition has to run either way.
+// checkExpiringKeys returns an error if a statement gives the option expiring_keys to a stream on which it has no
+// effect. A table always accepts the option, because it can gain or lose its key later, and its printed definition
+// must run either way.
 func checkExpiringKeys(given state.Switch, schema *state.Schema) error {
 	if _, versioned := schema.VersionIndex(); given != state.On || versioned || schema.IsTable() || (schema != nil && len(schema.Keys) > 0) {
 		return nil
@@ -25,7 +27,8 @@ func checkExpiringKeys(given state.Switch, schema *state.Schema) error {
 		WithDetail("Other streams have neither versions nor unique keys.").WithHint("Leave the option out.")
 }
 
-// checkNewHistories returns an error if a request would create a stream whose retention cuts the histories of its keys.
+// checkNewHistories returns an error if a request would create a stream whose retention could delete old versions of
+// its keys.
 func checkNewHistories(ctx context.Context, s Session, req state.CreateRequest) error {
 	refusal := checkHistories(state.Desc{Name: req.Name, Schema: req.Schema}, req.Options)
 	if refusal == nil {
@@ -38,7 +41,8 @@ func checkNewHistories(ctx context.Context, s Session, req state.CreateRequest) 
 	return refusal
 }
 
-// checkHistories returns an error if a change of options makes a retention cut the histories of a stream's keys.
+// checkHistories returns an error if a change of options would let a retention delete old versions of the stream's
+// keys.
 func checkHistories(d state.Desc, change state.Options) error {
 	next, limits := d, change.Retention
 	next.Retention = state.Retention{Age: cmp.Or(limits.Age, d.Retention.Age), Bytes: cmp.Or(limits.Bytes, d.Retention.Bytes)}
@@ -62,8 +66,8 @@ func errVersionsReissued(code, what, stream string) *pgerror.Error {
 			"and ON CONFLICT no longer skips its rows.")
 }
 
-// cutRestored takes the option restored out of an ALTER STREAM … SET. With that option, a restore or a recovery gives a
-// stream the retention that it has had before, which checkHistories might refuse.
+// cutRestored removes the option restored from an ALTER STREAM … SET, and returns its value. A restore or a recovery
+// uses the option to give a stream its previous retention back, which checkHistories might otherwise refuse.
 func cutRestored(stmt *sql.AlterStream) (rest sql.AlterAction, restored bool, err error) {
 	set, _ := stmt.Action.(sql.SetOptions)
 	i := slices.IndexFunc(set.Options, func(o sql.Option) bool { return o.Name == "restored" })

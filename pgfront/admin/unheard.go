@@ -16,8 +16,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A change is in the catalog before it is in force. If nodes that have not heard of it can go on without it, the statement
-// has neither succeeded nor failed, and its outcome is reported as unknown.
+// A change is committed in the catalog before all nodes have heard of it. If the nodes that have not heard ("unheard"
+// nodes) can keep serving the old state, the statement has neither succeeded nor failed. Its outcome is then reported
+// as unknown.
 
 // judgeUnheard turns the error about a change that a stream's writer or readers may not know into an unknown outcome.
 func judgeUnheard(err error) error {
@@ -34,7 +35,8 @@ func errNotInForce(op, reason string) error {
 		Hint:   "Do not rely on the change until walle.nodes shows all nodes alive, or you have stopped the others."}
 }
 
-// noticeForced tells the client what its FORCE has accepted.
+// noticeForced warns that some sessions may not know of a change yet, which the statement has accepted because of
+// FORCE.
 func noticeForced(s Session, unheard *catalog.UnheardError) {
 	s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "some sessions may not know of the change of \"%s\" yet", quote.Line(unheard.Stream)).
 		WithDetail("The change is made, but %s. Until they learn of it, the old name may be used.", whyUnheard(unheard)))
@@ -47,8 +49,9 @@ func whyUnheard(unheard *catalog.UnheardError) string {
 	return fmt.Sprintf("node \"%s\" cannot be reached", unheard.Node)
 }
 
-// judgeUnheardRights returns the outcome of statements that take rights away. Unless the unheard nodes have a majority of a
-// stream that is concerned, new appends and default reads meet a node that has the change. Then a warning is enough.
+// judgeUnheardRights returns the outcome of a statement that removes rights. The outcome is unknown if the nodes that
+// have not confirmed the change form a majority of an affected stream. Otherwise every new append and default read
+// involves a node that knows the change, so a warning is enough.
 func judgeUnheardRights(s Session, unheard catalog.UnheardNodes, scopes ...rights.Scope) error {
 	nodes := strings.Join(unheard.Names, ", ")
 	if slices.ContainsFunc(scopes, func(scope rights.Scope) bool { return scope.HasAny(unheard.Served) }) {

@@ -16,7 +16,8 @@ import (
 	"github.com/walle-log/walle/query/rowcodec"
 )
 
-// readKeys gives its unique keys and any column version to a new stream, whose options have been read.
+// readKeys adds the unique keys, and the column version if needed, to the request for a new stream. The options must
+// have been read already.
 func readKeys(s Session, req *state.CreateRequest, stmt *sql.CreateStream) error {
 	var further []sql.UniqueKey
 	own := []string{ownKey(req.Schema, stmt)}
@@ -48,8 +49,9 @@ func readKeys(s Session, req *state.CreateRequest, stmt *sql.CreateStream) error
 	return nil
 }
 
-// ownKey returns the column whose constraints make Schema.Key of a new table, or "". That is the one of the option key, of
-// the primary key, or of all constraints.
+// ownKey returns the column that becomes a new table's main key (Schema.Key), or "". That is the column named by the
+// option key, or else the primary key's column, or else the column that all unique constraints are on. Any other
+// unique key is called a further key.
 func ownKey(schema *state.Schema, stmt *sql.CreateStream) string {
 	if key, keyed := schema.KeyIndex(); keyed {
 		return schema.Columns[key].Name
@@ -105,7 +107,7 @@ func setUnique(req *state.CreateRequest, key sql.UniqueKey) error {
 			WithHint("Leave it out. The constraint is called %s, and follows renames.", quote.Name(name))
 	}
 	schema.Key, schema.Columns[i].NotNull = i+1, true
-	if schema.Unique != state.PrimaryKey { // as in PostgreSQL, it absorbs UNIQUE
+	if schema.Unique != state.PrimaryKey { // as in PostgreSQL, a primary key absorbs UNIQUE on the same column
 		schema.Unique = kind
 	}
 	return nil

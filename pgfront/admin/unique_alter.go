@@ -12,10 +12,11 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// createUniqueIndex is ADD UNIQUE in other words.
+// createUniqueIndex runs CREATE UNIQUE INDEX, which is equivalent to ADD UNIQUE.
 func createUniqueIndex(ctx context.Context, s Session, stmt *sql.CreateIndex, d state.Desc) error {
 	if k, isKey := d.Schema.KeyNamed(stmt.Name); isKey && !k.NotValid {
-		return skipIf(s, stmt.IfNotExists, errRelationExists(stmt.Name)) // without an entry in the catalog at each start of a program
+		// Return early, so that a program's startup does not add a catalog entry each time.
+		return skipIf(s, stmt.IfNotExists, errRelationExists(stmt.Name))
 	}
 	if !d.Schema.IsTable() {
 		return errKeyOfStream("CREATE UNIQUE INDEX")

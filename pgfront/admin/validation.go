@@ -19,12 +19,13 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// rowTest tests the rows of a shared stream against some rules, in bounded memory. Each run continues the one before.
+// rowTest checks the existing rows of a shared stream against new constraints, in bounded memory. Each call of run
+// continues where the previous one stopped.
 type rowTest struct {
 	session Session
 	wanted  commit.Rules
 
-	last replication.EntryID // of the runs so far
+	last replication.EntryID // the last entry checked so far
 
 	keys    *keycheck.Check // nil until a row has a key
 	endKeys func()
@@ -36,7 +37,7 @@ func (t *rowTest) close() {
 	}
 }
 
-// run tests the entries that d has gained. The schema of d must have the rules.
+// run checks the entries that were appended since the previous run. d's schema must already include the constraints.
 func (t *rowTest) run(ctx context.Context, d state.Desc) error {
 	if !d.Shared {
 		return pgerror.Unsupported("validating a check of a stream with one writer").
@@ -143,12 +144,13 @@ func (t *rowTest) findDuplicate(ctx context.Context, d state.Desc) error {
 	return told
 }
 
-// codeOf returns the SQLSTATE of an outcome, which only the session's table of kinds may give.
+// codeOf returns the SQLSTATE for a kind of error. It asks the session, because only the table of error kinds may
+// produce these codes.
 func codeOf(s Session, kind engine.Kind) string { return s.Explain(&engine.Error{Kind: kind}).Code }
 
 var errEnough = errors.New("the other entries are not needed")
 
-// planChecks returns the test of an entry against some checks of d.
+// planChecks returns a function that evaluates the given CHECK constraints of d on an entry.
 func planChecks(s Session, d state.Desc, checks []state.Check) (func(context.Context, *replication.Entry) error, error) {
 	if checks == nil {
 		return func(context.Context, *replication.Entry) error { return nil }, nil
@@ -170,8 +172,8 @@ func planChecks(s Session, d state.Desc, checks []state.Check) (func(context.Con
 	}, err
 }
 
-// errRowsMissing refuses a rule that the rows of a restored table could violate. A restore marks a check as NOT VALID
-// instead, which has no counterpart for a key or NOT NULL.
+// errRowsMissing refuses to add a key or NOT NULL to a table with trimmed or abandoned rows. A restore could bring
+// back rows that violate the constraint. For a CHECK that is no problem, because a restore can mark it NOT VALID.
 func errRowsMissing(table string) error {
 	return pgerror.Unsupported("adding a unique key or NOT NULL to a table with trimmed or abandoned rows").
 		WithDetail("Table \"%s\" has rows that cannot be tested, and a restore can bring them back.", table).

@@ -78,7 +78,8 @@ func readWorkers(stmt *sql.CreateConsumer, stream state.Desc) (w *state.Workers,
 	return w, nil
 }
 
-// noticeRetries tells when a new consumer gives up on an entry that fails at once each time.
+// noticeRetries tells the client after how long a new consumer gives up on an entry, if every attempt fails
+// immediately.
 func noticeRetries(s Session, d state.Desc) {
 	r, seconds := d.Consumer.Workers.Retries, 0.0
 	for attempt := 1; attempt < r.MaxAttempts; attempt++ {
@@ -113,7 +114,8 @@ func attemptsOption(stmt sql.Statement, opt sql.Option) (int, error) {
 	return n, nil
 }
 
-// waitOption reads a timeout or a delay. It needs a unit: 30 would be milliseconds in a setting, and seconds in WAIT.
+// waitOption parses a timeout or a delay. It requires a unit, because a bare 30 means milliseconds in a setting but
+// seconds in WAIT.
 func waitOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
 	d, ok := parseDuration(opt.Value)
 	if lacksUnit(opt.Value) || !ok || d < time.Millisecond || d > WaitMax {

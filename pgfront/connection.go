@@ -42,7 +42,7 @@ func (s *Server) serveConn(conn *socket.Conn, pending *login.Pending) {
 	client.Close() // once walle.sessions no longer shows the session, its slot is free
 }
 
-// relay takes a client to another cluster. Shutdown waits for it as for a session.
+// relay forwards a client's connection to another cluster. Shutdown waits for it as it does for a session.
 func (s *Server) relay(client *login.Client) {
 	s.countRelayed(1)
 	defer s.countRelayed(-1)

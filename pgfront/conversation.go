@@ -36,18 +36,18 @@ type conversation struct {
 	session.Driver
 	cfg    *Config        // the server's
 	kinds  statementTable // the server's
-	secret int32          // of requests to cancel; it never changes once the server has registered the conversation
+	secret int32          // authenticates cancel requests; constant once the conversation is registered
 
 	statements statements
 	plans      planCache
 	portals    portals
 	overlapped overlappedInserts
-	unchecked  *prepared // the statement that is starting, until pin has checked its plan
+	unchecked  *prepared // the starting statement, until Pin has checked that its plan is current
 	// insertPortal is the memory of the unnamed portal if that is an INSERT of parameters, without RETURNING.
 	insertPortal portal
 
 	subscriber *subscriber // nil unless the client has connected for logical replication
-	skipping   bool        // after an error, messages are passed over up to the Sync
+	skipping   bool        // after an error, messages are ignored up to the Sync
 	watch      watch
 }
 
@@ -95,7 +95,8 @@ func (s *conversation) IsIrrevocable(stmt sql.Statement) bool {
 	return s.kinds.kindOf(stmt).has(irrevocable)
 }
 
-// beginPrepared starts a statement: until end, it can be cancelled. The context is for what may take long.
+// beginPrepared starts a statement, which can be cancelled until end is called. Use the context for anything that may
+// block.
 func (s *conversation) beginPrepared(p *prepared) (ctx context.Context, end func()) {
 	return s.Begin(p.activityText(), p.audited().stmt.Fingerprint())
 }
@@ -137,7 +138,8 @@ func (s *conversation) loop() error {
 	}
 }
 
-// unread goes on after an error of reading a message, if that can be.
+// unread handles an error from reading a message. If the message was only refused, it tells the client and returns
+// nil, so that the session continues.
 func (s *conversation) unread(kind byte, err error) error {
 	var refused *session.Refusal
 	if errors.As(err, &refused) && handlers[kind] != nil {
@@ -150,7 +152,7 @@ func (s *conversation) unread(kind byte, err error) error {
 // awaitMessage reads the next message, for which an idle session waits
 // no longer than its settings say.
 func (s *conversation) awaitMessage() (kind byte, body []byte, err error) {
-	if err := s.Reader().Skip(); err != nil { // what was refused
+	if err := s.Reader().Skip(); err != nil { // skip the rest of a refused message
 		return 0, nil, err
 	}
 	limit, reason := s.Settings().Timeouts.Idle, failure.ErrIdle
@@ -189,8 +191,8 @@ func (s *conversation) refuseMessage(kind byte, err error) {
 	}
 }
 
-// message does what one message asks for. An error ends the session; so does a
-// panic, which costs no other client its session.
+// message handles one message. An error ends the session. A panic is turned into such an error, so that it does not
+// affect other clients.
 func (s *conversation) message(kind byte, body []byte) (err error) {
 	defer func() {
 		if bug := recover(); bug != nil {
@@ -214,7 +216,7 @@ var handlers = [256]func(*conversation, []byte) error{
 	'S': (*conversation).syncMessage,
 	'H': (*conversation).flushMessage,
 	'F': (*conversation).functionCall,
-	// Of a COPY that has failed: the client did not know yet.
+	// Ignore COPY messages that the client sent before it learned that the COPY had failed.
 	'd': passOver, 'c': passOver, 'f': passOver,
 }
 
@@ -247,8 +249,8 @@ func (s *conversation) functionCall([]byte) error {
 	return nil
 }
 
-// receive reads the next message. Before it reads a long one it waits until there is room
-// for it. The body of one that is ignored is not read.
+// receive reads the next message. Before reading a long message it waits for enough memory. It does not read the body
+// of a long message that is going to be ignored.
 func (s *conversation) receive() (kind byte, body []byte, err error) {
 	kind, body, err = s.Reader().Message()
 	if err == nil {

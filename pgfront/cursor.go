@@ -15,15 +15,15 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// cursor moves over the rows of a query. To go back, it keeps the rows that it has passed. To Execute,
-// it is the relation.Rows of the rows ahead.
+// cursor moves over the rows of a query. To be able to move backward, it keeps the rows that it has passed. It also
+// implements relation.Rows, which gives Execute the remaining rows.
 type cursor struct {
 	rows   relation.Rows
 	keeps  keeping
-	kept   *query.KeptRows // as far as they were read
-	first  int64           // how many rows came before those
-	pos    int64           // the row that it is on, from 1, and behind the last one still that; 0 before the first
-	behind bool            // it is behind the last row
+	kept   *query.KeptRows // the rows read so far, if they are kept
+	first  int64           // how many rows precede the kept ones
+	pos    int64           // the current row, from 1; 0 before the first row; stays at the last row after the end
+	behind bool            // the cursor has moved past the last row
 	row    []query.Value
 	err    error
 }
@@ -33,11 +33,11 @@ type keeping uint8
 
 const (
 	keepsNone keeping = iota // it only moves forward
-	keepsSome                // as long as they are few: nothing was said about scrolling
+	keepsSome                // up to cursorKeepsSome bytes; for a cursor declared without SCROLL or NO SCROLL
 	keepsAll
 )
 
-// cursorKeepsSome is how many bytes are few.
+// cursorKeepsSome is how many bytes of rows a cursor with keepsSome may keep.
 const cursorKeepsSome = 1 << 20
 
 var errForwardOnly = &pgerror.Error{Code: pgerrcode.ObjectNotInPrerequisiteState, Message: "cursor can only scan forward", Hint: "Declare it with SCROLL option to enable backward scan."}
@@ -62,13 +62,13 @@ func (c *cursor) Next(ctx context.Context) bool {
 	return false
 }
 
-// read takes the row that it is on from those that were kept.
+// read loads the current row from the kept rows.
 func (c *cursor) read() bool {
 	c.row, c.err = c.kept.Row(int(c.pos - c.first - 1))
 	return c.err == nil
 }
 
-// keep keeps the row that it is on.
+// keep adds the current row to the kept rows.
 func (c *cursor) keep() error {
 	if c.keeps == keepsSome && c.kept.Size() > cursorKeepsSome {
 		c.keeps = keepsNone
@@ -98,8 +98,8 @@ func (c *cursor) prior() bool {
 func (c *cursor) Row() []query.Value { return c.row }
 func (c *cursor) Err() error         { return c.err }
 
-// Close leaves a cursor without rows. A portal of FETCH may still refer to it, and such portals must not form a chain
-// that no account counts.
+// Close closes the cursor and drops its references to rows. A FETCH portal may still refer to the cursor, and a chain
+// of such references would keep memory alive that no account is charged for.
 func (c *cursor) Close() error {
 	err := cmp.Or(c.rows.Close(), c.kept.Close())
 	c.rows, c.keeps, c.pos, c.first = &session.RowList{}, keepsNone, 0, 0
@@ -167,8 +167,7 @@ func (c *cursor) skip(ctx context.Context, back bool, n int64) error {
 	return s.Err()
 }
 
-// seek goes to where the rows of a FETCH begin, and returns them. It is
-// PostgreSQL's DoPortalRunFetch, where one row is told by where it is.
+// seek moves to where the rows of a FETCH begin, and returns those rows. It follows PostgreSQL's DoPortalRunFetch.
 func (c *cursor) seek(ctx context.Context, direction sql.FetchDirection, count int64) (*stretch, error) {
 	var err error
 	back := false

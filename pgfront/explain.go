@@ -25,7 +25,7 @@ type explainPlan struct {
 	options explainOptions
 	inner   statement.Plan // *statement.Select or *insert.Plan
 	execute *executePlan   // for the arguments of EXECUTE, else nil
-	spent   bool           // ANALYZE has put its instruments into inner, which cannot run again
+	spent   bool           // ANALYZE has instrumented inner, so it cannot run again
 }
 
 // isSpent reports whether a plan has to be replaced before its statement runs again.
@@ -68,7 +68,8 @@ func planExplain(s *conversation, stmt *sql.Explain, types []query.OID, r *sessi
 	return e, nil
 }
 
-// planExplainCommand plans EXPLAIN of a statement whose row says how. The statement itself is never executed.
+// planExplainCommand plans EXPLAIN of a statement that has an explainer in the table of statements. The statement
+// itself is never executed.
 func planExplainCommand(s *conversation, stmt *sql.Explain, options explainOptions) (statement.Plan, error) {
 	inner := stmt.Statement
 	k := s.kinds.kindOf(inner)
@@ -210,9 +211,9 @@ func (e *explainPlan) insert(ctx context.Context, p *insert.Plan, args []query.V
 	return top, times, err
 }
 
-// analyzeInsert runs an INSERT, and adds the measurements to its node. If its rows are all that the transaction is
-// going to append, it appends them at once, to see what that takes. Otherwise they wait for the commit, and it returns
-// no times.
+// analyzeInsert runs an INSERT, and adds the measurements to its plan node. If the transaction will append nothing
+// else, analyzeInsert appends the rows at once to time the append. Otherwise the rows wait for the commit, and times
+// is nil.
 func (e *explainPlan) analyzeInsert(
 	ctx context.Context, p *insert.Plan, args []query.Value, top *query.ExplainNode,
 ) (times *appendTimes, err error) {

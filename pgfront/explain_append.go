@@ -13,22 +13,22 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// appendTimes are what one append has taken.
+// appendTimes is the breakdown of one append's latency.
 type appendTimes struct {
 	result   engine.AppendResult
 	queue    time.Duration // until the stream's owner took it
 	quorum   time.Duration // until it was known to be durable at a majority
-	waited   time.Duration // for those behind the quorum, and to measure the network: nothing that an append does
+	waited   time.Duration // spent waiting for slow replicas and measuring the network; not part of a normal append
 	replicas []replicaTimes
 }
 
-// replicaTimes are one replica's.
+// replicaTimes is one replica's part in the latency of an append.
 type replicaTimes struct {
 	node    string
 	here    bool
-	known   bool          // that it is durable there; it may be later than the quorum
-	total   time.Duration // until the word of that came
-	network time.Duration // there and back, by a question asked just before
+	known   bool          // the replica has confirmed the append, perhaps after the quorum
+	total   time.Duration // until its confirmation arrived
+	network time.Duration // the round trip, measured just before the append
 }
 
 // disk is what the replica itself has taken, from the message's arrival to the
@@ -84,7 +84,7 @@ func roundTrips(ctx context.Context, e *engine.Engine, id replication.StreamID, 
 		one.Members = []replication.NodeID{m}
 		asking.Go(func() {
 			began := time.Now()
-			// A member that does not answer has no time; the append will tell.
+			// A member that does not answer gets no time. The append itself will show whether it is down.
 			if st, err := e.Status.Replicas(ctx, id, one); err == nil && st[0].Reached {
 				times[i] = time.Since(began)
 			}

@@ -52,8 +52,8 @@ func (e *explanation) lines() []string {
 
 func ms(d time.Duration) string { return fmt.Sprintf("%.3f", d.Seconds()*1e3) }
 
-// node writes a step as PostgreSQL does: an arrow before all but the first, what
-// there is to say of it below, and then the steps that it reads from.
+// node writes a plan node in PostgreSQL's format: its title, with an arrow unless it is the root, then its details,
+// then its children.
 func (e *explanation) node(out *[]string, n *query.ExplainNode, indent, arrow string) {
 	title := n.Type
 	if n.Indexes != nil {
@@ -101,7 +101,7 @@ func perLoop(a *query.ExplainActual) int64 {
 	return (a.Rows + a.Loops/2) / a.Loops
 }
 
-// details are what was planned, and what was read.
+// details returns a node's planned details, followed by what it spilled and read when it ran.
 func (e *explanation) details(n *query.ExplainNode) []query.ExplainDetail {
 	list := n.Details
 	if n.Actual != nil && n.Actual.Spilled != nil {

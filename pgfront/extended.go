@@ -265,7 +265,7 @@ func (s *conversation) endQuery() {
 	}
 }
 
-// flushMessage sends what there is.
+// flushMessage answers Flush by sending the buffered output.
 func (s *conversation) flushMessage([]byte) error {
 	if next := s.Reader().Rest(); s.Out().HasGaps() && len(next) > 0 && next[0] == 'S' {
 		return nil // the client has not waited for the results: its Sync is here
@@ -274,8 +274,7 @@ func (s *conversation) flushMessage([]byte) error {
 	return s.Out().MustHaveNoGaps()
 }
 
-// execute runs a portal, or goes on with it. Rows beyond most are left for the
-// next time.
+// execute starts or resumes a portal. It sends at most most rows, and leaves the rest for the next Execute.
 func (s *conversation) execute(p *portal, most int64) error {
 	stmt := p.prepared.stmt
 	s.NoteStatement(stmt)
@@ -299,7 +298,7 @@ func (s *conversation) execute(p *portal, most int64) error {
 			s.watch.start()
 			defer s.watch.stop()
 		}
-		// What the session has appended comes before all that it asks for now.
+		// Wait for the session's earlier appends, so that this statement sees them.
 		if err := s.Out().AwaitAppends(ctx); err != nil {
 			return failure.Ended(ctx, err)
 		}
@@ -329,7 +328,8 @@ func (s *conversation) execute(p *portal, most int64) error {
 	return err
 }
 
-// usesLog tells the statements for which the node keeps processors free, even if it stores none of their entries.
+// usesLog reports whether a statement appends or maintains a lease. The node keeps processors free for such
+// statements, even if it has no replica of their stream.
 func usesLog(stmt sql.Statement) bool {
 	switch stmt.(type) {
 	case *sql.Insert, *sql.RenewStream, *sql.ClaimStream:
@@ -338,13 +338,13 @@ func usesLog(stmt sql.Statement) bool {
 	return false
 }
 
-// isPipelined tells what does not wait for the appends before it.
+// isPipelined reports whether a plan may run without waiting for the session's earlier appends.
 func isPipelined(p statement.Plan) bool {
 	plan, ok := p.(*insert.Plan)
 	return ok && plan.IsPipelined()
 }
 
-// readsInput tells what reads messages while it runs.
+// readsInput reports whether a plan reads client messages while it runs.
 func readsInput(p statement.Plan) bool {
 	c, ok := p.(*copying.Plan)
 	return ok && c.ReadsInput()
@@ -357,7 +357,7 @@ func (s *conversation) executeIn(ctx context.Context, p *portal, most int64) err
 	}
 	r := p.result
 	switch {
-	case r == nil: // COPY has said everything itself
+	case r == nil: // COPY has sent its own answer
 		return nil
 	case r == postponed:
 		return nil
@@ -405,7 +405,7 @@ func (s *conversation) run(ctx context.Context, p *portal) error {
 	if err := p.prepared.kind.admit(ctx, s.Driver, p.prepared.stmt); err != nil {
 		return err
 	}
-	committed := hadDraft && !s.Tx().HasDraft() // by admit, so its tables have other ids than in the plan
+	committed := hadDraft && !s.Tx().HasDraft() // admit has committed the draft, so the plan has outdated table ids
 	if committed || isSpent(p.prepared.plan) {  // another portal may have run the plan since Bind
 		if err := s.refresh(p.prepared, false); err != nil {
 			return err

@@ -79,8 +79,8 @@ func openCursor(ctx context.Context, s *conversation, p *portal, stmt *sql.Decla
 	return nil
 }
 
-// fetchPlan is FETCH and MOVE. Which cursor is meant is found out each time: a
-// statement that was prepared may meet another of the same name.
+// fetchPlan is the plan of FETCH and MOVE. It looks the cursor up on each run, because a prepared FETCH may later
+// find a different cursor of the same name.
 type fetchPlan struct {
 	conv *conversation
 	stmt *sql.Fetch
@@ -105,7 +105,7 @@ func (f *fetchPlan) Columns() []query.Field {
 	return p.prepared.columns()
 }
 
-// formats are those that a simple Query gets its rows in.
+// formats returns the formats in which a simple Query receives the cursor's rows.
 func (f *fetchPlan) formats() []int16 {
 	if p, err := f.conv.portals.cursor(f.stmt.Cursor); err == nil {
 		return p.formats

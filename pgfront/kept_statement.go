@@ -21,14 +21,15 @@ const fewBytes = 64 << 10
 // which is then made again for the next use. An EXECUTE is planned for each use, since its name may stand for another
 // statement by then.
 type keptStatement struct {
-	*prepared // without a plan if that is in spare, or the statement is an EXECUTE
+	*prepared // has no plan if the plan is in spare, or if the statement is an EXECUTE
 	conv      *conversation
 	kept      memory.Charge
 	query     memory.TextCharge
 	spare     *sparePlan // nil unless the plan can be dropped
 }
 
-// sparePlan is a plan that can be dropped, and what a new one must have in common with it.
+// sparePlan is a plan that the node may drop when memory is short. The other fields record what a rebuilt plan must
+// match.
 type sparePlan struct {
 	memory.Spare[prepared]
 	params []query.OID
@@ -36,7 +37,7 @@ type sparePlan struct {
 	style  query.Style // in which the literals were read
 }
 
-// keepStatement makes a statement one that the client can use, if there is memory for it.
+// keepStatement stores a prepared statement under its name. It fails if there is no memory for the statement.
 func (s *conversation) keepStatement(p *prepared) error {
 	parsed := cmp.Or(p.source, p.stmt)
 	size := sql.OwnFootprint(parsed) + int64(len(p.name))
@@ -139,7 +140,8 @@ func (k keptStatement) release() {
 	}
 }
 
-// hashFields stands for the names and types of a result, which may take as much memory as the rest of a plan.
+// hashFields hashes the names and types of a result's columns. Keeping the fields themselves could take as much
+// memory as the rest of the plan.
 func hashFields(fields []query.Field) uint64 {
 	var packed []byte
 	for _, f := range fields {

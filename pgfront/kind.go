@@ -45,11 +45,11 @@ const none rules = 0
 const (
 	writes       rules = 1 << iota // a read-only transaction refuses it
 	audited                        // it has a line in the audit trail, whatever its outcome
-	notInBlock                     // no ROLLBACK would undo it, so a transaction block refuses it
+	notInBlock                     // ROLLBACK could not undo it, so a transaction block refuses it
 	drafts                         // its change belongs to the transaction: see session/draft.go
 	closesGroup                    // outside a block, its function first commits the rows and the draft. notInBlock does that too
 	afterFailure                   // a failed transaction accepts it
-	queries                        // after it, the transaction cannot change its level or become writable
+	queries                        // after it, the transaction cannot change its isolation level or become writable
 )
 
 // irrevocable has the rules of statements that cannot be rolled back: see session/close_group.go.
@@ -57,7 +57,8 @@ const irrevocable = notInBlock | closesGroup
 
 func (k *kind) has(r rules) bool { return k.rules&r != 0 }
 
-// admit returns an error if the row of a statement does not let it run now. All ways to run a statement pass here.
+// admit checks a statement against the right and the rules of its kind, and returns an error if it may not run now.
+// Every way of running a statement calls admit.
 func (k *kind) admit(ctx context.Context, s session.Driver, stmt sql.Statement) error {
 	if k.has(irrevocable) && !s.Tx().Block() {
 		s.KeepSessionChanges()
@@ -94,7 +95,8 @@ func (k *kind) admit(ctx context.Context, s session.Driver, stmt sql.Statement) 
 	return s.CloseGroup(ctx, stmt)
 }
 
-// seesDraft is false for a statement that adds to the transaction's draft, ends it, or only begins a block.
+// seesDraft reports whether a statement may show the draft's changes to the client. It is false for a statement that
+// adds to the draft, ends it, or only begins a block.
 func (k *kind) seesDraft(s *session.Session, stmt sql.Statement) bool {
 	_, begins := stmt.(*sql.Begin)
 	commits := k.has(irrevocable) && !s.Tx().Block()
@@ -112,7 +114,8 @@ func errReadOnly(stmt sql.Statement) error {
 // row is a kind for statements of type S. The functions below make one.
 type row[S sql.Statement] struct{ *kind }
 
-// planned is for a statement that has parameters, or whose columns depend on its text.
+// planned makes the row for a statement that needs planning, because it has parameters or its columns depend on its
+// text.
 func planned[S sql.Statement](
 	plan func(*session.Session, S, []query.OID, *session.Resolver) (statement.Plan, error), needs right, rules rules,
 ) row[S] {
@@ -122,7 +125,8 @@ func planned[S sql.Statement](
 		}}}
 }
 
-// protocolPlan is planned for a statement about other statements or cursors, which the session does not know.
+// protocolPlan is like planned, but passes the conversation. It is for statements about prepared statements or
+// cursors, which the session does not know.
 func protocolPlan[S sql.Statement](
 	plan func(*conversation, S, []query.OID, *session.Resolver) (statement.Plan, error), needs right, rules rules,
 ) row[S] {
@@ -132,7 +136,7 @@ func protocolPlan[S sql.Statement](
 		}}}
 }
 
-// protocolTask is the same for a task.
+// protocolTask is like task, but passes the conversation.
 func protocolTask[S sql.Statement](run func(context.Context, *conversation, S) error, needs right, rules rules) row[S] {
 	return protocolPlan(func(c *conversation, stmt S, _ []query.OID, _ *session.Resolver) (statement.Plan, error) {
 		return statement.NewFunc(nil, func(ctx context.Context) (*session.Result, error) {
@@ -164,7 +168,8 @@ func command[S sql.Statement](run func(context.Context, admin.Session, S) error,
 	}, needs, rules)
 }
 
-// own adds a statement to the grammar. It begins with these keywords, and its Parse method reads the rest.
+// own adds one of WALLE's own statements to the grammar. The statement begins with the given keywords, and its Parse
+// method reads the rest.
 func own[T any, S interface {
 	*T
 	sql.OwnStatement

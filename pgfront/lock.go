@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// planLock plans the statement with which pg_dump announces its reads. It gives what a SELECT gives here: it checks
-// that the streams can be read, pins them if the transaction keeps its snapshot, and makes nobody wait.
+// planLock plans the statement with which pg_dump announces its reads. LOCK TABLE blocks nobody. Like a SELECT, it
+// checks that the streams can be read, and pins them if the transaction keeps its snapshot.
 //
 // Pinning at the first COPY would be too late. pg_dump reads all counters before any rows, so the dump would have rows
 // with numbers that its counters hand out again.

@@ -14,7 +14,7 @@ type lookahead struct {
 	bound  sql.Statement            // the statement that was last bound to the unnamed portal
 }
 
-// VisitFollowing is session.Running's.
+// VisitFollowing implements session.Running.
 func (s *conversation) VisitFollowing(running sql.Statement, accept func(sql.Statement) bool) (until int64) {
 	l := lookahead{conv: s, accept: accept}
 	switch {

@@ -11,14 +11,15 @@ import (
 )
 
 const (
-	// shortQuery is the length up to which a text is parsed in a moment, and takes a few megabytes at most.
+	// shortQuery is the length up to which parsing is quick, and needs at most a few megabytes.
 	shortQuery = 8 << 10
-	// freeParse is how much memory the parser takes before the session borrows it.
+	// freeParse is how much memory the parser may use before the session has to borrow memory for it.
 	freeParse = 4 << 20
 )
 
-// parse reads the statements of a text. The parser may need several hundred times the length of the text, much of it
-// outside the heap, and seconds. So a long text borrows its memory as the parser goes, and can be stopped.
+// parse parses the statements of a text. The parser can take seconds, and can need several hundred times the text's
+// length in memory, much of it outside Go's heap. So for a long text, parse borrows memory step by step, and can be
+// cancelled.
 func (s *conversation) parse(text string) ([]sql.Statement, error) {
 	if len(text) <= shortQuery {
 		return s.Node().Cache().Parse(text)
@@ -53,8 +54,8 @@ type longParse struct {
 	reserved int64 // for the present step
 }
 
-// admit is a sql.Admit. Like any large message, the text waits for its loan. A loan has a maximum, so beyond the size
-// of the largest value the node must really have the memory.
+// admit implements sql.Admit. Like any large message, the text waits until it can borrow the memory. A loan is
+// capped, so beyond the size of the largest value, admit also requires that the node really has the memory.
 func (p *longParse) admit(bytes int64) error {
 	p.release()
 	p.total += bytes

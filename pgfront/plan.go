@@ -46,7 +46,7 @@ func (s *conversation) makePlan(p *prepared) error {
 	return nil
 }
 
-// beginPlanning is like begin for a statement that is planned before it runs, and starts no transaction.
+// beginPlanning is like Begin, for planning a statement ahead of its execution. It starts no transaction.
 func (s *conversation) beginPlanning(stmt sql.Statement) (end func()) {
 	text := stmt.Text()
 	if _, ok := stmt.(*sql.Execute); ok { // see activityText
@@ -55,8 +55,8 @@ func (s *conversation) beginPlanning(stmt sql.Statement) (end func()) {
 	return s.BeginStep(s.Life().Begin(text, stmt.Fingerprint(), time.Now()))
 }
 
-// refresh makes p ready to run once more. It plans p again if its streams or search_path have changed. With
-// checkAtStart, the caller finds out whether the streams have changed on another node.
+// refresh prepares p to run again. It replans p if its streams or search_path have changed. checkAtStart means that
+// the caller checks for changes on other nodes later, when the statement starts.
 func (s *conversation) refresh(p *prepared, checkAtStart bool) error {
 	if p.names.NeedsFreshColumns() && !checkAtStart {
 		if err := s.confirmColumns(p, p.deps); err != nil {

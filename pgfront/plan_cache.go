@@ -17,7 +17,7 @@ import (
 type planCache struct {
 	conv    *conversation
 	plans   map[planKey]*keptPlan
-	catalog state.Edition // that the plans were made with
+	catalog state.Edition // the catalog edition that the plans were made with
 	recent  recentKeys    // see learn
 }
 
@@ -35,7 +35,8 @@ func newPlanKey(text string, types []query.OID) planKey {
 	return planKey{text: text, types: string(packed)}
 }
 
-// keptPlan has a statement without a plan if that is generic, and cannot stand for its queries.
+// keptPlan is a cached statement. A generic statement that cannot replace its original queries is cached without a
+// plan, so that it is not tried again.
 type keptPlan = memory.Spare[prepared]
 
 // maxKeptPlans limits the plans of one session.
@@ -49,7 +50,7 @@ func (c *planCache) planUnnamed(p *prepared, text string) error {
 		return nil
 	}
 	reusable, err := c.plan(p)
-	if reusable && c.recent.repeats(key) { // pricing would slow down texts that never come again
+	if reusable && c.recent.repeats(key) { // measuring a plan's size would slow down texts that never recur
 		c.keep(key, new(*p))
 	}
 	return err
@@ -64,7 +65,7 @@ func (c *planCache) plan(p *prepared) (reusable bool, err error) {
 	return p.isRepeatable() && !p.names.AsksOthers() && p.from == c.catalog && small, nil
 }
 
-// find returns a kept plan in the state of a new one, or nil. The caller must use a copy of the result.
+// find returns the cached plan for a key, reset for a new run, or nil. The caller must use a copy of the result.
 func (c *planCache) find(key planKey) *prepared {
 	snapshot := c.conv.Catalog()
 	if snapshot.Edition() != c.catalog {

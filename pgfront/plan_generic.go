@@ -14,14 +14,15 @@ import (
 	"github.com/walle-log/walle/query/memory"
 )
 
-// Drivers such as psycopg2 write parameters into the text of a simple query. The plan cache takes them out again, and runs
-// the plan of the generic statement, with the literals as its arguments. That needs neither the parser nor the planner.
-// The shortcut reports no errors of its own: a query that it cannot serve is parsed and planned as it was written.
+// Drivers such as psycopg2 write parameters into the text of a simple query. The plan cache replaces those literals
+// with parameters again, which gives the query's generic form. It then runs the cached plan of that form, with the
+// literals as arguments. That needs neither the parser nor the planner. The shortcut reports no errors of its own: a
+// query that it cannot serve is parsed and planned as it was written.
 
 // genericQuery is a simple query in the terms of the plan cache.
 type genericQuery struct {
 	sql.Generic
-	types []query.OID // of the literals; 0 for a string, whose type follows from its place
+	types []query.OID // the types of the literals; 0 for a string, whose type the planner infers
 	key   planKey
 }
 
@@ -106,7 +107,8 @@ func (c *planCache) learn(g *genericQuery, written sql.Statement) {
 	c.keep(g.key, kept)
 }
 
-// standsForLiterals reports whether a plan does with its parameters what it would do with literals, and as fast.
+// standsForLiterals reports whether a plan with parameters behaves the same, and is as fast, as a plan with literals
+// in their place.
 func standsForLiterals(p *prepared) bool {
 	if selected, ok := p.plan.(*statement.Select); ok && selected.Prepared.CastsParams() {
 		return false
@@ -114,8 +116,9 @@ func standsForLiterals(p *prepared) bool {
 	return !slices.ContainsFunc(p.params(), func(t query.OID) bool { return !slices.Contains(literalTypes, t) })
 }
 
-// literalTypes are those whose texts mean the same as literals and as parameters. That of an interval depends on its
-// column's modifier, and that of a regclass on the plan's catalog.
+// literalTypes are the types for which a text means the same as a literal and as a parameter. For example, interval
+// is missing because its literals depend on the column's type modifier, and regclass because its literals depend on
+// the plan's catalog.
 var literalTypes = []query.OID{
 	datum.BoolOID, datum.Int2OID, datum.Int4OID, datum.Int8OID, datum.Float4OID, datum.Float8OID, datum.NumericOID,
 	datum.TextOID, datum.VarcharOID, datum.BPCharOID, datum.ByteaOID, datum.UUIDOID, datum.JSONOID, datum.JSONBOID,

@@ -16,9 +16,9 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// A plan is made with this node's catalog, which may lack an ALTER that another node has acknowledged. The members of a
-// stream tell of such a change when a statement asks them where the stream ends. So the usual statement needs no question
-// about its columns:
+// A plan is made with this node's catalog, which may lack an ALTER that another node has acknowledged. The members of
+// a stream report such a change when a statement asks them where the stream ends. So most statements need no extra
+// round trip to check their columns:
 //
 //  1. It is planned, and its result is described, but that description waits in the output buffer.
 //  2. It pins its streams, which brings the catalog up to date. It has had no effect yet.
@@ -27,7 +27,7 @@ import (
 // A client that prepares a statement, or binds a portal for later, relies on the columns before step 2. Then the members are
 // asked at once.
 
-// pinningPlan returns the part of a plan that takes step 2, or nil.
+// pinningPlan returns the part of a plan that pins streams (step 2 above), or nil.
 func pinningPlan(plan statement.Plan) statement.Plan {
 	switch p := plan.(type) {
 	case *statement.Select:
@@ -48,8 +48,9 @@ func pinningPlan(plan statement.Plan) statement.Plan {
 	return nil
 }
 
-// learnsColumns reports whether a statement that is being bound may leave the check of its columns to step 2. A
-// linearizable one must be sure to ask then: above READ COMMITTED, its streams may be pinned already.
+// learnsColumns reports whether a statement that is being bound may postpone the check of its columns until it pins
+// its streams. A linearizable statement may do so only if pinning is certain to ask the members. Above READ COMMITTED
+// it is not, because the streams may already be pinned.
 func (s *conversation) learnsColumns(p *prepared) bool {
 	if pinningPlan(p.plan) == nil || !s.Reader().ExecuteFollows() {
 		return false
@@ -64,8 +65,8 @@ func (s *conversation) learnsColumns(p *prepared) bool {
 	return !slices.ContainsFunc(p.deps, func(d session.Dependency) bool { return !q.Prepared.HasTable(session.StreamOID(d.ID)) })
 }
 
-// askMembers gives this node the changes of a statement's streams that a default read has to know. It returns the streams
-// unless their members have confirmed that.
+// askMembers asks the members of a statement's streams for changes of their definitions, if the session's read
+// consistency requires that. It returns nil if the members confirm the definitions, and otherwise the streams.
 func (s *conversation) askMembers(p *prepared) (unconfirmed []session.Dependency) {
 	if pinningPlan(p.plan) == nil || p.names.Follows() || s.Reads().Consistency() != engine.Fresh {
 		return nil
@@ -77,8 +78,8 @@ func (s *conversation) askMembers(p *prepared) (unconfirmed []session.Dependency
 	return deps
 }
 
-// catchUp is askMembers for a statement that must not run with old columns. That leaves out the streams which a query only
-// mentions, as in 't'::regclass: pg_catalog answers without a majority.
+// catchUp is askMembers for a statement that must not run with outdated columns. It ignores streams that a query only
+// mentions, as in 't'::regclass, because queries of pg_catalog must work without a majority.
 func (s *conversation) catchUp(p *prepared) error {
 	unconfirmed := s.askMembers(p)
 	if q, isQuery := pinningPlan(p.plan).(*statement.Select); isQuery && !p.audited().names.HasRowType() {
@@ -120,7 +121,8 @@ func (s *conversation) isOutdated(p *prepared) bool {
 	return now.Now().Edition() != p.from && now.Outdates(p.deps)
 }
 
-// Pin is step 2, which session.ErrOutdated ends.
+// Pin pins the running statement's streams (step 2 above). It returns session.ErrOutdated if the plan turns out to be
+// outdated.
 func (s *conversation) Pin(ctx context.Context, tables []relation.Relation, growing bool) (relation.Snapshot, error) {
 	p := s.unchecked
 	s.unchecked = nil
@@ -139,7 +141,8 @@ func (s *conversation) Pin(ctx context.Context, tables []relation.Relation, grow
 	return sn, err
 }
 
-// CheckUnpinned is step 2 for a statement that shows the columns of a stream which it does not read.
+// CheckUnpinned checks for an outdated plan, as Pin does. It is for a statement that shows a stream's columns without
+// reading the stream.
 func (s *conversation) CheckUnpinned() error {
 	if s.unchecked == nil {
 		return nil
@@ -155,7 +158,8 @@ func (s *conversation) CheckUnpinned() error {
 
 func (s *conversation) MayReplan() bool { return s.unchecked != nil }
 
-// start runs the plan of a portal. A second plan needs no check: it has all changes from before the statement began.
+// start runs a portal's plan, and replans once if the plan is outdated. The second plan needs no check, because it
+// reflects all changes made before the statement began.
 func (s *conversation) start(ctx context.Context, p *portal) (*session.Result, error) {
 	if !p.checkAtStart || pinningPlan(p.prepared.plan) == nil {
 		return s.runPlan(ctx, p)
@@ -184,7 +188,8 @@ func (s *conversation) runPlan(ctx context.Context, p *portal) (*session.Result,
 	return p.prepared.plan.Run(ctx, p.args)
 }
 
-// replanPortal is step 3. The result may change only if the client has not seen it, nor chosen formats for its columns.
+// replanPortal plans an outdated statement again (step 3 above). The result's columns may change only if the client
+// has neither seen their description nor chosen formats for them.
 func (s *conversation) replanPortal(portal *portal) error {
 	p := portal.prepared
 	if p.name != "" || len(portal.formats) > 1 || !s.Out().RetractColumns(p.columns(), portal.formats) {
@@ -198,7 +203,8 @@ func (s *conversation) replanPortal(portal *portal) error {
 	return s.Out().SendColumns(portal.prepared.columns(), portal.formats)
 }
 
-// checkRowTypes is step 2 for a query that names a row type, as in NULL::logs, and pins nothing for it.
+// checkRowTypes checks for an outdated plan in a query that names a row type, as in NULL::logs. Such a query does not
+// pin that stream.
 func checkRowTypes(s *conversation) error {
 	p := s.unchecked.audited()
 	if _, inserts := p.plan.(*insert.Plan); inserts || !p.names.HasRowType() {

@@ -18,7 +18,8 @@ import (
 	"github.com/walle-log/walle/query/rowcodec"
 )
 
-// A plan is priced by what it holds. Its text says little: SELECT * has a node for each column of its stream.
+// The price of a plan is its size in memory, measured by walking its objects. The length of the text would be a poor
+// estimate: SELECT * has a node for each column of its stream.
 
 // planPackages are those whose types belong to one plan, or never change.
 var planPackages = []string{

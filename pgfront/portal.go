@@ -35,14 +35,14 @@ type portal struct {
 	result   *session.Result // nil: not run yet
 	ended    bool            // all rows have been sent
 	entered  bool            // it is being started or described. A FETCH may name the portal that it runs in
-	cursor   *cursor         // of DECLARE, or once it was named by FETCH
-	hold     bool            // WITH HOLD …
-	held     bool            // … and it has outlived its transaction
+	cursor   *cursor         // set by DECLARE, or when FETCH first names the portal
+	hold     bool            // the cursor was declared WITH HOLD
+	held     bool            // the cursor has outlived its transaction
 	reused   bool            // it is conversation.insertPortal
-	depth    int             // of savepoints when it was declared
+	depth    int             // the number of savepoints when the cursor was declared
 	made     time.Time
 	declared sql.Statement // the DECLARE, if it was one
-	role     rights.OID    // that runs it
+	role     rights.OID    // the role that runs the portal
 	kept     memory.Charge
 	query    memory.TextCharge
 
@@ -60,7 +60,8 @@ func (s *conversation) newPortal(name string, p *prepared) *portal {
 	return &s.insertPortal
 }
 
-// count charges the session for the portal, which was made from a message of so many bytes. Its query counts its own rows.
+// count charges the session for the portal. message is the size of the message that created it. The portal's query
+// accounts for its own rows.
 func (p *portal) count(s *conversation, message int) (err error) {
 	if p.name == "" && p.declared == nil { // it is replaced by the next one, and has waited for its share
 		return p.kept.Count(s.Account(), int64(message))
@@ -91,8 +92,8 @@ func (p *portal) close() {
 	}
 }
 
-// mayGoOn returns an error if the role that has started a portal must not read its relations any more. Its rows may be in
-// memory already, where a scan would not notice.
+// mayGoOn returns an error if the role that started a portal has since lost the right to read its relations. The
+// scans cannot be relied on to notice, because the rows may already be in memory.
 func (s *conversation) mayGoOn(p *portal) error {
 	selected, ok := p.prepared.plan.(*statement.Select)
 	if !ok {
@@ -104,13 +105,13 @@ func (s *conversation) mayGoOn(p *portal) error {
 	return selected.Prepared.MayRun()
 }
 
-// follows tells of the rows of a tail.
+// follows reports whether the portal's rows come from a tail.
 func (p *portal) follows() bool {
 	selected, ok := p.prepared.plan.(*statement.Select)
 	return ok && selected.Prepared.Follows()
 }
 
-// canPause tells of rows that can be waited for in vain, and then again.
+// canPause reports whether the portal is a tail whose wait for rows can time out and be resumed later.
 func (p *portal) canPause() bool {
 	return p.follows() && p.prepared.plan.(*statement.Select).Prepared.Resumable()
 }
@@ -119,7 +120,7 @@ func errPortalExists(name string) error {
 	return &pgerror.Error{Code: pgerrcode.DuplicateCursor, Message: fmt.Sprintf("cursor \"%s\" already exists", name)}
 }
 
-// makeCursor lets a portal that runs be walked over.
+// makeCursor wraps the rows of a running portal in a cursor.
 func (s *conversation) makeCursor(p *portal, k keeping) {
 	p.cursor = &cursor{rows: p.result.Rows, keeps: k, kept: query.KeepRows(s.Env(s.NewResolver(nil), nil))}
 	p.result.Rows = p.cursor

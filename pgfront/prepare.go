@@ -16,7 +16,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// prepare runs PREPARE: what it names is what Parse would.
+// prepare runs PREPARE. It creates the same kind of named statement as a Parse message.
 func prepare(ctx context.Context, s *conversation, stmt *sql.Prepare) error {
 	turn.Step(ctx)
 	if err := s.statements.checkNew(stmt.Name); err != nil {

@@ -30,9 +30,9 @@ type prepared struct {
 	types []query.OID // as the client gave them
 	kind  *kind       // set with plan
 	plan  statement.Plan
-	names *session.Resolver // that plan uses
+	names *session.Resolver // the resolver that plan uses
 	deps  []session.Dependency
-	from  state.Edition // of the catalog that deps were checked with
+	from  state.Edition // the catalog edition with which deps were last checked
 	path  string        // the search_path that plan was made with
 
 	readClock bool // the plan has a literal such as 'today'
@@ -46,8 +46,8 @@ type prepared struct {
 // Fingerprint implements usage.Form.
 func (p *prepared) Fingerprint() uint64 { return p.stmt.Fingerprint() }
 
-// Normalized implements usage.Form. It keeps its result: if a node runs more statements than its statistics have room
-// for, they ask for the text at nearly every execution.
+// Normalized implements usage.Form. It caches its result, because the statistics ask for the text at nearly every
+// execution when a node runs more distinct statements than they can hold.
 func (p *prepared) Normalized() string {
 	if p.normalized == "" {
 		p.normalized = p.stmt.Normalized()
@@ -70,7 +70,7 @@ func (p *prepared) columns() []query.Field {
 	return p.plan.Columns()
 }
 
-// audited is the statement that EXECUTE runs, or the own one.
+// audited returns the statement that really runs: the target of an EXECUTE, and otherwise p itself.
 func (p *prepared) audited() *prepared {
 	if e, ok := p.plan.(*executePlan); ok {
 		return e.inner.audited()
@@ -83,7 +83,8 @@ func (p *prepared) audit(s *conversation, err error) {
 	s.Audit().Statement(p.stmt, p.kind.has(audited), p.kind.has(drafts), err)
 }
 
-// activityText is what other sessions see of a statement that runs. The arguments of EXECUTE may be a claim's token.
+// activityText returns the text that other sessions see while the statement runs. For an EXECUTE of a CLAIM it is the
+// CLAIM's text, because the arguments may include the claim's secret token.
 func (p *prepared) activityText() string {
 	if claim, ok := p.audited().stmt.(*sql.ClaimStream); ok {
 		return claim.Text()

@@ -28,8 +28,8 @@ type subscriber struct {
 	broken error // why the session cannot go on; only Receive sets it
 }
 
-// admitSubscriber refuses a subscriber that this node cannot serve. On 57P03, libpq tries the next of its hosts. After
-// any later error it would come back to this one.
+// admitSubscriber refuses, at login, a subscriber that this node cannot serve. On 57P03 at login, libpq tries its
+// next host. After a later error it would reconnect to this node.
 func (s *Server) admitSubscriber() error {
 	if s.node.IsDrained() {
 		return failure.ErrDrained(s.cfg.Node)
@@ -78,7 +78,8 @@ func (c *subscriber) runCommand(ctx context.Context, cmd logical.Command) error 
 		defer s.Life().Await()()
 		return s.Audit().Slot(cmd.Tag(), cmd.Slot, failure.Ended(ctx, s.Slots().Drop(ctx, cmd)))
 	}
-	// IDENTIFY_SYSTEM. Programs start at its position, and 0/0 leaves the choice to the slot.
+	// This is IDENTIFY_SYSTEM. Programs start streaming at the position that it returns, and 0/0 lets the slot
+	// choose.
 	return c.sendOneRow(ctx, identifyFields, datum.String(fmt.Sprint(s.Cluster().Catalog.Number())), datum.Int(1),
 		datum.String(logical.LSN(0).String()), datum.String(s.Database()))
 }
@@ -172,7 +173,7 @@ func (c *subscriber) message(ctx context.Context) (kind byte, body []byte, err e
 	life, woken := c.conv.Life(), make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
 		defer close(woken)
-		_ = life.SetReadDeadline(time.Unix(1, 0)) // a connection that refuses this refuses the read, too
+		_ = life.SetReadDeadline(time.Unix(1, 0)) // if this fails, the read fails too
 	})
 	kind, body, err = c.conv.Reader().Message()
 	if !stop() {

@@ -18,7 +18,7 @@ import (
 	"github.com/walle-log/walle/pgfront/socket"
 )
 
-// Config is what a server is made of.
+// Config configures a Server.
 type Config = session.Config
 
 // LevelAudit is the level of the lines of the audit trail. No --log-level hides it.
@@ -105,7 +105,7 @@ func (s *Server) Serve(l net.Listener) error {
 			return nil
 		case errors.Is(err, net.ErrClosed):
 			return fmt.Errorf("accept clients on %v: %w", l.Addr(), err)
-		case err != nil: // out of file descriptors, most likely: it passes
+		case err != nil: // most likely out of file descriptors, which is temporary
 			s.cfg.Logger.Warn("cannot accept a client", "error", err)
 			time.Sleep(acceptPause)
 			continue
@@ -171,7 +171,7 @@ func (s *Server) unregister(conv *conversation) {
 	s.checkDrained()
 }
 
-// checkDrained closes drained when that is so. The caller holds s.mu.
+// checkDrained closes s.drained if the server is stopping and has no clients left. The caller holds s.mu.
 func (s *Server) checkDrained() {
 	if !s.stopping || len(s.sessions)+s.relayed > 0 {
 		return
@@ -183,10 +183,9 @@ func (s *Server) checkDrained() {
 	}
 }
 
-// Shutdown ends all sessions: at once those that have nothing under way, or wait
-// without a limit; others after their statement or transaction, for which they have
-// until ctx ends. Up to then new clients get 57P03: with several hosts libpq then
-// tries the next one, which it does on few other errors.
+// Shutdown ends all sessions. Sessions that are idle, or in a wait without a time limit, end at once. The others may
+// finish their statement or transaction until ctx ends. Meanwhile new clients get 57P03, one of the few errors on
+// which libpq tries its next host.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.mu.Lock()
 	s.stopping = true
@@ -207,8 +206,8 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	return err
 }
 
-// stopSessions cancels what still runs. Appends in flight get half of lifecycle.EndTimeout more, whatever append_timeout says,
-// and clients get the other half to read their errors.
+// stopSessions cancels the statements that still run. Appends in flight get half of lifecycle.EndTimeout to finish,
+// whatever append_timeout says. Clients get the other half to read their errors.
 func (s *Server) stopSessions() {
 	for _, conv := range s.sessionsNow() {
 		conv.Life().Stop()

@@ -10,18 +10,18 @@ import (
 	"github.com/walle-log/walle/pgfront/wire"
 )
 
-// watch notices that the client is gone while a statement runs that may take
-// long: its messages are not read then.
+// watch detects a disconnect during a long statement, when the session itself reads no messages. After watchAfter, a
+// timer starts to read ahead on the connection.
 //
-// The timer is not stopped when a statement ends, and not started again when the
-// next one begins before it fires: both would cost more than a small statement.
+// The timer is not stopped when a statement ends, nor restarted if the next statement begins before it fires. Either
+// would cost more than a small statement does.
 type watch struct {
 	conv *conversation
 
 	mu    sync.Mutex // guards what follows
 	timer *time.Timer
 	armed bool          // the timer will fire
-	since time.Time     // when the statement began that runs; zero if none does
+	since time.Time     // when the running statement began; zero if none is running
 	done  chan struct{} // closed once the reading for this statement has ended; nil if it has not begun
 }
 
@@ -47,7 +47,7 @@ func (w *watch) start() {
 // only one to write since, so it needs no lock to read it.
 func (w *watch) isOn() bool { return !w.since.IsZero() }
 
-// look is what the timer does.
+// look runs when the timer fires.
 func (w *watch) look() {
 	w.mu.Lock()
 	if w.armed = !w.since.IsZero(); !w.armed {
@@ -82,7 +82,7 @@ func (w *watch) readAhead() {
 	}
 }
 
-// stop ends the watching; the reader is the session's again.
+// stop ends the watch. Afterwards the session may use the reader again.
 func (w *watch) stop() {
 	w.mu.Lock()
 	done := w.done
@@ -92,7 +92,7 @@ func (w *watch) stop() {
 		return
 	}
 	s := w.conv
-	_ = s.Life().SetReadDeadline(time.Unix(1, 0)) // a connection that refuses this refuses the next read, too
+	_ = s.Life().SetReadDeadline(time.Unix(1, 0)) // if this fails, the next read fails too
 	<-done
 	_ = s.Life().SetReadDeadline(time.Time{})
 }

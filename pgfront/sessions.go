@@ -9,7 +9,7 @@ import (
 	"github.com/walle-log/walle/pgfront/failure"
 )
 
-// This file is what other nodes, the catalog and the metrics do with the list of sessions.
+// This file gives other nodes, the catalog and the metrics access to the list of sessions.
 
 // localSessions is the server as the node and package activity see it.
 type localSessions struct{ server *Server }

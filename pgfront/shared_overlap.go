@@ -33,7 +33,7 @@ type overlappedInserts struct {
 	offered *postponedInsert // the running statement, if it may be postponed
 
 	inserts []*postponedInsert
-	passed  []passedMessage // all messages since the first of the inserts
+	passed  []passedMessage // the messages handled since the first pending INSERT
 	// undecided has the rows of the inserts with ON CONFLICT. They enter the transaction's group when their trials have
 	// accepted them.
 	undecided session.Group
@@ -53,7 +53,7 @@ type postponedInsert struct {
 	// These describe the session when the INSERT had run.
 	statement *prepared
 	outputAt  int // its place in the held output
-	passedAt  int // the length of passed
+	passedAt  int // the length of overlappedInserts.passed
 	unnamed   *prepared
 	batch     session.Batch
 }
@@ -70,7 +70,7 @@ const (
 	postponedBytes, passedBytes = 1024, 32
 )
 
-// postponed stands for the result of a postponedInsert.
+// postponed is the placeholder for the result of a postponedInsert.
 var postponed = new(session.Result)
 
 func (o *overlappedInserts) pending() bool { return len(o.inserts) > 0 }
@@ -119,7 +119,7 @@ func (o *overlappedInserts) UndecidedRows() *session.Group {
 	return &o.undecided
 }
 
-// Await is readAhead's. Its stand-in is postponed.
+// Await implements session.ReadAhead. For a postponed INSERT it returns the placeholder postponed.
 func (o *overlappedInserts) Await(ctx context.Context, trial *session.Group, finish func(context.Context) (*session.Result, error)) (*session.Result, error) {
 	s, insert := o.conv, o.offered
 	if insert == nil {
@@ -145,7 +145,8 @@ func (o *overlappedInserts) countLastIn(outcomes *usage.Outcomes) {
 	}
 }
 
-// beforeMessage lets the session run ahead with the next message, or catches up. An error ends the session.
+// beforeMessage is called while inserts are pending. It either lets the session run ahead with the next message, or
+// waits for the pending trials. An error ends the session.
 func (o *overlappedInserts) beforeMessage() error {
 	s := o.conv
 	if next, ok := o.peek(); ok && o.mayPass(next) && o.hasRoom() && !s.Life().IsEnding() {
@@ -178,7 +179,8 @@ func (o *overlappedInserts) peek() (next passedMessage, ok bool) {
 	return next, ok
 }
 
-// mayPass reports whether catchUp could take the effects of a message back.
+// mayPass reports whether the session may handle a message ahead of the pending inserts. It may if catchUp could undo
+// the message's effects.
 func (o *overlappedInserts) mayPass(m passedMessage) bool {
 	body := wire.NewBody(m.body)
 	switch isUnnamed := len(body.CString()) == 0; m.kind {
@@ -193,8 +195,8 @@ func (o *overlappedInserts) mayPass(m passedMessage) bool {
 	return false
 }
 
-// beforeStatement is beforeMessage for the next statement of a Query; plan is nil at its end. An error is that of an
-// earlier statement, and ends the Query.
+// beforeStatement is beforeMessage for the next statement of a Query. plan is nil at the end of the Query. A returned
+// error belongs to an earlier statement, and ends the Query.
 func (o *overlappedInserts) beforeStatement(plan statement.Plan) error {
 	if !o.pending() || (o.joinable(plan) != nil && o.hasRoom()) {
 		return nil

@@ -11,9 +11,10 @@ import (
 	"github.com/walle-log/walle/pgfront/statement/insert"
 )
 
-// newStatementTable has a row for each kind of statement: the function that handles it, the right that it needs,
-// and the rules that the session applies before and after that function. The first row that matches counts.
-// kind.go explains the columns, and docs/internals/recipes.md how to add a statement.
+// newStatementTable returns the table of statements. Each row describes one kind of statement: the function that
+// handles it, the right that it needs, and the rules that the session applies around that function. A statement uses
+// the first row that matches it. kind.go explains the columns, and docs/internals/recipes.md explains how to add a
+// statement.
 func newStatementTable() statementTable {
 	const ddl = writes | audited | notInBlock
 	return tableOf(
@@ -52,7 +53,7 @@ func newStatementTable() statementTable {
 		command(admin.DropStream, perObject, ddl),
 		planned(planTrim, perObject, ddl),
 
-		// Consumers. CLAIM, RENEW and RELEASE have the rows of a stream's.
+		// Consumers. CLAIM, RENEW and RELEASE of a consumer use the same rows as those of a stream.
 		planned(consume.PlanAck, perObject, writes|notInBlock),
 		planned(consume.PlanReceive, perObject, writes|notInBlock),
 		planned(consume.PlanReceipts, perObject, writes|notInBlock),
@@ -105,7 +106,7 @@ func newStatementTable() statementTable {
 		task(session.DiscardSequences, anyRole, none).when(isDiscardSequences),
 		task(discardNothing, anyRole, none),
 
-		// Statements that have nothing to do here
+		// Statements that are accepted for compatibility, but change nothing
 		command(admin.CreateExtension, anyRole, none),
 		command(admin.AlterIndex, perObject, none),
 		planned(planAnalyze, perObject, none),
@@ -118,7 +119,7 @@ func newStatementTable() statementTable {
 		protocolPlan(planFetch, perObject, none),
 		protocolTask(closeCursor, anyRole, none),
 
-		// No statement of WALLE
+		// The empty query, and statements that WALLE does not support
 		planned(planEmpty, anyRole, none),
 		planned(planUnsupported, anyRole, none),
 	)
@@ -126,11 +127,13 @@ func newStatementTable() statementTable {
 
 func createsTable(stmt *sql.CreateStream) bool { return stmt.Table && !stmt.OrAlter }
 
-// altersTable leaves out the options, which say where and for how long a table is stored.
+// altersTable reports whether an ALTER changes a table's definition. Setting options does not count, because options
+// only control where and for how long the table is stored.
 func altersTable(stmt *sql.AlterStream) bool {
 	switch action := stmt.Action.(type) {
 	case sql.SetOptions:
-		return stmt.Table && len(action.Options) == 0 // it had only PostgreSQL's storage parameters
+		// All options were PostgreSQL storage parameters, which the parser drops.
+		return stmt.Table && len(action.Options) == 0
 	case sql.ResetOptions:
 		return stmt.Table && len(action.Options) == 0
 	}

@@ -12,21 +12,23 @@ import (
 const (
 	// stewardEvery is how often the sockets are measured.
 	stewardEvery = 200 * time.Millisecond
-	// stuckAfter is how long a client must have read nothing before a shortage of memory ends its session. A node that
-	// is beyond its limit cannot wait so long.
+	// stuckAfter is how long a client must have read nothing before a memory shortage ends its session. The shorter
+	// stuckAfterOverdrawn applies when the node is already over its limit.
 	stuckAfter, stuckAfterOverdrawn = 2 * time.Second, 500 * time.Millisecond
-	// readerBytes is about what a reader has beside its account: stacks, a small page, and small buffers.
+	// readerBytes estimates the memory of a reading session that its account does not cover: stacks, a small page,
+	// and small buffers.
 	readerBytes = 128 << 10
 )
 
-// steward counts the memory that the kernel holds for clients. While the node is short of memory, it spills idle
-// statements, and then ends stuck readers.
+// steward protects the node's memory from clients that do not read their results. It measures the kernel's socket
+// buffers. While the node is short of memory, it spills idle statements to disk, and then ends the sessions of stuck
+// readers.
 type steward struct {
 	server  *Server
 	sockets int64 // bytes, as last reported to Config.NoteSockets
 }
 
-// stuckReader is a session whose client does not read, with what it held at one moment.
+// stuckReader is a session whose client does not read, with a snapshot of its memory use.
 type stuckReader struct {
 	conv             *conversation
 	stalled          time.Duration
@@ -51,8 +53,9 @@ func (st *steward) run(stop <-chan struct{}) {
 	}
 }
 
-// measureSockets also caps all sockets that hold bytes, if they hold many. Until then only those of long results have a
-// cap, because a client may send a whole pipeline of statements before it reads their results.
+// measureSockets records how much memory the sockets use. If the total is large, it also caps the buffer of every
+// socket that holds data. Normally only sockets with long results are capped, because a client may send a whole
+// pipeline of statements before it reads any result.
 func (st *steward) measureSockets(sessions []*conversation) {
 	cfg, total := st.server.cfg, int64(0)
 	for _, s := range sessions {
@@ -63,7 +66,7 @@ func (st *steward) measureSockets(sessions []*conversation) {
 		}
 		total += bytes
 	}
-	total &^= 1<<20 - 1 // whole MiB, since a report stops all goroutines for a moment
+	total &^= 1<<20 - 1 // round to whole MiB, since each reported change briefly stops all goroutines
 	if total != st.sockets && cfg.NoteSockets != nil {
 		cfg.NoteSockets(total - st.sockets)
 	}
@@ -80,19 +83,20 @@ func stuckReaders(sessions []*conversation) (stuck []stuckReader) {
 	return stuck
 }
 
-// endsBefore orders stuck readers: holders of claims last, and otherwise the largest ones of the largest role first.
+// endsBefore orders stuck readers by which to end first. Sessions with claims come last. Otherwise the role that uses
+// the most memory comes first, and within a role the largest session.
 func endsBefore(a, b stuckReader) int {
 	return cmp.Or(cmp.Compare(min(a.claims, 1), min(b.claims, 1)), cmp.Compare(b.roleBytes, a.roleBytes), cmp.Compare(b.bytes, a.bytes))
 }
 
-// relieve ends as many stuck readers as the node has to.
+// relieve ends as many stuck readers as it takes to end the memory shortage.
 func (st *steward) relieve(stuck []stuckReader) {
 	node, held := st.server.node.Memory(), int64(0)
 	for _, r := range stuck {
 		held += r.bytes
 	}
 	excess, urgent := node.Excess(held)
-	if excess == 0 { // then only those with large entries can be in the way
+	if excess == 0 { // without an excess, only readers with large entries can block others
 		excess = node.Awaited()
 		stuck = slices.DeleteFunc(stuck, func(r stuckReader) bool { return r.conv.Account().Borrowed(memory.Read) == 0 })
 	}
@@ -101,7 +105,7 @@ func (st *steward) relieve(stuck []stuckReader) {
 		if excess <= 0 {
 			break
 		}
-		excess -= r.bytes // also if its time has not come, or a later one would go in its place
+		excess -= r.bytes // count it even if it is not due yet, or a later reader would be ended instead
 		if urgent || r.stalled > stuckAfter {
 			r.conv.Conn().GiveUp(session.ErrStuck)
 			node.NoteFreed()

@@ -59,11 +59,13 @@ func planTrimTo(s *session.Session, stmt *sql.TrimStream, types []query.OID, r *
 	return c, err
 }
 
-// trimStream trims to an entry, or to the first entry since a time. That value was computed from the streams in read.
+// trimStream trims a stream to an entry id or, with isTime, to the first entry at or after a time. read lists the
+// streams from which the value to was computed.
 func trimStream(
 	ctx context.Context, s *session.Session, stmt *sql.TrimStream, to query.Value, isTime bool, read []session.Dependency,
 ) (*session.Result, error) {
-	desc, err := s.Admin().FindStream(ctx, stmt, stmt.Stream, rights.Truncate) // fresh: it cannot be taken back
+	// A fresh look-up, because a trim cannot be undone.
+	desc, err := s.Admin().FindStream(ctx, stmt, stmt.Stream, rights.Truncate)
 	if err == nil {
 		desc, err = s.Cluster().Catalog.AwaitRecovered(ctx, desc)
 	}
@@ -76,7 +78,8 @@ func trimStream(
 			Detail:  "Another stream has its name now. Nothing was trimmed.",
 			Hint:    "Repeat the statement to trim that stream."}
 	}
-	// Any bound may come from now(), in this statement or in the one before.
+	// Refuse to trim if the clock may be ahead. Even an entry id may be derived from now(), in this statement or an
+	// earlier one.
 	if ahead := s.Cluster().Engine.Ahead(ctx, s.Tx().StatementTime()); ahead > 0 {
 		return nil, failure.ErrClockInDoubt(ahead)
 	}
@@ -110,7 +113,7 @@ func trimStream(
 	return &session.Result{Tag: stmt.Tag()}, nil
 }
 
-// explainTrim words the error for a bound that is out of range, and returns any other error as it is.
+// explainTrim rewrites the error for a bound that is out of range. It returns any other error unchanged.
 func explainTrim(err error, stream string, first int64) error {
 	failed, ok := errors.AsType[*engine.Error](err)
 	if !ok || failed.Kind != engine.KindInvalid {
@@ -120,8 +123,9 @@ func explainTrim(err error, stream string, first int64) error {
 		Detail: failed.Detail, Hint: cmp.Or(failed.Hint, "A stream can be trimmed at most to the entry after its last one.")}
 }
 
-// firstSince returns the first entry that was appended at a time or later; the next entry of the stream
-// if there is none. It returns 1 unless it has seen an older entry: a trim must not rest on the bounds alone.
+// firstSince returns the first entry that was appended at or after a time, or the stream's next id if there is none.
+// If it finds no older entry it returns 1, so that nothing is trimmed: a trim must not rely on the stream's bounds
+// alone.
 func firstSince(ctx context.Context, s *session.Session, desc state.Desc, at int64) (replication.EntryID, error) {
 	b, err := s.Cluster().Engine.Latest(ctx, desc.ID, desc.Config)
 	if err != nil || b.First > b.Commit {

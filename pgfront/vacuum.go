@@ -48,10 +48,11 @@ type toldStep struct {
 	after time.Duration
 }
 
-// A node's next step is reported after stepNotice, and the bytes left of the same step after bytesNotice.
+// A node's progress is reported at most every stepNotice if it has begun a new step, and every bytesNotice within a
+// step.
 const stepNotice, bytesNotice = time.Second, 30 * time.Second
 
-// news returns "" if there are none.
+// news returns a progress message for a node, or "" if there is nothing new to report.
 func (p *purgeProgress) news(n purge.NodeStatus) string {
 	if n.Step == "" {
 		return "held back: " + purge.Reasons(n.Holds)
@@ -69,7 +70,8 @@ func (p *purgeProgress) news(n purge.NodeStatus) string {
 	return n.Step + ", " + size.Text(n.BytesLeft) + " left"
 }
 
-// warnOfDroppedColumns is for users of PostgreSQL, whose VACUUM FULL erases those.
+// warnOfDroppedColumns warns that the values of dropped columns are not erased. PostgreSQL's VACUUM FULL does erase
+// them, so users may expect that.
 func warnOfDroppedColumns(s *session.Session) {
 	const mostNamed = 10
 	var names []string

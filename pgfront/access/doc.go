@@ -7,9 +7,12 @@
 //	MayClaim        CLAIM: INSERT on a stream; USAGE on a consumer, and SELECT on its stream
 //	MayCreate       CREATE STREAM, RENAME: CREATE on schema public
 //
-// What only a superuser may do says so in its row of pgfront/statements.go.
+// Statements that only a superuser may run are marked in the table in pgfront/statements.go.
 //
-// A stream with which a role may do nothing at all does not exist for it: see Session.Sees.
+// A stream on which a role has no privilege at all is hidden from that role, as if it did not exist: see
+// Session.Sees.
 //
 // Work that outlasts such a check, like a scan or a claim, holds a Permit, so that REVOKE stops it.
+//
+// To test it: go test ./pgfront ./sqltests
 package access

@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Node is what the sessions of a node share. It ends the waits of their permits when rights change. Any goroutine may
-// call it.
+// Node holds the rights that all sessions of a node share. When the rights change, it interrupts the waits that
+// depend on a Permit. It is safe for concurrent use.
 type Node struct {
 	catalog *catalog.Catalog
 
@@ -54,7 +54,7 @@ func (n *Node) unchanged() context.Context {
 	return n.ctx
 }
 
-// Set takes the newest state, and reports whether it is new.
+// Set stores the latest rights, and reports whether they have changed.
 func (n *Node) Set(now *rights.State) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -29,7 +29,8 @@ func (s *Session) SeesAll() bool {
 	return err == nil && a.SeesAllStreams() && a.MaySchema(rights.Usage)
 }
 
-// consumed returns the access to the stream that d reads. If d is no consumer of a stream, it returns its own.
+// consumed returns the owner and grants of the stream that the consumer d reads. If d is not the consumer of an
+// existing stream, it returns d's own.
 func (s *Session) consumed(d *state.Desc) *rights.Access {
 	if d.Consumer != nil {
 		if stream, ok := s.known().StreamByID(d.Consumer.Stream); ok {
@@ -79,8 +80,8 @@ func errNotOwner(d *state.Desc) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.InsufficientPrivilege, "must be owner of table %s", d.Name)
 }
 
-// MayFind is Sees for what a statement names. If no stream has the name, d is empty: the answer takes as long as if one
-// had it.
+// MayFind is Sees for a stream that a statement names. If no such stream exists, d is empty. The check runs anyway,
+// so that its timing does not reveal whether the stream exists.
 func (s *Session) MayFind(d *state.Desc, exists bool) bool {
 	may := s.Sees(d)
 	s.Missed = s.Missed || exists && !may
@@ -112,8 +113,8 @@ func (s *Session) MustOwn(d state.Desc) error {
 	return errNotOwner(&d)
 }
 
-// MayCreate returns an error unless the session may give a name to a stream. It returns the role that
-// owns what the session makes.
+// MayCreate returns an error unless the session may create or rename a stream. Otherwise it returns the role that
+// will own a new stream.
 func (s *Session) MayCreate() (owner rights.OID, err error) {
 	a, err := s.Actor()
 	switch {
@@ -138,7 +139,7 @@ func (s *Session) MustBeSuper(stmt sql.Statement) error {
 	}
 }
 
-// MayReadSystem returns an error if PostgreSQL shows a system relation only to some roles.
+// MayReadSystem returns an error if PostgreSQL restricts a system relation to roles that the session lacks.
 func (s *Session) MayReadSystem(d *relation.Desc) error {
 	reader, restricted := systemReaders[d.Name]
 	if !restricted || d.Schema != "pg_catalog" {
@@ -151,8 +152,8 @@ func (s *Session) MayReadSystem(d *relation.Desc) error {
 	return ErrNoPrivilege(d.Name)
 }
 
-// systemReaders has the relations of pg_catalog that not every role may read, and the role that lets others than
-// superusers do so, if there is one.
+// systemReaders lists the restricted relations of pg_catalog. Each maps to the role that may read it besides
+// superusers, or to 0 if there is none.
 var systemReaders = map[string]rights.OID{
 	"pg_authid": rights.PgReadAllData, "pg_shadow": rights.PgReadAllData,
 	"pg_backend_memory_contexts": rights.PgReadAllStats, "pg_shmem_allocations": rights.PgReadAllStats,
@@ -160,8 +161,8 @@ var systemReaders = map[string]rights.OID{
 	"pg_replication_origin_status": 0, "pg_statistic": 0, "pg_statistic_ext_data": 0, "pg_user_mapping": 0,
 }
 
-// MayRun is MayUse for a plan, which runs again and again. last is who was found to have the privileges the last
-// time: as long as no rights have changed, that is not looked up again.
+// MayRun is MayUse for a plan that runs repeatedly. *last caches the actor that passed the previous check, so the
+// check is skipped until the role or the rights change.
 func (s *Session) MayRun(d *state.Desc, p rights.Privileges, last **rights.Actor) error {
 	a, err := s.Actor()
 	if err != nil || a == *last {
@@ -174,9 +175,9 @@ func (s *Session) MayRun(d *state.Desc, p rights.Privileges, last **rights.Actor
 	return err
 }
 
-// mayStill returns an error unless a has privileges on a stream after rights have changed. The error has the name that
-// the client knows: the role may not see a new one. The rights on a stream are gone with it, so after DROP only a
-// superuser goes on.
+// mayStill returns an error unless the actor a still has the privileges p on a stream. The error uses the name that
+// the client knows, because the role may not be allowed to see a newer one. A dropped stream has no grants, so after
+// DROP only a superuser passes.
 func mayStill(
 	now *state.Snapshot, a *rights.Actor, stream replication.StreamID, name string, p rights.Privileges,
 ) error {
@@ -190,7 +191,8 @@ func mayStill(
 	return ErrNoPrivilege(name)
 }
 
-// MaySignal allows a signal with pg_signal_backend, or with the rights of the other session's role.
+// MaySignal returns an error unless the session may signal another one. It needs pg_signal_backend, or the rights of
+// the other session's role.
 func (s *Session) MaySignal(other *activity.Session, signal activity.Signal) error {
 	a, err := s.Actor()
 	if err != nil {
@@ -198,7 +200,7 @@ func (s *Session) MaySignal(other *activity.Session, signal activity.Signal) err
 	}
 	isSuper := func(r *rights.Role, exists bool) bool { return exists && r.Has(rights.Superuser) }
 	may := a.Has(other.Role) || a.Has(rights.PgSignalBackend)
-	if s.Believed { // all such clients act as a superuser, so their names have to tell them apart
+	if s.Believed { // all unauthenticated clients act as a superuser, so only their names tell them apart
 		may = other.User == s.user || may && isSuper(a.State.ByName(s.user))
 	}
 	superusers, whose := "cancel superuser query", "query is being canceled"

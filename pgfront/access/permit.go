@@ -16,25 +16,26 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// Permit is a privilege on a stream that a role needs as long as something goes on: a scan, a follower, a claim,
-// LISTEN. One goroutine at a time uses it.
+// Permit represents a privilege on a stream that a role must keep for as long as an activity lasts, such as a scan, a
+// tail, a claim or LISTEN. The activity calls Check regularly, so that a REVOKE stops it. A Permit is not safe for
+// concurrent use.
 type Permit struct {
 	node   *Node
-	user   rights.OID // that has signed in
-	role   rights.OID // that it acts as
+	user   rights.OID // the login role
+	role   rights.OID // the role that the session acts as
 	stream replication.StreamID
 	name   string // the stream's, as the client knows it
 	needs  rights.Privileges
-	lease  time.Duration // of a claim, which the stream must allow; otherwise 0
-	seen   *rights.State // in which the role had it
+	lease  time.Duration // a claim's lease, which the stream must allow; otherwise 0
+	seen   *rights.State // the rights with which the last check passed
 	draft  *state.Draft  // the changes of the transaction that count too, or nil
 
 	held    context.Context // see Hold
-	within  context.Context // of which held is a part
+	within  context.Context // the parent context of held
 	release func()
 }
 
-// Permit returns one for the role in whose name the session acts.
+// Permit returns a Permit for the session's current role.
 func (s *Session) Permit(d *state.Desc, needs rights.Privileges) Permit {
 	return Permit{node: s.node, user: s.SignedIn, role: s.Current, stream: d.ID, name: d.Name, needs: needs}
 }
@@ -47,8 +48,9 @@ func (s *Session) PermitInTransaction(d *state.Desc, needs rights.Privileges) Pe
 	return p
 }
 
-// includeDraft lets the changes of a transaction count. It makes the first check at once, with the view that the session has:
-// Check would have to apply all changes to the catalog again, for each statement.
+// includeDraft makes the permit take the transaction's uncommitted changes into account. It also does the first check
+// at once, using the session's view of the catalog. Otherwise Check would have to reapply all of those changes for
+// each statement.
 func (p *Permit) includeDraft(view *state.Snapshot) {
 	if p.draft = view.Draft(); p.draft == nil {
 		return
@@ -63,14 +65,15 @@ func (s *Session) IsCurrent(p *Permit) bool {
 	return p.role == s.Current && p.draft == s.known().Draft()
 }
 
-// PermitToClaim returns one for a claim with a lease.
+// PermitToClaim returns the Permit for a claim with the given lease.
 func (s *Session) PermitToClaim(d *state.Desc, lease time.Duration) Permit {
 	p := s.Permit(d, rights.Insert)
 	p.lease = lease
 	return p
 }
 
-// PermitToRead returns one for a scan. granted is the role that MayRun has accepted, or nil for the current one.
+// PermitToRead returns the Permit for a scan. granted is the actor that MayRun has accepted, or nil for the current
+// role.
 func (s *Session) PermitToRead(d *state.Desc, granted *rights.Actor) Permit {
 	p := s.Permit(d, rights.Select)
 	if granted != nil {
@@ -83,8 +86,9 @@ func (s *Session) PermitToRead(d *state.Desc, granted *rights.Actor) Permit {
 // Role returns the role that needs the privilege.
 func (p *Permit) Role() rights.OID { return p.role }
 
-// Authority is Check for a request to a sequencer or a dispatcher, whose node may know newer rights. That node does not
-// know what the transaction has granted. But the commit of such a transaction checks the permit in a fresh catalog.
+// Authority checks the permit, and returns what a sequencer or dispatcher needs to check it again with its own,
+// possibly newer, rights. If the transaction has changed rights, the result is empty, because the other node does not
+// know those changes. The commit of such a transaction checks the permit in a fresh catalog instead.
 func (p *Permit) Authority() (sequencer.Authority, error) {
 	if err := p.Check(); err != nil || p.draft.ChangesRights() {
 		return sequencer.Authority{}, err
@@ -129,14 +133,14 @@ func (p *Permit) checkIn(snapshot *state.Snapshot) error {
 	return err
 }
 
-// Hold returns a context for a wait within ctx. It ends when rights change or a stream is recovered: then the caller has
-// to check its permit and its pin again.
+// Hold checks the permit, and returns a context derived from ctx to wait with. The context ends when rights change or
+// a stream is recovered. The caller must then check its permit and its pin again.
 func (p *Permit) Hold(ctx context.Context) (context.Context, error) {
 	if p.held != nil && p.held.Err() == nil && p.within == ctx {
 		return p.held, nil
 	}
 	p.Close()
-	same := p.node.unchanged() // before the check: what changes after it ends the wait
+	same := p.node.unchanged() // get this before the check, so that any later change ends the wait
 	if err := p.Check(); err != nil {
 		return nil, err
 	}
@@ -146,7 +150,7 @@ func (p *Permit) Hold(ctx context.Context) (context.Context, error) {
 	return held, nil
 }
 
-// Close ends what Hold has returned.
+// Close cancels the context that Hold has returned.
 func (p *Permit) Close() {
 	if p.release != nil {
 		p.release()

@@ -19,12 +19,13 @@ type Session struct {
 	known    func() *state.Snapshot // the catalog, with the changes of the session's transaction
 	user     string                 // the name that the client gave
 	SignedIn rights.OID             // the role of the client; it never changes
-	// Believed: the client has proved nothing, and acts as walle whatever its name.
+	// Believed means that the client has not authenticated. It acts as the role walle, whatever user it names.
 	Believed bool
 
-	SessionUser, Current rights.OID    // session_user and current_user
-	names                [2]string     // of session_authorization and role, when these two were found
-	cached               *rights.Actor // see Actor
+	SessionUser, Current rights.OID // session_user and current_user
+	// names holds the values of session_authorization and role from which SessionUser and Current were resolved.
+	names  [2]string
+	cached *rights.Actor // see Actor
 
 	// For the audit trail:
 	Missed    bool     // the statement named a stream that the role may not see
@@ -39,7 +40,7 @@ func (n *Node) NewSession(c *login.Client, known func() *state.Snapshot) Session
 	}
 }
 
-// ProvedSuperuser reports whether the session acts as a superuser, and its client is not merely believed.
+// ProvedSuperuser reports whether the session acts as a superuser and its client has authenticated.
 func (s *Session) ProvedSuperuser() bool {
 	r, ok := s.Roles().ByOID(s.Current)
 	return ok && !s.Believed && r.Has(rights.Superuser)
@@ -64,8 +65,8 @@ func (s *Session) Actor() (*rights.Actor, error) {
 	return a, err
 }
 
-// ActAs returns a role as an actor, for a client that has signed in as user. It may have become the role by SET ROLE,
-// and has to be a member still.
+// ActAs returns the actor for role, in a session whose login role is user. If the two differ, as after SET ROLE, user
+// must still be a member of role.
 func ActAs(now *rights.State, user, role rights.OID) (*rights.Actor, error) {
 	a, ok := now.Actor(role)
 	if !ok {
@@ -90,8 +91,8 @@ func ActAs(now *rights.State, user, role rights.OID) (*rights.Actor, error) {
 // ErrRoleGone is the error of all statements after the role of a session was dropped.
 var ErrRoleGone = &pgerror.Error{Code: pgerrcode.InsufficientPrivilege, Message: "the role of this session was dropped"}
 
-// Become makes the session act as the settings session_authorization and role say. They were checked when they
-// were set, and a role may have got another name since.
+// Become switches the session to the roles that the settings session_authorization and role name. The settings were
+// checked when they were set. An unchanged name is not looked up again, because the role may have been renamed since.
 func (s *Session) Become(user, role string) {
 	if user == s.user {
 		s.SessionUser = s.SignedIn
@@ -107,8 +108,8 @@ func (s *Session) Become(user, role string) {
 	s.names = [2]string{user, role}
 }
 
-// RoleNamed returns the role with a name; 0, which may do nothing, if there is none any more. The name that a believed
-// client gave stands for walle only while no role has it.
+// RoleNamed returns the role with the given name. If there is none, it returns 0, which has no privileges. The user
+// name of an unauthenticated client means the role walle, unless a role of that name exists.
 func (s *Session) RoleNamed(name string) rights.OID {
 	r, exists := s.Roles().ByName(name)
 	switch {

@@ -3,6 +3,8 @@
 // rights: the node that runs the statement does, and nodes trust each other.
 //
 // Start with Cluster.List.
+//
+// To test it: go test ./pgfront/activity ./pgfront
 package activity
 
 import (
@@ -21,11 +23,11 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Session describes a session. Nodes exchange it as JSON, so a field keeps its name.
+// Session describes a session. Nodes exchange it as JSON, so do not rename its fields.
 type Session struct {
 	Node                  string
 	PID                   int32
-	Role                  rights.OID // that has logged in
+	Role                  rights.OID // the login role
 	User, Database        string
 	Client                string // its address
 	Application           string
@@ -44,8 +46,8 @@ type Session struct {
 type Signal string
 
 const (
-	Cancel    Signal = "cancel"    // its statement
-	Terminate Signal = "terminate" // the session; its claims are not released, and run out with their leases
+	Cancel    Signal = "cancel"    // cancels the session's statement
+	Terminate Signal = "terminate" // ends the session; its claims are not released, but expire with their leases
 )
 
 // Local has the sessions of this node.
@@ -74,8 +76,8 @@ func (c *Cluster) List(ctx context.Context, nodes []state.Node) ([]Session, []Un
 	return c.askAll(ctx, nodes, request{})
 }
 
-// Find returns the session with a process number, unless there is none or its node does not answer. One of this node
-// is found without asking others.
+// Find returns the session with a process number, or nil if there is none or its node does not answer. It finds a
+// local session without asking other nodes.
 func (c *Cluster) Find(ctx context.Context, nodes []state.Node, pid int32) (*Session, []Unreachable) {
 	if s, ok := c.Local.Find(pid); ok {
 		return &s, nil
@@ -93,8 +95,8 @@ func (c *Cluster) Find(ctx context.Context, nodes []state.Node, pid int32) (*Ses
 	return &found[0], nil
 }
 
-// Signal sends a signal to a session that Find has returned, and reports whether that has received it. After an
-// Unreachable the outcome is unknown.
+// Signal sends a signal to a session that Find has returned, and reports whether the session received it. If its node
+// is unreachable, the outcome is unknown.
 func (c *Cluster) Signal(ctx context.Context, nodes []state.Node, s *Session, signal Signal) (bool, []Unreachable) {
 	if s.Node == c.Self { // also on a node that has not read the catalog
 		return c.Local.Signal(s.PID, signal), nil
@@ -104,7 +106,8 @@ func (c *Cluster) Signal(ctx context.Context, nodes []state.Node, s *Session, si
 	return len(signalled) > 0, unreachable
 }
 
-// request selects the session with a PID, or all without one. The answer lists those that exist.
+// request selects the session with the given PID, or all sessions if PID is 0. The answer lists the matching
+// sessions.
 type request struct {
 	PID    int32
 	Signal Signal // for the session with the PID; "" only lists it
@@ -161,7 +164,7 @@ func (c *Cluster) answer(r request) []Session {
 	return []Session{s}
 }
 
-// maxText bounds the texts of a Session that its client chooses, in bytes, and so the size of an answer.
+// maxText limits, in bytes, the texts in a Session that the client controls. That also limits the size of an answer.
 const maxText = 1024
 
 // Clip returns as much of a text as a Session shows.

@@ -19,10 +19,10 @@ const (
 
 func prefixOf(node string) int32 { return int32(crc32.ChecksumIEEE([]byte(node))%prefixes + 1) }
 
-// mayHave reports whether a node gives out a process number.
+// mayHave reports whether a process number could belong to the named node.
 func mayHave(node string, pid int32) bool { return pid>>counterBits == prefixOf(node) }
 
-// AnyPID returns a process number of a node to count from.
+// AnyPID returns a random process number of the node, from which it starts counting.
 func AnyPID(node string) int32 { return prefixOf(node)<<counterBits | rand.Int32N(counterMask+1) }
 
 // NextPID returns the process number that a node gives out after pid.

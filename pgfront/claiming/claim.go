@@ -12,8 +12,8 @@ import (
 // except for IsCurrent.
 type Claim struct {
 	*engine.Claim
-	quiet           bool          // see Options
-	closesToRelease bool          // likewise
+	quiet           bool          // see Options.Quiet
+	closesToRelease bool          // see Options.ClosesToRelease
 	sharing         *sharedLeases // nil unless many writers share its session
 
 	desc    atomic.Pointer[state.Desc]
@@ -22,11 +22,11 @@ type Claim struct {
 	exit    atomic.Int32          // an Exit
 	capped  atomic.Pointer[error] // see Cap
 
-	named uint64 // the period of the lease in which the stream had its name; the session's goroutine owns it
+	named uint64 // the lease period in which the stream's name was last confirmed; owned by the session's goroutine
 }
 
-// Verdict is what errors have told the client about its claim. Each but Sound tells it to claim again. An error never
-// replaces a verdict by an earlier one of this list.
+// Verdict records what errors have told the client about its claim. Every verdict except Sound tells the client to
+// claim again. The verdicts are listed by increasing severity, and an error never lowers the verdict.
 type Verdict int32
 
 // The verdicts.
@@ -42,7 +42,7 @@ type Exit int32
 
 // The exits.
 const (
-	Kept     Exit = iota // it has not, although it may be lost
+	Kept     Exit = iota // the claim is still in its session, although it may be lost
 	Removed              // it was lost, or a pool has reset the session
 	Replaced             // the session has claimed the stream again, and has left the lease running
 	Released             // the session has given the lease back, or tried to
@@ -55,21 +55,22 @@ func (c *Claim) Desc() *state.Desc { return c.desc.Load() }
 
 func (c *Claim) rename(now state.Desc) { c.desc.Store(&now) }
 
-// IsCounted reports whether the program may count on the lease: the claim has a token, or the program renews it. Any
-// other claim lasts as long as its session has it, and must promise no time. end.go explains why.
+// IsCounted reports whether the program may rely on the lease's duration. That is so if the claim has a token, or if
+// the program renews the lease itself. Any other claim ends with its session, so it must not promise any time. end.go
+// explains why.
 func (c *Claim) IsCounted() bool { return c.counted.Load() }
 
-// Count makes IsCounted true. It precedes the answer to a RENEW.
+// Count makes IsCounted true. Call it before answering a RENEW.
 func (c *Claim) Count() { c.counted.Store(true) }
 
-// Verdict follows from the calls of Note and NoteSuccess.
+// Verdict returns the verdict that the calls of Note and NoteSuccess have produced.
 func (c *Claim) Verdict() Verdict { return Verdict(c.verdict.Load()) }
 
-// Exit is set before the session ends the engine's claim.
+// Exit returns how the claim has left its session. It is set before the session ends the engine's claim.
 func (c *Claim) Exit() Exit { return Exit(c.exit.Load()) }
 
-// Note keeps what an error, which the client is about to get, says of the claim. It returns the error with the
-// stream's name.
+// Note updates the claim's verdict from an error that the client is about to get. It returns the error with the
+// stream's name added.
 func (c *Claim) Note(err error) error {
 	if err == nil {
 		return nil
@@ -135,8 +136,8 @@ func (c *Claim) release(ctx context.Context) error {
 	return err
 }
 
-// drop lets the lease run out, and waits until the claim has ended. Otherwise its successor would fence it, and the
-// client would be told of a loss.
+// drop ends the claim without releasing its lease, and waits until the claim has ended. Without the wait, the
+// session's next claim would fence this one, and the client would be told of a loss.
 func (c *Claim) drop(ctx context.Context) error {
 	c.Drop()
 	select {

@@ -14,12 +14,13 @@ import (
 
 // A session is not a program: a pool closes, resets and shares sessions without asking their clients.
 //
-//  1. Program A renews a lease of 30 s. Its connection to the pool breaks, so it goes by valid_ms.
+//  1. Program A renews a lease of 30 s. Its connection to the pool breaks, so it relies on valid_ms.
 //  2. The pool sends DISCARD ALL, to prepare the session for its next client.
 //  3. If that released the claim, B would lead at once, beside A.
 //
-// So a claim whose program counts its lease ends early only by RELEASE. Otherwise it is detached: the session loses it,
-// and its lease runs out. Any other claim has promised no time, so it is released with its session.
+// So if a program relies on its lease, only RELEASE ends that lease early. In all other cases the claim is detached:
+// the session loses it, and its lease is left to expire. Any other claim has promised no time, so it is released with
+// its session.
 
 // Release is RELEASE.
 func (s *Set[C]) Release(ctx context.Context, desc state.Desc) error {
@@ -31,12 +32,13 @@ func (s *Set[C]) Release(ctx context.Context, desc state.Desc) error {
 	return held.base().release(ctx)
 }
 
-// ErrInUse refuses a CLAIM of what the session holds. If a pool shares the session, the two claims may come from two
-// programs, and the appends of both would be accepted.
+// ErrInUse refuses a CLAIM of a stream that the session already holds. If a pool shares the session, the two claims
+// may come from different programs, and the appends of both would be accepted.
 var ErrInUse = errors.New("the session already holds the stream")
 
-// MakeWay ends the session's claim of a stream before its next one. A later attempt does not wait for the lease, so the
-// lease stays and keeps rivals away. Any other CLAIM needs force to replace a claim that is in use.
+// MakeWay ends the session's current claim of a stream, before the session claims the stream again. If the new claim
+// is a later attempt with the same token, it need not wait for the old lease, so that lease is kept to hold off
+// rivals. Any other CLAIM needs FORCE to replace a claim that is in use.
 func (s *Set[C]) MakeWay(ctx context.Context, desc state.Desc, mode engine.Mode, next replication.Attempt) error {
 	held, ok := s.byStream[desc.ID]
 	if !ok {
@@ -60,7 +62,7 @@ func (s *Set[C]) MakeWay(ctx context.Context, desc state.Desc, mode engine.Mode,
 	return c.drop(ctx)
 }
 
-// Reset ends all claims, up to the first that fails. It is for a pool's reset of the session.
+// Reset ends all claims, and stops at the first error. It is called when a pool resets the session.
 func (s *Set[C]) Reset(ctx context.Context) error {
 	for _, c := range s.sorted() {
 		if err := s.leave(ctx, c, Removed); err != nil {
@@ -70,9 +72,9 @@ func (s *Set[C]) Reset(ctx context.Context) error {
 	return nil
 }
 
-// Close ends all claims with the session. Unless the client has terminated it, their leases run out: a client whose
-// connection broke may still believe in its claims, and so may a client of a node that shuts down until it reads from the
-// connection.
+// Close ends all claims when the session ends. Unless the client has terminated the session, the leases are left to
+// expire. A client whose connection broke may still believe that it holds its claims. So may the client of a node
+// that shuts down, until it reads from the connection.
 func (s *Set[C]) Close(ctx context.Context, terminated bool) {
 	var ending sync.WaitGroup
 	for _, c := range s.sorted() {
@@ -90,7 +92,7 @@ func (s *Set[C]) Close(ctx context.Context, terminated bool) {
 	ending.Wait()
 }
 
-// leave ends a claim of a session that goes on, for another reason than RELEASE.
+// leave ends a claim for a reason other than RELEASE, while the session continues.
 func (s *Set[C]) leave(ctx context.Context, c *Claim, how Exit) error {
 	s.remove(c, how)
 	switch {
@@ -112,7 +114,7 @@ func (s *Set[C]) detach(ctx context.Context, c *Claim) error {
 	return c.drop(ctx)
 }
 
-// sorted lists the claims in a fixed order, so that a seed of the simulator repeats.
+// sorted lists the claims in a fixed order, so that simulator runs are reproducible.
 func (s *Set[C]) sorted() (list []*Claim) {
 	for _, id := range slices.Sorted(maps.Keys(s.byStream)) {
 		list = append(list, s.byStream[id].base())

@@ -7,8 +7,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// keptPlace is the place in line of the session's last CLAIM, if that has failed. A program that wants to notice a frozen
-// node waits in many short statements, as package client does. It would starve if each of them began at the end of the line.
+// keptPlace is the position in the queue of waiting claims that the session's last CLAIM had, if that CLAIM failed.
+// To notice a frozen node, a program such as package client waits with many short CLAIM statements. It would starve
+// if each of them started at the end of the queue.
 type keptPlace struct {
 	stream replication.StreamID
 	place  *engine.Place

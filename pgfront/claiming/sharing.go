@@ -6,17 +6,19 @@ import (
 	"time"
 )
 
-// With Options.SharesSession, hundreds of independent writers use one session, and send their RENEWs at the same moment.
-// A session runs its statements one after the other, so a round trip for each would hold up the appends for long, and
-// between regions it would outlast the lease. So the first RENEW asks the members for all leases, and the others find
-// theirs renewed. That is safe because valid_ms is computed from the lease that the members have granted.
+// With Options.SharesSession, hundreds of independent writers use one session, and send their RENEWs at the same
+// moment. A session runs its statements in sequence, so one round trip for each RENEW would delay appends. Between
+// regions, the round trips would take longer than the lease.
+//
+// So the first RENEW renews all leases of the session, and the other RENEWs find their work done. That is safe
+// because valid_ms is computed from the lease that the members have really granted.
 
-// sharedLeases are the leases of such a session. Any goroutine may call it, because the writers renew by their tokens in
-// another session while slow disks hold up their own.
+// sharedLeases are the leases of a session with Options.SharesSession. It is safe for concurrent use, because writers
+// renew by token from another session when slow disks block their own.
 type sharedLeases struct {
 	mu sync.Mutex // guards what follows
-	// renewed is when each claim's own RENEW was last answered. For half a lease from then, the RENEW of another claim
-	// renews it too. So the lease of a claim that its writer has abandoned still expires.
+	// renewed is when each claim's own RENEW was last answered. For half a lease after that, the RENEWs of other
+	// claims renew this claim too. The limit ensures that the lease of an abandoned claim still expires.
 	renewed map[*Claim]time.Time
 	round   renewalRound
 }
@@ -24,7 +26,7 @@ type sharedLeases struct {
 // renewalRound is the last time that the members were asked for the leases.
 type renewalRound struct{ began, ended time.Time }
 
-// SharesSession is that of the claim's Options.
+// SharesSession reports whether the claim was made with Options.SharesSession.
 func (c *Claim) SharesSession() bool { return c.sharing != nil }
 
 // Renew returns when the lease of c is fresh. Other claims of a shared session are renewed along with it, unless they are
@@ -48,7 +50,7 @@ func (c *Claim) Renew(ctx context.Context, check func(*Claim) error) error {
 	return c.Claim.Renew(ctx)
 }
 
-// dueWith reports whether the lease of c needs a round, and which other claims take part in that.
+// dueWith reports whether c's lease is due for renewal, and returns the other claims to renew in the same round.
 func (s *sharedLeases) dueWith(c *Claim) (others []*Claim, due bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -64,8 +66,8 @@ func (s *sharedLeases) dueWith(c *Claim) (others []*Claim, due bool) {
 	return others, true
 }
 
-// isFreshLocked reports whether a renewal would add little to the lease. That is also so if the lease comes from a round
-// that has just ended, however long that round has taken: the claim's RENEW has been waiting behind it.
+// isFreshLocked reports whether a renewal would extend c's lease only slightly. A lease from a round that has just
+// ended also counts as fresh, however long the round took, because c's RENEW was queued behind that round.
 func (s *sharedLeases) isFreshLocked(c *Claim, last renewalRound) bool {
 	age, little := c.Lease()/4*3-c.Valid(), c.Lease()/16 // a writer relies on three quarters
 	fromRound := c.Valid() > 0 && age <= time.Since(last.began) && s.renewed[c].Before(last.ended)
@@ -86,7 +88,7 @@ func (s *sharedLeases) noteRenewal(c *Claim) {
 	}
 }
 
-// add precedes any use of c by another goroutine.
+// add registers c. It must be called before another goroutine uses c.
 func (s *sharedLeases) add(c *Claim) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -16,8 +16,8 @@ type Copies struct {
 	commit  replication.EntryID // the last one that a replica knows to be committed
 }
 
-// CopiesOf asks those replicas of a stream that are on connected nodes, and for which asked returns
-// true. So it does not wait for nodes that are down.
+// CopiesOf asks a stream's replicas what they hold. It asks only on connected nodes for which asked returns true, so
+// it does not wait for nodes that are down.
 func (v *View) CopiesOf(ctx context.Context, d state.Desc, asked func(replication.NodeID) bool) Copies {
 	var nodes []replication.NodeID
 	for _, n := range d.Config.Nodes() {
@@ -95,8 +95,8 @@ func (v *View) SizesOf(ctx context.Context, streams []state.Desc, list []Copies)
 	return sizes
 }
 
-// Complete reports whether a replica has all entries. Beyond its own commit, a log of an earlier term may have other
-// entries than the committed ones.
+// Complete reports whether some replica has all committed entries. A long enough log is not sufficient: if it is from
+// an earlier term, the entries after its own commit point may differ from the committed ones.
 func (c Copies) Complete() bool {
 	term := c.lastTerm()
 	for n, r := range c.Reports {
@@ -115,8 +115,8 @@ func (c Copies) lastTerm() (term replication.Term) {
 	return term
 }
 
-// Count returns how many replicas of d have all entries. One that follows a writer counts although it is some entries
-// behind.
+// Count returns how many replicas of d have all entries. A replica that is following a writer counts even if it lags
+// by a few entries.
 func (c Copies) Count(snapshot *state.Snapshot, d state.Desc) (count int) {
 	term := c.lastTerm()
 	for n, r := range c.Reports {
@@ -129,7 +129,7 @@ func (c Copies) Count(snapshot *state.Snapshot, d state.Desc) (count int) {
 	return count
 }
 
-// LackEntries reports whether each of some replicas answers, and has gaps. The replicas may be filling them from
+// LackEntries reports whether all the given replicas have answered and have gaps. They may be filling the gaps from
 // each other.
 func (c Copies) LackEntries(nodes []replication.NodeID) bool {
 	return len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n replication.NodeID) bool { return c.Reports[n].Status.Missing == 0 })

@@ -11,7 +11,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// RestartDetail explains that some members of a stream wait for a lease once more after their restart; "" if none does.
+// RestartDetail returns a sentence saying that some members have restarted, and so must wait out the last lease
+// again. It returns "" if none has to.
 func (v *View) RestartDetail(ctx context.Context, id replication.StreamID, members ...replication.NodeID) string {
 	connected := slices.DeleteFunc(slices.Clone(members), func(n replication.NodeID) bool { return !v.Alive(n) })
 	nodes, left := v.Engine.Status.RestartWaits(ctx, id, connected)

@@ -9,12 +9,13 @@ import (
 	"github.com/walle-log/walle/internal/size"
 )
 
-// DescribeShortage names the node and the bytes for which a copy waits. walle node drain looks for "of free space".
+// DescribeShortage says which node lacks how much space for a copy. Keep the words "of free space": walle node drain
+// looks for them.
 func DescribeShortage(snapshot *state.Snapshot, short state.Shortage) string {
 	return fmt.Sprintf("Node %s lacks %s of free space for the copy.", NodeName(snapshot, short.Node), size.Text(short.Bytes))
 }
 
-// HintShortage says what ends the wait of d for room. It offers nothing that deletes entries.
+// HintShortage says how to provide the space that d is waiting for. It never suggests deleting entries.
 func HintShortage(snapshot *state.Snapshot, d state.Desc) string {
 	stated := d.PendingMove.Members != nil
 	hint := "Enlarge its disk, or add a node beside it."

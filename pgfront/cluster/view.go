@@ -1,7 +1,10 @@
-// Package cluster is the cluster as one node sees it, for the statements that change it (package admin) and the
-// relations that show it (package system). It asks the replicas of streams what they hold, and changes nothing.
+// Package cluster provides one node's view of the cluster. It serves the statements that change the cluster (package
+// admin) and the relations that show it (package system). It asks the replicas of streams what they hold, and changes
+// nothing.
 //
 // Start at View.CopiesOf.
+//
+// To test it: go test ./pgfront/cluster ./pgfront ./sqltests
 package cluster
 
 import (
@@ -45,7 +48,7 @@ type View struct {
 	Node      string // this node's name
 	Database  string // the cluster's name to clients
 	ForTests  bool   // the node accepts definitions that name roles and nodes which it lacks
-	// WithoutCertificates: the node has no TLS, so its clients can prove their role only with a password.
+	// WithoutCertificates means that the node has no TLS, so clients can authenticate only with a password.
 	WithoutCertificates bool
 	// Alive reports whether a node is this one or connected to it.
 	Alive func(replication.NodeID) bool

@@ -99,7 +99,8 @@ func (c *comparison) presentColumn(name string) *state.Column {
 	return nil
 }
 
-// compareMissing handles a stated column that the stream lacks. The statement has the columns later behind it.
+// compareMissing handles a stated column that the stream lacks. later lists the columns that follow it in the
+// statement.
 func (c *comparison) compareMissing(def sql.ColumnDef, wants state.Column, later []sql.ColumnDef) {
 	existing := slices.IndexFunc(later, func(def sql.ColumnDef) bool { return c.presentColumn(def.Name) != nil })
 	diff := c.columnChange(def, sql.AddColumn, "is missing", "ADD COLUMN "+columnText(wants))
@@ -152,7 +153,8 @@ func (c *comparison) compareColumn(def sql.ColumnDef, wants state.Column, index 
 	}
 }
 
-// missingNotNull judges a NOT NULL that a column lacks. A new one is an error, since the program would run unguarded.
+// missingNotNull returns the difference for a stated NOT NULL that the column lacks. Unless the column once had NOT
+// NULL, that is an error, since the program would run without a constraint that it relies on.
 func (c *comparison) missingNotNull(has state.Column) Difference {
 	diff := Difference{Verdict: Impossible, Fact: columnFact(has.Name, "allows nulls"), Reason: "Entries may have nulls in it."}
 	if slices.ContainsFunc(has.Former, func(was state.Definition) bool { return was.NotNull }) {
@@ -168,7 +170,8 @@ func (c *comparison) missingNotNull(has state.Column) Difference {
 	return diff
 }
 
-// compareType judges two different types. If the stated one is applied, it gives that type to has.
+// compareType returns the difference for a column whose stated type is not the present one. If the verdict is
+// Applied, it also changes has to the stated type.
 func (c *comparison) compareType(def sql.ColumnDef, wants state.Column, has *state.Column) Difference {
 	to := datum.OID(wants.Type)
 	diff := c.columnChange(def, sql.SetType, fmt.Sprintf("has type %s, not %s", typeText(*has), typeText(wants)), "TYPE "+typeText(wants))
@@ -228,7 +231,8 @@ func columnText(c state.Column) string {
 
 func typeText(c state.Column) string { return datum.FormatType(datum.OID(c.Type), c.Typmod) }
 
-// defaultText prints the value of a default. Column.DefaultText also depends on how the value was once written.
+// defaultText prints a default's value in a canonical form. Column.DefaultText is not canonical: it depends on how
+// the value was written.
 func defaultText(c state.Column) string {
 	if c.Default == nil {
 		return cmp.Or(c.DefaultText, "NULL")

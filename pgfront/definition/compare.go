@@ -45,7 +45,7 @@ type Difference struct {
 	Alter   string // the statement that removes the difference; "" if there is none
 	Instead string // sentences about what to do if it is Impossible; "" if Alter says that, or only another column helps
 
-	// Alter, as the parser would return it:
+	// The statement in Alter, in parsed form.
 	column  *sql.ColumnAction
 	options []sql.Option
 }
@@ -118,8 +118,9 @@ func (c *comparison) exceedsMaxLease() bool {
 	return stated.MaxLease == 0 && c.desc.MaxLease > 0 && stated.Lease > c.desc.MaxLease
 }
 
-// judgeLimit judges a retention or a retention_bytes that is not the present one. The catalog knows one former value of
-// each. A definition with that value may be an older one, but so may a new one that goes back to it on purpose.
+// judgeLimit returns the verdict for a stated retention or retention_bytes that differs from the present one. The
+// catalog remembers one former value of each. A statement with that value may be outdated, but it may also be
+// returning to the value on purpose.
 func (c *comparison) judgeLimit(o option) (_ Verdict, reason string) {
 	had, has, wants := limitOf(o, c.desc.FormerRetention), limitOf(o, c.desc.Retention), limitOf(o, c.stated.Request.Retention)
 	isFormer := had != state.Retention{} && o.value(limited(had)) == o.value(limited(wants))
@@ -156,7 +157,7 @@ func limited(r state.Retention) (s subject) {
 	return s
 }
 
-// extent orders the results of limitOf by how much they keep.
+// extent maps a result of limitOf to a number that is larger the more entries the limit keeps.
 func extent(r state.Retention) int64 {
 	if limit := max(int64(r.Age), r.Bytes); limit > 0 {
 		return limit
@@ -164,7 +165,8 @@ func extent(r state.Retention) int64 {
 	return math.MaxInt64
 }
 
-// comparePlacement makes one difference of members, replicas and regions, because the nodes are chosen for all three.
+// comparePlacement combines the options members, replicas and regions into one difference, because they decide the
+// placement together.
 func (c *comparison) comparePlacement() {
 	var diff Difference
 	var facts, assignments []string

@@ -6,8 +6,9 @@
 //	Snapshot ─┤                             └─ CREATE … IF NOT EXISTS warns of them
 //	          └─ Dump ────▶ Statements ──────── walle.definitions, for walle schema
 //
-// The rules of Compare let an older version of a program start beside a newer one. Drivers hide warnings, so a
-// difference that a program may rely on is Kept only if the catalog shows that the statement is the older one:
+// The rules of Compare let an older version of a program start beside a newer one. A difference is either Applied,
+// Kept with a warning, or Impossible, which is an error. Drivers hide warnings, so if a program may rely on the
+// stated value, the difference is Kept only if the catalog shows that the statement is the outdated one:
 //
 //  1. What is not stated stays.
 //  2. A former type, a former shorter retention, and a column or a NOT NULL that was dropped, are Kept. So are a few
@@ -17,4 +18,6 @@
 //     lowered since.
 //
 // Start at compare.go. The statements themselves are in package admin.
+//
+// To test it: go test ./pgfront ./sqltests
 package definition

@@ -51,7 +51,7 @@ type dump struct {
 	snapshot   *state.Snapshot
 	roles      roles
 	actor      *rights.Actor
-	hasRoles   bool // besides the predefined ones. Until then, it goes without saying that walle is the owner
+	hasRoles   bool // the cluster has roles besides the predefined ones; otherwise ownership by walle is not printed
 	statements []Statement
 }
 
@@ -62,7 +62,7 @@ func (d *dump) add(about Statement, kind string, texts ...string) {
 	}
 }
 
-// addLog adds a stream or a consumer.
+// addLog adds the statements that define a stream or a consumer.
 func (d *dump) addLog(about Statement, log state.Desc) {
 	name, owner := quote.Name(log.Name), log.Access.Owner
 	if log.Consumer != nil {
@@ -83,7 +83,7 @@ func (d *dump) addLog(about Statement, log state.Desc) {
 	}
 }
 
-// addContainer adds the rights on the schema or the database, as far as they are not those of a new cluster.
+// addContainer adds the rights on the schema or the database, where they differ from those of a new cluster.
 func (d *dump) addContainer(object string, kind rights.Kind, initial, present rights.Access) {
 	about := Statement{Foreign: !d.actor.Owns(&present)}
 	if present.Owner != initial.Owner {
@@ -93,8 +93,8 @@ func (d *dump) addContainer(object string, kind rights.Kind, initial, present ri
 	d.addGrants(about, object, present.Owner, initial.List(kind), present.List(kind))
 }
 
-// addGrants adds the rights on an object. A grant that is not the owner's may rest on an earlier one of that kind, so
-// these are all foreign after the first that is.
+// addGrants adds the rights on an object. A grant by a role other than the owner may depend on an earlier such grant.
+// So once one of those grants is marked Foreign, all later ones are too.
 func (d *dump) addGrants(about Statement, object string, owner rights.OID, initial, present rights.ACL) {
 	delegated := about
 	for _, g := range d.roles.grants(object, owner, initial, present) {

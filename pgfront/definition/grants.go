@@ -51,7 +51,7 @@ func (r roles) grants(object string, owner rights.OID, initial, present rights.A
 	return statements
 }
 
-// privilegesLike returns what a list has from the grantor of an item for its grantee.
+// privilegesLike returns the privileges in acl that have the same grantor and grantee as item.
 func privilegesLike(item rights.Item, acl rights.ACL) rights.Privileges {
 	for _, other := range acl {
 		if other.Grantee == item.Grantee && other.Grantor == item.Grantor {

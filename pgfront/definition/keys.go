@@ -8,7 +8,8 @@ import (
 	"github.com/walle-log/walle/internal/quote"
 )
 
-// constraintsOf returns the further keys that CREATE TABLE can declare. Like pg_dump, it leaves out those that are not valid.
+// constraintsOf returns the unique keys, other than the main key, that CREATE TABLE can declare. Like pg_dump, it
+// omits those that are not valid.
 func constraintsOf(schema *state.Schema) []state.FurtherKey {
 	return slices.DeleteFunc(schema.ValidKeys(), func(k state.FurtherKey) bool { return k.Constraint == state.NotUnique })
 }
@@ -25,7 +26,8 @@ func constraintText(k state.FurtherKey) string {
 	return "CONSTRAINT " + quote.Name(k.Name) + " " + string(k.Constraint) + " " + keyColumnsText(k.ColumnNames())
 }
 
-// needsNull reports whether a column has to be printed with NULL. Otherwise a table's only constraint would make it NOT NULL.
+// needsNull reports whether a column must be printed with an explicit NULL. Without it, the column would become NOT
+// NULL if its unique constraint is the table's only one.
 func needsNull(schema *state.Schema, column int) bool {
 	isOnIt := func(k state.FurtherKey) bool { return slices.Equal(k.Columns, []int{column + 1}) }
 	return !schema.Columns[column].NotNull && slices.ContainsFunc(constraintsOf(schema), isOnIt)
@@ -49,8 +51,8 @@ func (c *comparison) compareFurtherKeys() {
 	}
 }
 
-// compareUnique matches a stated key with the present ones by its columns. A missing one is an error, even if it was
-// dropped, since a program that overlooked a warning would run unguarded. name may be "".
+// compareUnique looks for a stated unique key among the present ones, by its columns. A missing key is an error even
+// if it was dropped, since a program that overlooked a warning would run without the constraint. name may be "".
 func (c *comparison) compareUnique(name string, constraint state.Uniqueness, columns []string) {
 	if c.hasUnique(columns...) {
 		return

@@ -56,7 +56,7 @@ const (
 // unset is the value of an option that SQL expresses only by leaving the option out.
 const unset = "unset"
 
-// options are in the order in which they are printed. Backups spell options by this table too.
+// options lists all options, in the order in which they are printed. Backups use this table too.
 var options = []option{
 	{"writers", fixed, func(s subject) string { return either(s.Shared, "'any'", "'one'") }},
 	{"key", fixed, keyText},
@@ -115,7 +115,8 @@ func either(condition bool, yes, no string) string {
 }
 
 func keyText(s subject) string {
-	// A unique key is declared with its column. But of several UNIQUE constraints, none becomes the key by itself.
+	// The option key can be omitted if a constraint implies it. With several UNIQUE constraints it cannot, because
+	// none of them becomes the main key automatically.
 	if s.Schema == nil || s.Schema.Unique == state.PrimaryKey || (s.Schema.IsUnique() && len(constraintsOf(s.Schema)) == 0) {
 		return unset
 	}

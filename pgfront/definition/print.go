@@ -29,7 +29,7 @@ func statedOf(snapshot *state.Snapshot, d state.Desc) subject {
 // createText returns the CREATE OR ALTER statement for d.
 func createText(snapshot *state.Snapshot, d state.Desc) string {
 	s := statedOf(snapshot, d)
-	if s.hasWorkers() { // a file with an operator's pause would stop the workers again in every deployment
+	if s.hasWorkers() { // omit a pause, or each deployment of the printed file would pause the workers again
 		s.Consumer = new(*s.Consumer)
 		s.Consumer.Workers = s.workers().With(state.Retries{}, state.Flow{Paused: state.Off})
 	}
@@ -42,7 +42,7 @@ func ConsumerText(req state.CreateRequest, stream state.Desc) string {
 	return subject{req, stream.Schema}.text()
 }
 
-// text prints a definition from its name on.
+// text prints the part of a CREATE statement that starts with the name.
 func (s subject) text() string {
 	text := quote.Name(s.Name)
 	if s.Consumer != nil {
@@ -122,7 +122,7 @@ func Alterable(snapshot *state.Snapshot, d state.Desc) []string {
 	return list
 }
 
-// Spell returns the text of each setting, with a sign between its name and its value.
+// Spell formats each setting as its name, then sign, then its value.
 func Spell(settings []Setting, sign string) (list []string) {
 	for _, s := range settings {
 		list = append(list, s.Name+sign+s.Value)

@@ -24,10 +24,10 @@ func (e Rows) Detached() Rows {
 	return Rows{datum.NewCodec(e.codec.Style(), nil), e.memory}
 }
 
-// NewRows takes the node's memory, for large values.
+// NewRows returns an encoder. node is the node's memory limit, which is charged for large values.
 func NewRows(codec *query.Codec, node *memory.Limit) Rows { return Rows{codec, node} }
 
-// WriteRow adds a DataRow. One that cannot be encoded leaves no trace.
+// WriteRow adds a DataRow message. If the row cannot be encoded, it adds nothing.
 func (e Rows) WriteRow(ctx context.Context, out *wire.Buffer, fields []query.Field, formats []int16, row []query.Value) error {
 	buf, mark := out.Begin('D')
 	buf, err := e.AppendRow(ctx, buf, fields, formats, row)
@@ -37,8 +37,8 @@ func (e Rows) WriteRow(ctx context.Context, out *wire.Buffer, fields []query.Fie
 	return err
 }
 
-// AppendRow appends a row as a DataRow and COPY's binary format have it: the number of values, and then each value
-// after its length. The binary forms of an entry's id and data are made here, since scans consist of them.
+// AppendRow appends a row in the layout of DataRow and of COPY's binary format: the number of values, then each value
+// preceded by its length. It encodes binary ids and entry data inline, since those make up most scans.
 func (e Rows) AppendRow(ctx context.Context, buf []byte, fields []query.Field, formats []int16, row []query.Value) ([]byte, error) {
 	be := binary.BigEndian
 	buf = be.AppendUint16(buf, uint16(len(fields)))
@@ -62,12 +62,12 @@ func (e Rows) AppendRow(ctx context.Context, buf []byte, fields []query.Field, f
 	return buf, nil
 }
 
-// AppendValue appends a value in a format. A large document takes its time, and may be cancelled.
+// AppendValue appends a value in a format. Encoding a large document can be slow, and can be cancelled through ctx.
 func (e Rows) AppendValue(ctx context.Context, buf []byte, typ query.OID, format int16, v query.Value) ([]byte, error) {
 	if !query.SlowToEncode(typ, v) {
 		return e.codec.Append(buf, typ, format, v)
 	}
-	own := *e.codec // the session goes on with the other
+	own := *e.codec // use a copy, because the session keeps using the original
 	out, err := e.memory.RunDetached(ctx, func() (query.Value, error) {
 		b, err := own.Append(nil, typ, format, v)
 		return datum.Bytes(b), err
@@ -75,8 +75,7 @@ func (e Rows) AppendValue(ctx context.Context, buf []byte, typ query.OID, format
 	return append(buf, out.Bytes()...), err
 }
 
-// FormatOf is the format of column i: one format stands for all columns, none
-// for text.
+// FormatOf returns the format of column i. A single format applies to all columns, and an empty list means text.
 func FormatOf(formats []int16, i int) int16 {
 	switch len(formats) {
 	case 0:

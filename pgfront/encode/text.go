@@ -9,8 +9,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Within the server all text is UTF-8. What a client of another encoding sends and is sent is
-// converted here, but for values, which the session's codec converts.
+// Inside the server, all text is UTF-8. This file converts the texts of clients that use another encoding. Column
+// values are the exception: the session's codec converts those.
 
 // Text converts texts from and to the client's encoding.
 type Text struct {
@@ -25,10 +25,10 @@ func Converting(name string) *datum.Encoding {
 	return nil
 }
 
-// Set takes nil if texts need no conversion.
+// Set sets the client's encoding. nil means that texts need no conversion.
 func (e *Text) Set(client *datum.Encoding) { e.client.Store(client) }
 
-// clientStrings says where the strings of a message are: so many of them, after so many bytes.
+// clientStrings locates the strings in each type of message: count strings, starting after skip bytes.
 var clientStrings = [256]struct{ skip, count int }{
 	'Q': {0, 1}, 'P': {0, 2}, 'B': {0, 2}, 'E': {0, 1}, 'D': {1, 1}, 'C': {1, 1}, 'f': {0, 1},
 }
@@ -44,7 +44,7 @@ func (e *Text) Decode(kind byte, body []byte) ([]byte, error) {
 	for range clientStrings[kind].count {
 		n := bytes.IndexByte(body[end:], 0)
 		if n < 0 {
-			return body, nil // the handler complains
+			return body, nil // the message's handler reports the malformed message
 		}
 		end += n + 1
 	}
@@ -68,8 +68,8 @@ func decodeStrings(client *datum.Encoding, strings []byte) ([]byte, error) {
 	return out[:len(out)-1], nil // nothing follows the last one
 }
 
-// Readable converts a message for the client. Any goroutine may call it. What the client's
-// encoding has not becomes a question mark: an error has to keep its SQLSTATE.
+// Readable converts a text to the client's encoding. A character that the encoding lacks becomes a question mark,
+// because failing would replace the original error's SQLSTATE. Any goroutine may call it.
 func (e *Text) Readable(text string) string {
 	if client := e.client.Load(); client != nil {
 		return client.Readable(text)
@@ -77,7 +77,7 @@ func (e *Text) Readable(text string) string {
 	return text
 }
 
-// ReadableError is readable for all texts of an error or notice, which it also makes printable.
+// ReadableError applies Readable to all texts of an error or notice, and also makes them printable.
 func (e *Text) ReadableError(told *pgerror.Error) *pgerror.Error {
 	out := told.Printable()
 	out.Message, out.Detail = e.Readable(out.Message), e.Readable(out.Detail)

@@ -15,7 +15,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// sameCode stands for the code that a kind has in conditions.
+// sameCode means that a kind keeps the SQLSTATE that it has in conditions.
 const sameCode = ""
 
 // consumerConditions replace rows of conditions for an error about a consumer.
@@ -45,7 +45,8 @@ var consumerConditions = map[engine.Kind]condition{
 		described.attemptDetail, says("Give each CLAIM a greater attempt, and each run of a program its own token.")},
 }
 
-// withConsumerFacts tells programs apart the errors about a consumer's position, which all have the code 22023.
+// withConsumerFacts adds facts by which programs can distinguish the errors about a consumer's position, which all
+// have the code 22023.
 func withConsumerFacts(out *pgerror.Error, e *engine.Error) *pgerror.Error {
 	switch {
 	case e.Consumer && e.Kind == engine.KindTrimmed:

@@ -9,8 +9,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// fullDisks says which members of a stream have too little room, in sentences. If none is full, a group
-// was too large for what is left, and it describes all.
+// fullDisks describes the members of a stream that are out of space. If none is, the append was too large for the
+// remaining space, and fullDisks describes all members.
 func (x *Explainer) fullDisks(stream replication.StreamID) string {
 	snapshot := x.catalog.Snapshot()
 	var members []replication.NodeID

@@ -11,10 +11,10 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Ended replaces err by the reason for which ctx has ended, if that is behind it.
+// Ended returns the cause for which ctx ended, if err is merely a result of that. Otherwise it returns err.
 func Ended(ctx context.Context, err error) error {
 	if err == nil || ctx.Err() == nil || engine.KindOf(err) == engine.KindUnknown {
-		return err // what is not known is not known, whatever ended the waiting
+		return err // an unknown outcome must stay unknown, whatever ended the wait
 	}
 	kind := engine.KindOf(err)
 	var failed *engine.Error
@@ -27,7 +27,8 @@ func Ended(ctx context.Context, err error) error {
 	return err
 }
 
-// isCancelled tells of 57014 as query says it, which does not know why.
+// isCancelled reports whether err is the generic 57014 of package query, which does not know the cause of a
+// cancellation.
 func isCancelled(err error) bool {
 	var told *pgerror.Error
 	return errors.As(err, &told) && told.Code == ErrCancelled.Code && told.Detail == ""
@@ -39,7 +40,8 @@ func ByRequest(err error) bool {
 	return ok && told.Code == ErrCancelled.Code && told.Message == ErrCancelled.Message
 }
 
-// WholeStreamError is engine.Named for work in which a failure of the archive concerns no entry in particular.
+// WholeStreamError is like engine.Named, for an operation on a whole stream. It reports a failure of the archive
+// without naming an entry.
 func WholeStreamError(err error, stream string) error {
 	if failed := archive.Failure(err); failed != nil {
 		return pgerror.Newf(pgerrcode.IOError, "could not %s stream \"%s\"", failed.Op, stream).

@@ -44,8 +44,8 @@ func ErrDrained(node string) *pgerror.Error {
 		Hint: "Connect to another node. With target_session_attrs=read-write, a client with several hosts skips this one."}
 }
 
-// ErrDoubt is the error about a name that this node could not look up in the cluster. It must not look
-// like "does not exist": the client may create the stream then, though there is one.
+// ErrDoubt is the error for a name that this node could not look up in the cluster. It must not look like "does not
+// exist", or the client might try to create a stream that already exists.
 func ErrDoubt(name string, why error) *pgerror.Error {
 	if told, ok := errors.AsType[*pgerror.Error](why); ok {
 		return told // the statement has been cancelled
@@ -70,15 +70,16 @@ func ErrUnsure(name string, why error) error {
 		WithDetail(detailOldCatalog).WithHint("Try again, or on another node.")
 }
 
-// ErrTrimUnheard is the error of a trim that default reads on the writer's node may still miss. It also stands for a
-// cancellation during that wait, since the entries are gone by then.
+// ErrTrimUnheard is the error for a trim that the writer's node has not confirmed, so that default reads there may
+// still show the entries. It is also used if the wait for that confirmation is cancelled, since the trim has already
+// happened.
 func ErrTrimUnheard(stream string) error {
 	return pgerror.Newf(pgerrcode.TransactionResolutionUnknown, "the writer of stream \"%s\" may not know of the trim yet", stream).
 		WithDetail("The entries are trimmed, but the writer's node has not confirmed that. Reads there may still show them.").
 		WithHint("Repeat the statement to wait longer.")
 }
 
-// ErrDoubtfulColumns takes the place of a failure that a change of the columns may have made untrue.
+// ErrDoubtfulColumns replaces an error that may have been caused by outdated column definitions.
 func ErrDoubtfulColumns(failure error) error {
 	told, _ := errors.AsType[*pgerror.Error](failure)
 	return pgerror.Newf(pgerrcode.CannotConnectNow, "cannot tell whether the statement fits the present columns").
@@ -100,14 +101,14 @@ func ErrClockInDoubt(ahead time.Duration) error {
 			"After a jump, walle.health says when the doubt ends.")
 }
 
-// detailOldCatalog is the reason of each answer that a node cannot give for sure.
+// detailOldCatalog is the DETAIL of errors that a node returns because its catalog may be stale.
 const detailOldCatalog = "This node could not find out whether its catalog is up to date."
 
 // ErrOldList takes the place of a list that may lack a table. A program would conclude that there is none.
 var ErrOldList = &pgerror.Error{Code: pgerrcode.CannotConnectNow, Message: ErrNoOverview.Message,
 	Detail: detailOldCatalog, Hint: "Try again, or on another node. SET read_consistency = 'recent' lists what this node knows."}
 
-// WarnOldList comes with a list that this node has made of what it knows.
+// WarnOldList accompanies a list that this node has made from a catalog that may be stale.
 var WarnOldList = &pgerror.Error{Code: pgerrcode.Warning, Message: "the list of streams and nodes may be out of date",
 	Detail: detailOldCatalog + " Recent streams, entries and writers may be missing.", Hint: HintLocal}
 
@@ -121,19 +122,19 @@ const NothingAppended = "Nothing was appended. "
 const HintSharedUnknown = "The rows may be in the stream, or may still arrive. " +
 	"Repeat them only with a key and a version, and with ON CONFLICT DO NOTHING."
 
-// condition is how a kind of engine's errors looks to a client.
+// condition defines how one kind of engine error is presented to a client.
 type condition struct {
 	code    string
 	message func(e described) string
-	detail  func(e described) string // nil, or "": engine's own
+	detail  func(e described) string // if nil or if it returns "", the engine's detail is used
 	hint    func(e described) string
 }
 
 // described is an engine error with names in place of numbers.
 type described struct {
 	*engine.Error
-	stream string // quoted, or what stands for it
-	node   string // of the holder, "" if not known
+	stream string // the quoted name, or a substitute for it
+	node   string // the node of the stream's writer; "" if unknown
 	full   string // the disks that are full, "" if not known
 	remote bool   // this node is not a member of the stream
 }
@@ -207,7 +208,7 @@ var conditions = map[engine.Kind]condition{
 // CodeOf returns the SQLSTATE of a kind, for an error that has a wording of its own.
 func CodeOf(kind engine.Kind) string { return conditions[kind].code }
 
-// says fills fields into a format.
+// says returns a function that formats a message from fields of the error.
 func says(format string, fields ...func(described) string) func(described) string {
 	return func(e described) string {
 		args := make([]any, len(fields))
@@ -225,7 +226,7 @@ func (e described) entry() string          { return fmt.Sprint(uint64(e.Entry)) 
 func (e described) firstID() string        { return fmt.Sprint(uint64(e.First)) }
 func (e described) noDetail() string       { return "" }
 
-// denied is worded like the error of a node that knows the rights itself.
+// denied returns the same message that a node's own permission check would.
 func (e described) denied() string {
 	if e.Consumer {
 		return "permission denied for consumer " + quote.Line(e.Name)
@@ -233,8 +234,8 @@ func (e described) denied() string {
 	return "permission denied for table " + quote.Line(e.Name)
 }
 
-// attempt names the operation: an append, or a change of the catalog. That is an append to the system
-// stream, which clients do not know.
+// attempt names the failed operation. A change of the catalog is an append to the system stream, which clients do not
+// know of, so it is named after the statement instead.
 func (e described) attempt() string {
 	switch {
 	case e.Stream != replication.SystemStream:
@@ -245,7 +246,7 @@ func (e described) attempt() string {
 	return strings.ToUpper(e.Op) + " STREAM"
 }
 
-// ending is what a client did to an attempt that it did not wait for.
+// ending returns the DETAIL of an unknown outcome, such as why the client stopped waiting.
 func (e described) ending() string {
 	var told *pgerror.Error
 	if e.Detail == "" && errors.As(e.Err, &told) {
@@ -254,11 +255,11 @@ func (e described) ending() string {
 	return e.Detail
 }
 
-// text is the cause in engine's own words.
+// text returns the engine's own message for the error.
 func (e described) text() string { return strings.TrimSuffix(e.Error.Error(), ".") }
 
-// complaint makes a message of the sentence that says what is wrong: it begins
-// in lower case, unless with a keyword, and has no full stop.
+// complaint turns the error's detail sentence into a primary message. It drops the full stop, and lowers the first
+// letter unless the sentence starts with a keyword.
 func (e described) complaint() string {
 	if e.Detail == "" {
 		return "invalid value: " + e.text()
@@ -380,11 +381,11 @@ func (e described) holderDetail() string {
 	return b.String() + "."
 }
 
-// trimmedConstraint tells a program that it has read below the first entry, whatever the stream. Other errors
-// with that code have no constraint.
+// trimmedConstraint is the constraint name in the error for reading a trimmed entry. Programs recognize the error by
+// it, because other errors with that SQLSTATE have no constraint.
 const trimmedConstraint = "first_entry_id"
 
-// Explainer words errors for the clients of one node. Any goroutine may call it.
+// Explainer builds the errors for the clients of one node. It is safe for concurrent use.
 type Explainer struct {
 	catalog *catalog.Catalog
 	engine  *engine.Engine
@@ -403,7 +404,8 @@ func (x *Explainer) Explain(err error) *pgerror.Error {
 	var failed *engine.Error
 	var long *state.ListError
 	switch {
-	case errors.As(err, &failed) && failed.Kind == engine.KindUnknown: // its cause may be a told one
+	case errors.As(err, &failed) && failed.Kind == engine.KindUnknown:
+		// First, because its cause may be a *pgerror.Error.
 		return x.Describe(failed)
 	case errors.As(err, &told):
 		return told
@@ -418,7 +420,7 @@ func (x *Explainer) Explain(err error) *pgerror.Error {
 	return &pgerror.Error{Code: pgerrcode.InternalError, Message: "internal error: " + err.Error()}
 }
 
-// Describe looks e up in the table.
+// Describe converts an engine error with the table conditions.
 func (x *Explainer) Describe(e *engine.Error) *pgerror.Error {
 	snapshot, remote := x.catalog.Snapshot(), false
 	if desc, ok := snapshot.StreamByID(e.Stream); ok {

@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// blameSlowness rewrites the error of a statement that has waited in vain for a majority, if the members are connected
-// and slow. The usual hint leads to a recovery, which would give up replicas that are well.
+// blameSlowness rewrites the error of a statement that timed out waiting for a majority, if the members are connected
+// but slow. The usual hint suggests a recovery, which would give up healthy replicas.
 func (x *Explainer) blameSlowness(out *pgerror.Error, e described) {
 	if e.Kind != engine.KindNoQuorum && e.Kind != engine.KindUnknown || e.Op == "read" && e.Entry != 0 {
 		return

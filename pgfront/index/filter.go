@@ -10,14 +10,15 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// MaxValues is the most values that are looked up at once. For more, a scan is seldom slower.
+// MaxValues is the most values that one look-up may have. With more, a scan is rarely slower.
 const MaxValues = 10_000
 
-// Translator makes filters of the look-ups in one stream.
+// Translator converts the look-ups of a query on one stream into index filters.
 type Translator struct {
-	KeyColumn  int                               // as in keys.Request
-	StoredKeys func([]datum.Value) [][]byte      // likewise
-	During     func(relation.Span) relation.Span // returns ids that include all entries with some times
+	KeyColumn  int                          // as in keys.Request
+	StoredKeys func([]datum.Value) [][]byte // encodes values as the key column stores them
+	// During returns a range of ids that includes all entries in a range of times.
+	During func(relation.Span) relation.Span
 }
 
 // Filter returns a filter whose candidates include the entries of a look-up.
@@ -61,7 +62,8 @@ func (t Translator) Filter(l relation.Lookup) (f keys.Filter) {
 	return f
 }
 
-// searchOrder puts first what usually leaves the fewest entries, among which the other parts are then searched.
+// searchOrder ranks the kinds of filter, the most selective first. Later filters then search only among the entries
+// that earlier ones leave.
 var searchOrder = [...]int{keys.Entries: 0, keys.Equal: 1, keys.Within: 2, keys.All: 3, keys.Any: 3}
 
 func entries(ids relation.Span) keys.Filter {

@@ -21,8 +21,9 @@ const (
 	keyPatience = time.Minute
 )
 
-// DueDefinitions is Definitions without the indexes by which queries use a key that is Building. The key's own index takes
-// a processor without a turn, so these would take the one that is left for appends.
+// DueDefinitions is like Definitions, but omits the query indexes of a unique key that is still Building. The key's
+// own index is built outside the scheduler and occupies a processor, so building these too would take the processor
+// that is left for appends.
 func (r *Registry) DueDefinitions(d state.Desc) []keys.Definition {
 	p, isDue := r.plannedFor(&d), make(map[segment.Fingerprint]bool)
 	for i, x := range p.indexes {
@@ -45,8 +46,8 @@ func (r *Registry) keyProgress(_ context.Context, q keyQuestion) keys.Progress {
 	return r.cfg.Keys.Progress(q.Stream, q.Index)
 }
 
-// AwaitKeys waits until the members of d have indexed its further keys, at least up to an entry. An index only saves
-// time, so it passes over a member that does not answer, or cannot go on.
+// AwaitKeys waits until the members of d have indexed its secondary unique keys at least up to the entry through. An
+// index is only an optimization, so AwaitKeys skips a member that does not answer or makes no progress.
 func (r *Registry) AwaitKeys(ctx context.Context, d state.Desc, through replication.EntryID) {
 	var waiting sync.WaitGroup
 	for _, member := range d.Config.Nodes() {

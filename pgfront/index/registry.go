@@ -25,7 +25,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Config is what a Registry is made of.
+// Config configures a Registry.
 type Config struct {
 	Catalog *catalog.Catalog
 	Keys    *keys.Index // nil if the node builds no indexes
@@ -50,13 +50,13 @@ type Registry struct {
 	sweepAt int // the size of streams at which dropped ones are removed
 }
 
-// planned is the indexes of a stream, with what they were planned from.
+// planned holds the planned indexes of a stream, and the definitions that they were planned from.
 type planned struct {
 	name    string
 	schema  *state.Schema
 	sum     uint64
 	sources state.Indexes    // from withDerived
-	indexes []relation.Index // for each of sources
+	indexes []relation.Index // one for each element of sources
 }
 
 // NewRegistry returns an empty registry.
@@ -67,7 +67,7 @@ func NewRegistry(cfg Config) *Registry {
 // Of returns an element for each of d.Indexes. The caller must not change them.
 func (r *Registry) Of(d *state.Desc) []relation.Index { return r.Searched(d)[:len(d.Indexes)] }
 
-// Searched is Of, followed by any derived index.
+// Searched returns the declared indexes, followed by any derived index.
 func (r *Registry) Searched(d *state.Desc) []relation.Index { return r.plannedFor(d).indexes }
 
 func (r *Registry) plannedFor(d *state.Desc) planned {
@@ -120,7 +120,7 @@ func (r *Registry) describe(d state.Desc, x state.Index) relation.Index {
 const (
 	// summarized is how many entries share a summary.
 	summarized = 256
-	// headerColumns precede those that are stored in an entry's data.
+	// headerColumns is the number of system columns, which precede the columns stored in an entry's data.
 	headerColumns = 3
 )
 
@@ -147,7 +147,7 @@ func (r *Registry) fingerprint(schema *state.Schema, x *relation.Index, e *query
 	return max(xxhash.Sum64(text), uint64(segment.LastKey)+1)
 }
 
-// Definitions is a keys.Definer.
+// Definitions implements keys.Definer.
 func (r *Registry) Definitions(d state.Desc) (list []keys.Definition) {
 	p := r.plannedFor(&d)
 	for i, x := range p.indexes {
@@ -180,7 +180,8 @@ func (r *Registry) newEvaluator(schema *state.Schema, x *relation.Index, expr *q
 			err := decoder.Decode(e.Data, row[headerColumns:])
 			return row[x.Column], true, err
 		}
-		own = append(own[:0], e.Data...) // a computation that times out goes on after the store has freed the entry
+		// Copy it: a computation that times out keeps running after the store has freed the entry.
+		own = append(own[:0], e.Data...)
 		if err := decoder.Decode(own, row[headerColumns:]); err != nil {
 			return datum.Null, false, err
 		}
@@ -188,7 +189,7 @@ func (r *Registry) newEvaluator(schema *state.Schema, x *relation.Index, expr *q
 	}
 	var h hasher
 	evaluate := func(e *replication.Entry, out *segment.Value) (err error) {
-		defer pgerror.Recover(&err) // nothing else would on this goroutine, and a restart would meet the same entry
+		defer pgerror.Recover(&err) // a panic here would crash the node, and again on the same entry after a restart
 		switch v, included, err := valueOf(e); {
 		case err != nil:
 			return err

@@ -10,7 +10,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// inTurnsOfOwner is keys.Definition.InTurns. The time comes out of the share of the role that owns the stream now.
+// inTurnsOfOwner implements keys.Definition.InTurns. It charges the processor time to the role that currently owns
+// the stream.
 func (r *Registry) inTurnsOfOwner(ctx context.Context, stream replication.StreamID) (_ context.Context, done func()) {
 	d, exists := r.cfg.Catalog.Snapshot().StreamByID(stream)
 	turns := r.cfg.Turns.NewBackgroundTaker(turn.Role(d.Access.Owner))
@@ -23,7 +24,7 @@ func (r *Registry) inTurnsOfOwner(ctx context.Context, stream replication.Stream
 	}
 }
 
-// Sizes is a quota.IndexSizer.
+// Sizes implements quota.IndexSizer.
 func (r *Registry) Sizes(ctx context.Context, node replication.NodeID, streams []state.Desc) []quota.IndexSize {
 	var indexed []replication.StreamID
 	for _, d := range streams {
@@ -42,8 +43,8 @@ func (r *Registry) Sizes(ctx context.Context, node replication.NodeID, streams [
 	return sizes
 }
 
-// sizeOf leaves out trimmed entries, so that a trim always makes room. Equal indexes share their files, and only the
-// oldest of them counts.
+// sizeOf returns the size of a stream's indexes for the quota. It excludes trimmed entries, so that a trim always
+// frees quota. Identical indexes share their files, so only the oldest of them counts.
 func (r *Registry) sizeOf(d *state.Desc, report Report) (size quota.IndexSize) {
 	var seen []uint64
 	for i, x := range r.Of(d) {

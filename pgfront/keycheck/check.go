@@ -1,7 +1,11 @@
-// Package keycheck finds the first of any number of rows that repeats a key, or does not have its key's next version.
+// Package keycheck checks an unlimited number of rows in bounded memory. It finds the first row that repeats a unique
+// key, or does not have its key's next version.
 //
-// It notes a hash of each key, and divides the notes among partitions, which a temporary file holds. All notes of a key
-// are in one partition, in the order of their rows, so each partition can be checked by itself.
+// For each key of each row it writes a record (a note) with the key's hash. The notes are divided by hash into
+// partitions, which are stored in a temporary file. All notes of a key are in one partition, in the order of their
+// rows, so each partition can be checked by itself.
+//
+// To test it: go test ./pgfront/keycheck
 package keycheck
 
 import (
@@ -16,18 +20,18 @@ import (
 
 const (
 	partitions  = 256
-	bufferBytes = 16 << 10 // of each partition
+	bufferBytes = 16 << 10 // the buffer size of each partition
 	passKeys    = 1 << 17  // a partition with more keys is read several times, each time for a share of its keys
 
 	// Bytes is about the most memory that a Check needs.
 	Bytes = partitions*bufferBytes + 64*passKeys
 )
 
-// Use is one key of one row. A unique key has the versions 1 and 0.
+// Use is one key of one row. For a unique key, Version is 1 and Stored is 0.
 type Use struct {
 	Row     int64
 	Further int   // see state.KeyValue
-	Version int64 // that the row gives; 0 for the next one
+	Version int64 // the version that the row gives; 0 for the next one
 	Stored  int64 // the key's version in the stream. Only that of the key's first row counts
 }
 
@@ -47,10 +51,10 @@ type Check struct {
 
 type partition struct {
 	extents []tempfile.Extent
-	buffer  []byte // the notes after those
+	buffer  []byte // the notes that are not in the file yet
 }
 
-// hash stands for a key. Two keys with the same hash would give a false conflict, which needs about 2^64 keys.
+// hash identifies a key. A collision would report a false conflict, but becomes likely only with about 2^64 keys.
 type hash [2]uint64
 
 // New returns a check that adds to a spool whatever does not fit its buffers.
@@ -92,7 +96,8 @@ type search struct {
 
 type versions struct{ stored, last int64 }
 
-// share checks those keys of a partition whose hashes leave a remainder. If they are too many, it checks each half.
+// share checks the keys of a partition whose hash modulo divisor equals remainder. If there are too many of them for
+// memory, it splits them in half and checks each half.
 func (s *search) share(ctx context.Context, p *partition, remainder, divisor uint64) error {
 	clear(s.seen)
 	err := s.check.read(ctx, p, s.buf, func(h hash, u Use) {

@@ -3,4 +3,6 @@
 //
 // The session's goroutine says what it is doing, with Begin, Resume, End, Rest, Wake and Await. Any goroutine may call Interrupt,
 // Leave, Stop, Expel and Seen.
+//
+// To test it: go test ./pgfront/lifecycle ./pgfront
 package lifecycle

@@ -16,29 +16,32 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Lifecycle is what a session does at the moment, and whether it has to end. Other goroutines
-// cancel the session's statement, end the session and list it through its methods.
+// Lifecycle tracks what a session is doing, and whether it has to end. Other goroutines use its methods to cancel the
+// session's statement, to end the session, and to list it.
 type Lifecycle struct {
 	conn     net.Conn
 	ending   atomic.Bool // leaving or stopped is set
-	turns    *turn.Taker // of all statements
+	turns    *turn.Taker // schedules all statements on the processors
 	account  *memory.Account
 	progress ProgressSignal // gets the reports of all statements
-	// patience ends with stop and expel. Until then, a session that leaves waits for the outcomes of its appends.
+	// patience is cancelled by Stop and Expel. Until then, a session that is ending waits for the outcomes of its
+	// appends.
 	patience    context.Context
 	endPatience context.CancelFunc
 
-	mu       sync.Mutex // guards what follows
-	scope    context.Context
-	cancel   context.CancelCauseFunc // of scope
-	busy     bool                    // a statement runs in scope
-	prepared bool                    // a step has ended, and its statement may begin in the same message; only the session sets it
-	resting  bool                    // nothing is under way, and the session waits for a message
-	awaiting int                     // how many waits without a limit are under way
-	leaving  bool                    // the server shuts down: the session ends once it is resting
-	stopped  bool                    // the session ends now
-	expelled *pgerror.Error          // why, if that is not the server's shutdown
-	status   Status                  // for walle.sessions
+	mu     sync.Mutex // guards what follows
+	scope  context.Context
+	cancel context.CancelCauseFunc // cancels scope
+	busy   bool                    // a statement runs in scope
+	// prepared means that parsing or planning has ended, and the statement may begin within the same message. Only
+	// the session sets it.
+	prepared bool
+	resting  bool           // nothing is under way, and the session waits for a message
+	awaiting int            // how many waits without a limit are under way
+	leaving  bool           // the server shuts down: the session ends once it is resting
+	stopped  bool           // the session ends now
+	expelled *pgerror.Error // why the session was stopped, unless the server is shutting down
+	status   Status         // for walle.sessions
 }
 
 // Status is what others see of a session.
@@ -50,7 +53,8 @@ type Status struct {
 	Since       time.Time
 }
 
-// Open prepares a new session's lifecycle. Its statements take these turns, and count their memory in that account.
+// Open initializes a new session's Lifecycle. Statements are scheduled through turns, and their memory is charged to
+// account.
 func (l *Lifecycle) Open(conn net.Conn, turns *turn.Taker, account *memory.Account) {
 	l.conn, l.turns, l.account = conn, turns, account
 	l.open()
@@ -59,13 +63,13 @@ func (l *Lifecycle) Open(conn net.Conn, turns *turn.Taker, account *memory.Accou
 // Close ends the context of the statements, after the last one.
 func (l *Lifecycle) Close() { l.cancel(nil) }
 
-// Patience ends with Stop and Expel.
+// Patience returns a context that is cancelled by Stop and Expel.
 func (l *Lifecycle) Patience() context.Context { return l.patience }
 
-// Progress gets the reports of all statements.
+// Progress returns the signal to which statements report their progress.
 func (l *Lifecycle) Progress() *ProgressSignal { return &l.progress }
 
-// SignalProgress turns that signal on, before the first statement.
+// SignalProgress enables the progress signal. Call it before the first statement.
 func (l *Lifecycle) SignalProgress(notify func(messages []byte)) { l.progress.notify = notify }
 
 func (l *Lifecycle) open() {
@@ -73,13 +77,13 @@ func (l *Lifecycle) open() {
 	l.renewScope()
 }
 
-// renewScope makes the context that statements run in, until one is cancelled.
+// renewScope creates the context in which statements run. It is reused until a statement is cancelled.
 func (l *Lifecycle) renewScope() {
 	observed := progress.WithObserver(context.Background(), l.progress.Send)
 	l.scope, l.cancel = context.WithCancelCause(turn.With(observed, l.turns))
 }
 
-// Begin says that a statement with this text starts. Until end, its context can be cancelled.
+// Begin records that a statement starts, and returns its context. The statement can be cancelled until End.
 func (l *Lifecycle) Begin(text string, queryID uint64, now time.Time) context.Context {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -91,7 +95,7 @@ func (l *Lifecycle) Begin(text string, queryID uint64, now time.Time) context.Co
 	return l.resumeLocked()
 }
 
-// Resume returns a context for work between statements. Until end, it can be cancelled.
+// Resume returns a context for work between statements. The work can be cancelled until End.
 func (l *Lifecycle) Resume() context.Context {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -113,15 +117,16 @@ func (l *Lifecycle) End(state string) {
 	l.mu.Unlock()
 }
 
-// EndStep is end for what precedes a statement of the same message, such as its planning. That statement can still be
-// cancelled, until EndMessage.
+// EndStep is End for work that precedes a statement within the same message, such as planning. A cancel request still
+// applies to that statement, until EndMessage.
 func (l *Lifecycle) EndStep(state string) {
 	l.mu.Lock()
 	l.prepared, l.busy, l.status.State = true, false, state
 	l.mu.Unlock()
 }
 
-// EndMessage says that a statement that the message has only prepared does not begin now.
+// EndMessage ends a message. If the message has only prepared a statement, a cancel request no longer applies to that
+// statement.
 func (l *Lifecycle) EndMessage() {
 	if l.prepared {
 		l.mu.Lock()
@@ -168,7 +173,8 @@ func (l *Lifecycle) SetApplication(name string) {
 	l.status.Application = clip(name)
 }
 
-// Shorten keeps only the beginning of the last statement, so that an idle session does not keep a long query alive.
+// Shorten truncates the stored text of the last statement, so that an idle session does not keep a long query in
+// memory.
 func (l *Lifecycle) Shorten() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -193,7 +199,7 @@ func (l *Lifecycle) Stop() {
 	l.stopLocked()
 }
 
-// Expel makes the session end now, for a reason of its own.
+// Expel makes the session end now, and gives the client the error why.
 func (l *Lifecycle) Expel(why *pgerror.Error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -206,7 +212,7 @@ func (l *Lifecycle) Expel(why *pgerror.Error) {
 	l.stopLocked()
 }
 
-// Farewell is what the client is told when the session has been stopped.
+// Farewell returns the error that the client gets when its session is stopped.
 func (l *Lifecycle) Farewell() *pgerror.Error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -221,8 +227,7 @@ func (l *Lifecycle) stopLocked() {
 	_ = l.conn.SetReadDeadline(time.Unix(1, 0))
 }
 
-// Leave makes the session end once it has nothing under way. It does not wait for what may
-// never come.
+// Leave makes the session end as soon as it is idle. A session in a wait without a time limit is stopped at once.
 func (l *Lifecycle) Leave() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -233,7 +238,7 @@ func (l *Lifecycle) Leave() {
 	}
 }
 
-// Await says that a wait without a limit begins, and returns what ends it.
+// Await records that a wait without a time limit begins. The caller must call end when the wait is over.
 func (l *Lifecycle) Await() (end func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -248,8 +253,8 @@ func (l *Lifecycle) Await() (end func()) {
 	}
 }
 
-// Rest says that the session waits for a message, and reports whether it has to end instead.
-// With something to commit, the session does not count as resting.
+// Rest records that the session waits for a message, and reports whether it has to end instead. If toCommit is set,
+// the session has an open transaction, so it does not count as idle.
 func (l *Lifecycle) Rest(toCommit bool) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -257,7 +262,7 @@ func (l *Lifecycle) Rest(toCommit bool) bool {
 	return l.stopped || l.leaving && l.resting
 }
 
-// Wake ends the rest, and reports whether the session has to end.
+// Wake records that a message has arrived, and reports whether the session has to end.
 func (l *Lifecycle) Wake() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -274,10 +279,11 @@ func (l *Lifecycle) IsStopped() bool {
 // IsEnding reports whether Leave or Stop was called. It takes no lock.
 func (l *Lifecycle) IsEnding() bool { return l.ending.Load() }
 
-// Turns returns the session's place among those that take turns at the processors.
+// Turns returns the session's handle in the scheduler that shares out the processors.
 func (l *Lifecycle) Turns() *turn.Taker { return l.turns }
 
-// SetReadDeadline moves the deadline of reads, unless stop has set one to end the session.
+// SetReadDeadline sets the connection's read deadline, unless the session is stopped. Stop has then set a deadline
+// that must remain.
 func (l *Lifecycle) SetReadDeadline(t time.Time) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -9,9 +9,10 @@ import (
 	"github.com/walle-log/walle/pgfront/wire"
 )
 
-// ProgressSignal tells package client that its statement waits for bulk data that is moving between nodes. That client
-// leaves a node that is silent for some seconds, and on the next node the transfer would start from the beginning.
-// Any message ends the silence, and all of its releases ignore a parameter that they do not know.
+// ProgressSignal tells WALLE's Go client that its statement is waiting for a bulk transfer between nodes. That client
+// abandons a node that is silent for a few seconds, and on the next node the transfer would start over. The signal is
+// a ParameterStatus message. Any message counts as a sign of life, and all releases of the client ignore unknown
+// parameters.
 type ProgressSignal struct {
 	notify func(messages []byte) // sends them at once; nil for other clients
 

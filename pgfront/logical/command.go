@@ -21,10 +21,10 @@ type IdentifySystem struct{}
 type CreateSlot struct {
 	Slot, Plugin string
 	Temporary    bool
-	UseSnapshot  bool // the transaction is to see what is before the slot's position
+	UseSnapshot  bool // the transaction uses the slot's snapshot
 }
 
-// AlterSlot is ALTER_REPLICATION_SLOT, which has only the two options that change nothing.
+// AlterSlot is ALTER_REPLICATION_SLOT. Its only options are TWO_PHASE and FAILOVER, which change nothing.
 type AlterSlot struct{ Slot string }
 
 // DropSlot is DROP_REPLICATION_SLOT.
@@ -40,7 +40,7 @@ type Start struct {
 	Options []Option // of the plugin
 }
 
-// Option is a name with a value, which is "" if none was given.
+// Option is a name and a value. The value is "" if none was given.
 type Option struct{ Name, Value string }
 
 func (IdentifySystem) Tag() string { return "IDENTIFY_SYSTEM" }
@@ -49,20 +49,22 @@ func (AlterSlot) Tag() string      { return "ALTER_REPLICATION_SLOT" }
 func (DropSlot) Tag() string       { return "DROP_REPLICATION_SLOT" }
 func (Start) Tag() string          { return "START_REPLICATION" }
 
-// ErrPhysical is the error for all that belongs to physical replication.
+// ErrPhysical returns the error for any command of physical replication.
 func ErrPhysical() *pgerror.Error {
 	return pgerror.Unsupported("physical replication").
 		WithHint("Use logical replication: CREATE SUBSCRIPTION, or pg_recvlogical. For a backup, use walle backup.")
 }
 
-// errExport refuses a client that is about to copy a table, and would then get the same rows from its slot.
+// errExport refuses to export a snapshot. The client would copy the table, and then get the same rows again from its
+// slot.
 func errExport() *pgerror.Error {
 	return pgerror.Unsupported("exporting a snapshot").
 		WithDetail("A new slot sends all entries that its stream keeps, so a copy of the table would double them.").
 		WithHint("Create the slot with NOEXPORT_SNAPSHOT, and do not copy the table.")
 }
 
-// Parse reads a replication command. It returns nil and no error if the text is none, and so may be SQL.
+// Parse parses a replication command. It returns nil and no error if the text is not such a command, in which case it
+// may be SQL.
 func Parse(text string) (Command, error) {
 	p := &parser{rest: text}
 	p.advance()

@@ -3,8 +3,10 @@
 // entries, and keeps each slot as a consumer.
 //
 // Each group of entries is a transaction, with an INSERT for each entry. A subscriber stores the position of a
-// transaction together with its rows, and asks for that position when it returns, so it applies each entry exactly once.
-// That rests on seven rules. If one is broken, rows are lost or doubled, mostly without an error:
+// transaction together with its rows, and asks for that position when it returns, so it applies each entry exactly
+// once. (A PostgreSQL subscriber has two kinds of workers: a sync worker fills a new table, and then hands it over to
+// the apply worker.) Exactly-once delivery rests on seven rules. If one is broken, rows are lost or doubled, mostly
+// without an error:
 //
 //	R1  A transaction ends after its commit, and not after the next commit. A subscriber's two workers hand a
 //	    table over at an end: one applies the commits before it, the other those from it on.    lsn.go
@@ -21,4 +23,6 @@
 //	R7  The position of pg_current_wal_lsn() counts for no entry. It may be another stream's.  lsn.go
 //
 // Start at Sender.Run.
+//
+// To test it: go test ./pgfront/logical
 package logical

@@ -6,7 +6,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Table is a stream as subscribers see it. It never changes: other columns make another Table.
+// Table is a stream as subscribers see it. It is immutable: a change of the columns creates a new Table.
 type Table struct {
 	OID     datum.OID
 	Name    string
@@ -27,7 +27,8 @@ type Column struct {
 type Page struct {
 	Table   *Table
 	Entries []replication.Entry
-	// GroupEnd is the last entry of the last group. A transaction has to name its commit when it begins.
+	// GroupEnd is the last entry of the page's last group, which may lie beyond the page. A transaction's begin
+	// message must already name its commit position.
 	GroupEnd replication.EntryID
 }
 
@@ -53,11 +54,12 @@ type Encoder struct {
 	first, last replication.EntryID
 }
 
-// Add emits the messages for entry i of a page, or nothing if it returns an error. The first entry that it is given
-// begins a transaction even within a group: a trim may have cut the group, or a subscriber may have its beginning.
+// Add emits the messages for entry i of a page, or nothing if it returns an error. The very first entry begins a
+// transaction even in the middle of a group, because a trim may have removed the group's beginning, or the subscriber
+// may already have it.
 //
-// All rows are at the position of the first. If a subscriber reports one and then loses the open transaction, it gets
-// all of that transaction again (R3).
+// All rows of a transaction are sent at the position of its first row. If a subscriber reports a row's position and
+// then loses the open transaction, it gets all of that transaction again (R3).
 func (c *Encoder) Add(page Page, i int) error {
 	t, e := page.Table, &page.Entries[i]
 	row, err := t.Row(e)
@@ -102,11 +104,11 @@ func (c *Encoder) Add(page Page, i int) error {
 // XID is the number of the transaction whose message is being emitted.
 func (c *Encoder) XID() uint32 { return xid(c.last) }
 
-// xid is the number of the transaction that ends with an entry. Subscribers only show it.
+// xid returns the id of the transaction that ends with an entry. Subscribers use it only for display.
 func xid(last replication.EntryID) uint32 { return uint32(last) }
 
 // pgEpoch is 2000-01-01, from which PostgreSQL counts, in µs since 1970.
 const pgEpoch = 946684800 * datum.MicrosPerSecond
 
-// CommitTime is when an entry was appended, as PostgreSQL counts.
+// CommitTime returns when an entry was appended, in microseconds since PostgreSQL's epoch.
 func CommitTime(e *replication.Entry) int64 { return e.AppendedAt - pgEpoch }

@@ -72,7 +72,8 @@ func (s *Sender) confirm(ctx context.Context) error {
 	}
 }
 
-// confirmOnce does not end with ctx: a client that has confirmed entries and leaves expects not to see them again.
+// confirmOnce stores the subscriber's position once. It ignores the cancellation of ctx, because a client that
+// confirms entries and then disconnects expects not to get them again.
 func (s *Sender) confirmOnce(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), confirmTimeout)
 	defer cancel()
@@ -88,8 +89,8 @@ func (s *Sender) confirmOnce(ctx context.Context) error {
 	return s.Source.Confirm(ctx, flushed)
 }
 
-// keepAlive answers the subscriber's requests for a keepalive, and asks for replies. These show that an idle subscriber
-// is there, and that its apply worker does not wait for a table (see Sync).
+// keepAlive answers the subscriber's requests for a keepalive, and periodically asks for a reply. The replies show
+// that an idle subscriber is alive, and that its apply worker is not waiting for a table (see Sync).
 func (s *Sender) keepAlive(ctx context.Context) error {
 	interval := keepaliveInterval
 	if s.Timeout > 0 {

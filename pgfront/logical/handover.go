@@ -28,10 +28,11 @@ import (
 // Otherwise the sync worker gets an error before it has committed that the table is filled. PostgreSQL tries again,
 // and keeps the rows. TestEveryHandOver explores all interleavings of the two workers.
 
-// SyncOrigin is where the slot of a sync worker begins. Any position that an apply worker has heard is beyond it.
+// SyncOrigin is the position at which a sync worker's slot begins. It is below every position that an apply worker
+// can have received.
 const SyncOrigin LSN = commitOffset
 
-// sendProbe sends the empty transaction and the keepalive.
+// sendProbe sends a sync worker the empty transaction and the keepalive that are described above.
 func (s *Sender) sendProbe() error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
@@ -54,8 +55,9 @@ func (s *Sender) checkHandOver() error {
 		WithHint("PostgreSQL tries again. No rows are lost.")
 }
 
-// InterruptsSyncs reports whether an apply worker that asks for a position, and goes on after an entry, must first
-// interrupt the syncs of its stream. The first worker of a slot need not: only an earlier one could have begun a sync.
+// InterruptsSyncs reports whether an apply worker must first interrupt the table syncs of its stream. The worker has
+// asked for the position asked, and resumes after the entry after. A slot's first worker never has to, because only
+// an earlier worker could have started a sync.
 func (s Slot) InterruptsSyncs(asked LSN, after replication.EntryID) bool {
 	return !s.New && (asked == 0 || asked.Entry() < after)
 }

@@ -7,7 +7,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// LSN is a position in a stream, as subscribers know it. Its hexadecimal digits but the last are the entry's id:
+// LSN is a position in a stream, as subscribers know it. All its hexadecimal digits except the last form the entry's
+// id:
 //
 //	0/2A0   the beginning and all rows of a transaction whose first entry is 0x2A
 //	0/2C2   what pg_current_wal_lsn() returns for a stream whose last entry is 0x2C
@@ -34,8 +35,9 @@ func commitOf(e replication.EntryID) LSN { return changeOf(e) + commitOffset }
 // EndOf is the position of a subscriber that has all entries up to e.
 func EndOf(e replication.EntryID) LSN { return changeOf(e) + endOffset }
 
-// Vague returns what pg_current_wal_lsn() shows of the end of a stream. It compares with the positions of slots as that
-// end does, but no slot goes by it, because nothing says to which stream it belongs (R7).
+// Vague converts the position of a stream's end to the value that pg_current_wal_lsn() returns. The result can be
+// compared with slot positions like the real end. But slots ignore it when a client reports it, because it does not
+// say which stream it belongs to (R7).
 func (l LSN) Vague() LSN {
 	if l <= Origin {
 		return l

@@ -9,7 +9,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// parser cuts a text into tokens. It keeps its first error, and after that it finds only the end.
+// parser splits a text into tokens. It records its first error, and from then on returns only the end token.
 type parser struct {
 	next token
 	rest string

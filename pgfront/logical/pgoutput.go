@@ -20,7 +20,7 @@ import (
 type pgOutput struct {
 	codec       *datum.Codec
 	publication string
-	binary      bool // of values
+	binary      bool // values are sent in binary format
 }
 
 var pgOutputOptions = []string{

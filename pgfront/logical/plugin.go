@@ -30,8 +30,8 @@ type Plugin interface {
 	begin(buf []byte, last replication.EntryID, commitTime int64) []byte
 	insert(buf []byte, t *Table, row []datum.Value) ([]byte, error)
 	commit(buf []byte, last *replication.Entry) []byte
-	// commitSpan is where the commit message of an entry is streamed, and its greatest length: see sum.go.
-	// Any goroutine may call it.
+	// commitSpan returns the position at which an entry's commit message is sent, and that message's maximum length:
+	// see sum.go. Any goroutine may call it.
 	commitSpan(replication.EntryID) (at, length LSN)
 }
 

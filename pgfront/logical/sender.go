@@ -15,10 +15,10 @@ import (
 type Source interface {
 	// Next waits for the entries that follow, and returns some. They are valid until the next call.
 	Next(context.Context) (Page, error)
-	// WholeGroups returns the last entry of the last group that is complete with an entry. Next may be waiting meanwhile.
+	// WholeGroups returns the last group end at or before the given entry. It may be called while Next waits.
 	WholeGroups(context.Context, replication.EntryID) (replication.EntryID, error)
-	// Confirm stores how far the subscriber has come. It is called once a second, also if that has not changed and
-	// while Next waits, and returns an error if the subscriber must not go on.
+	// Confirm stores the subscriber's position. It is called once a second, even if the position is unchanged or Next
+	// is waiting. It returns an error if the subscriber must stop.
 	Confirm(context.Context, replication.EntryID) error
 }
 
@@ -53,16 +53,16 @@ type Sender struct {
 
 	mu       sync.Mutex // guards what follows. It is never held during a write
 	status   Status
-	reported LSN  // the greatest position that the subscriber has called written, as it has said it
-	reach    LSN  // how far a sum may be beyond the position of its message
+	reported LSN  // the highest position that the subscriber has reported as written, uncorrected
+	reach    LSN  // how far a position plus a message length can exceed the message's position: see sum.go
 	guessed  bool // a position of status was not reported exactly, so it may lie within a transaction
-	// busyAt is when the subscriber was last heard, or was last sent its next flushAt bytes of entries. A few entries
-	// prove nothing: the kernel takes them for hours, even if the subscriber hangs.
+	// busyAt is when the subscriber last sent feedback, or was last sent another flushAt bytes. Sending less proves
+	// nothing, because the kernel can buffer small messages for hours even if the subscriber hangs.
 	busyAt  time.Time
-	unheard int // bytes since then
+	unheard int // bytes sent since busyAt
 }
 
-// Status is a row of pg_stat_replication. Nodes exchange it as JSON, so a field keeps its name.
+// Status is a row of pg_stat_replication. Nodes exchange it as JSON, so do not rename its fields.
 type Status struct {
 	Sent, Written, Flushed, Applied LSN // the last three as the subscriber says; 0 if it has not
 	RepliedAt                       time.Time
@@ -75,9 +75,9 @@ const (
 	confirmTimeout    = 5 * time.Second
 )
 
-// Run sends the entries after one, on the caller's goroutine. It returns nil when the client sends CopyDone. Three
-// more goroutines go on while that one waits for entries or for the client to read: they take feedback, store it,
-// and send keepalives.
+// Run sends the entries that follow the entry after, on the caller's goroutine. It returns nil when the client sends
+// CopyDone. It starts three more goroutines, which keep working while Run waits for entries or for the client: one
+// reads feedback, one stores it, and one sends keepalives.
 func (s *Sender) Run(ctx context.Context, after replication.EntryID) error {
 	s.asked, s.sent = make(chan struct{}, 1), after
 	s.noteSent()
@@ -149,19 +149,20 @@ func (s *Sender) send(encoder *Encoder, page Page) error {
 	return s.flushLocked()
 }
 
-// dataLocked adds a message of the plugin to what has gathered.
+// dataLocked adds a plugin message to the output buffer.
 func (s *Sender) dataLocked(at LSN, message []byte) {
 	buf, mark := s.out.Begin('d')
 	s.out.End(append(appendWords(append(buf, 'w'), uint64(at), uint64(at), s.now), message...), mark)
 }
 
-// flushLocked sends the entries that have gathered.
+// flushLocked sends the buffered messages.
 func (s *Sender) flushLocked() error {
 	s.noteSent()
 	return s.keepaliveLocked(EndOf(s.sent), false)
 }
 
-// noteSent comes before the write, since the subscriber may answer before that returns.
+// noteSent updates the sent position. It must be called before the write, since the subscriber may answer before the
+// write returns.
 func (s *Sender) noteSent() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -178,7 +179,8 @@ func (s *Sender) sendKeepalive(wantsReply bool) error {
 	return s.keepaliveLocked(EndOf(s.sent), wantsReply)
 }
 
-// keepaliveLocked sends what has gathered, and a keepalive. Its position means the last commit sent (R2).
+// keepaliveLocked sends the buffered messages, followed by a keepalive. The keepalive's position must stand for the
+// last commit sent (R2).
 func (s *Sender) keepaliveLocked(at LSN, wantsReply bool) error {
 	buf, mark := s.out.Begin('d')
 	s.out.End(append(appendWords(append(buf, 'k'), uint64(at), clock()), flagByte(wantsReply)), mark)

@@ -11,7 +11,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Slot is what a subscriber's position means: how far it has confirmed which entries.
+// Slot is the state of a replication slot: which stream it reads, and how far its subscriber has confirmed.
 type Slot struct {
 	Name      string
 	History   History // zero until its first use binds the slot to a stream
@@ -21,13 +21,14 @@ type Slot struct {
 	Unused bool
 	// New says that the slot is unused, and was never restarted.
 	New bool
-	// Resends says that a subscriber that is behind the slot gets its entries again. That is right only for PostgreSQL,
-	// which stores its position with its rows, and only unless a statement has moved the slot to skip entries.
-	// Other clients may ask for the same position at each start.
+	// Resends means that a subscriber that asks for a position before the slot's gets those entries again. That is
+	// right only for PostgreSQL, which stores its position together with its rows. Other clients may ask for the same
+	// position at every start. It is also wrong after a statement has advanced the slot to skip entries.
 	Resends bool
 }
 
-// History says which entries some ids mean. A new stream of the same name, and a recovery, issue ids again.
+// History identifies the sequence of entries that ids refer to. Ids are reused by a new stream of the same name, and
+// after a recovery.
 type History struct {
 	Stream    replication.StreamID
 	Recovered replication.ConfigNumber
@@ -40,7 +41,7 @@ type Stream struct {
 	First, Commit replication.EntryID // the entries that it keeps
 }
 
-// Resume returns the entry after which a subscriber goes on that asks for a position (R4).
+// Resume returns the entry after which to continue for a subscriber that asks for a position (R4).
 func (s Slot) Resume(stream Stream, asked LSN) (after replication.EntryID, err error) {
 	if err := s.Fits(stream); err != nil {
 		return 0, err

@@ -6,9 +6,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Many clients confirm, or store, a message's position plus its length. In PostgreSQL such a sum stays near the
-// message. Here 16 bytes are a whole entry, so at face value it would pass entries that the client has not received.
-// Others add 1 to a position. So each message is sent where its sum cannot be taken for either (R5):
+// Many clients confirm, or store, a message's position plus its length. This file calls that value the message's sum.
+// In PostgreSQL the sum stays near the message. Here the positions of consecutive entries are only 16 apart, so a sum
+// taken at face value would confirm entries that the client has not received. Other clients add 1 to a position. So
+// each message is sent at a position whose sum cannot be mistaken for an exact position, or for one plus 1 (R5):
 //
 //	last digit
 //	0, 1, 8, F   exact: a row, a commit, an end, or one beyond a row or an end
@@ -29,7 +30,7 @@ import (
 // commitLengthMax is at least the length of any plugin's commit message.
 const commitLengthMax = 64
 
-// isExact reports whether l says which entries a subscriber has.
+// isExact reports whether l identifies exactly which entries a subscriber has.
 func (l LSN) isExact() bool {
 	digit := l % perEntry
 	return l <= Origin || digit <= 1 || digit == commitOffset || digit == endOffset
@@ -56,7 +57,8 @@ func resolve(p Plugin, l LSN) LSN {
 
 var spareDigits = [2][]LSN{{0x9, 0xA}, {0xC, 0xD}}
 
-// spare returns the last digits of the spare position of an entry's commit message and of the next, if it needs one.
+// spare returns the two last digits that are spare for an entry's commit message, or nil if the message needs no
+// spare position.
 func spare(p Plugin, e replication.EntryID) []LSN {
 	if at, length := p.commitSpan(e); length < perEntry || !(at + length).isExact() {
 		return nil
@@ -64,7 +66,8 @@ func spare(p Plugin, e replication.EntryID) []LSN {
 	return spareDigits[e%2]
 }
 
-// shift returns the position at which to send a message that belongs at another. Both mean the same entry.
+// shift returns the position at which to send a message whose natural position is at. Both positions refer to the
+// same entry.
 func shift(p Plugin, at LSN, length int) (sent LSN) {
 	e := at.Entry()
 	if at%perEntry == endOffset {

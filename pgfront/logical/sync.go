@@ -14,14 +14,15 @@ import (
 // Sync is the start of the second slot through which PostgreSQL fills a new table.
 //
 // Until PostgreSQL has a worker for that, it discards what the subscription's own slot sends, and confirms it, so
-// retention may take those entries. They cannot be held until the second slot comes: with copy_data = false it never
-// does, and a publisher is not told of that option.
+// retention may take those entries. The entries cannot be held until the second slot is created, because with
+// copy_data = false it never is, and a publisher is not told of that option.
 //
 // Nor is a publisher told to which subscription the table belongs. But that subscription's apply worker stands still
-// until the table has caught up. So it is one that streams as the same user, and does not answer keepalives meanwhile.
+// until the table has caught up. So that worker can be recognized: it streams as the same user, and does not answer
+// keepalives in the meantime.
 type Sync struct {
 	Table string
-	First replication.EntryID // with which the table would begin
+	First replication.EntryID // the first entry that the table would get
 	// Slots are those of the stream that a subscription may use, each with the entry that it began with.
 	Slots map[string]replication.EntryID
 	// Replies lists the slots through which the same user is streaming, each with the time of its last feedback.

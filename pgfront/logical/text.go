@@ -19,7 +19,7 @@ type testDecoding struct {
 	publication string
 	xids, times bool
 	binary      bool
-	timeLength  int       // of the time in a commit message
+	timeLength  int       // the length of the timestamp in a commit message
 	opened      time.Time // in the zone of the session
 	value       []byte    // scratch space
 }
@@ -76,7 +76,8 @@ func (p *testDecoding) appendTime(buf []byte, at int64) []byte {
 	if !p.times {
 		return buf
 	}
-	// Each time has the same length, so that a commit's is known from the entry's id: see sum.go.
+	// Keep all timestamps the same length, so that a commit message's length follows from the entry's id alone: see
+	// sum.go.
 	t := time.UnixMicro(at + pgEpoch).In(p.opened.Location())
 	if timeLayout(t) != timeLayout(p.opened) {
 		t = t.In(time.FixedZone(p.opened.Zone()))

@@ -10,8 +10,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// auditRefusal notes a client that is refused. One that leaves by itself is not noted: psql does so to prompt for a
-// password.
+// auditRefusal logs a refused client. A client that disconnects by itself is not logged, because psql does that
+// before it prompts for a password.
 func (a *Authenticator) auditRefusal(from net.Addr, startup Startup, why error) {
 	told, ok := errors.AsType[*pgerror.Error](why)
 	if !ok {
@@ -30,7 +30,8 @@ func (a *Authenticator) auditRefusal(from net.Addr, startup Startup, why error) 
 	a.cfg.Audit("login refused", about...)
 }
 
-// passwordProblem tells the operator why the password of a role was not accepted. The client must not know.
+// passwordProblem returns why a role's password was refused. It is for the operator's log, and must not reach the
+// client.
 func (a *Authenticator) passwordProblem(role string) string {
 	r, exists := a.cfg.Catalog.Roles().ByName(role)
 	switch {

@@ -15,23 +15,25 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Config is what an Authenticator is made of. All fields are required, unless they say otherwise.
+// Config configures an Authenticator. All fields are required unless noted otherwise.
 type Config struct {
 	Catalog  Catalog
 	Database string // this cluster's name to clients
 
 	// Certificates are for TLS. Nil: clients connect without TLS. rule.go says who may log in.
 	Certificates *certs.Directory
-	// AcceptInsecure also admits the clients that a node without certificates would, while a cluster changes to TLS.
+	// AcceptInsecure also admits the clients that a node without certificates would admit. It is for a cluster's
+	// migration to TLS.
 	AcceptInsecure bool
 	// AdmitLocalWalle admits walle from loopback without a proof, for an operator who has lost its password.
 	AdmitLocalWalle bool
-	// SetsPassword: the node gives walle a password as soon as it can, and admits nobody without a proof meanwhile.
+	// SetsPassword means that the node gives the role walle a password as soon as it can. Until then it admits no
+	// unauthenticated client.
 	SetsPassword bool
 
 	MaxConnections int
 	Reserved       int             // of MaxConnections, for superusers; may be 0
-	Timeout        time.Duration   // for a login
+	Timeout        time.Duration   // the time limit for a login
 	Turns          *turn.Scheduler // for TLS handshakes
 
 	OnRequest func(Request)                    // returns when the request has been handled
@@ -81,8 +83,8 @@ func NewAuthenticator(cfg Config) *Authenticator {
 	return a
 }
 
-// Accept counts a new connection. It blocks while too many are pending, so that further ones wait in the listener's
-// queue. The caller must call Login, and closes conn in the end.
+// Accept registers a new connection. It blocks while too many logins are pending, so that further connections wait in
+// the listener's queue. The caller must call Login, and must eventually close conn.
 func (a *Authenticator) Accept(conn *socket.Conn) *Pending {
 	a.backlog.enter()
 	p := &Pending{auth: a, conn: conn, hasSlot: a.slots.takeOrOverflow()}
@@ -100,12 +102,13 @@ func (a *Authenticator) endLogin(p *Pending) {
 	delete(a.pending, p)
 }
 
-// ErrStopping refuses a client of a node that shuts down. With several hosts libpq tries the next one on this code,
-// which it does on few others.
+// ErrStopping refuses a client while the node shuts down. Its SQLSTATE is one of the few on which libpq tries its
+// next host.
 var ErrStopping = &pgerror.Error{Code: pgerrcode.CannotConnectNow, Message: "the database system is shutting down",
 	Hint: "Connect to another node."}
 
-// Stop makes the logins that wait for their clients fail with ErrStopping. Requests are still served afterwards.
+// Stop fails the pending logins that are waiting for their clients, with ErrStopping. Cancel requests are still
+// served afterwards.
 func (a *Authenticator) Stop() {
 	a.mu.Lock()
 	defer a.mu.Unlock()

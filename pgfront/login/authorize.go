@@ -13,7 +13,7 @@ import (
 // of this cluster.
 const MaintenanceDatabase = "postgres"
 
-// authorize returns the role of an authenticated client, if that may have a session in the database that it names.
+// authorize returns the role of an authenticated client, if that role may connect to the requested database.
 func (a *Authenticator) authorize(roles *rights.State, startup Startup, proof Proof) (*rights.Actor, error) {
 	actor, err := a.actorOf(roles, startup.User, proof)
 	if err == nil {
@@ -34,8 +34,8 @@ func (a *Authenticator) authorize(roles *rights.State, startup Startup, proof Pr
 	return actor, nil
 }
 
-// actorOf returns the role with a name, if it may log in. NOLOGIN does not close the operator's last ways in as the
-// first superuser: its certificate, and Config.AdmitLocalWalle.
+// actorOf returns the named role, if it may log in. NOLOGIN does not apply to an operator's two emergency logins as
+// the first superuser: with its certificate, and through Config.AdmitLocalWalle.
 func (a *Authenticator) actorOf(roles *rights.State, name string, proof Proof) (*rights.Actor, error) {
 	if proof == ProofNone {
 		name = rights.BootstrapName
@@ -57,8 +57,8 @@ func errNoRole(name string) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.InvalidAuthorizationSpecification, "role \"%s\" does not exist", name)
 }
 
-// checkDatabase returns an error unless the client asks for this cluster. A relayed client names it as the other
-// cluster does.
+// checkDatabase returns an error unless the client asks for this cluster. A relayed client may use any name, because
+// it uses the name that the relaying cluster has for this one.
 func (a *Authenticator) checkDatabase(startup Startup) error {
 	name, own := startup.Database, a.cfg.Database
 	if self, _ := a.cfg.Catalog.Cluster(name); self || name == own || name == MaintenanceDatabase || startup.relayed() {

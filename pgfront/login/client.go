@@ -21,22 +21,23 @@ type Client struct {
 	Conn   *socket.Conn
 	Reader *wire.Reader // may hold what the client has sent ahead
 
-	// Remote: Database is another cluster. This node has not authenticated the client, and may only relay it.
+	// Remote means that Database names another cluster. This node has not authenticated the client, and may only
+	// relay it.
 	Remote bool
 	Role   rights.OID // 0 if Remote; the first superuser with ProofNone
 	Proof  Proof
 
 	auth        *Authenticator
-	certificate certs.Kind // of the one on which the login has relied; 0 if none
+	certificate certs.Kind // the kind of certificate that the login relied on; 0 if none
 	unwatch     func()     // nil unless OnDistrust watches it
 	closed      bool
 
 	// These are for Review.
 	known    replication.EntryID // the version of the rights when the login began
-	verifier string              // with ProofPassword, that of the password
+	verifier string              // with ProofPassword, the verifier that the password matched
 }
 
-// Proof is how a client has shown that it is a role, in the words of the audit trail.
+// Proof is how a client has authenticated, as the audit trail names it.
 type Proof string
 
 const (
@@ -61,14 +62,14 @@ func (c *Client) Welcome(out *wire.Buffer) {
 	out.Send(&pgproto3.AuthenticationOk{})
 }
 
-// Refuse tells the client why it gets no session after all.
+// Refuse tells a client that has logged in why it gets no session.
 func (c *Client) Refuse(reason *pgerror.Error) {
 	c.auth.auditRefusal(c.Conn.RemoteAddr(), c.Startup, reason)
 	refuse(c.Conn, reason, !c.Remote && reason.Code != pgerrcode.CannotConnectNow)
 }
 
-// OnDistrust calls end, from any goroutine, if the login has relied on a certificate whose CA is retired before Close.
-// end must not block.
+// OnDistrust arranges for end to be called if the CA of the client's certificate is retired before Close. It does
+// nothing if the login did not rely on a certificate. end may be called on any goroutine, and must not block.
 func (c *Client) OnDistrust(end func(farewell *pgerror.Error)) {
 	if c.certificate == 0 {
 		return

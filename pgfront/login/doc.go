@@ -17,4 +17,6 @@
 //
 // Login tells a refused client why, and writes the refusal to the audit trail. http.go applies the same rules to
 // clients of the HTTP port.
+//
+// To test it: go test ./pgfront/login
 package login

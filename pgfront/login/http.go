@@ -13,9 +13,10 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// A client of the HTTP port gets no session and no slot. Otherwise the rules are the same: a role that is locked out
-// of SQL is locked out there, and wrong passwords on either port slow down both. These checks go by the roles that the
-// node has stored, because metrics matter most when a node cannot reach the others. Only a node that has stored none waits.
+// A client of the HTTP port gets no session and no connection slot. Otherwise the rules are the same as for SQL: a
+// locked-out role is locked out here too, and wrong passwords on either port slow down both. The checks use the roles
+// that the node has stored, even if they may be stale, because metrics matter most when a node is cut off. Only a
+// node without any stored roles waits for the catalog.
 
 // CheckCertified returns the role whose certificate a client has presented, if that role may log in.
 func (a *Authenticator) CheckCertified(from net.Addr, role string) (*rights.Actor, error) {

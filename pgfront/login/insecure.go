@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// insecureClients are those that AcceptInsecure has let in. While a cluster changes to TLS, the log and a metric show
-// which ones still have to change.
+// insecureClients tracks the clients that were admitted only because of AcceptInsecure. While a cluster migrates to
+// TLS, the log and a metric show which clients have yet to migrate.
 type insecureClients struct {
 	mu     sync.Mutex // guards what follows
 	total  uint64
@@ -41,8 +41,8 @@ func (a *Authenticator) Insecure() uint64 {
 	return a.insecure.total
 }
 
-// tolerate returns the reason for which a strict node refuses the client, unless this node has AcceptInsecure. Then the
-// login goes on as on a node without certificates.
+// tolerate is given the reason for which a strict node would refuse the client, and returns it. With AcceptInsecure
+// it returns nil instead, and the login continues as on a node without certificates.
 func (p *Pending) tolerate(reason error) error {
 	if !p.auth.cfg.AcceptInsecure {
 		return reason
@@ -53,7 +53,8 @@ func (p *Pending) tolerate(reason error) error {
 	return nil
 }
 
-// noteTolerated counts and logs a client that has got in, if a strict node would have had a reason to refuse it.
+// noteTolerated counts and logs an admitted client that a strict node would have refused. It does nothing if reason
+// is nil.
 func (a *Authenticator) noteTolerated(from net.Addr, user string, reason error) {
 	if reason == nil {
 		return

@@ -17,21 +17,22 @@ type Pending struct {
 	auth     *Authenticator
 	conn     *socket.Conn
 	reader   *wire.Reader
-	hasSlot  bool       // otherwise it is in the overflow
-	deadline time.Time  // of the login
+	hasSlot  bool       // if false, the connection is in slots.overflow
+	deadline time.Time  // the deadline of the whole login
 	tls      *handshake // nil without TLS
 
 	proof       Proof
-	certificate certs.Kind // of the one on which the login relies; 0 if none
-	verifier    string     // of the password that the client was asked for
+	certificate certs.Kind // the kind of certificate that the login relies on; 0 if none
+	verifier    string     // the verifier of the password that the client was asked for
 	tolerated   error      // why a strict node would have refused the client; nil if there is no reason
-	// authenticated: a refusal comes after AuthenticationOk, as in PostgreSQL for a database that does not exist.
-	// Balancers look no further than that.
+	// authenticated means that a refusal is sent after AuthenticationOk, as PostgreSQL does for an unknown database.
+	// Load balancers check no further than that message.
 	authenticated bool
 }
 
-// Login reads who the client is, and checks it. After an error the client has been told the reason, as far as it
-// listens, and the connection is of no more use. That includes one that came only with a Request.
+// Login reads the client's startup message, and authenticates the client. After an error the connection is of no
+// further use, and the client has been sent the reason if possible. A connection that only delivered a Request also
+// ends with an error.
 func (p *Pending) Login() (*Client, error) {
 	defer p.auth.endLogin(p)
 	client, err := p.login()
@@ -72,7 +73,7 @@ func (p *Pending) login() (*Client, error) {
 // admit authenticates and authorizes a client that has a slot.
 func (p *Pending) admit(startup Startup) (*Client, error) {
 	a := p.auth
-	// This is decided once, because the name may come to mean this cluster at any time.
+	// Decide only once whether the client is remote, because the name may become a name of this cluster at any time.
 	self, named := a.cfg.Catalog.Cluster(startup.Database)
 	known := a.cfg.Catalog.Roles()
 	remote := named && !self && !startup.relayed()
@@ -87,7 +88,7 @@ func (p *Pending) admit(startup Startup) (*Client, error) {
 		return c, nil
 	}
 	p.authenticated = true
-	// The roles are read again: the client may have held its password back while its role was locked out.
+	// Read the roles again: the client may have delayed sending its password until after its role was locked out.
 	actor, err := a.authorize(a.cfg.Catalog.Roles(), startup, p.proof)
 	if err == nil {
 		err = a.perRole.enter(actor.Role)
@@ -99,8 +100,8 @@ func (p *Pending) admit(startup Startup) (*Client, error) {
 	return c, nil
 }
 
-// stepDeadline returns when the client has to have answered what it is sent now. A silent client soon loses a place
-// that others need. One on a slow link keeps it, because each of the few steps of a login has its own time.
+// stepDeadline returns the deadline for the client's next message in the login. Each of the few steps has its own
+// short deadline. So a silent client soon loses its place, while a client on a slow link can still finish.
 func (p *Pending) stepDeadline() time.Time {
 	now := time.Now()
 	patience := p.auth.backlog.patience(p.deadline.Sub(now))
@@ -110,11 +111,11 @@ func (p *Pending) stepDeadline() time.Time {
 	return now.Add(patience)
 }
 
-// nextStep gives the client the time for another step before its StartupMessage. Unlike readUntil, it lets a Request pass
-// while the node stops.
+// nextStep sets the deadline for the next step before the StartupMessage. Unlike readUntil, it does not fail while
+// the node is stopping, so that a Request still gets through.
 func (p *Pending) nextStep() error { return p.conn.SetReadDeadline(p.stepDeadline()) }
 
-// readUntil sets the time by which the client has to answer, unless Stop has ended that time for all.
+// readUntil sets the deadline for the client's answer. It returns ErrStopping if the node is stopping.
 func (p *Pending) readUntil(t time.Time) error {
 	if err := p.conn.SetReadDeadline(t); err != nil {
 		return err

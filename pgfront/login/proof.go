@@ -19,7 +19,7 @@ var (
 	errPlainText = &pgerror.Error{Code: pgerrcode.InvalidAuthorizationSpecification,
 		Message: "this node takes only connections with TLS",
 		Hint:    "Connect with sslmode=verify-full and sslrootcert=ca.crt."}
-	// errNoProof is about a client that AcceptInsecure admits.
+	// errNoProof is why a strict node would refuse a client that AcceptInsecure admits without authentication.
 	errNoProof = errors.New("it has no certificate, and its role no password")
 )
 
@@ -46,7 +46,7 @@ func (p *Pending) authenticate(startup Startup, remote bool) error {
 	return p.authenticateDirect(startup.User)
 }
 
-// authenticateUncertified applies the rule to a client that has no certificate for its user.
+// authenticateUncertified applies the rule in rule.go to a client that has no certificate for its user.
 func (p *Pending) authenticateUncertified(user string, binding scram.ChannelBinding) error {
 	roles, err := p.auth.knownRoles()
 	if err != nil {
@@ -63,7 +63,8 @@ func (p *Pending) authenticateUncertified(user string, binding scram.ChannelBind
 	return nil
 }
 
-// authenticateDirect takes the client's certificate if that is for the role.
+// authenticateDirect authenticates a client that was not relayed. It uses the client's certificate if that is for the
+// role.
 func (p *Pending) authenticateDirect(role string) error {
 	certified, complaint := p.tls.certifies(role)
 	if certified {
@@ -71,7 +72,8 @@ func (p *Pending) authenticateDirect(role string) error {
 	}
 	if complaint != "" && p.tls.names(role) {
 		err := p.tolerate(&pgerror.Error{Code: pgerrcode.InvalidAuthorizationSpecification,
-			Message: fmt.Sprintf("certificate authentication failed for user \"%s\"", role), // package pghost knows it
+			// Package pghost matches this text.
+			Message: fmt.Sprintf("certificate authentication failed for user \"%s\"", role),
 			Detail:  complaint, Hint: "To use a password, connect without the certificate."})
 		if err != nil {
 			return err
@@ -80,8 +82,8 @@ func (p *Pending) authenticateDirect(role string) error {
 	return withDetail(p.authenticateUncertified(role, p.tls.binding()), complaint)
 }
 
-// authenticateCertified waits until the node can tell whether a role may log in. The first superuser need not wait: an
-// operator has to be able to see what is wrong with a node that cannot read the catalog.
+// authenticateCertified admits a client with a valid certificate, after waiting until the node knows the roles. The
+// first superuser need not wait, so that an operator can inspect a node that cannot read the catalog.
 func (p *Pending) authenticateCertified(role string) error {
 	if role != rights.BootstrapName {
 		roles, err := p.auth.awaitRoles()
@@ -97,10 +99,11 @@ func (p *Pending) authenticateCertified(role string) error {
 	return nil
 }
 
-// authenticateRelayed is for a client that has come through a node of another cluster. That node ends the client's
-// TLS, so there is neither the client's certificate nor a common channel to bind the password to.
+// authenticateRelayed authenticates a client that has come through a node of another cluster. That node terminates
+// the client's TLS, so neither the client's certificate nor channel binding is available.
 func (p *Pending) authenticateRelayed(role string) error {
-	// Otherwise a third party could use relayMark to turn channel binding off.
+	// The relay must have a node's certificate. Otherwise a third party could send relayMark to turn channel binding
+	// off.
 	if _, err := p.tls.certs.Verify(p.tls.PeerCertificates, certs.Node, time.Now()); err == nil {
 		p.certificate = certs.Node
 	} else if err := p.tolerate(errNoRelay(err)); err != nil {
@@ -132,12 +135,13 @@ func (h *handshake) certifies(role string) (ok bool, complaint string) {
 	return true, ""
 }
 
-// names reports whether the client's certificate names a role, valid or not. Then the client is not asked for a
-// password: most likely it has none, and libpq would say only that. Other certificates may be there for other
-// servers, as libpq finds one by itself in the home directory.
+// names reports whether the client's certificate names the role, whether or not it is valid. If it does, the client
+// is not asked for a password: it probably has none, and libpq would report only that instead of the certificate's
+// problem. A certificate with another name may be meant for another server, since libpq picks one up from the home
+// directory automatically.
 func (h *handshake) names(role string) bool { return h.PeerCertificates[0].Subject.CommonName == role }
 
-// withDetail adds what the client has to know if its password was refused.
+// withDetail sets the DETAIL of a wrong-password error. It returns other errors unchanged.
 func withDetail(err error, detail string) error {
 	if refused, ok := errors.AsType[*pgerror.Error](err); ok && IsWrongPassword(err) {
 		refused.Detail = detail

@@ -5,13 +5,14 @@ import (
 	"errors"
 )
 
-// Request concerns a session, and comes on another connection instead of a StartupMessage. It gets no answer.
+// Request asks to cancel or end a session. It arrives on a separate connection, in place of a StartupMessage, and
+// gets no answer.
 type Request struct {
 	Kind RequestKind
 	Key  SessionKey
 }
 
-// RequestKind is the code in the place of a protocol version.
+// RequestKind is the code that a Request has where a StartupMessage has the protocol version.
 type RequestKind uint32
 
 // Cancel is PostgreSQL's CancelRequest. With the other two, a node that shuts down ends the sessions that it relays.

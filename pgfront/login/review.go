@@ -20,7 +20,7 @@ import (
 // A session that is older than the change goes on, as in PostgreSQL. Any goroutine may call the methods.
 type Review struct {
 	mu       sync.Mutex    // guards what follows
-	latest   *rights.State // of the last call of Note; nil before the first
+	latest   *rights.State // the roles from the last call of Note; nil before the first
 	sessions map[*Client]reviewed
 }
 
@@ -29,15 +29,15 @@ type reviewed struct {
 	end   func(farewell *pgerror.Error)
 }
 
-// clockMargin is more than the times of day of two nodes usually differ.
+// clockMargin is a generous bound on the difference between two nodes' clocks.
 const clockMargin = 100 * time.Millisecond
 
 var errOutdatedLogin = pgerror.Newf(pgerrcode.AdminShutdown, "terminating connection because its login is no longer valid").
 	WithDetail("This node had not heard of a change of the role when the client logged in.").
 	WithHint("Connect again.")
 
-// Watch reviews a session until stop is called. began is the time of day, and the client must not have been told of its
-// login yet. end must not block.
+// Watch keeps a session under review until stop is called. Call it before the client is told that it has logged in.
+// began is the session's start by the time of day. end must not block.
 func (r *Review) Watch(c *Client, began time.Time, end func(farewell *pgerror.Error)) (stop func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -55,15 +55,16 @@ func (r *Review) Watch(c *Client, began time.Time, end func(farewell *pgerror.Er
 	}
 }
 
-// Note takes a change of roles or rights that was made at a time of day, before that change is in force on this node.
-// If made is zero, the change may be older than any session that is still under review.
+// Note reviews the sessions against a change of roles or rights, before the change takes effect on this node. made is
+// the time of day at which the change was made. If it is zero, the change may be older than any session under review.
 func (r *Review) Note(now *rights.State, made time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.latest = now
 	for c, session := range r.sessions {
 		switch {
-		case !session.began.After(made.Add(clockMargin)): // so the node had missed no change, and no later one concerns the login
+		case !session.began.After(made.Add(clockMargin)):
+			// The session predates this change, and so all later ones: its review is over.
 			delete(r.sessions, c)
 		case c.isRefusedBy(now):
 			session.end(errOutdatedLogin)

@@ -12,19 +12,20 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// A login needs a proof if its role or walle has ever had a password, or if the node has certificates and does not
-// accept insecure clients. A name that is no role acts as walle, but only until any role gets a password: otherwise a typo
-// in the name would get past every password.
+// A client must authenticate if its role or the role walle has ever had a password, or if the node has certificates
+// and does not accept insecure clients. A user name that is not a role acts as walle, but only until some role gets a
+// password. Otherwise a typo in the name would bypass every password.
 //
-// The table in "Who may log in" of docs/operations/certificates.md spells that out. TestLoginTable in package server reads
-// the table, and tries each cell on both ports.
+// The table in "Who may log in" of docs/operations/certificates.md lists all cases. TestLoginTable in package server
+// reads that table, and tries each cell on both ports.
 
-// IsStrict reports whether the node demands TLS and a proof of every client, whatever passwords there are.
+// IsStrict reports whether the node requires TLS and authentication from every client, even if no role has a
+// password.
 func (a *Authenticator) IsStrict() bool { return a.cfg.Certificates != nil && !a.cfg.AcceptInsecure }
 
-// requiredProof returns what a client that has no certificate for its user must show. The error is for a client that
-// can show nothing that would admit it. A strict node asks even such a client for a password, and so hides which roles
-// exist. An expired password counts as a password: it must lock its clients out, and not let everybody in.
+// requiredProof returns how a client without a certificate must authenticate, or an error if nothing could admit it.
+// A strict node asks even such a client for a password, to hide which roles exist. An expired password still counts
+// as a password: expiry must lock clients out, not let everybody in.
 func (a *Authenticator) requiredProof(roles *rights.State, user string) (Proof, error) {
 	role, exists := roles.ByName(user)
 	switch {
@@ -51,7 +52,8 @@ func (a *Authenticator) isLocalWalle(from net.Addr, user string) bool {
 	return err == nil && addr.Addr().IsLoopback()
 }
 
-// errPasswordPending closes the gap between the node's first majority and the entry that gives walle its password.
+// errPasswordPending refuses logins after the node first reaches a majority, until the password of the role walle has
+// been stored.
 var errPasswordPending = &pgerror.Error{Code: pgerrcode.CannotConnectNow, Message: "the database system is starting up",
 	Detail: "This node has not set the password of its --password-file yet.", Hint: "Try again, or connect to another node."}
 
@@ -90,10 +92,10 @@ func (a *Authenticator) awaitRoles() (*rights.State, error) {
 	}
 }
 
-// knownRoles returns the roles by which a client without a certificate is judged. A strict node awaits those of the
-// cluster. Any other node goes by the roles that it has stored if it cannot catch up soon after its start: no other login may be
-// left to an operator who has to look at a node without a majority. A new node has stored nothing, and would take the
-// cluster for one without passwords.
+// knownRoles returns the roles against which a client without a certificate is checked. A strict node waits for the
+// cluster's current roles. Any other node falls back to its stored roles if it cannot catch up soon after its start,
+// because an operator may have no other way to log in to a node without a majority. A new node cannot fall back: it
+// has stored nothing, and would assume a cluster without passwords.
 func (a *Authenticator) knownRoles() (*rights.State, error) {
 	if a.IsStrict() {
 		return a.awaitRoles()

@@ -26,7 +26,7 @@ const (
 	mechanismPlus = "SCRAM-SHA-256-PLUS"
 )
 
-// binding is what client and node know of their TLS connection: the hash of this node's certificate.
+// binding returns the channel binding data of the TLS connection: the hash of this node's certificate.
 func (h *handshake) binding() scram.ChannelBinding {
 	own := &tls.ConnectionState{PeerCertificates: []*x509.Certificate{h.certs.Certificate.Leaf}}
 	b, err := scram.NewTLSServerEndpointBinding(own)
@@ -36,8 +36,8 @@ func (h *handshake) binding() scram.ChannelBinding {
 	return b
 }
 
-// askPassword returns an error unless the client proves that it has the password of a role. What the client sees, and
-// how long it takes, is the same for a role that does not exist, or has no password that is valid.
+// askPassword returns an error unless the client proves that it has the role's password. The messages and the timing
+// are the same if the role does not exist or has no valid password.
 func (p *Pending) askPassword(role string, roles *rights.State, binding scram.ChannelBinding) error {
 	if r, exists := roles.ByName(role); exists {
 		p.verifier = r.Verifier
@@ -71,7 +71,7 @@ func verifierOf(roles *rights.State, name string) (v scram.StoredCredentials, ok
 }
 
 func (a *Authenticator) verifierOrMock(roles *rights.State, role string) scram.StoredCredentials {
-	mock := a.mockVerifier(role) // in any case, so that both take as long
+	mock := a.mockVerifier(role) // always compute it, so that both cases take the same time
 	if verifier, ok := verifierOf(roles, role); ok {
 		return verifier
 	}
@@ -81,8 +81,8 @@ func (a *Authenticator) verifierOrMock(roles *rights.State, role string) scram.S
 // mockSalt is the length of the salts in verifiers that PostgreSQL's clients and this node make.
 const mockSalt = 16
 
-// mockVerifier stands in for the verifier of a role that has none. It fits no password. Its salt is always the same,
-// on all nodes, as it is for a role with a password; nobody outside of the cluster can compute it.
+// mockVerifier returns a fake verifier for a role that has none. No password matches it. Like a real verifier's, its
+// salt is stable and the same on all nodes. Nobody outside the cluster can compute the salt.
 func (a *Authenticator) mockVerifier(role string) scram.StoredCredentials {
 	part := func(of string) []byte {
 		mac := hmac.New(sha256.New, []byte("walle mock "+of+" "+markOf(a.cfg.Catalog.Number())))
@@ -150,7 +150,7 @@ func readInitialResponse(message []byte, plus bool) (string, error) {
 	return data, nil
 }
 
-// errSCRAM is the error about a conversation that has failed, for which code is the name in RFC 5802.
+// errSCRAM returns the error for a failed SCRAM exchange. code is the error's name in RFC 5802.
 func errSCRAM(role, code string, err error) error {
 	switch code {
 	case scram.ErrInvalidProof:

@@ -15,9 +15,9 @@ import (
 // and the store needs some too.
 type slots struct {
 	max      int
-	reserved int // of max, for operators
-	// overflow holds the connections without a slot. They are read only to refuse them with a reason, to give them a
-	// reserved slot, or to serve a Request.
+	reserved int // how many of max are kept for operators
+	// overflow holds the connections without a slot. Their startup message is read only in order to refuse them with
+	// a reason, give them a reserved slot, or serve a Request.
 	overflow chan struct{}
 
 	mu   sync.Mutex // guards used
@@ -25,10 +25,11 @@ type slots struct {
 }
 
 const (
-	// operator may use the reserved slots, whether there is such a role or not.
+	// operator is a user name that may use the reserved slots, even if no such role exists.
 	operator    = "postgres"
 	maxOverflow = 64
-	// shortTimeout is how long a client may take for each step of its login in the overflow, or when no more may be pending.
+	// shortTimeout is the time for each step of a login that is in the overflow, or while the limit of pending logins
+	// is reached.
 	shortTimeout = 2 * time.Second
 )
 
@@ -111,7 +112,8 @@ func (l pendingLimit) leave() {
 	}
 }
 
-// patience returns how long a client may take for the next step of its login: the fewer places are left, the less.
+// patience returns how long a client may take for the next step of its login. The time shrinks as more logins are
+// pending.
 func (l pendingLimit) patience(most time.Duration) time.Duration {
 	if pending := len(l); pending > 0 {
 		return min(most, shortTimeout*time.Duration(cap(l))/time.Duration(pending))

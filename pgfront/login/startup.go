@@ -29,7 +29,7 @@ type Startup struct {
 	Settings       []Setting // in the order in which they were given
 	Replication    bool      // the client is a subscriber of logical replication
 
-	minor     int      // of the protocol's version
+	minor     int      // the minor version of the protocol
 	unknown   []string // options of the protocol that this node does not know
 	relayedTo string   // the value of relayMark; "" if the client has come directly
 	message   []byte   // as it came, without its length
@@ -38,16 +38,16 @@ type Startup struct {
 // Setting is a run-time parameter as a client gives it, with its name in lower case.
 type Setting struct{ Name, Value string }
 
-// relayMark is the parameter that has the number of the cluster to which a client was relayed. Such a client is never
-// relayed again, because two clusters may name each other. And it is refused by a node of a third cluster that has
-// taken over the address.
+// relayMark is the startup parameter that a relay adds, with the number of the target cluster. A client with this
+// mark is never relayed again, because two clusters may name each other. The mark also lets a node of a third
+// cluster, which has taken over the address, refuse the client.
 const relayMark = "_pq_.walle_cluster"
 
 func markOf(cluster uint64) string { return fmt.Sprintf("%016x", cluster) }
 
 func (s *Startup) relayed() bool { return s.relayedTo != "" }
 
-// RelayedTo returns the StartupMessage with which a node of another cluster takes the client.
+// RelayedTo returns the StartupMessage to send when relaying the client to the given cluster.
 func (s *Startup) RelayedTo(cluster uint64) []byte {
 	params := s.message[:len(s.message)-1] // without the terminator
 	added := relayMark + "\x00" + markOf(cluster) + "\x00\x00"
@@ -97,7 +97,7 @@ func (p *Pending) begin() error {
 	return p.startDirectTLS()
 }
 
-// parseStartup reads a StartupMessage, from its version on, for a node of a cluster.
+// parseStartup parses a StartupMessage, starting at its version field. cluster is the number of this node's cluster.
 func parseStartup(message []byte, cluster uint64) (Startup, error) {
 	major, minor := binary.BigEndian.Uint16(message), binary.BigEndian.Uint16(message[2:])
 	s := Startup{minor: int(minor), message: slices.Clone(message)}
@@ -140,7 +140,8 @@ func (s *Startup) readParameters(body []byte) error {
 	return nil
 }
 
-// encodingOf returns the encoding of the parameters: a user's name may have any letters.
+// encodingOf returns the encoding of the startup parameters, which matters because a user name may contain any
+// letters.
 func encodingOf(body []byte) *datum.Encoding {
 	fields := wire.NewBody(body)
 	for name := fields.CString(); len(name) > 0; name = fields.CString() {

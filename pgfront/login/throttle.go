@@ -28,11 +28,11 @@ type throttle struct {
 	seed maphash.Seed
 
 	mu sync.Mutex // guards what follows
-	// recent has the last failures, and older those before them. These are forgotten when recent is full.
+	// recent has the latest failures, and older has the previous generation. When recent is full, it replaces older.
 	recent, older map[origin]*failures
 }
 
-// origin is from where a role was tried.
+// origin is a role together with the address from which it was tried.
 type origin struct {
 	from netip.Prefix
 	role string // "" for all roles
@@ -40,9 +40,9 @@ type origin struct {
 
 // failures are those of one origin.
 type failures struct {
-	free  int          // how many have no consequence
-	count int          // of wrong passwords for a role, or of roles for an address
-	roles []failedRole // of an address: the latest ones, oldest first
+	free  int          // how many failures cause no delay
+	count int          // wrong passwords for a role, or failed roles for an address
+	roles []failedRole // for an address, the roles that failed last, oldest first
 	last  time.Time
 	next  time.Time // when the next client may be asked at the earliest
 }
@@ -55,7 +55,7 @@ type failedRole struct {
 
 const (
 	maxOrigins     = 5_000            // in each map
-	forgetAfter    = time.Minute      // without another failure
+	forgetAfter    = time.Minute      // failures are forgotten after this long without another
 	freeForRole    = 3                // failures without a consequence
 	freeForAddress = 10               // roles that may fail without a consequence for the others
 	keptRoles      = 16               // enough to reach maxPause
@@ -70,8 +70,8 @@ func newThrottle() *throttle {
 	return &throttle{seed: maphash.MakeSeed(), recent: make(map[origin]*failures), older: make(map[origin]*failures)}
 }
 
-// originsOf returns the origins of an attempt: the role at the address, and the address. A client with an IPv6 address
-// usually has all that share its first 64 bits.
+// originsOf returns the two origins of an attempt: the role at the address, and the address alone. IPv6 addresses are
+// grouped by their first 64 bits, since a client usually controls that whole prefix.
 func originsOf(addr net.Addr, role string) [2]origin {
 	var from netip.Prefix
 	if tcp, ok := addr.(*net.TCPAddr); ok {
@@ -81,7 +81,8 @@ func originsOf(addr net.Addr, role string) [2]origin {
 	return [2]origin{{from, clipName(role)}, {from: from}}
 }
 
-// clipName bounds the memory for a name that a stranger has sent. What it cuts is still longer than any role's name.
+// clipName limits the memory for a name from an unauthenticated client. A truncated name is still longer than any
+// role's name, so it cannot match one.
 func clipName(role string) string { return strings.Clone(role[:min(len(role), 64)]) }
 
 // turn returns when a client may try a password; ok is false if too many wait already.
@@ -160,8 +161,8 @@ func (f *failures) countRole(role failedRole) {
 	f.count = len(f.roles)
 }
 
-// succeeded forgets the failures of a role at an address, whose user has found the password. Those of the address
-// stay: somebody who has a role could try others without a pause.
+// succeeded forgets the failures of a role at an address, after a successful login. The failures of the address
+// itself are kept, or the owner of one role could guess at other roles without delays.
 func (t *throttle) succeeded(of [2]origin) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -174,7 +175,7 @@ var ErrThrottled = &pgerror.Error{Code: pgerrcode.TooManyConnections, Message: "
 	Detail: "Clients at this address have given wrong passwords, and others wait to be asked for theirs.",
 	Hint:   "Try again in a minute."}
 
-// awaitTurn holds a client up after others have failed.
+// awaitTurn delays a client if there have been recent failures from its origin.
 func (p *Pending) awaitTurn(of [2]origin) error {
 	now := time.Now()
 	at, ok := p.auth.throttle.turn(of, now)
@@ -184,7 +185,8 @@ func (p *Pending) awaitTurn(of [2]origin) error {
 	case at == now:
 		return nil
 	}
-	// A client that waits is a pending login. Those of one role must not take the places of all others.
+	// A delayed client is a pending login. Limit their number, so that one role's clients cannot take all pending
+	// places.
 	defer p.auth.throttled.Add(-1)
 	if p.auth.throttled.Add(1) > int64(max(1, (p.auth.cfg.MaxConnections-p.auth.cfg.Reserved)/4)) {
 		return ErrThrottled

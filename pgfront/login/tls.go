@@ -18,14 +18,14 @@ const (
 	recordHandshake = 0x16
 	// applicationProtocol is PostgreSQL's name among the protocols that TLS may carry.
 	applicationProtocol = "postgresql"
-	// noRole takes the turns of all handshakes.
+	// noRole is the role that the processor time of all handshakes is charged to.
 	noRole = 0
 )
 
 // handshake is the outcome of a TLS handshake.
 type handshake struct {
 	tls.ConnectionState            // with the certificates that the client has presented, if any; they are not verified
-	certs               *certs.Set // of this node, as they were then
+	certs               *certs.Set // this node's certificates at the time of the handshake
 }
 
 // startDirectTLS upgrades to TLS if the client begins with it, without an SSLRequest.
@@ -38,7 +38,8 @@ func (p *Pending) startDirectTLS() error {
 		return err
 	}
 	if p.tls.NegotiatedProtocol != applicationProtocol {
-		// The client may speak another protocol, into which a third party has led it.
+		// Without ALPN, the client may be speaking another protocol, and may have been redirected here by a third
+		// party.
 		return pgerror.Protocol("received direct SSL connection request without ALPN protocol negotiation extension")
 	}
 	return nil
@@ -51,7 +52,8 @@ func (p *Pending) answerSSLRequest() error {
 		return err
 	}
 	if len(p.reader.Rest()) > 0 {
-		// These bytes would count as sent within TLS, although anybody on the way may have added them.
+		// These bytes would be treated as if they had come through TLS, although anybody on the network path could
+		// have injected them.
 		return pgerror.Protocol("received unencrypted data after SSL request").
 			WithDetail("This could be either a client-software bug " +
 				"or evidence of an attempted man-in-the-middle attack.")
@@ -62,11 +64,12 @@ func (p *Pending) answerSSLRequest() error {
 	return p.startTLS(nil)
 }
 
-// startTLS makes the handshake. ahead is what the client has sent of it already.
+// startTLS performs the handshake. ahead holds the bytes of it that have already been read.
 func (p *Pending) startTLS(ahead []byte) error {
 	conn, set := p.conn, p.auth.cfg.Certificates.Current()
 	config := set.ServerConfig(applicationProtocol)
-	// The answer to the client's hello is the most that a login computes. Hundreds at once would delay appends.
+	// Answering the client's hello is the most expensive step of a login. Schedule it, because hundreds at once would
+	// delay appends.
 	turns := p.auth.cfg.Turns.NewTaker(noRole)
 	defer turns.Rest()
 	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {

@@ -12,4 +12,6 @@
 // A session whose client does not read blocks once it reaches its Limits.
 //
 // The package treats messages as bytes, and knows nothing of statements. Start at Outbox.Queue.
+//
+// To test it: go test ./pgfront/outbox
 package outbox

@@ -21,12 +21,12 @@ type Outbox struct {
 	mu       sync.Mutex // guards what follows
 	work     sync.Cond  // wakes the writer
 	notFull  sync.Cond  // wakes a session that has reached its limits
-	items    []Reply    // in order; those before head are gone
+	items    []Reply    // the queue; items before head have been sent
 	head     int
-	bytes    int               // of items
+	bytes    int               // the total size of items
 	urgent   []byte            // messages that are sent ahead of the items
 	latest   map[string][]byte // urgent messages by key: a later one replaces one that was not sent
-	held     bool              // latest waits
+	held     bool              // the messages in latest are held back
 	writing  bool              // a goroutine is in conn.Write
 	inFlight int               // items that are not resolved
 	resolved chan struct{}     // closed when inFlight is 0; nil unless AwaitAppends has asked for it
@@ -37,12 +37,12 @@ type Outbox struct {
 	unsent   []byte        // the rest of a write that has timed out
 }
 
-// Limits bound an outbox: the session waits while either is exceeded. Its client
-// waits, too, since the session reads no messages.
+// Limits bound an outbox. The session blocks while either limit is exceeded. It reads no messages meanwhile, which
+// slows down its client too.
 type Limits struct {
 	Replies int
 	Bytes   int
-	// LowMemory reports whether the node has no memory left. Then a few replies are enough. It may be nil.
+	// LowMemory reports whether the node is out of memory. The outbox then holds only fewBytes. It may be nil.
 	LowMemory func() bool
 }
 
@@ -71,7 +71,7 @@ type Ticket struct {
 
 func (t *Ticket) ticket() *Ticket { return t }
 
-// ready is messages that wait only for their turn.
+// ready is a Reply with final messages, which wait only for the replies before them.
 type ready struct {
 	Ticket
 	messages []byte
@@ -244,7 +244,7 @@ func (o *Outbox) NotifyLatest(key string, message []byte) {
 	o.work.Signal()
 }
 
-// ForgetLatest takes back what was not sent yet.
+// ForgetLatest drops the unsent message of NotifyLatest for a key.
 func (o *Outbox) ForgetLatest(key string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -261,8 +261,8 @@ func (o *Outbox) HoldLatest(held bool) {
 	}
 }
 
-// Close sends what is left, after all that waits has been resolved, and ends
-// the writer. With broken set nothing more is sent.
+// Close waits until all replies are resolved, sends them, and stops the writer. If broken is not nil, nothing more is
+// sent.
 func (o *Outbox) Close(broken error) {
 	o.mu.Lock()
 	o.closed = true
@@ -331,7 +331,7 @@ func (o *Outbox) collectLocked(out *wire.Buffer) {
 	o.items, o.head = o.items[:0], 0
 }
 
-// SetWriteTimeout makes the client read: one that reads nothing for this long is disconnected.
+// SetWriteTimeout sets how long a client may read nothing before it is disconnected.
 func (o *Outbox) SetWriteTimeout(timeout time.Duration) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -351,8 +351,8 @@ func (o *Outbox) writeLocked(messages []byte) {
 	}
 }
 
-// farewellTimeout is how long a client that was too slow may take to read the reason
-// of its disconnection. That costs no more than the connection.
+// farewellTimeout is how long a client that was too slow may take to read why it is disconnected. It can be generous,
+// because the wait costs only the connection.
 const farewellTimeout = 30 * time.Second
 
 // SendFarewell sends a client that was too slow the rest of the unfinished message, and then the reason of

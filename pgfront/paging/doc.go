@@ -14,4 +14,6 @@
 //  4. Two logs that have the same term at an entry are equal up to there, and a recovery continues with greater terms.
 //     So an entry with the term of a checked position is of the same history. Before any other term is accepted, the
 //     checked position is read once more. That needs no news of the recovery, which may reach this node late.
+//
+// To test it: go test ./pgfront/paging
 package paging

@@ -13,9 +13,10 @@ import (
 type Log interface {
 	// Confirm returns bounds that a majority has confirmed.
 	Confirm(ctx context.Context) (engine.Bounds, error)
-	// Await returns the commit once it is above after. At the deadline it returns after.
+	// Await waits until an entry beyond after is committed, and returns the last committed entry. At the deadline it
+	// returns after.
 	Await(ctx context.Context, after replication.EntryID, deadline time.Time) (replication.EntryID, error)
-	// Scan returns the wanted ones of some committed entries.
+	// Scan returns the wanted entries in a range of committed ones.
 	Scan(from, to replication.EntryID) (engine.Scanner, error)
 	// TermAt reads the term of a committed entry.
 	TermAt(ctx context.Context, id replication.EntryID) (replication.Term, error)
@@ -24,7 +25,7 @@ type Log interface {
 // ErrChanged ends a page because its stream may no longer be the one that was checked. A Log may return it too.
 var ErrChanged = errors.New("the stream has changed during the read")
 
-// Diverged is the error of a position that is not in the stream's history. It is a sentence with the reason.
+// Diverged is the error for a position that is not in the stream's history. Its value is a sentence with the reason.
 type Diverged string
 
 func (d Diverged) Error() string { return string(d) }
@@ -40,14 +41,14 @@ const (
 
 // Request asks for a page.
 type Request struct {
-	After      Position // the caller has compared its Stream
+	After      Position // the caller has already checked After.Stream
 	FromOldest bool     // After.Entry is 0, but the page begins at the oldest entry that is kept
 	Checked    bool     // After is the end of the session's previous page, and no recovery is known since
 	Selection  Selection
 
 	Until      replication.EntryID // the page ends with this entry at the latest
 	MaxBytes   int64               // the page ends with the entry that reaches this size
-	EntryBytes int64               // what an entry counts besides its data
+	EntryBytes int64               // the size that each entry adds besides its data
 	Wait       time.Duration
 	Continuous bool // the page waits even if it has entries, and goes on after the end of the stream
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A search for keys takes searchEntries at a time, and begins no further step after searchTime. A node whose index is behind
-// has to scan, and its client must see progress before it gives up on the node.
+// A search for keys covers searchEntries entries in each step, and starts no new step after searchTime. A node whose
+// index lags has to scan, and must show its client some progress before the client gives up on it.
 const (
 	searchEntries = 1 << 20
 	searchTime    = time.Second
@@ -20,7 +20,8 @@ const (
 // idleWaits is how many times longer a Continuous page waits once a majority has confirmed that the stream is idle.
 const idleWaits = 3
 
-// maxSilence is how long a page waits before it asks a majority. No commit tells of a rename, or that the node is cut off.
+// maxSilence is how long a page waits before it checks with a majority. Waiting for commits alone would not reveal a
+// rename, or that the node is cut off.
 const maxSilence = 10 * time.Second
 
 // Page is an engine.Scanner over the entries that follow a position. One goroutine uses it.
@@ -29,17 +30,17 @@ type Page struct {
 	req Request
 
 	at      Position            // all wanted entries up to here have been returned
-	checked Position            // the highest that is known to be in the history of req.After (rule 4)
+	checked Position            // the highest position known to be in the history of req.After (rule 4)
 	commit  replication.EntryID // the highest entry known to be committed
 	isTail  bool                // a majority has confirmed that commit is the last entry
-	bytes   int64               // of the entries that were returned
+	bytes   int64               // the size of the entries returned so far
 
 	opened    time.Time
-	deadline  time.Time // of the wait; zero until that begins
+	deadline  time.Time // when the wait ends; zero until it begins
 	heard     time.Time // when the page last learned of the commit
 	hasWaited bool      // the wait is over
 
-	scan   engine.Scanner // of the entries after at; nil between two
+	scan   engine.Scanner // reads the entries after at; nil between scans
 	scanTo Position       // where scan ends
 	ahead  []replication.Entry
 	err    error
@@ -74,13 +75,15 @@ func (p *Page) check(ctx context.Context) error {
 		return &engine.Error{Op: "read", Kind: engine.KindTrimmed, First: b.First}
 	case p.at.Term != 0:
 		return p.compareTerm(ctx, p.at)
-	case p.at.Entry == p.commit && p.at.Entry >= b.First: // no entry may come that would give the position a term
+	case p.at.Entry == p.commit && p.at.Entry >= b.First:
+		// Fetch the position's term now, since no later entry may come to supply one.
 		p.at.Term, err = p.termIfKept(ctx, p.at.Entry)
 	}
 	return err
 }
 
-// compareTerm fails if the stream has another entry at a position. If that entry is trimmed, only the next one can tell.
+// compareTerm fails if the stream's entry at a position has a different term. If that entry is trimmed, it checks the
+// next entry instead.
 func (p *Page) compareTerm(ctx context.Context, at Position) error {
 	id := max(at.Entry, 1)
 	if id > p.commit {
@@ -100,7 +103,8 @@ func (p *Page) compareTerm(ctx context.Context, at Position) error {
 	return err
 }
 
-// termIfKept returns 0 for an entry that is trimmed or lost. A reader that does not want the entry may still pass it.
+// termIfKept returns the term of an entry, or 0 if the entry is trimmed or lost. A reader that does not want the
+// entry may still skip it.
 func (p *Page) termIfKept(ctx context.Context, id replication.EntryID) (replication.Term, error) {
 	term, err := p.log.TermAt(ctx, id)
 	if kind := engine.KindOf(err); kind == engine.KindTrimmed || kind == engine.KindCorrupt {
@@ -129,7 +133,8 @@ func (p *Page) accept(ctx context.Context, next Position) error {
 	return nil
 }
 
-// Next implements engine.Scanner. The caller must take Ahead too. A Continuous page that is AtEnd may be asked again.
+// Next implements engine.Scanner. The caller must also consume Ahead. On a Continuous page, Next may be called again
+// after AtEnd.
 func (p *Page) Next(ctx context.Context) bool {
 	p.ahead = nil
 	for p.err == nil && !p.IsFull() {
@@ -156,7 +161,8 @@ func (p *Page) Next(ctx context.Context) bool {
 	return false
 }
 
-// beginScan opens the next run of entries. A search may find nothing, so it first reads the position at which it will end.
+// beginScan opens the next range of entries. A search for keys may find nothing, so beginScan first reads the
+// position at which the scan will end.
 func (p *Page) beginScan(ctx context.Context) (err error) {
 	end := Position{Entry: min(p.commit, p.req.Until), Stream: p.at.Stream}
 	if p.req.Selection == SomeKeys {
@@ -189,7 +195,7 @@ func (p *Page) endScan() error {
 	return nil
 }
 
-// take adds the entries that the scan has in memory, as far as they fit.
+// take adds the entries that the scan has in memory to the page, up to the page's size limit.
 func (p *Page) take(ctx context.Context) error {
 	last, ahead := p.scan.Entry(), p.scan.Ahead()
 	fitting, bytes := 0, p.bytes+p.sizeOf(last)
@@ -243,7 +249,7 @@ func (p *Page) await(ctx context.Context) error {
 	return nil
 }
 
-// Resume lets the page go on after an error with which Log.Await has only interrupted its wait.
+// Resume lets the page continue after an error of Log.Await that only interrupted the wait.
 func (p *Page) Resume() { p.err = nil }
 
 func (p *Page) Entry() *replication.Entry   { return p.scan.Entry() }

@@ -16,8 +16,8 @@ type Position struct {
 	Stream int64            // the stream's fingerprint; 0 matches any
 }
 
-// Fingerprint tells a stream from all others, also from those of other clusters. createdAt is in microseconds since
-// 2000. Users store the result, so it can never change.
+// Fingerprint returns a number that distinguishes a stream from all others, even in other clusters. createdAt is in
+// microseconds since 2000. Users store the result, so the formula must never change.
 func Fingerprint(id replication.StreamID, createdAt int64) int64 { return createdAt ^ int64(id)<<32 }
 
 // MaybePosition parses the text of a position, or an entry's id alone.
@@ -40,7 +40,7 @@ func (p Position) String() string { return string(new(Formatter).Append(nil, p))
 // Formatter writes the positions of many entries, most of which differ only in their ids.
 type Formatter struct {
 	last   Position
-	suffix []byte // of last
+	suffix []byte // the text of last's term and stream
 }
 
 // Append appends the text of a position.

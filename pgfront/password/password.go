@@ -1,5 +1,7 @@
 // Package password turns passwords into SCRAM-SHA-256 verifiers, and reads them. A verifier
 // is enough to check a password, but not to log in with. Only verifiers are stored.
+//
+// To test it: go test ./pgfront/password
 package password
 
 import (

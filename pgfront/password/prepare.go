@@ -9,8 +9,8 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// Prepare returns the bytes that PostgreSQL and libpq hash for a password. That is SASLprep (RFC 4013), with two
-// differences, because of which a library's profile will not do: characters are checked before the normalization and
+// Prepare returns the bytes that PostgreSQL and libpq hash for a password. That is SASLprep (RFC 4013) with two
+// differences, which rule out using a library's implementation: characters are checked before the normalization and
 // not after it, and a password that fails the check is used as it is.
 //
 // The result differs from theirs only after more than 30 combining marks in a row, where package norm starts anew.

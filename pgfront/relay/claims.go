@@ -7,9 +7,10 @@ import (
 	"time"
 )
 
-// A node closes the connection of a client whose machine never acknowledges the answer to its CLAIM, since it would
-// renew the claim for nobody. For a relayed client, it is the relay that acknowledges the answer. So the relay has to
-// recognize that answer, and do the same for its own connection.
+// A node closes the connection of a client whose machine never acknowledges the answer to its CLAIM. Otherwise the
+// node would keep renewing the claim of a dead client. For a relayed client, the acknowledgement comes from the
+// relay, so the node cannot tell. The relay therefore recognizes that answer, and applies the same check to its own
+// connection with the client.
 
 // claimReceiptTimeout is how long the acknowledgement may take. A relay does not know the lease, so this is what a node
 // allows with the default one.
@@ -20,14 +21,14 @@ const claimTag = "CLAIM "
 
 const headerBytes = 5 // of a message: its kind and its length
 
-// claimSpotter passes a node's messages on, in pieces of any size. It calls spotted before it writes the command tag of
-// a CLAIM.
+// claimSpotter forwards a node's messages, which it may get in pieces of any size. It calls spotted just before it
+// writes the command tag of a CLAIM.
 type claimSpotter struct {
 	to      io.Writer
 	spotted func()
 
-	head []byte // the beginning of the current message, until it tells enough
-	skip int    // then: how many bytes of the message are still to come
+	head []byte // the start of the current message, until enough of it is known
+	skip int    // after that, how many bytes of the message remain
 }
 
 func (s *claimSpotter) Write(piece []byte) (int, error) {

@@ -12,8 +12,8 @@ const (
 
 var longBuffers = sync.Pool{New: func() any { return new([longPass]byte) }}
 
-// pass copies bytes from one connection to the other until from ends. A session that is idle, or sends short
-// statements, does not keep a large buffer. While a side does not read, nothing more is read from the other.
+// pass copies bytes between two connections until the source ends. It uses a large buffer only while much data flows,
+// so idle sessions stay cheap. While the receiver does not read, pass reads nothing more from the source.
 func pass(to io.Writer, from io.Reader) error {
 	short := make([]byte, shortPass)
 	buf := short

@@ -9,8 +9,8 @@ import (
 	"github.com/walle-log/walle/pgfront/socket"
 )
 
-// dial connects to a node of another cluster as a client does. A node with certificates demands them there: the other
-// node decides who the client is, and this one must not help to get past that.
+// dial connects to a node of another cluster as a client would. If this node has certificates, it requires TLS there
+// too. The other node authenticates the client, and this node must not offer a way around that.
 func (p *Proxy) dial(ctx context.Context, addr string) (*socket.Conn, error) {
 	tcp, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
 	if err != nil {

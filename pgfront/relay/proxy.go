@@ -6,9 +6,11 @@
 //	       BackendKeyData: kept, for requests that come on other connections
 //	       everything else
 //
-// The other node authenticates the client and has its session. So a relay knows neither statements nor transactions;
-// for what has to wait for them, it sends a login.Request. It only looks for the answers to CLAIM (claims.go).
-// Start with Proxy.Serve.
+// The other node authenticates the client and has its session. So a relay knows neither statements nor transactions.
+// To end a session gracefully, it sends the other node a login.Request. It only looks for the answers to CLAIM
+// (claims.go). Start with Proxy.Serve.
+//
+// To test it: go test ./pgfront/relay
 package relay
 
 import (
@@ -24,10 +26,11 @@ import (
 	"github.com/walle-log/walle/pgfront/socket"
 )
 
-// Config is what a Proxy is made of.
+// Config configures a Proxy.
 type Config struct {
 	Remote Remote
-	// Certificates, unless nil, make TLS a must towards other clusters. With AcceptInsecure a node there may decline.
+	// If Certificates is not nil, connections to other clusters require TLS. With AcceptInsecure, the other node may
+	// decline TLS.
 	Certificates   *certs.Directory
 	AcceptInsecure bool
 }
@@ -62,7 +65,7 @@ func (p *Proxy) Serve(client *login.Client) {
 	p.add(r)
 	defer p.remove(r)
 	ahead := slices.Clone(client.Reader.Rest())
-	client.Reader = nil // it has a buffer
+	client.Reader = nil // free the reader's buffer
 	from, refusal := r.connect(&client.Startup)
 	if refusal != nil {
 		client.Refuse(refusal)

@@ -31,7 +31,7 @@ type relay struct {
 
 	mu   sync.Mutex       // guards what follows
 	node *socket.Conn     // nil until a node has taken the client
-	key  login.SessionKey // of the session there; zero until the client has logged in
+	key  login.SessionKey // the key of the remote session; zero until the client has logged in
 }
 
 // keepalive is for both connections of a relay, and the same as a session's default.
@@ -113,8 +113,8 @@ func (r *relay) try(ctx context.Context, addr string, startup []byte) (*bufio.Re
 	return from, nil
 }
 
-// refusedNow waits for the first message of a node, without consuming it. It returns an error if the node takes no
-// clients now, which another one may do. All other errors are for the client.
+// refusedNow peeks at a node's first message. It returns an error if that node accepts no clients at the moment, so
+// that another node can be tried. Any other refusal is passed on to the client.
 func refusedNow(from *bufio.Reader) error {
 	head, err := from.Peek(5)
 	if err != nil || head[0] != 'E' {
@@ -137,7 +137,7 @@ func refusedNow(from *bufio.Reader) error {
 // run passes bytes in both directions until one side closes. ahead is what the client has sent already.
 func (r *relay) run(from *bufio.Reader, ahead []byte) {
 	client, node := r.client, r.node
-	// The deadline was that of the startup. An error means that the client has gone, which the next read says.
+	// Clear the login's deadline. An error means that the client has gone, which the next read reports.
 	_ = client.SetReadDeadline(time.Time{})
 	r.client.Tune(keepalive)
 	r.node.Tune(keepalive)
@@ -152,7 +152,8 @@ func (r *relay) run(from *bufio.Reader, ahead []byte) {
 		if err == nil {
 			err = pass(node, client)
 		}
-		// The node sees the client's last message, and then the end, as if it was connected to the client.
+		// Half-close the connection, so that the node sees the client's last message and then EOF, as on a direct
+		// connection.
 		if err != nil || node.CloseWrite() != nil {
 			node.Close()
 		}
@@ -169,7 +170,7 @@ func (r *relay) run(from *bufio.Reader, ahead []byte) {
 	client.Linger()
 }
 
-// greet passes on what the node says until it waits for the first statement, and keeps the key of the session.
+// greet forwards the node's messages up to the first ReadyForQuery, and records the session's key.
 func (r *relay) greet(from *bufio.Reader) error {
 	to := bufio.NewWriter(r.client)
 	for ready := false; !ready; {

@@ -32,7 +32,7 @@ func DefineDefault(session *query.Planner, n *pg_query.Node, c state.Column) (st
 			WithHint("Give the value in each INSERT. A text needs single quotes.")
 	}
 	text := texts[0]
-	if n.GetSqlvalueFunction() != nil { // tools recognize CURRENT_TIMESTAMP as PostgreSQL prints it
+	if n.GetSqlvalueFunction() != nil { // keep CURRENT_TIMESTAMP in PostgreSQL's spelling, which tools recognize
 		text = strings.ToUpper(text[1 : len(text)-1])
 	}
 	return text, checkStored(session, n, text, func(p *query.Planner, n *pg_query.Node) (*query.Exprs, error) {
@@ -80,7 +80,8 @@ func cut(n *pg_query.Node) (texts, columns []string, err error) {
 	return sql.CutAtColumns(n)
 }
 
-// checkStored returns an error unless a text will mean to every session what an expression means to this one.
+// checkStored returns an error unless the stored text will mean the same in every session as the expression n does in
+// this one.
 func checkStored(
 	session *query.Planner, n *pg_query.Node, text string, plan func(*query.Planner, *pg_query.Node) (*query.Exprs, error),
 ) error {
@@ -99,8 +100,8 @@ func checkStored(
 		WithHint("Write a time in full and with its offset, as in '2027-01-31 12:00+00'. If there is none, simplify the expression.")
 }
 
-// Verify returns an error unless statements could have made the rules of a schema, which may come from a backup, or
-// have new types. The schema has passed its own Check.
+// Verify returns an error unless a schema's defaults and checks are ones that a statement could have created. The
+// schema may come from a backup, or may have new column types. It must already have passed its own Check.
 func Verify(session *query.Planner, stream string, schema *state.Schema) error {
 	rel := Describe(stream, 0, schema)
 	var texts []string

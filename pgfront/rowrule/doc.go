@@ -5,4 +5,6 @@
 //	describe.go   from the catalog to the relation that queries see
 //	rules.go      from the relation to plans, and their evaluation
 //	oids.go       a rule of all columns: a stored OID must be final
+//
+// To test it: go test ./pgfront/rowrule ./pgfront ./sqltests
 package rowrule

@@ -21,7 +21,7 @@ import (
 // uses them.
 type Rules struct {
 	rel      relation.Desc  // with only those columns
-	defaults []*query.Exprs // for each column; nil unless its default is computed
+	defaults []*query.Exprs // one for each column; nil unless its default is computed
 	random   []int          // the columns of IsRandomUUID
 	checks   []*query.Exprs // for each of rel.Checks
 }
@@ -62,7 +62,8 @@ func Plan(session func() *query.Planner, cache *sql.Cache, rel *relation.Desc) (
 	return r, nil
 }
 
-// within names the rule that an error is about. Its position is not one in the client's statement.
+// within adds the name of a default or check to an error. It clears the error's position, which does not refer to the
+// client's statement.
 func within(err error, rule string) error {
 	if told, ok := errors.AsType[*pgerror.Error](err); ok {
 		told = new(*told)

@@ -20,16 +20,16 @@ type definition struct {
 	context  string // which role may change it, and when: as in pg_settings
 	kind     settingKind
 	unit     string  // of a number, as in pg_settings
-	min, max float64 // of a number, in its unit
+	min, max float64 // the range of a number, in its unit
 	enum     []string
-	works    bool // it does something here, or tells something
+	works    bool // the parameter has an effect in WALLE, or reports something
 	unlisted bool // SHOW ALL and pg_settings leave it out
 	secret   bool // only roles that have pg_read_all_settings see it
-	own      bool // a name of the client's own: it has no value before it is SET
+	own      bool // a custom parameter, which has no value until it is SET
 	quota    bool // only ALTER ROLE … SET can change it
 	check    func(string) (string, error)
-	category string // where pg_settings files it
-	text     string // what it is
+	category string // its category in pg_settings
+	text     string // its description
 }
 
 // settingKind is a type in the words of pg_settings.
@@ -61,8 +61,8 @@ func keyOf(name string) string {
 // SameParameter reports whether two names mean the same parameter.
 func SameParameter(a, b string) bool { return keyOf(a) == keyOf(b) }
 
-// find looks a parameter up; names do not care for case. A name with a dot that
-// is none of WALLE's is one of the client's own.
+// find looks a parameter up, ignoring case. An unknown name with a dot is a custom parameter, unless it starts with
+// "walle.".
 func (t *Table) find(name string) (*definition, error) {
 	name = keyOf(name)
 	d := t.byName[name]
@@ -85,10 +85,10 @@ func errNoSetting(name string) error {
 	return pgerror.Newf(pgerrcode.UndefinedObject, "unrecognized configuration parameter \"%s\"", name)
 }
 
-// ownName is what PostgreSQL demands of names that clients make up.
+// ownName matches the names that PostgreSQL allows for custom parameters.
 var ownName = regexp.MustCompile(`^[a-z_\x80-\x{10ffff}][a-z0-9_$\x80-\x{10ffff}]*(\.[a-z_\x80-\x{10ffff}][a-z0-9_$\x80-\x{10ffff}]*)+$`)
 
-// errFixed is the error of a session that wants to change d and may not.
+// errFixed returns the error for a parameter that no session may change.
 func errFixed(d *definition) error {
 	message := "parameter \"%s\" cannot be changed"
 	switch d.context {
@@ -102,7 +102,7 @@ func errFixed(d *definition) error {
 	return &pgerror.Error{Code: pgerrcode.CantChangeRuntimeParam, Message: fmt.Sprintf(message, d.name)}
 }
 
-// changeable returns an error if no session can change d, atStart or later.
+// changeable returns an error if no session may change d. atStart means that the change is made at login.
 func (d *definition) changeable(atStart bool) error {
 	switch d.context {
 	case contextUser, "superuser":
@@ -250,8 +250,8 @@ func checkDateStyle(text string) (string, error) {
 	return format + ", " + order, nil
 }
 
-// only makes the check of a switch that has one position here: in the other one
-// statements would mean something else.
+// only returns the check for a boolean parameter that supports just one value, because the other would change the
+// meaning of statements.
 func only(name, position string) func(string) (string, error) {
 	return func(text string) (string, error) {
 		if on, ok := ParseBool(text); ok && OnOff(on) == position {
@@ -261,7 +261,7 @@ func only(name, position string) func(string) (string, error) {
 	}
 }
 
-// oneOf makes the check of a name when there are only a few things to name.
+// oneOf returns the check for a parameter whose value must be one of a few known names.
 func oneOf(name, kind string, known []string) func(string) (string, error) {
 	return func(text string) (string, error) {
 		if slices.Contains(known, text) {

@@ -7,4 +7,6 @@
 //
 // Start at table.go, which lists the parameters that have an effect; a new one goes into ownSettings. A value that
 // every statement reads is cached by Session.Apply.
+//
+// To test it: go test ./pgfront/settings ./pgfront ./sqltests
 package settings

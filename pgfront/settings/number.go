@@ -26,7 +26,7 @@ var (
 	timeUnits   = []unit{{"us", 1}, {"ms", 1e3}, {"s", 1e6}, {"min", 6e7}, {"h", 36e8}, {"d", 864e8}}
 )
 
-// unitsOf returns the size of a setting's own unit, and the units that can stand for it.
+// unitsOf returns the size of a setting's base unit, and the other units that its values may use.
 func unitsOf(own string) (size float64, units []unit) {
 	if own == "8kB" { // a block of PostgreSQL
 		return 8 << 10, memoryUnits
@@ -41,11 +41,11 @@ func unitsOf(own string) (size float64, units []unit) {
 	return 1, nil
 }
 
-// numberPattern tells a number from what follows.
+// numberPattern splits a value into a number and its unit.
 var numberPattern = regexp.MustCompile(`(?s)^\s*([-+]?(?:0[xX][0-9a-fA-F]+|[0-9]*\.?[0-9]*(?:[eE][-+]?[0-9]+)?))\s*(.*?)\s*$`)
 
-// ParseNumber reads a number with a unit, as PostgreSQL does, and durations of Go. Without a unit it
-// is in that of the setting, and so is the result.
+// ParseNumber parses a number with an optional unit, as PostgreSQL does. It also accepts Go's durations. own is the
+// setting's base unit, which is the default unit and the unit of the result.
 func ParseNumber(text, own string) (n float64, ok bool) {
 	parts := numberPattern.FindStringSubmatch(text)
 	n, ok = parseDigits(parts[1])
@@ -58,7 +58,7 @@ func ParseNumber(text, own string) (n float64, ok bool) {
 			continue
 		}
 		n *= u.size
-		if i > 0 { // 1.23 GB are so many whole MB
+		if i > 0 { // round to the next smaller unit: 1.23 GB becomes whole MB
 			n = math.RoundToEven(n/units[i-1].size) * units[i-1].size
 		}
 		return n / size, true

@@ -10,7 +10,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// quotaSettings belong to a role and not to a session. What enforces them reads them from the catalog.
+// quotaSettings returns the settings that belong to a role rather than a session. The code that enforces them reads
+// them from the catalog.
 func quotaSettings() []*definition {
 	quota := func(name, unit, text string) *definition {
 		return &definition{name: name, value: "-1", context: "superuser", kind: settingInteger, unit: unit, min: -1, max: math.MaxInt32,
@@ -40,7 +41,8 @@ func errQuota(d *definition) error {
 		Hint: fmt.Sprintf("A superuser can set it for a role: ALTER ROLE name SET %s = value.", d.name)}
 }
 
-// MayResetDefault returns an error if only a superuser may remove a parameter from a role, and the session is none.
+// MayResetDefault returns an error if only a superuser may remove a parameter from a role, and the session is not a
+// superuser.
 func (s *Session) MayResetDefault(name string) error {
 	d, err := s.table.find(name)
 	if err != nil {

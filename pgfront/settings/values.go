@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Values are what a session has SET. They are never changed in place, so that a
-// transaction or savepoint keeps what to go back to by keeping them.
+// Values are the parameters that a session has set. They are never changed in place, so a transaction or savepoint
+// can save them by keeping a copy of this struct.
 type Values struct {
 	session map[string]string // by name in lower case
 	local   map[string]string // of SET LOCAL: until the transaction ends
@@ -39,7 +39,7 @@ func (v Values) reset(d *definition, local bool) Values {
 	return v
 }
 
-// keeping returns v with the values that some parameters have in another one.
+// keeping returns v, with the values of the named parameters copied from old.
 func (v Values) keeping(old Values, names ...string) Values {
 	for _, name := range names {
 		if value, ok := old.session[name]; ok {

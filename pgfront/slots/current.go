@@ -14,12 +14,13 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// lag is where a slot is, and where it will have caught up.
+// lag is a slot's confirmed position, and the end of its stream.
 type lag struct{ confirmed, end logical.LSN }
 
-// Current is the end that pg_current_wal_lsn() stands for, given the sessions of all nodes. The streams have no common
-// end, but programs compare this position with those of slots. So it is the greatest end that some slot has yet to reach,
-// and no slot that is behind seems to have caught up. If none is behind, it is one that all have reached.
+// Current returns the position for pg_current_wal_lsn(), given the sessions of all nodes. Streams have no common end,
+// but programs compare this position with slot positions to measure lag. So Current returns the greatest end that
+// some slot has yet to reach, and no lagging slot appears to have caught up. If no slot lags, it returns an end that
+// all have reached.
 func (m *Manager) Current(ctx context.Context, now *state.Snapshot, sessions []activity.Session) (logical.LSN, error) {
 	lags, err := m.lags(ctx, now, sessions)
 	if err != nil || len(lags) == 0 {
@@ -68,7 +69,8 @@ func (m *Manager) lags(ctx context.Context, now *state.Snapshot, sessions []acti
 func (m *Manager) lagOf(ctx context.Context, now *state.Snapshot, d state.Desc) lag {
 	slot := m.describe(ctx, d)
 	l := lag{logical.LSN(slot.Confirmed), m.end(ctx, now, d.Consumer.Stream)}
-	// A lost slot never moves, and that of a sync worker is gone in a moment. Neither is to distort the lag of the others.
+	// A lost slot never moves, and a sync worker's slot is about to disappear. Neither should distort the lag of the
+	// others.
 	noEnd := l.end == logical.Unreachable
 	if slot.Lost && (noEnd || l.end <= l.confirmed) || noEnd && logical.IsSyncSlot(d.Name) {
 		l.end = l.confirmed + 1

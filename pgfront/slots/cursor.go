@@ -15,7 +15,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// cursor is a slot in use. Its fields do not change after seek.
+// cursor is a replication slot that a session is using, with its position. Its fields do not change after seek.
 type cursor struct {
 	manager   *Manager
 	who       Identity
@@ -24,12 +24,12 @@ type cursor struct {
 	reader    *consumer.Reader // nil for a temporary slot
 	temporary *temporarySlot
 	created   time.Time
-	hasMoved  bool   // it had confirmed entries, or had just been restarted, when it was claimed
-	startID   uint64 // of its consumer, as it was claimed or bound
+	hasMoved  bool   // when claimed, the slot had confirmed entries or had just been restarted
+	startID   uint64 // the StartID of its consumer, when it was claimed or bound
 
 	stream state.Desc
-	after  replication.EntryID // the last entry that is not to be sent
-	commit replication.EntryID // of the stream, when it was opened
+	after  replication.EntryID // sending begins after this entry
+	commit replication.EntryID // the stream's last committed entry when the cursor was opened
 }
 
 // open claims a slot. The caller must close it.
@@ -67,8 +67,8 @@ func (c *cursor) close(ctx context.Context) {
 	}
 }
 
-// markUsed acknowledges the position of an unused slot, so that a subscriber may come back with a later one even if
-// none of its feedback was stored.
+// markUsed acknowledges the position of an unused slot, which marks the slot as used. A subscriber may then return
+// with a later position even if none of its feedback was stored.
 func (c *cursor) markUsed(ctx context.Context) error {
 	if c.reader == nil || c.reader.Acked() || logical.IsSyncSlot(c.slot.Name) {
 		return nil
@@ -81,7 +81,7 @@ func published(d state.Desc) logical.Stream {
 	return logical.Stream{Name: d.Name, History: logical.History{Stream: d.ID, Recovered: d.Config.Recovered}}
 }
 
-// streamError says an error of reading the stream as subscribers expect it.
+// streamError converts an error from reading the stream into the one that subscribers expect.
 func (c *cursor) streamError(err error) error {
 	if lost, ok := errors.AsType[*engine.Error](err); ok && errors.Is(err, engine.ErrAbandoned) && c.reader != nil {
 		// PostgreSQL fills a new table through a second slot, whose name the user does not know.
@@ -96,7 +96,7 @@ func (c *cursor) streamError(err error) error {
 	return c.stream.Ref().Named(err)
 }
 
-// check returns the stream as a catalog has it, or an error if it must not be sent any more.
+// check returns the stream's description in the catalog now, or an error if the stream must not be sent any more.
 func (c *cursor) check(now *state.Snapshot) (state.Desc, error) {
 	d, exists := now.StreamByID(c.stream.ID)
 	actor, err := c.who.replicator(now)
@@ -117,12 +117,12 @@ func (c *cursor) check(now *state.Snapshot) (state.Desc, error) {
 	return d, c.slot.Fits(published(d))
 }
 
-// Confirm is logical.Source's.
+// Confirm implements logical.Source.
 func (c *cursor) Confirm(ctx context.Context, entry replication.EntryID) error {
 	return c.advance(ctx, entry, false)
 }
 
-// advance moves the slot forward to an entry. skip says that its subscriber has not got the entries on the way.
+// advance moves the slot forward to an entry. skip means that the subscriber has not received the entries in between.
 func (c *cursor) advance(ctx context.Context, entry replication.EntryID, skip bool) error {
 	if _, err := c.check(c.manager.Cluster.Catalog.Snapshot()); err != nil {
 		return err
@@ -134,7 +134,7 @@ func (c *cursor) advance(ctx context.Context, entry replication.EntryID, skip bo
 	err := cmp.Or(c.reader.Check(), c.reader.Log().Ref().Named(c.reader.Err()))
 	switch {
 	case err != nil:
-	case c.reader.Log().Name != c.slot.Name: // it would be in use, and show as inactive
+	case c.reader.Log().Name != c.slot.Name: // a renamed slot would be in use, but listed as inactive
 		return errNoSlot(c.slot.Name).WithDetail("It has been renamed.").
 			WithHint("Run ALTER SUBSCRIPTION … SET (slot_name = %s).", quote.Name(c.reader.Log().Name))
 	case entry > c.reader.Position():
@@ -142,11 +142,12 @@ func (c *cursor) advance(ctx context.Context, entry replication.EntryID, skip bo
 		if skip {
 			ack = c.reader.Skip
 		}
-		// If the next entry is trimmed, it may have been sent before. Otherwise the scan fails.
+		// Ignore a trimmed next entry. Either it was already sent, or the scan fails on it.
 		if err = ack(ctx, entry); engine.KindOf(err) == engine.KindTrimmed {
 			err = nil
 		}
-	case c.reader.Valid() == 0 && c.reader.Renew(ctx) != nil: // a node that is cut off would be silent for ever
+	case c.reader.Valid() == 0 && c.reader.Renew(ctx) != nil:
+		// Otherwise a node that is cut off would stay silent for ever.
 		err = c.reader.Log().Ref().Named(&engine.Error{Op: "renew", Kind: engine.KindNoQuorum})
 	}
 	return cmp.Or(describe(c.slot.Name, err), c.manager.Session.MayServe())

@@ -43,7 +43,7 @@ func isLost(err error) bool {
 	return engine.KindOf(err) == engine.KindTrimmed || errors.Is(err, consumer.ErrOrphaned)
 }
 
-// describe says an error about a slot's consumer as subscribers expect it.
+// describe converts an error about a slot's consumer into the one that subscribers expect.
 func describe(slot string, err error) error {
 	failed, ok := errors.AsType[*engine.Error](err)
 	switch {

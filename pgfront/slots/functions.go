@@ -44,7 +44,7 @@ func errVague(l logical.LSN) *pgerror.Error {
 		WithDetail("Each stream has positions of its own, and pg_current_wal_lsn() may return one of any stream.")
 }
 
-// maxChanges is after how many bytes Changes leaves the rest for its next call.
+// maxChanges is the number of bytes after which Changes leaves the remaining entries for the next call.
 const maxChanges = 16 << 20
 
 // Changes is pg_logical_slot_get_changes and its relatives.

@@ -8,15 +8,15 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A group may be larger than what a session can keep in memory, so its borders are found by a second scan.
+// A group may be too large for a session to keep in memory, so a second scan finds where groups begin and end.
 
-// borders returns the request for such a scan.
+// borders returns the request for a scan that looks for the boundaries of groups, and reads no data.
 func (c *cursor) borders(from replication.EntryID) engine.ReadRequest {
 	return engine.ReadRequest{Stream: c.stream.ID, Config: c.stream.Config, From: from, NoData: true, Few: 256}
 }
 
-// lastOfGroup returns the end of the group that goes on after a committed entry. A group is committed as a whole, so
-// this waits at most until this node has heard of that.
+// lastOfGroup returns the last entry of the group that continues after a committed entry. A group commits as a whole,
+// so lastOfGroup waits at most until this node has heard of the commit.
 func (c *cursor) lastOfGroup(ctx context.Context, after replication.EntryID) (replication.EntryID, error) {
 	req := c.borders(after + 1)
 	req.Follow = true
@@ -33,7 +33,7 @@ func (c *cursor) lastOfGroup(ctx context.Context, after replication.EntryID) (re
 	return 0, c.streamError(scan.Err())
 }
 
-// WholeGroups is logical.Source's. The slot's own position counts as the end of a group.
+// WholeGroups implements logical.Source. The slot's own position counts as the end of a group.
 func (c *cursor) WholeGroups(ctx context.Context, entry replication.EntryID) (replication.EntryID, error) {
 	position := c.after
 	if c.reader != nil {
@@ -44,7 +44,7 @@ func (c *cursor) WholeGroups(ctx context.Context, entry replication.EntryID) (re
 	}
 	first, err := c.manager.Cluster.Engine.Limits.FirstOfGroup(ctx, c.borders(position+1), entry+1)
 	switch failed, ok := errors.AsType[*engine.Error](err); {
-	case ok && failed.Kind == engine.KindTrimmed: // the slot is lost unless it goes on to entry
+	case ok && failed.Kind == engine.KindTrimmed: // the slot would be lost unless it advances to entry
 		return entry, c.confirmTrim(ctx, failed.First)
 	case err != nil:
 		return 0, c.streamError(err)

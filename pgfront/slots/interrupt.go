@@ -8,15 +8,16 @@ import (
 	"github.com/walle-log/walle/pgfront/logical"
 )
 
-// An apply worker that comes back without its position interrupts syncs: logical/handover.go says why. The two
-// workers may use different nodes, so the interruption is a change of the catalog. The sync's slot is restarted where
-// it is, which gives it another StartID, or dropped if it has no stream yet. A sync may end only if no other session
-// has changed its slot since its worker connected.
+// An apply worker that reconnects without its position must interrupt table syncs: logical/handover.go says why. The
+// two workers may be on different nodes, so the interruption goes through the catalog. The sync's slot is restarted
+// at its current position, which changes its StartID, or is dropped if it has no stream yet. A sync may complete only
+// if no other session has changed its slot since its worker connected.
 
 // Connected records that a subscriber has connected. The node's catalog should be fresh.
 func (m *Manager) Connected() { m.atConnect = m.Cluster.Catalog.Snapshot() }
 
-// interruptSyncs interrupts the syncs that may be a subscription's own, if it has to.
+// interruptSyncs interrupts the table syncs that may belong to the cursor's subscription, if its apply worker has
+// lost its position.
 func (c *cursor) interruptSyncs(ctx context.Context, asked logical.LSN) error {
 	m := c.manager
 	if !m.Session.IsSubscription() || logical.IsSyncSlot(c.slot.Name) || !c.slot.InterruptsSyncs(asked, c.after) {
@@ -38,8 +39,8 @@ func (c *cursor) interruptSyncs(ctx context.Context, asked logical.LSN) error {
 	return nil
 }
 
-// mayBeOwnSync reports whether a consumer is a slot that could fill a table from the cursor's stream. Any role that
-// reads the stream through a slot may move or drop such a one: see mayUse.
+// mayBeOwnSync reports whether a consumer is a sync slot that could be filling a table from the cursor's stream. No
+// check of rights is needed: any role that reads the stream through a slot may move or drop such a slot (see mayUse).
 func (c *cursor) mayBeOwnSync(d state.Desc) bool {
 	slot := d.Consumer
 	history := logical.History{Stream: slot.Stream, Recovered: slot.Start.Recovered}
@@ -66,14 +67,15 @@ func (c *cursor) isSync() bool {
 	return c.reader != nil && logical.IsSyncSlot(c.slot.Name) && c.manager.Session.IsSubscription()
 }
 
-// isInterrupted reports whether the cursor is a sync whose slot has another start in an earlier or later catalog.
+// isInterrupted reports whether the cursor is a table sync, and its slot is missing or has a different StartID in the
+// catalog other.
 func (c *cursor) isInterrupted(other *state.Snapshot) bool {
 	d, exists := other.Consumer(c.slot.Name)
 	return c.isSync() && (!exists || d.Consumer.StartID != c.startID)
 }
 
-// finishSync returns the result of START_REPLICATION, given its result so far. After nil, a sync worker hands its
-// table over.
+// finishSync returns the final result of START_REPLICATION, given the result so far. If it returns nil, a sync worker
+// hands its table over.
 func (c *cursor) finishSync(ctx context.Context, result error) error {
 	if result == nil && c.isSync() {
 		if _, _, err := c.manager.fresh(ctx); err != nil {

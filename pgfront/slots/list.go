@@ -33,7 +33,8 @@ func (m *Manager) List(ctx context.Context, now *state.Snapshot, sessions []acti
 	return append(list, temporarySlots(actor, sessions)...), err
 }
 
-// consumerSlots returns the consumers that are slots. One of CREATE CONSUMER is among them while a subscriber uses it.
+// consumerSlots returns the consumers that are replication slots. A consumer made with CREATE CONSUMER counts while a
+// subscriber uses it.
 func consumerSlots(now *state.Snapshot, users map[string]activity.Session) (list []state.Desc) {
 	for d := range now.Consumers() {
 		if d.Consumer.Plugin != "" || users[d.Name].Sender != nil {
@@ -43,7 +44,7 @@ func consumerSlots(now *state.Snapshot, users map[string]activity.Session) (list
 	return list
 }
 
-// streamers returns the sessions that stream through slots that are consumers, by the names of these.
+// streamers returns the sessions that are streaming through permanent slots, by slot name.
 func streamers(sessions []activity.Session) map[string]activity.Session {
 	bySlot := make(map[string]activity.Session)
 	for _, s := range sessions {

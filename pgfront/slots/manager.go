@@ -1,12 +1,15 @@
 // Package slots keeps replication slots as consumers, and reads streams through them. Package logical has the protocol.
 //
-// CREATE_REPLICATION_SLOT names no stream, so a new slot has none, and is before all entries. Its first use binds it to
-// a stream for good. Only the slot of CREATE SUBSCRIPTION, which has asked for its publication before, is bound at once.
+// CREATE_REPLICATION_SLOT names no stream, so a new slot has none, and is before all entries. Its first use binds it
+// to a stream for good. The exception is the slot of CREATE SUBSCRIPTION. It is bound at once, because the subscriber
+// has already asked for its publication.
 //
-// To use a slot is to claim the consumer, and a subscriber's feedback is an acknowledgement. So a slot has no home: any
-// node can serve it. Only a temporary slot lives in its session, and is no consumer.
+// Using a slot claims its consumer, and the subscriber's feedback acknowledges entries. So any node can serve any
+// slot. A temporary slot is different: it lives in its session, and is not a consumer.
 //
 // Start at Manager.Stream.
+//
+// To test it: go test ./pgfront/slots ./pgfront ./sqltests
 package slots
 
 import (
@@ -55,10 +58,11 @@ type Session interface {
 	MayServe() error
 }
 
-// Identity finds a role among the roles of some moment. Any goroutine may call it.
+// Identity returns the session's role as an actor in a given state of the rights. Any goroutine may call it.
 type Identity func(*rights.State) (*rights.Actor, error)
 
-// Manager is the slots as one session uses them. Only the session's goroutine may call it, except for Activity.
+// Manager gives one session access to replication slots. Only the session's goroutine may call its methods, except
+// for Activity.
 type Manager struct {
 	Cluster *cluster.View
 	Session Session
@@ -72,7 +76,8 @@ type Manager struct {
 	sending   *sending // nil unless Stream runs
 }
 
-// temporarySlot ends with its session. It holds no entries back: nothing would free them after a crash of the node.
+// temporarySlot is a slot that ends with its session. It does not keep entries from being trimmed, because nothing
+// would release them if the node crashed.
 type temporarySlot struct {
 	logical.Slot
 	plugin  string
@@ -106,7 +111,7 @@ func (m *Manager) fresh(ctx context.Context) (*state.Snapshot, *rights.Actor, er
 	return now, actor, err
 }
 
-// within calls what needs a majority of the replicas of d, and does not wait longer than quorumTimeout.
+// within runs call, which needs a majority of d's replicas, and gives up after quorumTimeout.
 func within(ctx context.Context, d state.Desc, call func(context.Context) error) error {
 	bounded, cancel := context.WithTimeout(ctx, quorumTimeout)
 	defer cancel()
@@ -117,8 +122,8 @@ func within(ctx context.Context, d state.Desc, call func(context.Context) error)
 	return err
 }
 
-// Create creates a slot before all entries. If a publication was checked before, the slot holds its entries from now on:
-// a subscription may be enabled much later.
+// Create creates a slot that is positioned before all entries. If the session has just checked a publication, the
+// slot holds that stream's entries from now on, because the subscription may be enabled much later.
 func (m *Manager) Create(ctx context.Context, c logical.CreateSlot) error {
 	checked := m.checked
 	m.checked = 0
@@ -236,7 +241,8 @@ func (m *Manager) claim(ctx context.Context, d state.Desc, wait bool) (reader *c
 			reader, err = m.consumers().Claim(ctx, d.Name, req)
 			return err
 		})
-		if err == nil && reader.Log().ID != d.ID { // the rights were checked for another one
+		// The name now means another consumer than the one whose rights were checked.
+		if err == nil && reader.Log().ID != d.ID {
 			release(ctx, reader)
 			return nil, errNoSlot(d.Name)
 		}

@@ -41,8 +41,8 @@ func (m *Manager) publication(ctx context.Context, name string) (state.Desc, err
 }
 
 // refillWarning returns a warning if a subscription that looks up a stream may be about to fill its table a second
-// time, or nil. It gives its name, which is usually that of its slot too. But another subscription may have the same
-// name, and the table may have been emptied, so this cannot be an error.
+// time, and otherwise nil. A subscription connects under its own name, which is usually also its slot's name. This
+// cannot be an error, because another subscription may have the same name, or the table may have been emptied.
 func (m *Manager) refillWarning(ctx context.Context, stream state.Desc) *pgerror.Error {
 	if !m.Session.IsSubscription() {
 		return nil

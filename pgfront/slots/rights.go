@@ -36,8 +36,8 @@ func mayRead(actor *rights.Actor, stream state.Desc) error {
 	return nil
 }
 
-// mayBind returns an error unless the owner of a slot may read a stream. Otherwise another role could make it useless
-// to its owner.
+// mayBind returns an error unless the slot's owner may read the stream. Otherwise another role could bind the slot to
+// a stream that makes it useless to its owner.
 func mayBind(now *state.Snapshot, slot, stream state.Desc) error {
 	if owner, ok := now.Rights().Actor(slot.Access.Owner); ok && mayRead(owner, stream) == nil {
 		return nil
@@ -53,8 +53,8 @@ func sees(actor *rights.Actor, now *state.Snapshot, slot state.Desc) bool {
 	return actor.Owns(&slot.Access) || !bound || seesStream(actor, stream)
 }
 
-// mayUse returns an error unless a role with REPLICATION may move or drop a slot. As in PostgreSQL, that need not be its
-// own. A consumer of CREATE CONSUMER serves as a slot only for its owner.
+// mayUse returns an error unless a role with REPLICATION may move or drop a slot. As in PostgreSQL, the role need not
+// own the slot. But a consumer made with CREATE CONSUMER can serve as a slot only for its owner.
 func mayUse(actor *rights.Actor, now *state.Snapshot, slot state.Desc) error {
 	switch stream, bound := now.StreamByID(slot.Consumer.Stream); {
 	case actor.Owns(&slot.Access):
@@ -67,7 +67,8 @@ func mayUse(actor *rights.Actor, now *state.Snapshot, slot state.Desc) error {
 	return nil
 }
 
-// hideTrim replaces the error about a lost slot, which tells where its stream begins, if the role cannot see that stream.
+// hideTrim replaces the error for a lost slot if the role cannot see the slot's stream, because that error reveals
+// where the stream begins.
 func (who Identity) hideTrim(now *state.Snapshot, slot state.Desc, err error) error {
 	if engine.KindOf(err) != engine.KindTrimmed {
 		return err

@@ -14,8 +14,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// seek finds the stream, and the entry to go on with for a subscriber that asks for a position. Without a publication,
-// the stream is that of the slot, or else the one with the slot's name.
+// seek finds the stream, and the entry at which to resume for a subscriber that asks for a position. If no
+// publication is given, it uses the slot's stream, or else the stream with the slot's name.
 func (c *cursor) seek(ctx context.Context, publication string, asked logical.LSN) (err error) {
 	own, bound := c.manager.Cluster.Catalog.Snapshot().StreamByID(c.slot.History.Stream)
 	switch {
@@ -27,7 +27,7 @@ func (c *cursor) seek(ctx context.Context, publication string, asked logical.LSN
 	if c.stream, err = c.manager.publication(ctx, cmp.Or(publication, c.slot.Name)); err != nil {
 		return err
 	}
-	// Retention does not wait for a slot before it is bound, so it may take the first entry meanwhile.
+	// Retry a few times. An unbound slot does not hold back the retention, which may trim the first entry meanwhile.
 	for range 3 {
 		if err = c.place(ctx, asked); engine.KindOf(err) != engine.KindTrimmed {
 			break
@@ -39,8 +39,8 @@ func (c *cursor) seek(ctx context.Context, publication string, asked logical.LSN
 	return nil
 }
 
-// place chooses the entry to go on with. It binds a new slot there. A slot that is beyond it stays where it is:
-// if it moved back, a trim that is already under way could make it lost.
+// place chooses the entry at which to resume, and binds a new slot there. A slot that is already further stays where
+// it is. If it moved back, a trim that is under way could make it lost.
 func (c *cursor) place(ctx context.Context, asked logical.LSN) error {
 	stream, err := c.readBounds(ctx)
 	if err != nil {
@@ -88,10 +88,11 @@ func (c *cursor) readBounds(ctx context.Context) (logical.Stream, error) {
 	return stream, nil
 }
 
-// checkUnbound returns an error if entries were appended and trimmed between the creation of a slot and its first use.
-// It binds such a slot before the last of them, so that it is lost like any other, and RESTART lets it go on.
+// checkUnbound returns an error if entries were appended and trimmed between a slot's creation and its first use. It
+// then binds the slot just before the last trimmed entry. That makes it an ordinary lost slot, which RESTART can
+// revive.
 func (c *cursor) checkUnbound(ctx context.Context, stream logical.Stream) error {
-	if stream.First == 1 || logical.IsSyncSlot(c.slot.Name) { // checkSync knows where that one has to begin
+	if stream.First == 1 || logical.IsSyncSlot(c.slot.Name) { // checkSync checks where a sync slot has to begin
 		return nil
 	}
 	trimmed, err := c.manager.Cluster.Engine.Beginning(ctx, c.stream.ID, c.stream.Config)
@@ -101,7 +102,7 @@ func (c *cursor) checkUnbound(ctx context.Context, stream logical.Stream) error 
 	if trimmed.AppendedAt < c.created.UnixMicro() {
 		return nil
 	}
-	if err := c.confirmTrim(ctx, trimmed.ID+1); err != nil { // it may be later than that of readBounds
+	if err := c.confirmTrim(ctx, trimmed.ID+1); err != nil { // this trim may be newer than the bounds from readBounds
 		return err
 	}
 	return cmp.Or(c.start(ctx, trimmed.ID-1), logical.ErrTrimmed(c.slot.Name, trimmed.ID+1))
@@ -134,7 +135,7 @@ func (c *cursor) start(ctx context.Context, after replication.EntryID) error {
 }
 
 // warnOfNoPosition warns a subscription that asks for no position, if a statement has moved its slot. Such a
-// subscription follows the slot, and nothing shows whether its table ends there.
+// subscription resumes wherever the slot is, which may not be where its table ends.
 func (c *cursor) warnOfNoPosition(asked logical.LSN) {
 	if asked != 0 || !c.hasMoved || !c.reader.Moved() || !c.manager.Session.IsSubscription() {
 		return

@@ -18,9 +18,9 @@ type source struct {
 	*cursor
 	scan    engine.Scanner
 	page    []replication.Entry
-	end     replication.EntryID // of the last group of page
-	checked *state.Snapshot     // the last one in which the stream could be sent
-	schema  *state.Schema       // of table
+	end     replication.EntryID // the last entry of the last group in page
+	checked *state.Snapshot     // the latest catalog in which the stream passed cursor.check
+	schema  *state.Schema       // the schema that table was made from
 	table   *logical.Table
 }
 
@@ -36,7 +36,7 @@ func (c *cursor) read(ctx context.Context, last replication.EntryID) (*source, e
 	return &source{cursor: c, scan: scan}, nil
 }
 
-// Next is logical.Source's.
+// Next implements logical.Source.
 func (s *source) Next(ctx context.Context) (logical.Page, error) {
 	clear(s.page)
 	if err := s.manager.Session.Reserve(ctx, 0); err != nil {
@@ -56,7 +56,8 @@ func (s *source) Next(ctx context.Context) (logical.Page, error) {
 		return logical.Page{}, err
 	}
 	err := s.adopt(s.manager.Cluster.Catalog.Snapshot())
-	// This node may get an entry before the ALTER that came first. The subscriber would lack an added value for ever.
+	// This node may receive an entry before it hears of the preceding ALTER. Refresh the catalog then, or the
+	// subscriber would never get the new column's value.
 	if err == nil && slices.ContainsFunc(s.page, s.hasLaterColumns) {
 		var now *state.Snapshot
 		if now, _, err = s.manager.fresh(ctx); err == nil {

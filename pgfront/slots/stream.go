@@ -22,7 +22,7 @@ type Client interface {
 type sending struct {
 	slot   string
 	sender *logical.Sender
-	tail   logical.LSN // of the stream, when it began
+	tail   logical.LSN // the end of the stream when streaming began
 }
 
 // Stream runs START_REPLICATION. It returns nil when the client has sent CopyDone. timeout is as in logical.Sender.
@@ -75,9 +75,9 @@ func (m *Manager) Stream(ctx context.Context, cmd logical.Start, client Client, 
 // openOrReplace opens a slot, and creates it again if it is one that fills a new table.
 //
 // PostgreSQL drops such a slot before it commits that the table is filled. If it crashes in between, or the answer to
-// the drop is lost, it asks for the slot for ever. A new slot does no harm: the subscriber has kept its position, and
-// it comes here only while the subscription's own slot is streaming, so the stream is still the same. The worker that
-// finds no slot counts as interrupted, and the next one goes on.
+// the drop is lost, it keeps asking for the missing slot. A new slot does no harm: the subscriber has kept its
+// position, and it comes here only while the subscription's own slot is streaming, so the stream is still the same.
+// The worker that finds no slot counts as interrupted, and the next one goes on.
 func (m *Manager) openOrReplace(ctx context.Context, name string) (*cursor, error) {
 	c, err := m.open(ctx, name)
 	if !logical.IsSyncSlot(name) || !pgerror.HasCode(err, pgerrcode.UndefinedObject) {

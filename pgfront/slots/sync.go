@@ -23,7 +23,7 @@ func (c *cursor) checkSync(ctx context.Context, asked logical.LSN) error {
 	return logical.Sync{Table: c.stream.Name, First: c.after + 1, Slots: slots, Replies: c.manager.replies}.Check(ctx)
 }
 
-// replies is logical.Sync's.
+// replies supplies logical.Sync.Replies.
 func (m *Manager) replies(ctx context.Context) map[string]time.Time {
 	last := make(map[string]time.Time)
 	for slot, s := range streamers(m.Session.OfSameUser(ctx)) {

@@ -31,15 +31,18 @@ func (c *Conn) Tune(k Keepalive) {
 	c.keepalive = k
 	c.maxSilence.Store(int64(k.maxSilence()))
 	if tcp, ok := c.Conn.(*net.TCPConn); ok {
-		// A connection that refuses is broken, which the next read will say.
+		// An error means that the connection is broken, which the next read reports.
 		_ = tcp.SetKeepAliveConfig(k.Probes)
 		tuneRetries(tcp, k)
 	}
 }
 
-// Dead reports whether the other end has owed an answer for longer than the keepalives allow. Any goroutine may call it.
-// The system sends keepalives on idle connections only. While it has data to retransmit, or data for which the other end
-// has no room, it tries for a quarter of an hour or more, during which a dead client would keep its claim.
+// Dead reports whether the peer has left data unacknowledged for longer than the keepalive settings allow. Any
+// goroutine may call it.
+//
+// TCP keepalives alone are not enough, because the kernel sends them only on idle connections. While it has data to
+// retransmit, or the peer's window is full, it keeps trying for a quarter of an hour or more. A dead client would
+// keep its claim for all that time.
 func (c *Conn) Dead() (silent time.Duration, dead bool) {
 	tcp, ok := c.Conn.(*net.TCPConn)
 	limit := time.Duration(c.maxSilence.Load())

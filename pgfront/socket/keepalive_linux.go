@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// unacknowledged returns for how long the other end has said nothing although it owes an answer, to data or to window
-// probes; otherwise 0. A client that is there but does not read answers each probe.
+// unacknowledged returns how long the peer has been silent while it owes an answer to data or to window probes. It
+// returns 0 if the peer owes none. A live client that merely does not read still answers each probe.
 func unacknowledged(tcp *net.TCPConn) time.Duration {
 	info := tcpInfo(tcp)
 	if info == nil || !owesAnswer(info) {
@@ -17,7 +17,8 @@ func unacknowledged(tcp *net.TCPConn) time.Duration {
 	return time.Duration(info.Last_ack_recv) * time.Millisecond
 }
 
-// owesAnswer does not go by Unacked. A client that is short of memory drops segments and closes its window. Linux then
+// owesAnswer reports whether the peer has missed a retransmission or several window probes. It ignores Unacked, which
+// can stay high for a live client. A client that is short of memory drops segments and closes its window. Linux then
 // resends those segments as window probes, up to two minutes apart, and does not count them in Retransmits.
 func owesAnswer(info *unix.TCPInfo) bool {
 	return info.Retransmits > 0 || info.Probes >= lostWindowProbes

@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// CapUnsent limits the bytes that wait in the kernel for the other end to read, which are otherwise megabytes. Bytes
-// in flight do not count, so a long link stays full. It does not change a cap that is set. Any goroutine may call it.
+// CapUnsent limits how many unsent bytes the kernel buffers for the connection, which can otherwise be megabytes.
+// Bytes in flight do not count, so a high-latency link stays fully used. If a cap is already set, CapUnsent does
+// nothing. Any goroutine may call it.
 func (c *Conn) CapUnsent(bytes int) {
 	if s := c.sender; s.raw != nil && !s.capped.Load() && !s.capped.Swap(true) {
 		_ = s.raw.Control(func(fd uintptr) { capUnsent(fd, bytes) }) // fails only if the connection is closed
@@ -21,9 +22,9 @@ func (c *Conn) Uncap() {
 	}
 }
 
-// KernelBytes returns how much the kernel holds for the connection, in both directions. To save system calls, it
-// returns 0 if the queues were nearly empty at the last call and little was written since, unless the caller has
-// stopped reading. Any goroutine may call it.
+// KernelBytes returns how many bytes the kernel buffers for the connection, in both directions. To save system calls,
+// it returns 0 without asking if the queues were nearly empty last time and little was written since. stoppedReading
+// disables that shortcut, because input may have piled up. Any goroutine may call it.
 func (c *Conn) KernelBytes(stoppedReading bool) (bytes int64) {
 	const little = 4 << 10
 	s := c.sender
@@ -54,8 +55,9 @@ func (c *Conn) Reset() {
 	c.Close()
 }
 
-// NoteAnswer gives a stalled write one more timeout. The kernel shows a reader's progress only in steps of up to
-// megabytes, so a slow one looks stuck, but its answers show that it is not. Any goroutine may call it.
+// NoteAnswer records that the peer has sent a message, which extends a stalled write's timeout once. The kernel
+// reports a reader's progress only in steps of up to megabytes, so a slow reader would otherwise look stuck. Any
+// goroutine may call it.
 func (c *Conn) NoteAnswer() { c.sender.heard.Store(true) }
 
 // hasAnswered reports whether NoteAnswer was called since the last call.

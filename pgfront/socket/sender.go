@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// sender writes to a TCP connection, and knows when a write has to wait for the other end. The duration of a write does
-// not tell that: a large one takes long although the client reads.
+// sender writes to a TCP connection, and detects when a write has to wait for the peer. A write's duration would not
+// show that, because a large write takes long even if the client reads.
 type sender struct {
 	net.Conn
 	raw     syscall.RawConn       // nil if writes must go through Conn, where stalls are not noticed
@@ -20,7 +20,7 @@ type sender struct {
 	reason  atomic.Pointer[error] // see GiveUp
 	heard   atomic.Bool           // see NoteAnswer
 	capped  atomic.Bool           // see CapUnsent
-	queued  atomic.Int64          // what KernelBytes has last found, and what was written since
+	queued  atomic.Int64          // the last result of KernelBytes, plus the bytes written since
 
 	mu      sync.Mutex // held during a write; guards what follows
 	onStall func()

@@ -12,9 +12,9 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// WriteWithin writes as long as the client reads something or answers within timeout; 0 is no limit. After a timeout or
-// GiveUp it returns a *pgerror.Error and the bytes that can still be written. With TLS there are none: it cannot resume
-// a write.
+// WriteWithin writes messages, and fails if the client neither reads nor answers for the duration timeout. 0 means no
+// limit. After a timeout or GiveUp it returns a *pgerror.Error, and the remaining bytes, which can still be written.
+// With TLS it returns no bytes, because TLS cannot resume a write.
 func WriteWithin(conn net.Conn, messages []byte, timeout time.Duration) (rest []byte, err error) {
 	if c, ok := conn.(*Conn); ok && c.tls != nil {
 		c.below.timeout.Store(int64(timeout))
@@ -49,7 +49,7 @@ func WriteWithin(conn net.Conn, messages []byte, timeout time.Duration) (rest []
 	return nil, errors.Join(err, conn.SetWriteDeadline(time.Time{}))
 }
 
-// errSlow ends the session of a client that does not read what it follows.
+// errSlow returns the error that ends the session of a client that follows a stream but does not read.
 func errSlow(timeout time.Duration) error {
 	const message = "terminating connection because the client has not read the stream that it follows for %v"
 	return &pgerror.Error{Code: pgerrcode.ConfigurationLimitExceeded, Message: fmt.Sprintf(message, timeout),

@@ -15,7 +15,8 @@ var lastBackupDesc = relation.SystemDesc("last_backup", firstOID+85,
 	column("as_of", datum.TimestamptzOID), bigint("max_age_ms"), column("overdue", datum.BoolOID),
 	column("directories", datum.TextArrayOID))
 
-// listLastBackup shows what this node knows, and asks no other. The row matters most when the majority is lost.
+// listLastBackup shows the last backup as far as this node knows, without asking other nodes. The row matters most
+// when the majority is lost.
 func (w *schema) listLastBackup(context.Context) ([][]query.Value, error) {
 	actor, err := w.session.Actor()
 	if err != nil {

@@ -15,13 +15,14 @@ import (
 const (
 	// boundsTimeout is how long a list waits for members that do not answer.
 	boundsTimeout = 5 * time.Second
-	// timeoutPerStream is added to it for each row of walle.streams.
+	// timeoutPerStream is added to boundsTimeout for each row of walle.streams.
 	timeoutPerStream = 100 * time.Microsecond
 )
 
-// boundsOf returns where the listed streams begin and end, as a read by the session would find them. One stream without
-// a majority must not hide the others. So its bounds are what this node knows, or nil if that is nothing or the session
-// is linearizable. Only a linearizable query for that one stream waits and fails as a read does.
+// boundsOf returns where the listed streams begin and end, at the session's read consistency. One stream without a
+// majority must not fail the whole list. For such a stream, boundsOf returns what this node knows, or nil if it knows
+// nothing or the session is linearizable. The exception is a linearizable query for just that stream, which waits and
+// fails as a read would.
 func (w *schema) boundsOf(ctx context.Context, l listing) ([]*engine.Bounds, error) {
 	level := w.session.Consistency()
 	linearizable := level == engine.Linearizable

@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// streamTable is a system relation about streams, whose first column is the stream's name. Its rows
-// are asked of other nodes, so a query for one stream asks about no other.
+// streamTable is a system relation about streams, whose first column is the stream's name. Its rows need requests to
+// other nodes, so a query that names streams asks only about those.
 type streamTable struct {
 	session Session
 	desc    *relation.Desc
@@ -35,7 +35,7 @@ func (l listing) needs(from, to int) bool {
 
 func (t *streamTable) Desc() *relation.Desc { return t.desc }
 
-// HasIndex is relation.Indexed's.
+// HasIndex implements relation.Indexed.
 func (t *streamTable) HasIndex(column int) bool { return column == 0 }
 
 // byName marks a relation that has one row for each stream, so that a query can read a page of it.
@@ -86,7 +86,8 @@ func namesIn(keys []relation.IndexKey, consumers bool) (names []state.Ref) {
 	return names
 }
 
-// pagedRows first lists only as many streams as the query expects to read. If it reads on, the rest follows.
+// pagedRows first lists only as many streams as the query is expected to read. It lists the rest if the query reads
+// further.
 type pagedRows struct {
 	relation.Rows
 	table   *streamTable
@@ -141,7 +142,7 @@ func streamsNamed(snapshot *state.Snapshot, names []query.Value) []state.Desc {
 	return list
 }
 
-// visible returns those streams of a list that the session may know of. The list is changed.
+// visible filters a list, in place, to the streams that the session may see.
 func visible(s Session, list []state.Desc) []state.Desc {
 	return slices.DeleteFunc(list, func(d state.Desc) bool { return !s.Sees(&d) })
 }

@@ -25,15 +25,17 @@ var claimsDesc = relation.SystemDesc("claims", firstOID+11,
 // These are positions in claimsDesc.
 const claimsAddress, claimsFirstEntry, claimsLastEntry, claimsCause, claimsDetail = 5, 9, 10, 13, 14
 
-// listClaims shows the reigns of each stream, the oldest first. A stream without a majority is an error, because
-// no row could show that its rows are missing.
+// listClaims shows the reigns of each stream, oldest first. A reign is the period in which one program was the
+// stream's writer. If a stream has no majority, the query fails, because the result could not show that rows are
+// missing.
 func (w *schema) listClaims(ctx context.Context, l listing) ([][]query.Value, error) {
 	watcher, err := w.session.Actor()
 	if err != nil || l.snapshot.ClusterVersion() < state.Version14 {
 		return nil, err
 	}
 	l.streams = slices.DeleteFunc(slices.Clone(l.streams), func(d state.Desc) bool { return d.Shared })
-	// The ends come first. Otherwise they could include the entries of a reign that has begun since the list was read.
+	// Read the streams' ends first. Otherwise an end could include entries of a reign that began after the reigns
+	// were read.
 	var ends []*engine.Bounds
 	if l.needs(claimsFirstEntry, claimsLastEntry) {
 		if ends, err = w.boundsOf(ctx, l); err != nil {
@@ -126,7 +128,7 @@ func (h claimHistory) detail(i int) string {
 	return ""
 }
 
-// timeOfWall converts microseconds since 1970, of which 0 is null.
+// timeOfWall converts microseconds since 1970 to a timestamp. It returns null for 0.
 func timeOfWall(wall int64) query.Value {
 	if wall == 0 {
 		return datum.Null

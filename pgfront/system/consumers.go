@@ -32,7 +32,7 @@ var consumersDesc = relation.SystemDesc("consumers", firstOID+30,
 	bigint("workers"), column("grantees", datum.TextArrayOID), column("independent", datum.BoolOID),
 	column("options", datum.TextArrayOID))
 
-// Columns of walle.consumers. For all but the first two, other nodes are asked.
+// Column indexes of walle.consumers. All columns but the first two need requests to other nodes.
 const (
 	consumerName, consumerStream                              = 0, 1
 	consumerEntry, consumerLag, consumerReader, consumerState = 2, 3, 4, 5
@@ -52,7 +52,7 @@ type consumerTable struct{ *schema }
 
 func (consumerTable) Desc() *relation.Desc { return consumersDesc }
 
-// HasIndex is relation.Indexed's.
+// HasIndex implements relation.Indexed.
 func (consumerTable) HasIndex(column int) bool {
 	return column == consumerName || column == consumerStream
 }
@@ -68,7 +68,7 @@ func (t consumerTable) Scan(ctx context.Context, spec relation.ScanSpec) (relati
 	}).Scan(ctx, spec)
 }
 
-// consumersFor lists the consumers that may have some keys, in the order of their names.
+// consumersFor lists the consumers that may match a query's conditions on the name or the stream, sorted by name.
 func consumersFor(snapshot *state.Snapshot, keys []relation.IndexKey) (list []state.Desc) {
 	if len(keys) == 0 {
 		return slices.Collect(snapshot.Consumers())
@@ -144,7 +144,7 @@ func (w *schema) refreshStreams(ctx context.Context, l listing) map[replication.
 	ctx, cancel := context.WithTimeout(ctx, boundsTimeout/2+timeoutPerStream*time.Duration(len(ids)))
 	defer cancel()
 	fresh := make([]bool, len(ids))
-	_ = cluster.InParallel(ctx, len(ids), func(i int) { // those that it leaves out are stale
+	_ = cluster.InParallel(ctx, len(ids), func(i int) { // streams that are skipped remain marked as stale
 		var err error
 		if stream, ok := l.snapshot.StreamByID(ids[i]); ok {
 			_, err = w.latestBounds(ctx, stream)

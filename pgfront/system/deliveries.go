@@ -26,7 +26,7 @@ type deliveryTable struct{ *schema }
 
 func (deliveryTable) Desc() *relation.Desc { return deliveriesDesc }
 
-// HasIndex is relation.Indexed's.
+// HasIndex implements relation.Indexed.
 func (deliveryTable) HasIndex(column int) bool { return column == consumerName }
 
 func (t deliveryTable) Scan(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
@@ -43,13 +43,13 @@ func (t deliveryTable) Scan(ctx context.Context, spec relation.ScanSpec) (relati
 type deliveryRows struct {
 	*schema
 	snapshot  *state.Snapshot
-	consumers []state.Desc // that are yet to be read
-	name      string       // of the current one
+	consumers []state.Desc // the consumers that remain to be read
+	name      string       // the name of the current consumer
 	attempts  int          // its max_attempts
 	errors    bool         // the session may see its errors, which often quote entries
 	items     []*queue.Item
-	recorded  queue.Time    // of their last record
-	kept      memory.Charge // for items
+	recorded  queue.Time    // the time of the last record of the deliveries
+	kept      memory.Charge // the memory of items
 	row       []query.Value
 	err       error
 }

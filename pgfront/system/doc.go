@@ -8,4 +8,6 @@
 //
 // Start at Relations, which lists them all. The functions walle.verify() and walle.backup() read entries as a
 // SELECT does, and are in packages verify and reading.
+//
+// To test it: go test ./pgfront ./sqltests
 package system

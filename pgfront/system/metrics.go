@@ -20,7 +20,8 @@ var metricsDesc = relation.SystemDesc("metrics", firstOID+21,
 	bigint("sessions"), bigint("writers"), bigint("followers"), bigint("disk_bytes"), bigint("disk_free_bytes"),
 	bigint("rejected_appends"))
 
-// listMetrics shows the samples only to those who watch over the cluster. Like listHealth, it needs no majority.
+// listMetrics lists the metric samples, but only for members of pg_read_all_stats. Like listHealth, it needs no
+// majority.
 func (w *schema) listMetrics(ctx context.Context) (rows [][]query.Value, err error) {
 	actor, err := w.session.Actor()
 	if err != nil || !actor.Has(rights.PgReadAllStats) {

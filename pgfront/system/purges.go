@@ -15,7 +15,7 @@ var purgesDesc = relation.SystemDesc("purges", firstOID+95,
 	text("node"), column("purged_up_to", datum.TimestamptzOID), bigint("interval_ms"), column("late", datum.BoolOID),
 	text("step"), bigint("bytes_left"), text("held_by"), text("next_step"))
 
-// listPurges shows the steps and the holds, which name streams, only to those who watch over the cluster.
+// listPurges lists the purges. It shows their steps and holds, which name streams, only to monitoring roles.
 func (w *schema) listPurges(ctx context.Context) (rows [][]query.Value, err error) {
 	watcher, err := w.session.Actor()
 	if err != nil {

@@ -21,8 +21,8 @@ var replicasDesc = relation.SystemDesc("replicas", firstOID+3,
 	bigint("verified_to"), column("verified_at", datum.TimestamptzOID), bigint("damaged"), bigint("repaired"),
 	text("state"), bigint("bytes"))
 
-// listReplicas shows how every replica of every stream stands, and then the copies that are set aside. What cannot be
-// known of one is null.
+// listReplicas shows the status of every replica of every stream, followed by the copies that are set aside. Unknown
+// values are null.
 func (w *schema) listReplicas(ctx context.Context, l listing) ([][]query.Value, error) {
 	aside, frozen := w.listAside(ctx, l)
 	list, err := w.memberStatuses(ctx, l)
@@ -70,7 +70,7 @@ func (w *schema) memberStatuses(ctx context.Context, l listing) ([]statusOf, err
 	return list, nil
 }
 
-// standing is the columns from flush to damage.
+// standing returns the values of the columns from flush to damage.
 func standing(r status.Replica, tail replication.EntryID) []query.Value {
 	damage := datum.Null
 	if r.Damage != "" {
@@ -86,7 +86,7 @@ func standing(r status.Replica, tail replication.EntryID) []query.Value {
 	}
 }
 
-// verified is the columns of the scrub.
+// verified returns the values of the columns that show the last scrub.
 func verified(k scrub.Result) []query.Value {
 	if k == (scrub.Result{}) {
 		return make([]query.Value, 4)
@@ -129,7 +129,7 @@ func askByNode[T any](ctx context.Context, list []statusOf, ask func(context.Con
 	}
 	cluster.InParallel(ctx, len(questions), func(i int) {
 		q := questions[i]
-		q.said, _ = ask(ctx, q.node, q.ids) // not known is null
+		q.said, _ = ask(ctx, q.node, q.ids) // without an answer the values are null
 	})
 	known := make(map[replicaKey]T)
 	for _, q := range questions {

@@ -67,7 +67,8 @@ func (t roleTable) list(ctx context.Context, l listing) (rows [][]query.Value, e
 	return rows, ctx.Err()
 }
 
-// visibleRoles returns a role itself and those whose privileges it has, or all if it watches over the cluster.
+// visibleRoles returns the roles whose privileges watcher has, including its own. A member of pg_read_all_stats sees
+// all roles.
 func visibleRoles(snapshot *state.Snapshot, watcher *rights.Actor) (roles []*rights.Role) {
 	for _, r := range snapshot.Rights().Roles() {
 		predefined := r.OID < rights.FirstOID && r.OID != rights.Bootstrap && snapshot.Owned(r.OID) == 0
@@ -78,7 +79,7 @@ func visibleRoles(snapshot *state.Snapshot, watcher *rights.Actor) (roles []*rig
 	return roles
 }
 
-// quotaValue is null if there is none.
+// quotaValue returns a quota as a value, or null if there is no limit.
 func quotaValue(n int64) query.Value {
 	if n < 0 {
 		return datum.Null

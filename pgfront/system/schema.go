@@ -27,7 +27,7 @@ type Session interface {
 	Sees(*state.Desc) bool
 	// ShowsKey is false for a table whose key the client would misread.
 	ShowsKey(*state.Desc) bool
-	// AsksForLine is true for a client that reads standbys only to learn whether a claim waits in line.
+	// AsksForLine reports whether the client reads the column standbys only to learn whether any claim is waiting.
 	AsksForLine() bool
 	// MayConsume reports whether the session may receive the entries of a consumer.
 	MayConsume(*state.Desc) bool
@@ -35,11 +35,11 @@ type Session interface {
 	MaySelect(*state.Desc) bool
 	// FreshCatalog returns the catalog with all changes up to now, or an error.
 	FreshCatalog(context.Context) (*state.Snapshot, error)
-	// ConfirmedCatalog is FreshCatalog, or KnownCatalog if the session's reads accept lag. If a query asks only about
-	// some names, the catalog need be fresh only for those.
+	// ConfirmedCatalog acts like FreshCatalog, or like KnownCatalog if the session's read consistency accepts lag. If
+	// names are given, the catalog has to be fresh only for those.
 	ConfirmedCatalog(ctx context.Context, names ...state.Ref) (*state.Snapshot, error)
-	// KnownCatalog falls back to what this node knows, and warns the client of that. It is for the relations that tell
-	// an operator which nodes do not answer.
+	// KnownCatalog tries to refresh the catalog. If that fails, it returns what this node knows, and warns the
+	// client. It is for the relations that tell an operator which nodes are down.
 	KnownCatalog(ctx context.Context, names ...state.Ref) (*state.Snapshot, error)
 	// Consistency says which appends the session's reads have to see.
 	Consistency() engine.Consistency
@@ -66,7 +66,7 @@ type schema struct {
 	session Session
 }
 
-// firstOID is below the OIDs of the relations, which are below those of streams.
+// firstOID is the base of the OIDs of these relations. They are all lower than the OIDs of streams.
 const firstOID = 16000
 
 // Relations returns the relations of schema walle as a session sees them.
@@ -121,7 +121,7 @@ var (
 		text("name"), text("value"), text("source"), text("description"), column("has_effect", datum.BoolOID))
 )
 
-// listNodes shows how much there is on a node only to those who watch over the cluster.
+// listNodes lists walle.nodes. It shows how much a node stores only to members of pg_read_all_stats.
 func (w *schema) listNodes(ctx context.Context) ([][]query.Value, error) {
 	watcher, err := w.session.Actor()
 	if err != nil {
@@ -246,7 +246,7 @@ func writersOf(d state.Desc) query.Value {
 	return datum.String("one")
 }
 
-// recoveryPoints lists for each recovery the last entry that it has surely kept.
+// recoveryPoints lists, for each recovery, the last entry that is known to have survived it.
 func recoveryPoints(d state.Desc) query.Value {
 	points := make([]query.Value, len(d.Rewinds))
 	for i, r := range d.Rewinds {
@@ -276,7 +276,7 @@ func regionsOf(d state.Desc) query.Value {
 	return datum.TextArray(d.Regions)
 }
 
-// statusOf is how the replicas of one stream stand.
+// statusOf holds the status of each replica of one stream.
 type statusOf struct {
 	desc     state.Desc
 	replicas []status.Replica

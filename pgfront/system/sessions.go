@@ -23,7 +23,7 @@ var (
 	clusterSessionsDesc = relation.SystemDesc("cluster_sessions", firstOID+9, sessionColumns...)
 )
 
-// listSessions lists those of this node. It asks no other, so it works without a majority.
+// listSessions lists this node's sessions. It asks no other node, so it works without a majority.
 func (w *schema) listSessions(context.Context) ([][]query.Value, error) {
 	return w.sessionRows(w.session.Sessions())
 }

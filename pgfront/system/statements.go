@@ -45,7 +45,7 @@ func IsAlsoPublic(name string) bool {
 	return name == statementsDesc.Name || name == statementsInfoDesc.Name
 }
 
-// listStatements lists those of this node. It asks no other, so it works without a majority.
+// listStatements lists this node's statement statistics. It asks no other node, so it works without a majority.
 func (w *schema) listStatements(context.Context) ([][]query.Value, error) {
 	return w.statementRows(statementsDesc, map[string][]usage.Statement{w.cluster.Node: w.cluster.Usage.Local.Statements()})
 }
@@ -86,7 +86,8 @@ type shownStatement struct {
 	watcher *rights.Actor
 }
 
-// isHidden is PostgreSQL's rule. Unlike for sessions, being a member of the statement's role is not enough.
+// isHidden reports whether the statement's text is hidden from the watcher, by PostgreSQL's rule. Unlike for
+// sessions, membership in the statement's role is not enough to see it.
 func (s shownStatement) isHidden() bool {
 	return s.Role != s.watcher.Role.OID && !s.watcher.Has(rights.PgReadAllStats)
 }

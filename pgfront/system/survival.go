@@ -19,13 +19,14 @@ var survivalDesc = relation.SystemDesc("survival", firstOID+50,
 // survivalSizesAge is how old the sizes of disks and streams may be in walle.survival.
 const survivalSizesAge = 5 * time.Second
 
-// listSurvival has rows only for those who watch over the cluster. Like walle.health, it needs no majority.
+// listSurvival lists walle.survival, but only for members of pg_read_all_stats. Like walle.health, it needs no
+// majority.
 func (w *schema) listSurvival(ctx context.Context) ([][]query.Value, error) {
 	actor, err := w.session.Actor()
 	if err != nil || !actor.Has(rights.PgReadAllStats) {
 		return nil, err
 	}
-	members := make(chan health.Members, 1) // asked at once, because a silent node delays both questions
+	members := make(chan health.Members, 1) // ask in parallel, because a silent node delays both requests
 	go func() { members <- w.cluster.Health.Members(ctx) }()
 	view := w.cluster.Catalog.Survey.View(ctx, w.cluster.Catalog.Snapshot(), survivalSizesAge)
 	losses, err := survival.Assess(ctx, <-members, view)

@@ -33,7 +33,7 @@ func limit(n int64) query.Value {
 	return datum.Int(n)
 }
 
-// textOrNull is a text that may not have been given.
+// textOrNull returns a text as a value, or null if it is empty.
 func textOrNull(text string) query.Value {
 	if text == "" {
 		return datum.Null

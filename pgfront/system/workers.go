@@ -13,7 +13,7 @@ import (
 
 // The columns of walle.consumers that only a consumer with workers has.
 
-// addWorkers adds the options, and who works.
+// addWorkers fills in a consumer's options and its current workers.
 func (w *schema) addWorkers(ctx context.Context, l listing, d state.Desc, row []query.Value) {
 	o := d.Consumer.Workers
 	copy(row[consumerReaders:], []query.Value{datum.String("any"), datum.Bool(o.Ordered), milliseconds(o.Timeout),
@@ -38,7 +38,8 @@ func (w *schema) addWorkers(ctx context.Context, l listing, d state.Desc, row []
 	}
 }
 
-// addBacklog adds the totals, and with census also those for which the stream is read.
+// addBacklog fills in a consumer's counts of entries. If census is set, it also fills in those that require reading
+// the stream.
 func (w *schema) addBacklog(ctx context.Context, p state.Progress, row []query.Value, census bool) {
 	row[consumerInFlight], row[consumerDelayed], row[consumerParked] = number(p.InFlight), number(p.Delayed), number(p.Parked)
 	if !census || row[consumerStream].IsNull() { // the session does not see the stream

@@ -81,8 +81,8 @@ func (w *schema) reignOf(ctx context.Context, snapshot *state.Snapshot, d state.
 	return replication.Reign{}
 }
 
-// standbysOf returns the columns standbys and standby_nodes; nulls if they cannot be found out. The standbys of a writer
-// that shares its session do not wait in line, so an empty line says nothing about them.
+// standbysOf returns the columns standbys and standby_nodes, or nulls if they are unknown. If the writer shares its
+// session, its standbys do not queue for the claim, so an empty queue does not mean that there are none.
 func (w *schema) standbysOf(
 	ctx context.Context, snapshot *state.Snapshot, d state.Desc, writer status.Writer, sharesSession bool,
 ) (query.Value, query.Value) {

@@ -10,8 +10,8 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// verifyArchiveRelation is what this node finds out about the archived entries of a stream, object by object:
-// walle.verify_archive('stream').
+// verifyArchiveRelation implements walle.verify_archive('stream'). It checks a stream's archived entries, one object
+// at a time.
 type verifyArchiveRelation struct {
 	stream    *reading.Stream
 	archive   *archive.Service

@@ -15,8 +15,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// NodeDesc is walle.verify_node: what is wrong on this node that walle.verify() of its streams may not show. Like
-// walle.backup_catalog it serves a command, and is not listed.
+// NodeDesc describes walle.verify_node, which shows faults on this node that walle.verify() of its streams may miss.
+// Like walle.backup_catalog, it exists for a command, and is not listed in the schema.
 var NodeDesc = &relation.Desc{
 	Schema: "walle", Name: "verify_node", Kind: relation.KindView, EntryID: -1, AppendedAt: -1,
 	Columns: []relation.Column{text("stream"), bigint("stream_id"), bigint("first_entry_id"), bigint("entry_id"),
@@ -46,7 +46,7 @@ func Node(ctx context.Context, c *catalog.Catalog, e *engine.Engine) (rows [][]q
 	return rows, nil
 }
 
-// faultsOf returns the runs of a replica that are not whole. Entry 0 stands for its state.
+// faultsOf returns the runs of entries that are faulty in a replica. Entry 0 stands for the replica's state.
 func faultsOf(ctx context.Context, e *engine.Engine, d state.Desc) (faults []scrub.Run, err error) {
 	if why := e.Replicas.Quarantined(d.ID); why != nil {
 		return []scrub.Run{{State: scrub.RunDamaged, Err: why}}, nil

@@ -18,8 +18,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// verifyRelation is what this node finds out about its own copy of a stream, run
-// by run: walle.verify('stream' [, border]).
+// verifyRelation implements walle.verify('stream' [, border]). It checks this node's copy of a stream, and returns a
+// row for each run of entries with the same outcome.
 type verifyRelation struct {
 	stream *reading.Stream
 	engine *engine.Engine
@@ -74,8 +74,9 @@ func (r *verifyRelation) Scan(ctx context.Context, spec relation.ScanSpec) (rela
 // nextRun checks one more run. ok is false when there is none.
 type nextRun func(context.Context) (_ scrub.Run, ok bool, _ error)
 
-// runsBackwards yields the runs of the entries first..last in descending order. A check reads only forwards, so it is
-// started for one piece between two borders at a time. The runs of a whole stream might not fit into memory.
+// runsBackwards yields the runs of the entries first..last in descending order. A check can only read forwards, and
+// the runs of a whole stream might not fit in memory. So it checks one piece of border entries at a time, and
+// reverses each piece.
 func runsBackwards(first, last, border replication.EntryID, start func(from, to replication.EntryID) (nextRun, error)) nextRun {
 	var piece []scrub.Run
 	return func(ctx context.Context) (run scrub.Run, ok bool, err error) {

@@ -5,9 +5,8 @@ import (
 	"encoding/binary"
 )
 
-// Body reads the fields of a message's body in their order. After the first one
-// that is not there, all are zero and Valid is false; so a caller reads them all
-// and asks once.
+// Body reads the fields of a message body in order. Once a field is missing, all further reads return zero and Valid
+// is false. So a caller can read all fields, and check for errors once.
 type Body struct {
 	rest   []byte
 	broken bool
@@ -67,7 +66,7 @@ func (b *Body) CString() []byte {
 	return b.Bytes(n + 1)[:n]
 }
 
-// Value takes a length and so many bytes; nil for the length -1, which is null.
+// Value reads a length followed by that many bytes. It returns nil for the length -1, which means null.
 func (b *Body) Value() []byte {
 	n := b.Int32()
 	if n == -1 {
@@ -76,7 +75,7 @@ func (b *Body) Value() []byte {
 	return b.Bytes(int(n))
 }
 
-// Int16s takes a count and so many numbers of two bytes. It appends to dst.
+// Int16s reads a count followed by that many two-byte numbers, and appends them to dst.
 func (b *Body) Int16s(dst []int16) []int16 {
 	n := int(uint16(b.Int16()))
 	if n*2 > len(b.rest) {

@@ -16,7 +16,7 @@ import (
 type Buffer struct {
 	buf   []byte
 	err   error
-	large idle.Buffer[[]byte] // buf, after a Reset that has found it large
+	large idle.Buffer[[]byte] // keeps a large buf after Reset, for reuse
 }
 
 // Send adds a message. One that cannot be encoded is left out, and Err says so.
@@ -42,9 +42,8 @@ func (b *Buffer) SendError(severity string, e *pgerror.Error) {
 // Err returns the error of the last message that could not be encoded, or nil.
 func (b *Buffer) Err() error { return b.err }
 
-// Begin starts a message of the given kind and returns the buffer; the caller
-// appends the body and hands the result to End. It saves the copy that building
-// a message apart would cost.
+// Begin starts a message of the given kind, and returns the buffer. The caller appends the body, and passes the
+// result to End. Building the message in place saves a copy.
 func (b *Buffer) Begin(kind byte) (buf []byte, mark int) {
 	buf = b.room()
 	return append(buf, kind, 0, 0, 0, 0), len(buf)

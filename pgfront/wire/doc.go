@@ -5,4 +5,6 @@
 // A length is checked before anything is allocated for it. Before the client is
 // authenticated, the limit is small. A message that is still arriving costs as much
 // memory as has arrived, not as much as its length says.
+//
+// To test it: go test ./pgfront/wire
 package wire

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// StartupMax bounds every message before a session is let in.
+	// StartupMax is the maximum length of a message before the client has logged in.
 	StartupMax = 10_000
 	// lengthMax bounds every message of a session. A greater length is taken as a
 	// sign that client and server disagree about where a message begins.
@@ -20,9 +20,9 @@ const (
 
 	// bufferSize is what is read at once; longer messages get memory of their own.
 	bufferSize = 64 << 10
-	// startupSize is bufferSize before a session is let in, and while its client sends little.
+	// startupSize is the size of the small buffer, which is used before the login and while the client sends little.
 	startupSize = 5 + StartupMax
-	// ShortMax is how long a message may be that Message returns at once.
+	// ShortMax is the length of the longest message that Message returns directly. A longer one causes a LongError.
 	ShortMax = bufferSize - 5
 	// growth is how much memory a long message is given before it has arrived.
 	growth = 1 << 20
@@ -32,8 +32,8 @@ const (
 // connection's input has no meaning then.
 var ErrLength = errors.New("invalid message length")
 
-// LongError is about a message that is longer than ShortMax. Its body has not been
-// read: that is what Long and Skip are for.
+// LongError reports a message that is longer than ShortMax. Its body has not been read. The caller must call Long or
+// Skip.
 type LongError struct{ Length int }
 
 func (e *LongError) Error() string { return fmt.Sprintf("message of %d bytes", e.Length) }
@@ -41,15 +41,15 @@ func (e *LongError) Error() string { return fmt.Sprintf("message of %d bytes", e
 // Reader cuts a connection's input into messages. One goroutine uses it.
 type Reader struct {
 	src        io.Reader
-	buf        []byte // what was read: the part start..end is not consumed
+	buf        []byte // the input; buf[start:end] is not consumed yet
 	start, end int
 	max        int                 // bytes that a message may have
-	small      []byte              // buf, unless that has bufferSize
-	large      idle.Buffer[[]byte] // of bufferSize, while buf is small
-	long       idle.Buffer[[]byte] // for the body of a message that is longer than that
-	calm       bool                // small would have held the last read
+	small      []byte              // the small buffer; it is buf unless the large one is in use
+	large      idle.Buffer[[]byte] // holds the large buffer while the small one is in use
+	long       idle.Buffer[[]byte] // holds the buffer for the body of a long message
+	calm       bool                // the last read would have fit in the small buffer
 	left       int                 // bytes of a long message that have not been read
-	loan       borrowed.Loan       // of the last body
+	loan       borrowed.Loan       // covers the last body that was returned
 	offset     int64               // see Offset
 }
 
@@ -155,7 +155,7 @@ func (r *Reader) Message() (kind byte, body []byte, err error) {
 	return kind, body, err
 }
 
-// ErrFull is Fill's answer when the client has sent more than is read ahead.
+// ErrFull is returned by Fill when the buffer has no room for more input.
 var ErrFull = errors.New("input buffer full")
 
 // Fill waits for input without consuming any, so that a session which is busy
@@ -219,8 +219,8 @@ func (r *Reader) grow() bool {
 	return true
 }
 
-// body consumes a message whose length stands in length and whose body begins
-// head bytes from here.
+// body consumes a message, and returns its body. length is the message's length field, and head is the size of its
+// header.
 func (r *Reader) body(length []byte, head int) ([]byte, error) {
 	n := int64(int32(binary.BigEndian.Uint32(length))) - 4
 	switch {

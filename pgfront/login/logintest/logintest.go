@@ -1,4 +1,6 @@
 // Package logintest runs an Authenticator on loopback for tests, without a cluster and without SQL.
+//
+// To test it: go test ./pgfront/login ./pgfront/relay
 package logintest
 
 import (
@@ -26,7 +28,8 @@ import (
 // Catalog is a login.Catalog in memory.
 type Catalog struct {
 	Clusters map[string]bool // whether each name means this cluster; set it before the first client
-	// Behind: the node never catches up. Blank: it has never read the catalog. Set them before the first client.
+	// Behind means that the node never catches up, and Blank that it has never read the catalog. Set them before the
+	// first client.
 	Behind, Blank bool
 
 	number uint64

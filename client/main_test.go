@@ -196,6 +196,8 @@ type network struct {
 	limit int // of open connections; 0 is none
 
 	delay atomic.Int64 // of each answer, as a time.Duration
+
+	breakAt atomic.Pointer[string] // the first connection that is about to send this text breaks instead
 }
 
 // faultyConn loses what it receives while it is deaf.
@@ -208,6 +210,13 @@ type faultyConn struct {
 func (c *faultyConn) Close() error {
 	c.closed.Store(true)
 	return c.Conn.Close()
+}
+
+func (c *faultyConn) Write(p []byte) (int, error) {
+	if text := c.network.breakAt.Load(); text != nil && strings.Contains(string(p), *text) && c.network.breakAt.CompareAndSwap(text, nil) {
+		c.Close()
+	}
+	return c.Conn.Write(p)
 }
 
 func (c *faultyConn) Read(p []byte) (int, error) {

@@ -27,6 +27,7 @@ type partition struct {
 	recoveries  atomic.Int64         // how many recoveries the stream has had
 	compared    atomic.Int64         // the value of recoveries when the state was last found to fit the log; at first -1
 	vacantSince atomic.Int64         // by now(); zero unless the stream is known to have no writer
+	mayHold     atomic.Bool          // the outcome of the last CLAIM is unknown, so this instance may be the stream's writer
 	newLeader   event
 
 	// Times by now(), for the spreading of leaders.
@@ -176,8 +177,11 @@ func (p *partition) sleepUntil(t time.Duration) {
 	}
 }
 
+// mayCampaign reports whether a CLAIM could succeed now. It can if the stream has no writer. It also can if a node has granted
+// this instance's last CLAIM, and the connection broke before the answer arrived. All instances then see a writer that does
+// not serve, and only this one, which has the token, can end that before the lease expires.
 func (p *partition) mayCampaign() bool {
-	return p.vacantSince.Load() != 0 && !p.opts.ReadOnly && !p.group.leaving.Load()
+	return (p.vacantSince.Load() != 0 || p.mayHold.Load()) && !p.opts.ReadOnly && !p.group.leaving.Load()
 }
 
 // campaignAt returns when this instance should claim the stream. following is when the instance began to follow
@@ -187,6 +191,8 @@ func (p *partition) campaignAt(following time.Duration) time.Duration {
 	switch self := p.group.presence.self; {
 	case !p.mayCampaign():
 		return forever
+	case p.vacantSince.Load() == 0: // the writer may be this instance
+		return since
 	case p.declines(now()):
 		return since + standBackFor
 	case roster.preferred[p.stream] == self, roster.successor(p.stream) == self:
@@ -242,6 +248,7 @@ func (p *partition) claim() (*Claim, error) {
 		return nil, err
 	}
 	won, err := cand.claim(conn, "NOWAIT")
+	p.mayHold.Store(err != nil && !hasCode(err, codeHeld))
 	switch {
 	case err == nil && p.ctx.Err() != nil:
 		_, _ = conn.query("RELEASE " + cand.object()) // if this fails, the lease expires

@@ -78,6 +78,21 @@ func (m *member) connections() (n int) {
 	return n
 }
 
+// TestInterruptedClaimOfPartition fails if a partition waits for the lease of its own claim, which a node has granted just
+// before the connection broke.
+func TestInterruptedClaimOfPartition(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	anna := f.join("anna", 0, long)
+	anna.network.breakAt.Store(new("RENEW STREAM"))
+	r := f.part(0).add(anna, new(text).state())
+	f.awaitLead(r)
+	if anna.network.breakAt.Load() != nil {
+		t.Fatal("no claim was interrupted")
+	}
+	f.propose(r, "a")
+}
+
 // TestPartitions_Slow fails if a command is lost, repeated or applied to another partition while leaders are spread and
 // handed over and connections break, or if partitions keep sessions of their own.
 func TestPartitions_Slow(t *testing.T) {

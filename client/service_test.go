@@ -34,11 +34,7 @@ func TestLogsAreDeclared(t *testing.T) {
 	c, network := f.faultyClient()
 	solo, err := c.Replicate(f.ctx, f.part(2).stream, new(text).state(), client.Options{Create: true, Lease: long})
 	f.ok(err)
-	replicas := []*client.Replica{anna.replicas[0], imported, solo}
-	for _, r := range replicas {
-		f.awaitLead(r) // so that each cut moves a claim, and does not interrupt the first one of another replica
-	}
-	for i, r := range replicas {
+	for i, r := range []*client.Replica{anna.replicas[0], imported, solo} {
 		leading := f.awaitLead(r)
 		anna.network.cut(false)
 		network.cut(false)

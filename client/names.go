@@ -108,11 +108,16 @@ func (s stream) outdated(missing names) error {
 // enables the name.
 func (r *Replica) Enabled(name string) bool { return r.machine.vocabulary.enabledNames().has(name) }
 
-// recallNames looks up the enabled names, for a state that does not read the log from its first entry. The search ends at
-// the last mark, which has the names if there were any.
-func (r *Replica) recallNames(ctx context.Context) error {
+// lastNamesQuery returns the query for the entry that has a log's enabled names. The search ends at the last mark, which
+// repeats the names if there were any.
+func (s stream) lastNamesQuery() string {
 	const sql = "SELECT data FROM %s WHERE %s OR %s ORDER BY entry_id DESC LIMIT 1"
-	row, err := r.search(ctx, fmt.Sprintf(sql, r.stream.sql(), entryIsMark, beginsWith(statelog.NamesHeader)))
+	return fmt.Sprintf(sql, s.sql(), entryIsMark, beginsWith(statelog.NamesHeader))
+}
+
+// recallNames looks up the enabled names, for a state that does not read the log from its first entry.
+func (r *Replica) recallNames(ctx context.Context) error {
+	row, err := r.search(ctx, r.stream.lastNamesQuery())
 	if err != nil || row == nil {
 		return err
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/walle-log/walle/internal/statelog"
 )
 
 // This file decides when names are enabled. The leader of an empty log enables its first names before it serves.
@@ -64,6 +66,9 @@ func (p *partition) firstNames(ctx context.Context, claim *Claim) (names, error)
 		}
 		own.Unnamed = own.Unnamed || p.mayBeUnnamed(claim)
 		others, err := p.group.presence.census(ctx)
+		if err == nil && !slices.ContainsFunc(others, func(a announcement) bool { return len(a.Names.Anywhere) > 0 }) {
+			err = p.addStoppedLogs(ctx, &own)
+		}
 		if err != nil {
 			p.group.presence.warn(ctx, err)
 		} else if first, decided := firstNamesOf(own, others); decided {
@@ -75,10 +80,53 @@ func (p *partition) firstNames(ctx context.Context, claim *Claim) (names, error)
 	}
 }
 
+// addStoppedLogs adds the service's logs that this instance does not run to its report. Otherwise a partition that a new
+// version adds first, after all instances were stopped, would look like a new service, and get all names of that version.
+//
+// Only declared logs that the role may read can be found. Names that this program lacks are left out, since the streams of
+// one service may belong to several programs.
+func (p *partition) addStoppedLogs(ctx context.Context, own *nameReport) error {
+	var logs [][][]byte
+	err := p.client.askInTurn(ctx, p.stream, func(conn *conn) (err error) {
+		conn.send("SELECT name FROM walle.streams WHERE service = (SELECT service FROM walle.streams WHERE name = $1) "+
+			"AND tail_entry_id IS DISTINCT FROM 0", p.stream)
+		_, logs, err = conn.rows()
+		return err
+	})
+	if hasCode(err, codeNoColumn) { // a node of release 0.11
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	for _, row := range logs {
+		log := stream(row[0])
+		if p.group.Replica(string(log)) != nil {
+			continue
+		}
+		var last result
+		err := p.client.askInTurn(ctx, log, func(conn *conn) (err error) {
+			last, err = conn.query(log.lastNamesQuery())
+			return err
+		})
+		switch {
+		case hasCode(err, codeDenied, codeNoStream, codeNoColumn): // it is no log of this program
+		case err != nil:
+			return err
+		case last.row != nil && len(statelog.Parse(last.row[0]).Names) > 0:
+			own.Anywhere = own.Anywhere.union(own.Known.intersection(statelog.Parse(last.row[0]).Names))
+		default:
+			own.Unnamed = true
+		}
+	}
+	return nil
+}
+
 // firstNamesOf returns the names to enable in an empty partition. These are the names that other partitions have
 // enabled, so that the new partition rules out no further rollback. If all logs are empty, they are the names that
 // all instances know.
 func firstNamesOf(own nameReport, others []announcement) (first names, decided bool) {
+	first = own.Anywhere
 	common, unnamed, unsure := own.Known, own.Unnamed, own.Unsure
 	for _, a := range others {
 		first, common = first.union(a.Names.Anywhere), common.intersection(a.Names.Known)

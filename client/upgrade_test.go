@@ -123,6 +123,30 @@ func TestIdlePartitionStaysUnnamed(t *testing.T) {
 	f.part(0).wantLog("\xff\x01add")
 }
 
+// TestPartitionAddedFirst fails if a new version ends the rollback because it starts an added partition while no other runs.
+func TestPartitionAddedFirst(t *testing.T) {
+	t.Parallel()
+	f, opts := newFixture(t), client.Options{Lease: long}
+	old := f.deploy("anna", version1, opts, 0)
+	f.awaitLead(old.replicas[0])
+	f.call(old.replicas[0], "add", "a")
+	f.ok(old.replicas[0].Snapshot(f.ctx))
+	f.ok(old.Close())
+
+	next := f.deploy("anna", version2, opts, 1)
+	f.awaitLead(next.replicas[0])
+	f.call(next.replicas[0], "add", "b")
+	f.part(1).refusesCall(next.replicas[0], "new")
+	f.ok(next.Close())
+
+	old = f.deploy("anna", version1, opts, 0, 1)
+	for i, want := range []string{"ac", "bc"} {
+		f.awaitLead(old.replicas[i])
+		f.call(old.replicas[i], "add", "c")
+		f.wantState(old.replicas[i], old.texts[i], want)
+	}
+}
+
 // TestAnnouncedNames fails if a leader enables a name that its own program lacks, only because an announcement has it.
 func TestAnnouncedNames(t *testing.T) {
 	t.Parallel()

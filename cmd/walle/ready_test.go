@@ -64,4 +64,5 @@ func TestRegionalReadiness_Slow(t *testing.T) {
 		t.Error(err)
 	}
 	shell{T: t}.want("1 row…", "", "load", "t", inputFile(t, "rows.csv", "a,b\n1,x\n"), "--dsn", "walle@"+list[1].sql)
+	shell{T: t}.want("…Entries 1, ids 1 to 1…a integer…b text…", "", "stream", "show", "t", "--dsn", "walle@"+list[1].sql)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgx/v5"
 	"github.com/spf13/cobra"
 
@@ -24,6 +25,8 @@ func showCommand(cluster *client.Flags) *cobra.Command {
 	}
 }
 
+const consumersQuery = `SELECT json_agg(c ORDER BY name) FROM walle.consumers AS c WHERE stream = $1`
+
 const showQuery = `
 	SELECT s.*, s.tail_entry_id - s.first_entry_id + 1 AS entries, r.bytes, w.writer, w.term, w.node AS writer_node,
 		(SELECT json_agg(c) FROM (
@@ -32,8 +35,7 @@ const showQuery = `
 			FROM pg_attribute LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
 			WHERE attrelid = to_regclass($2) AND attnum > 0 AND NOT attisdropped
 				AND attname NOT IN ('entry_id', 'term', 'appended_at') ORDER BY attnum) AS c) AS columns,
-		r.replica_states,
-		(SELECT json_agg(c ORDER BY name) FROM walle.consumers AS c WHERE stream = $1) AS consumers
+		r.replica_states
 	FROM walle.streams AS s
 	LEFT JOIN (SELECT * FROM walle.writers WHERE stream = $1) AS w ON true,
 	(SELECT max(bytes) AS bytes, json_agg(r ORDER BY node) AS replica_states
@@ -49,7 +51,7 @@ type details struct {
 }
 
 func show(cmd *cobra.Command, conn *pgx.Conn, name string) error {
-	objects, err := client.Objects(cmd.Context(), conn, showQuery, name, SQL(name))
+	objects, err := describe(cmd, conn, name)
 	if err != nil {
 		return err
 	}
@@ -69,6 +71,21 @@ func show(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 		location = archiveLocation(cmd, conn)
 	}
 	return d.print(p, location)
+}
+
+// describe returns the details of a stream as one object, or none if the stream is missing. A node that is cut off from the
+// catalog can still confirm an independent stream with its members, but not the list of its consumers.
+func describe(cmd *cobra.Command, conn *pgx.Conn, name string) ([]json.RawMessage, error) {
+	const withConsumers = "SELECT *, (" + consumersQuery + ") AS consumers FROM (" + showQuery + ") AS s"
+	objects, err := client.Objects(cmd.Context(), conn, withConsumers, name, SQL(name))
+	if client.Code(err) != pgerrcode.CannotConnectNow {
+		return objects, err
+	}
+	objects, err = client.Objects(cmd.Context(), conn, showQuery, name, SQL(name))
+	if err == nil {
+		output.Warner(cmd)("the consumers are not shown, because this node cannot reach the catalog")
+	}
+	return objects, err
 }
 
 func (d details) print(p output.Printer, location output.Property) error {

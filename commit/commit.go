@@ -27,7 +27,7 @@ type Session interface {
 	Uninterrupted(context.Context) (context.Context, context.CancelFunc)
 	// Holds reports whether the session has claimed a stream, and a majority has just renewed its lease.
 	Holds(context.Context, replication.StreamID) bool
-	// WaitForLease returns a context for waiting until another session's lease expires. lock_timeout applies to it.
+	// WaitForLease returns a context for waiting until another session's lease or commit ends. lock_timeout applies to it.
 	WaitForLease(context.Context) (_ context.Context, end func())
 }
 

@@ -438,6 +438,29 @@ func TestSlowCommitIsNotAbandoned(t *testing.T) {
 	})
 }
 
+// impatient is a session with a lock_timeout of a second.
+type impatient struct{ *session }
+
+func (impatient) WaitForLease(ctx context.Context) (context.Context, func()) {
+	return context.WithTimeoutCause(ctx, time.Second, errLockTimeout)
+}
+
+// lock_timeout must end the wait for another commit of the same table, and leave that commit alone.
+func TestLockTimeoutEndsWaitForCommit(t *testing.T) {
+	withMigrators(t, false, func(s *scene, both []*migrator) {
+		first, second := both[0], both[1]
+		first.before = map[commitStep]func(){publishing: func() {
+			s.elapse(time.Second) // until the second node knows the mark
+			_, second.err = commit.Commit{Node: second.node(), Session: impatient{second.session}, Draft: second.draft, Rows: second}.Run(second.ctx)
+		}}
+		first.commit()
+		s.must(first.err)
+		if !errors.Is(second.err, errLockTimeout) {
+			s.Errorf("the second commit ends with %v", second.err)
+		}
+	})
+}
+
 // A recovered catalog may have lost the entry that has published a commit. So it must keep the tables, and no node may abandon them.
 func TestRecoveryKeepsNamelessTables(t *testing.T) {
 	withMigrators(t, false, func(s *scene, both []*migrator) {

@@ -149,8 +149,9 @@ func addVersion(schema *state.Schema) error {
 	return nil
 }
 
-// readAddedColumns is readColumns for a stream that may have entries. The default of each result is the value that those
-// entries show, so an expression is evaluated now, unless it is volatile. isEmpty says that there are no entries.
+// readAddedColumns is readColumns for a stream that may already have entries. Each returned column's default is the
+// value that those entries will show. So a default expression is evaluated now, unless it is volatile. isEmpty
+// reports whether the stream has no entries.
 func readAddedColumns(ctx context.Context, s Session, defs []sql.ColumnDef, isEmpty func() (bool, error)) ([]state.Column, error) {
 	columns, err := readColumns(ctx, s, defs)
 	for i := range columns {
@@ -269,7 +270,8 @@ func renameColumn(ctx context.Context, s Session, name string, action sql.Rename
 	return judgeUnheard(explainColumns(name, err))
 }
 
-// explainReuse names the true cause if a table has refused the former name of a column: the cluster's version.
+// explainReuse replaces the error for reusing a column's former name in a table, if the real cause is that the
+// cluster's version is too old.
 func explainReuse(ctx context.Context, s Session, table string, err error) error {
 	if d, _ := s.Snapshot().Stream(table); pgerror.HasCode(err, pgerrcode.ReservedName) && d.Schema.ReusesNames() {
 		return cmp.Or(s.Cluster().Catalog.Versions.Requires(ctx, state.Version14, "Using the former name of a column again"), err)

@@ -228,7 +228,8 @@ func (e *columnsEdit) add(ctx context.Context, def sql.ColumnDef) error {
 	return e.checkDefaults()
 }
 
-// isEmpty reports whether the statement may count on a table that has never had a row. commit.Unproven then has it confirmed.
+// isEmpty reports whether the statement may assume that the table has never had a row. commit.Unproven has that
+// assumption confirmed later.
 func (e *columnsEdit) isEmpty(ctx context.Context) (bool, error) {
 	if !e.canValidate || !e.schema.Table {
 		return false, nil

@@ -44,7 +44,7 @@ func Comment(ctx context.Context, s Session, stmt *sql.Comment) error {
 			return err
 		})
 	}
-	if err := state.CheckComment(stmt.Is); err != nil { // the fold checks again, but its entry must be small
+	if err := state.CheckComment(stmt.Is); err != nil { // the catalog checks this too, but its entry must stay small
 		return engine.Named(err, c.stream.Name)
 	}
 	return s.Statements().ChangeIndexes(ctx, c.stream.Name, &state.IndexLabeled{ID: c.stream.ID, Name: name, Comment: &stmt.Is})
@@ -98,7 +98,7 @@ func findComment(s Session, stmt *sql.Comment, name string) (commentPlace, error
 	return c, err
 }
 
-// tableComment returns the comment of a column, or for "" that of the table.
+// tableComment returns a pointer to a column's comment, or to the table's if column is "".
 func tableComment(table string, schema *state.Schema, column string) (*string, error) {
 	switch i := schema.Index(column); {
 	case column == "":

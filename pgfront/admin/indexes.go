@@ -56,7 +56,8 @@ func CreateIndex(ctx context.Context, s Session, stmt *sql.CreateIndex) error {
 				return err
 			}
 		}
-		if err := slices.Concat(d.Indexes, parts).Check(); err != nil { // the fold checks again, but its entry must be small
+		// The catalog checks this too, but its entry must stay small.
+		if err := slices.Concat(d.Indexes, parts).Check(); err != nil {
 			return engine.Named(err, d.Name)
 		}
 		created := &state.IndexCreated{ID: d.ID, Named: d.Name, Index: parts[0], More: parts[1:]}
@@ -67,7 +68,7 @@ func CreateIndex(ctx context.Context, s Session, stmt *sql.CreateIndex) error {
 	}
 }
 
-// skipIf returns an error, or makes a notice of it for IF EXISTS and IF NOT EXISTS.
+// skipIf returns err. If skips is set, as for IF EXISTS and IF NOT EXISTS, it sends err as a notice instead.
 func skipIf(s Session, skips bool, err *pgerror.Error) error {
 	if !skips {
 		return err

@@ -74,21 +74,23 @@ func checkNotIndexName(ctx context.Context, s Session, name string) error {
 	return errRelationExists(name).WithDetail("An index has that name.").WithHint("Choose another name, or drop the index.")
 }
 
-// belongsToOther reports whether a relation that is no part of a table has a name.
+// belongsToOther reports whether the name is taken by a relation that does not belong to the given table.
 func belongsToOther(s Session, table, name string) bool {
 	r := findRelation(s, name)
 	return r.kind != noRelation && r.stream.Name != table
 }
 
-// avoidKeyName names the key of a new table if its default name is taken, as by a table that has been renamed.
+// avoidKeyName gives the key of a new table another name if its default name is taken, for example by the key of a
+// renamed table.
 func avoidKeyName(s Session, req *state.CreateRequest) {
 	if schema := req.Schema; schema.Table && schema.IsUnique() && schema.KeyName == "" {
 		schema.NameOwnKey(req.Name, freeName(s, req.Name, schema.OwnKeyName(req.Name)))
 	}
 }
 
-// AvoidCounterName gives the counter of a new or restored table its default name if its own is taken, with a number if that
-// is taken too. Before Version14, a counter cannot have a name of its own.
+// AvoidCounterName renames the counter of a new or restored table if its name is taken. It uses the default name, and
+// adds a number if that is taken too. Before Version14 it does nothing, because a counter cannot have a name of its
+// own.
 func AvoidCounterName(s Session, req *state.CreateRequest) {
 	schema := req.Schema
 	if s.Snapshot().ClusterVersion() < state.Version14 || !belongsToOther(s, req.Name, schema.SequenceName(req.Name)) {

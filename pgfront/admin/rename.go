@@ -11,8 +11,9 @@ import (
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
-// renameStream carries out RENAME TO. With keepsNames, the key and the counter of a table keep their names, as in PostgreSQL.
-// That is for ALTER TABLE. ALTER STREAM lets default names follow, so that a restored copy can take the place of its original.
+// renameStream carries out RENAME TO. ALTER TABLE sets keepsNames, so that the table's key and counter keep their
+// names, as in PostgreSQL. With ALTER STREAM, default names follow the new name, so that a restored copy can replace
+// its original.
 func renameStream(ctx context.Context, s Session, name string, action sql.RenameStream, keepsNames bool) error {
 	if err := checkNotIndexName(ctx, s, action.To); err != nil {
 		return err

@@ -34,7 +34,8 @@ func RenameRelation(ctx context.Context, s Session, stmt *sql.RenameRelation) er
 	}
 }
 
-// renameTable carries out ALTER TABLE … RENAME TO. As in PostgreSQL, that also takes an index or a sequence.
+// renameTable carries out ALTER TABLE … RENAME TO. As in PostgreSQL, that statement can also rename an index or a
+// sequence.
 func renameTable(ctx context.Context, s Session, name string, action sql.RenameStream) error {
 	if _, isKnown := s.Snapshot().Stream(name); !isKnown {
 		if _, err := refresh(ctx, s); err != nil {
@@ -112,7 +113,7 @@ func renameConstraint(ctx context.Context, s Session, stmt *sql.AlterStream, act
 	})
 }
 
-// renameKey renames a key, and thereby its index. No relation has the new name.
+// renameKey renames a key, and with it the key's index. The caller has checked that the new name is free.
 func renameKey(ctx context.Context, s Session, d state.Desc, from, to string) error {
 	if _, isFurther := d.Schema.KeyNamed(from); !isFurther && (!d.Schema.IsTable() || from != d.Schema.OwnKeyName(d.Name)) {
 		return pgerror.Unsupported("renaming index \"%s\"", from).

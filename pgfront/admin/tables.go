@@ -127,7 +127,8 @@ func readCounter(s Session, req *state.CreateRequest, defs []sql.ColumnDef) erro
 	return nil
 }
 
-// readCounterOption takes START and SEQUENCE NAME, and the other options of a sequence as far as they say what every counter does.
+// readCounterOption applies the sequence options START and SEQUENCE NAME. It accepts the other options only with the
+// values that every counter has anyway.
 func readCounterOption(table string, schema *state.Schema, opt sql.Option) error {
 	column := schema.Columns[schema.Counter.Column-1]
 	number, err := strconv.ParseInt(opt.Value, 10, 64)
@@ -147,7 +148,7 @@ func readCounterOption(table string, schema *state.Schema, opt sql.Option) error
 	return nil
 }
 
-// checkKeyNotNull tells the client that a UNIQUE column of a table takes no nulls, as it would in PostgreSQL.
+// checkKeyNotNull tells the client that a table's UNIQUE key column does not accept nulls, unlike in PostgreSQL.
 func checkKeyNotNull(s Session, schema *state.Schema, defs []sql.ColumnDef) error {
 	if !schema.IsTable() || schema.Unique != state.Unique {
 		return nil

@@ -124,7 +124,7 @@ func kindAndName(table string, key sql.UniqueKey) (state.Uniqueness, string) {
 	return state.Unique, pgname.Unique(table, strings.Join(key.Columns, "_"))
 }
 
-// declareKey adds a further key to the schema of a table.
+// declareKey adds a further key, that is, a unique key other than the main one, to a table's schema.
 func declareKey(s Session, table string, schema *state.Schema, def sql.UniqueKey) error {
 	switch {
 	case def.NullsEqual:

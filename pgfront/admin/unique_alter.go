@@ -58,9 +58,9 @@ func (e *columnsEdit) addKey(a sql.ColumnAction) error {
 	return e.validateKey(e.schema.FurtherKey(len(e.schema.Keys)))
 }
 
-// equalKeysMax is how many equal keys a table gets from statements that give no name. Sequelize adds its keys again at each
-// start of a program, and PostgreSQL collects the copies. The second one must exist, or a migration that adds a key and then
-// drops the old one would silently leave none.
+// equalKeysMax limits how many identical keys a table can get from statements that give no name. Sequelize adds its
+// keys again each time a program starts, and PostgreSQL keeps all the copies. A limit of one would be wrong: a
+// migration that adds a key and then drops the old one would silently leave none.
 const equalKeysMax = 2
 
 // countEqualKeys counts the valid keys that are like a stated one, except for their names.
@@ -74,7 +74,8 @@ func (e *columnsEdit) countEqualKeys(def sql.UniqueKey) (count int) {
 	return count
 }
 
-// validateKey counts a key as valid. The statement then tests the rows, unless commit.Unproven finds that needless.
+// validateKey marks a key as valid. The statement then checks the existing rows, unless commit.Unproven finds that
+// unnecessary.
 func (e *columnsEdit) validateKey(k state.FurtherKey) error {
 	k.NotValid, k.Building = false, false
 	for i := 0; k.Constraint == state.PrimaryKey && i < len(k.Columns); i++ {
@@ -126,7 +127,7 @@ func (e *columnsEdit) checkLostKeys(ctx context.Context) error {
 		WithHint("To drop it anyway, add CASCADE. To replace it by a key on the same columns, add that one first.")
 }
 
-// dropKeysOn drops the further keys that have a column, as PostgreSQL does when it drops that column.
+// dropKeysOn drops the further keys that include a column, as PostgreSQL does when that column is dropped.
 func (e *columnsEdit) dropKeysOn(column int) {
 	for _, k := range e.schema.FurtherKeys() {
 		if slices.Contains(k.Columns, column+1) {

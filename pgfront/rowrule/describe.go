@@ -40,7 +40,8 @@ func Describe(name string, oid datum.OID, schema *state.Schema) *relation.Desc {
 			d.Checks = append(d.Checks, relation.Check{Name: c.Name, Condition: Condition(c, schema), Columns: columnsOf(c, schema), NotValid: c.NotValid})
 		}
 	}
-	slices.SortFunc(d.Checks, func(a, b relation.Check) int { return cmp.Compare(a.Name, b.Name) }) // the order of PostgreSQL's tests
+	// The order in which PostgreSQL evaluates checks.
+	slices.SortFunc(d.Checks, func(a, b relation.Check) int { return cmp.Compare(a.Name, b.Name) })
 	for _, k := range schema.FurtherKeys() {
 		key := relation.FurtherKey{Name: k.Name, Constraint: k.Constraint != state.NotUnique, Primary: k.Constraint == state.PrimaryKey,
 			NotValid: k.NotValid, Building: k.Building, Orders: k.Orders, Comment: k.Comment}

@@ -237,7 +237,7 @@ func (r *Resolver) Find(oids []query.OID, names []string) []relation.Relation {
 	return list
 }
 
-// TablesOfCounter is relation.CounterResolver's.
+// TablesOfCounter implements relation.CounterResolver.
 func (r *Resolver) TablesOfCounter(name string) (tables []string) {
 	for _, desc := range r.Now().WithSequence(name) {
 		tables = append(tables, desc.Name)

@@ -20,7 +20,7 @@ type CreateIndex struct {
 	Values      []*pg_query.Node
 	Orders      []state.Order  // one for each value, or nil if all are ascending
 	Where       *pg_query.Node // or nil
-	Unique      *UniqueKey     // likewise
+	Unique      *UniqueKey     // nil unless the index is UNIQUE
 }
 
 // DropIndex is DROP INDEX.
@@ -73,7 +73,8 @@ func indexOrders(n *pg_query.IndexStmt) (orders []state.Order) {
 	return orders
 }
 
-// unsupportedInIndex returns the part of a statement that is not supported, or "", and the nearest form that is.
+// unsupportedInIndex names the part of a CREATE INDEX that is not supported, with a hint at the nearest supported
+// form. what is "" if all of it is supported.
 func unsupportedInIndex(n *pg_query.IndexStmt) (what, hint string) {
 	switch {
 	case n.GetUnique() && slices.Contains(indexedKey(n).Columns, ""):

@@ -91,7 +91,8 @@ type (
 	SetOwner struct{ To Role }
 	// AddColumns is ADD [COLUMN] name type, ADD ….
 	AddColumns struct{ Columns []ColumnDef }
-	// AlterColumns is a list of actions on columns, not all of which ADD a plain one.
+	// AlterColumns is a list of actions on columns. If all actions just add plain columns, the parser returns
+	// AddColumns instead.
 	AlterColumns struct{ Actions []ColumnAction }
 	// RenameColumn is RENAME [COLUMN] a TO b.
 	RenameColumn struct{ From, To string }

@@ -140,8 +140,8 @@ func (p *Parser) serial(def *ColumnDef) {
 	def.Counter, def.NotNull = &CounterDef{}, true
 }
 
-// maybeSequenceName reads the DEFAULT nextval('name') with which a serial column names its sequence. Only an identity has
-// an option for that.
+// maybeSequenceName reads the clause DEFAULT nextval('name'), with which a serial column names its sequence. A serial
+// column needs that form, because only an identity column has an option for the name.
 func maybeSequenceName(def *ColumnDef, n *pg_query.Node) (o Option, ok bool) {
 	call := n.GetFuncCall()
 	names, args := call.GetFuncname(), call.GetArgs()

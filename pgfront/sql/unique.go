@@ -11,7 +11,7 @@ type UniqueKey struct {
 	Columns    []string
 	Orders     []state.Order // as in CreateIndex
 	Primary    bool
-	Index      bool   // it is no constraint
+	Index      bool   // the key is a unique index, not a constraint
 	NullsEqual bool   // NULLS NOT DISTINCT
 	Name       string // of CONSTRAINT name; "" if there is none
 	Location   int32

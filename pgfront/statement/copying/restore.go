@@ -155,8 +155,9 @@ func (p *Plan) restoreStream(ctx context.Context, client Client) (int64, error) 
 	return to.entries, nil
 }
 
-// fitLabels gives the counter of a restored table another name if its own is taken, as by the original: nextval() must go on
-// finding that one. It returns an error if the cluster cannot store the labels of the indexes.
+// fitLabels renames the counter of a restored table if its name is taken, for example by the original table.
+// nextval() must keep finding the original's counter. fitLabels returns an error if the cluster cannot store the
+// labels of the indexes yet.
 func (p *Plan) fitLabels(ctx context.Context, req *state.CreateRequest) error {
 	s := p.session
 	if req.Schema != nil && req.Schema.Check() == nil {

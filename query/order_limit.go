@@ -22,7 +22,7 @@ func (s *simplifier) limitSort(n *limitNode, p planNode) planNode {
 		if sort := *below; sort.limit == nil && sort.on == nil && isFixed && (n.ties == nil || s.mayReadAhead) {
 			sort.limit, sort.showsOffset, sort.keepsAll = []expr{n.limit, n.offset}, true, n.ties != nil
 			sort.orderScans(s.simplifies, s.mayReadAhead)
-			return &sort
+			return s.postponeSubqueries(&sort)
 		}
 	}
 	return p

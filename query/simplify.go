@@ -152,7 +152,7 @@ func (s *simplifier) through(p step, d demand) planNode {
 	if s.simplifies {
 		s.deferErrors(out, d.columns)
 	}
-	return checking(out, stopped)
+	return checking(s.postponeSubqueries(out), stopped)
 }
 
 func (s *simplifier) scan(n *scanNode, d demand) planNode {

@@ -177,3 +177,34 @@ func TestDistinctOnStopsHints(t *testing.T) {
 	plannerCase{"select count(*) from (select distinct on (entry_id % 2) entry_id from s order by entry_id % 2, entry_id) d " +
 		"where entry_id = 500", "0", keptEntries}.check(t, Env{})
 }
+
+// TestPostponedSubqueries fails if a subquery of the select list runs for a row that the query drops, or reads another
+// row than its own. Each run reads one entry.
+func TestPostponedSubqueries(t *testing.T) {
+	const (
+		next  = "(select entry_id from s where entry_id = id + 1)"
+		rows  = " from (select g as id, g * 7 % 500 as place, g % 3 as kind from generate_series(201, 700) g) v"
+		first = "select id, place, " + next + " as n" + rows
+	)
+	for _, c := range []plannerCase{
+		{first + " order by place limit 2", "501 644", 2},
+		{first + " order by -place, id limit 2 offset 497", "287 644", 2},
+		{first + " order by kind, place fetch first 2 rows with ties", "430 502", 2},
+		{first + " order by place / 2 fetch first 1 row with ties", "501 644", 2},
+		{first + " offset 498", "700 701", 2},
+		{"select distinct on (kind) " + next + " as n" + rows + " order by kind, place", "430 644 501", 3},
+		{"select " + next + " as n" + rows + " group by id order by sum(place) limit 2", "501 644", 2},
+		{"select " + next + " + rank() over (order by id) as n" + rows + " order by place limit 1", "801", 1},
+		{"select n from (" + first + ") w order by place limit 2", "501 644", 2},
+		{"select n from (" + first + " order by place) w limit 2", "501 644", 2},
+		{"with w as (" + first + ") select n from w order by place limit 1 offset 1", "644", 1},
+		{"select " + next + " + " + next + " as n, " + next + rows + " order by 2 desc limit 2", "1402 1400", 504},
+		{"select (select " + next + rows + " order by place limit 1 offset k) as n from (values (0), (1)) o(k)", "501 644", 2},
+		{"select case when kind > 0 then " + next + " + inverse else 0 end as n from (select *, 2 / kind as inverse" + rows +
+			") w order by place limit 4", "502 646 289 0", 3},
+		{"select (select 1 / (id - 500)) as n" + rows + " order by place limit 1", "22012", 0},
+	} {
+		c.sql = "select string_agg(n::text, ' ') from (" + c.sql + ") kept"
+		c.check(t, Env{})
+	}
+}

@@ -1,0 +1,132 @@
+package query
+
+import (
+	"slices"
+
+	"github.com/walle-log/walle/query/datum"
+)
+
+// Analysis computes the select list before ORDER BY, DISTINCT ON and LIMIT choose among the rows. A correlated subquery in
+// that list would run for every row, although few may be kept. This file moves those steps below the subquery:
+//
+//	limit <- sort <- project(name, subquery) <- input
+//	project(name, subquery) <- limit <- sort <- project(the input's columns, name) <- input
+//
+// The steps move one at a time, the lowest first. A subquery reads the enclosing row by the positions of its columns, so
+// the lower projection leaves the input's columns in their places, and appends the keys.
+
+// chooser is a step that returns some rows of its input unchanged, and looks only at a few of their columns.
+type chooser struct {
+	keys   []expr // those columns
+	counts []expr // LIMIT and OFFSET; either may be nil
+	// over returns the step with another input, which has the keys in other columns.
+	over func(input planNode, keys []expr) planNode
+}
+
+// maybeChooser describes a step that drops rows which it has read. A limit does so only with OFFSET or WITH TIES.
+//
+// A sort may return stand-ins for the rows of the offset, which no projection must see. Its limit has the same counts and
+// needs no key, so it moves at least as far, and ends up directly above the sort again.
+func maybeChooser(p planNode) (c chooser, ok bool) {
+	switch n := p.(type) {
+	case *sortNode:
+		c.keys, c.counts, ok = append(keyExprs(n.keys), n.on...), n.limit, n.limit != nil || n.on != nil
+		c.over = func(input planNode, keys []expr) planNode {
+			out := *n
+			out.input, out.keys, out.on = input, slices.Clone(n.keys), slices.Clone(n.on)
+			assign(append(placesOf(nil, out.keys), placesOf(out.on, nil)...), keys)
+			return &out
+		}
+	case *distinctNode:
+		c.keys, ok = n.on, n.on != nil
+		c.over = func(input planNode, keys []expr) planNode {
+			out := *n
+			out.input, out.on = input, keys
+			return &out
+		}
+	case *limitNode:
+		c.keys, c.counts, ok = keyExprs(n.ties), []expr{n.limit, n.offset}, n.offset != nil || n.ties != nil
+		c.over = func(input planNode, keys []expr) planNode {
+			out := *n
+			out.input, out.ties = input, slices.Clone(n.ties)
+			assign(placesOf(nil, out.ties), keys)
+			return &out
+		}
+	}
+	return c, ok && onlyColumns(c.keys)
+}
+
+func assign(places []*expr, exprs []expr) {
+	for i, place := range places {
+		*place = exprs[i]
+	}
+}
+
+// postponeSubqueries moves a finished step below the subqueries that only the rows which it keeps need.
+func (s *simplifier) postponeSubqueries(p planNode) planNode {
+	if !s.simplifies || !s.mayReadAhead {
+		return p
+	}
+	if c, ok := maybeChooser(p); ok {
+		if moved := c.into(p.children()[0]); moved != nil {
+			return moved
+		}
+	}
+	return p
+}
+
+// into returns p with the chooser below the lowest projection that it can reach, and that has a subquery to postpone.
+// It returns nil if there is no such projection.
+func (c chooser) into(p planNode) planNode {
+	if below, ok := c.past(p); ok {
+		if input := below.into(p.children()[0]); input != nil {
+			return p.(step).with([]planNode{input})
+		}
+	}
+	if n, ok := p.(*projectNode); ok {
+		return c.split(n)
+	}
+	return nil
+}
+
+// past returns the chooser over the input of p, if p has one row for each of the input's, and computes none of the keys.
+func (c chooser) past(p planNode) (_ chooser, ok bool) {
+	switch n := p.(type) {
+	case *dropColumnsNode:
+		return c, true
+	case *frameNode:
+		return c, !slices.ContainsFunc(c.counts, func(e expr) bool { return e != nil && !isFixedInRun(e) })
+	case *projectNode:
+		c.keys = mapped(c.keys, func(key expr) expr { return n.exprs[key.(*column).index] })
+		return c, onlyColumns(c.keys)
+	}
+	return c, false
+}
+
+// split computes the keys of a projection before the chooser, and its other columns afterwards. It returns nil unless one
+// of those has a correlated subquery.
+func (c chooser) split(n *projectNode) planNode {
+	late := slices.Clone(n.exprs)
+	for _, key := range c.keys {
+		late[key.(*column).index] = nil
+	}
+	if !slices.ContainsFunc(late, correlates) {
+		return nil
+	}
+	if len(c.keys) == 0 {
+		return &projectNode{input: c.over(n.input, nil), exprs: late}
+	}
+	var early []expr
+	for i := range (columnSet{}).with(late...) {
+		early = append(early, &column{index: i, t: datum.UnknownOID, typmod: -1})
+	}
+	keys := mapped(c.keys, func(e expr) expr {
+		key := *e.(*column)
+		if at := key.index; late[at] == nil {
+			key.index, early = len(early), append(early, n.exprs[at])
+			late[at] = &key
+		}
+		return late[e.(*column).index]
+	})
+	return &projectNode{input: c.over(&projectNode{input: n.input, exprs: early}, keys), exprs: late}
+}

@@ -95,8 +95,8 @@ func (n *joinNode) open(r *run, outer *frame) (Rows, error) {
 	if n.gate != noGate {
 		return n.openGated(r, outer)
 	}
-	if steady := n.steadyState(r); steady != nil {
-		return steady.open(n, r, outer)
+	if rows, ok, err := n.maybeOpenStep(r, outer); ok {
+		return rows, err
 	}
 	openLeft, openRight := n.left.open, n.right.open
 	switch {

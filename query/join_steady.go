@@ -5,20 +5,24 @@ import (
 	"slices"
 )
 
-// A recursive query opens its join once for each step, and a step that follows a chain has a single row. Setting up the
-// join and its look-up then takes far longer than the match. But the other side is the same in all steps. So once the steps
-// have cost as much as reading all of that side would, the run keeps it, and later steps only pass their rows by it.
+// A recursive query opens its join once for each step. Setting up the join and its look-up often takes far longer than the
+// match. But the other side is the same in all steps. So once the steps have cost as much as reading all of that side would,
+// the run keeps it, and later steps only pass their rows by it. A recursion that ends just then has paid twice, which is why
+// the steps before must be cheap too: see join_chain.go.
 
 // steadyScan is the side of a join that is the same in each step of a recursion.
 type steadyScan struct {
-	scan *scanNode
-	side int // leftSide or rightSide
+	scan  *scanNode
+	side  int // leftSide or rightSide
+	of    *recursion
+	chain *chainLookup // or nil
 }
 
 // steadyJoin is the state of such a join in a run.
 type steadyJoin struct {
 	lookupDebt
-	ticks int // of the run, when the last step began
+	ticks  int  // of the run, when the last step began
+	chains bool // a step with a single row may bypass the join
 
 	// The join and its passing side as they are before a step. first.kept is nil until the steady side has been read.
 	first        joinRows
@@ -26,8 +30,8 @@ type steadyJoin struct {
 	passing      joinSide // of the present step, which ends before the next begins
 }
 
-// joinedLookup is about how many entries are hashed in the time that it takes to begin a join and its look-up.
-const joinedLookup = 128
+// About so many entries are hashed in the time that a step takes to begin its look-up: with a join, and without.
+const joinedLookup, chainedLookup = 80, 36
 
 // markSteady finds the topmost join of a step, if that joins the previous step's rows with a scan. A lower join is left
 // alone, since the joins above it may narrow its scan. So is a scan below ORDER BY … LIMIT: it leaves out the rows that
@@ -51,30 +55,42 @@ func (n *recursiveNode) markSteady() {
 		keyVaries := slices.ContainsFunc(join.keys, func(k joinKey) bool { return readsOuter(k.left) || readsOuter(k.right) })
 		other := inputs[1-side]
 		if !keyVaries && hasStep(other, isWorkTable) && !hasScan(other, func(*scanNode) bool { return true }) {
-			join.steady = &steadyScan{scan, side}
+			join.steady = &steadyScan{scan, side, n.of, newChainLookup(join, scan, side)}
 		}
 	}
 }
 
-// steadyState counts a step. It returns nil unless the run keeps the steady side.
-func (n *joinNode) steadyState(r *run) *steadyJoin {
+// maybeOpenStep returns the rows of a step that need not begin the join anew, and counts the cost of any other.
+//
+// The first step always runs the join, which reads the scan even if it has no row to look up. So the statement fails in the
+// usual way if it asks for trimmed entries.
+func (n *joinNode) maybeOpenStep(r *run, outer *frame) (rows Rows, ok bool, err error) {
 	if n.steady == nil || r.follows {
-		return nil
+		return nil, false, nil
 	}
 	s, ok := r.shared[n.steady].(*steadyJoin)
 	if !ok {
-		s = &steadyJoin{ticks: r.Ticks}
-		r.keep(n.steady, s)
+		r.keep(n.steady, &steadyJoin{ticks: r.Ticks, chains: n.steady.chain != nil})
+		return nil, false, nil
 	}
-	s.spent += int64(joinedLookup + r.Ticks - s.ticks) // without an index, a step passes all rows
+	s.spent += int64(r.Ticks - s.ticks) // without an index, a step passes all rows
 	s.ticks = r.Ticks
 	if s.isDue(n.steady.scan.rel, r) {
 		s.read(n, r)
 	}
-	if s.first.kept == nil {
-		return nil
+	if s.first.kept != nil {
+		rows, err = s.open(n, r, outer)
+		return rows, true, err
 	}
-	return s
+	if work, ok := r.shared[n.steady.of].(*buffer); ok && work.count == 1 && s.chains {
+		rows, s.chains, err = n.maybeOpenChained(r, outer)
+		if s.chains || err != nil {
+			s.spent += chainedLookup
+			return rows, true, err
+		}
+	}
+	s.spent += joinedLookup
+	return nil, false, nil
 }
 
 // read keeps the steady side. If its rows exceed work_mem, or one of them fails, the steps go on as before.
@@ -101,11 +117,7 @@ func (s *steadyJoin) read(n *joinNode, r *run) {
 
 // open returns a join that has begun, with the kept side of all steps.
 func (s *steadyJoin) open(n *joinNode, r *run, outer *frame) (Rows, error) {
-	input := n.left
-	if n.steady.side == leftSide {
-		input = n.right
-	}
-	rows, err := input.open(r, outer)
+	rows, err := n.input(1-n.steady.side).open(r, outer)
 	if err != nil {
 		return nil, err
 	}

@@ -52,6 +52,14 @@ type joinKey struct {
 
 func (n *joinNode) children() []planNode { return []planNode{n.left, n.right} }
 
+// input returns the plan of a side.
+func (n *joinNode) input(side int) planNode {
+	if side == leftSide {
+		return n.left
+	}
+	return n.right
+}
+
 // preserves reports whether the join returns the rows of a side that have no match.
 func (n *joinNode) preserves(side int) bool {
 	return n.kind == fullJoin || (side == leftSide && n.kind == leftJoin) || (side == rightSide && n.kind == rightJoin)

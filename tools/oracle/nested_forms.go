@@ -114,13 +114,22 @@ var forms = map[string][]string{
 	"long run": {
 		"with recursive r(n, v) as ({walk}) select count(*), sum(n * v) from r",
 		"with recursive r(n, v) as ({walk}) select count(*), sum(n * v) from r",
+		"select n, {found} from {places} r order by {v|v % 7|n}{direction}, n {page}",
+		"select n, f from (select n, v, {found} as f from {places} r) p order by v{direction}, n {page}",
+		"select n, f from (select n, {found} as f, {found} as g from {places} r order by {g|v}{direction}, n) p {page}",
+		"select distinct on (v % 5) n, {found} from {places} r order by v % 5, n{direction}",
 		"select count(*), sum(n * {found}) from (select entry_id as n, k % 150 as v from large) r",
 		"select g, (with recursive r(n, v) as ({walk}) select sum(n * v) + g from r where v > g) from generate_series(1, 3) g",
 	},
+	// A subquery in the select list runs after ORDER BY, DISTINCT ON and OFFSET have chosen the rows.
+	"places": {"(select entry_id as n, k % 150 as v from large)", "(select entry_id as n, x as v from indexed)"},
+	"page":   {"limit {n}", "limit 3 offset {n}", "limit 3 offset 100"},
+
 	"walk": {"select 0::int8, {n}::int8 {union|union all} ({walk step})"},
 	"walk step": {
 		"select n + 1, {next} from {walk join} order by {s.entry_id|s.k|s.x|s.appended_at|2}{direction}, s.entry_id, 2 {first}",
 		"select n + 1, {next} from {walk join} order by s.entry_id{direction}, 2 {first}",
+		"select n + 1, {next} from r {join|left join} indexed s on s.entry_id = r.v + 1{walk filter} where n < 120",
 		"select distinct on (n) n + 1, {next} from {walk join} order by n, s.{id}{direction}, s.entry_id, 2",
 		"select n + 1, {min|max}(v) from (select n, {next} as v from {walk join}) p group by n",
 		"select n + 1, v from (select n, {next} as v, rank() over (order by s.entry_id{direction}) from {walk join}) p where rank = 1",

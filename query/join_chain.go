@@ -1,0 +1,152 @@
+package query
+
+import (
+	"cmp"
+	"context"
+	"slices"
+)
+
+// A step of a recursion that follows a chain has a single row to join. A join spends more time on finding out how its sides
+// can narrow each other than on that look-up. So such a step bypasses the join: it narrows the scan by comparisons that were
+// found when the statement was planned, and checks the conditions for each row that the scan returns.
+
+// chainLookup is how a row of the previous step finds its matches in the steady side of a join.
+type chainLookup struct {
+	comparisons []comparison // their operands are over the scan's row, and their values over the joined row
+	conds       []expr       // of the join; the equalities come first, since they keep rows away from the others
+}
+
+// newChainLookup returns nil if the steps need the join. They do if the scan may fail for a row, because only the join
+// guarantees that its look-up keeps other rows away from the scan's filter: see join_guard.go.
+func newChainLookup(n *joinNode, scan *scanNode, side int) *chainLookup {
+	mayReject := func(k joinKey) bool { return mayRejectRow([]expr{leftSide: k.left, rightSide: k.right}[side]) }
+	if !n.narrows || slices.ContainsFunc(scan.filter, mayRejectRow) || slices.ContainsFunc(n.keys, mayReject) {
+		return nil
+	}
+	c, scanAt, onScan, onOther := &chainLookup{}, n.leftWidth, n.onRight, n.onLeft
+	if side == leftSide {
+		scanAt, onScan, onOther = 0, n.onLeft, n.onRight
+	}
+	for _, cond := range n.conds {
+		if !slices.Contains(n.rest, cond) {
+			c.conds = append(c.conds, cond)
+		}
+		t := termOf(cond, func(e expr) bool { return onOther(e) && !mayHaveEffects(e) })
+		if t.kind == comparedTerm && onScan(t.operand) {
+			c.comparisons = append(c.comparisons, t.of(rebase(t.operand, -scanAt)))
+		}
+	}
+	c.conds = append(c.conds, n.rest...)
+	return c
+}
+
+// maybeOpenChained returns the rows of a step that has a single row to join. ok is false if the scan has no index for that
+// row's values.
+func (n *joinNode) maybeOpenChained(r *run, outer *frame) (_ Rows, ok bool, err error) {
+	it := &chainRows{node: n, lookup: n.steady.chain, f: frame{outer: outer, run: r}}
+	scan, err := it.openScan()
+	if err != nil {
+		return nil, false, err
+	}
+	isIndexed := func(c comparison) bool { return c.op == "=" && scan.locator(nil).finds(c) }
+	if scan == nil || !slices.ContainsFunc(it.lookup.comparisons, isIndexed) {
+		return nil, false, it.found.Close()
+	}
+	if it.other, err = n.input(1-n.steady.side).open(r, outer); err != nil {
+		return nil, false, cmp.Or(err, it.found.Close())
+	}
+	it.unread, it.row = scan, make([]Value, n.leftWidth+n.rightWidth)
+	return it, true, nil
+}
+
+// chainRows are the rows of such a step. The other side usually has one row, but a function may make several of it.
+type chainRows struct {
+	base
+	node   *joinNode
+	lookup *chainLookup
+	f      frame
+
+	other   Rows
+	found   Rows      // of the scan, for the current row of other
+	unread  *scanRows // below found, until it has been narrowed
+	matched bool      // the current row of other needs no row of nulls
+}
+
+func (it *chainRows) openScan() (*scanRows, error) {
+	found, err := it.node.input(it.node.steady.side).open(it.f.run, it.f.outer)
+	if err != nil {
+		return nil, err
+	}
+	it.found = found
+	lowest, _ := below(found, nil, nil)
+	scan, _ := lowest.(*scanRows)
+	return scan, nil
+}
+
+func (it *chainRows) Next(ctx context.Context) bool {
+	for scanSide := it.node.steady.side; it.err == nil; {
+		switch {
+		case it.unread == nil && it.found.Next(ctx):
+			copy(it.columnsOf(scanSide), it.found.Row())
+			if it.satisfiesConds() {
+				it.matched = true
+				return true
+			}
+		case it.found.Err() != nil:
+			return it.fail(it.found.Err())
+		case it.unread == nil && !it.matched && it.node.preserves(1-scanSide):
+			clear(it.columnsOf(scanSide))
+			it.matched = true
+			return true
+		case it.other.Next(ctx):
+			it.err = it.lookUp()
+		default:
+			return it.fail(it.other.Err())
+		}
+	}
+	return false
+}
+
+// columnsOf returns a side's part of the joined row.
+func (it *chainRows) columnsOf(side int) []Value {
+	if side == leftSide {
+		return it.row[:it.node.leftWidth]
+	}
+	return it.row[it.node.leftWidth:]
+}
+
+// lookUp narrows a new scan to the candidates for the current row of the other side.
+func (it *chainRows) lookUp() (err error) {
+	scan := it.unread
+	if scan == nil {
+		if err := it.found.Close(); err != nil {
+			return err
+		}
+		if scan, err = it.openScan(); err != nil {
+			return err
+		}
+	}
+	copy(it.columnsOf(1-it.node.steady.side), it.other.Row())
+	it.f.row, it.unread, it.matched = it.row, nil, false
+	if scan.mayNarrow() {
+		var all selection
+		for _, c := range it.lookup.comparisons {
+			s, _ := scan.locator(&it.f).compare(c) // the condition has the same error if a row reaches it
+			all.intersect(s)
+		}
+		scan.narrowInferred(all)
+	}
+	return it.f.run.Tick()
+}
+
+func (it *chainRows) satisfiesConds() bool {
+	for _, cond := range it.lookup.conds {
+		v, err := cond.eval(&it.f)
+		if err != nil || !v.IsTrue() {
+			return it.fail(err)
+		}
+	}
+	return true
+}
+
+func (it *chainRows) Close() error { return cmp.Or(it.found.Close(), it.other.Close()) }

@@ -216,7 +216,9 @@ func (n *sortNode) read(f *frame, h *horizon) (rows Rows, next *horizon, err err
 		defer delete(f.run.shared, n.site)
 	}
 	in, err := n.input.open(f.run, f.outer)
-	if err == nil {
+	if err == nil && h.isInOrder {
+		return in, nil, nil
+	} else if err == nil {
 		rows, err = n.sorted(in, f, h)
 	}
 	switch next = h.wider(err); {

@@ -25,6 +25,8 @@ type horizon struct {
 	offset int // the rows of the sort that nobody looks at
 	round  int
 
+	isInOrder bool // the input has just the rows that the sort would return: see maybeReadLatest
+
 	reach   *Value // up to which the input is complete; nil if all of it is
 	within  int    // the rows of the sort that are not after reach
 	skipped int    // the rows of the offset that the sort has not kept

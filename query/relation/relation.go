@@ -86,6 +86,13 @@ type Pending interface {
 	CountPending(ctx context.Context, spec ScanSpec) (RangeCount, error)
 }
 
+// Rising is implemented by the view of a stream whose indexes can show that a value rises along the log.
+type Rising interface {
+	// MaybeLatest returns the first of the last count entries, if those have the greatest values of an index with ranks, in
+	// rising order and without ties. With noNulls, no entry may have a null either. It does not count as a read.
+	MaybeLatest(ctx context.Context, x *Index, count int, noNulls bool) (first int64, ok bool)
+}
+
 // Verifier is implemented by a relation of which this node may have a copy, which
 // it can check: walle.verify().
 type Verifier interface {

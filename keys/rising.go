@@ -1,0 +1,45 @@
+package keys
+
+import (
+	"context"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/keys/segment"
+	"github.com/walle-log/walle/replication"
+)
+
+// Latest is a claim about an index with ranks: the last Count entries have its greatest values, and each has a greater one
+// than the entry before it. With NoNulls, no entry has a null either.
+type Latest struct {
+	Index   segment.Fingerprint
+	Count   int
+	NoNulls bool
+}
+
+// Proves reports whether this node's index shows that a claim holds for the entries within bounds. It usually does for a
+// serial number or a time. The last values come from the window of the newest entries, so Count must be small.
+func (x *Index) Proves(ctx context.Context, req engine.ReadRequest, bounds engine.Bounds, claim Latest) bool {
+	s := x.readWithin(Request{ReadRequest: req}, bounds)
+	defer Recycle(s) // it has opened nothing
+	own, _, indexed := s.segmentsOf(claim.Index, 0)
+	if own == nil || claim.Count < 1 || claim.Count > s.rest.len() {
+		return false
+	}
+	latest := span{s.rest.high + 1 - replication.EntryID(claim.Count), s.rest.high}
+	w := own.window(ctx, &s.req.ReadRequest, indexed, latest)
+	if len(w.values) == 0 || latest.within(w.covered) != latest {
+		return false
+	}
+	// A lesser rank proves a lesser value. An equal one proves nothing.
+	notLess := Filter{Kind: Within, Index: claim.Index, Range: segment.Range{High: segment.MaxRank, Null: claim.NoNulls}}
+	for id := latest.high; id >= latest.low; id-- {
+		v := &w.values[id-w.covered.low]
+		if !v.HasRank || v.Failed || (id < latest.high && notLess.Range.Has(v)) {
+			return false
+		}
+		notLess.Range.Low = v.Rank
+	}
+	earlier := span{s.rest.low, latest.low - 1}
+	q := sifting{scan: s, part: earlier, enough: 1}
+	return len(q.find(ctx, &notLess, earlier)) == 0 && q.part == earlier
+}

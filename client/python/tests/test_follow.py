@@ -154,6 +154,21 @@ class Follow(Scene):
         threads.submit = lambda turn: futures.wait([submit(turn)], 0.02)  # the new thread runs before its caller
         self.assertEqual(next(self.client.follow(self.name)).entry_id, 1)
 
+    def test_columns_change_between_pages(self):
+        self.create("r int, body bytea")
+        self.sql("INSERT INTO @ SELECT g, repeat('x', 1100000)::bytea FROM generate_series(1, 7) g")  # a page each
+        follower = self.client.follow(self.name, wait=False)
+        self.assertEqual([next(follower).row["r"], next(follower).row["r"]], [1, 2])
+        for change, row in [
+            ("ADD x real DEFAULT 0.1", {"r": 3, "x": 0.1}),
+            ("DROP x", {"r": 4}),
+            ('RENAME r TO "a%s"', {"a%s": 5}),
+            ("ADD at_end int", {"a%s": 6, "at_end": None}),
+            ('ALTER "a%s" TYPE bigint', {"a%s": 7, "at_end": None}),
+        ]:
+            self.sql(f"ALTER STREAM @ {change}")
+            self.assertEqual(next(follower).row, {**row, "body": b"x" * 1100000})
+
     def test_many_columns(self):
         self.create(", ".join(f"c{i} text" for i in range(1590)))
         self.fill(1)

@@ -145,3 +145,41 @@ class Values(Scene):
             for _ in range(2):
                 self.assertEqual(self.client.publish(self.name, {"k": key}, idempotent=True), (1, 1))
             self.name += "x"
+
+    def test_later_pages_equal_the_first(self):
+        """The first page comes as text, and most later ones in binary."""
+        literals = {
+            "bool": ["true"],
+            "int2": ["-7"],
+            "int8": ["-9223372036854775808"],
+            "float4": ["0.1"],
+            "float8": ["0.1", "-0", "NaN", "5e-324"],
+            "numeric": ["0", "0.00", "-1.50", "10000", "1e40", "1e-40", "12345678901234567890.0123456789012", "NaN"],
+            "char(3)": ["é"],
+            "name": ["a"],
+            "bytea": ["", r"\x00ff"],
+            "uuid": [str(UUID(int=1))],
+            "json": ['{"a":  1.00000000000000000001}', "null"],
+            "jsonb": ['"é"', "[" * 2000 + "]" * 2000, "1e400"],
+            "date": ["0001-01-01", "infinity"],
+            "time": ["23:59:59.999999", "24:00"],
+            "timestamp": ["2030-01-02 03:04:05.678901", "0001-12-31 BC"],
+            "timestamptz": ["1880-01-02 03:04:05.678901Z", "9999-12-31 23:59:59Z", "10000-01-01Z", "-infinity"],
+            "interval": ["1 mon"],
+            "text[]": ["{}", "{{a,NULL},{b,NULL}}", '{"NULL"}'],
+            "jsonb[]": ["{1.00000000000000000001}"],
+            "date[]": ["{2030-01-02,infinity}"],
+        }
+        for number, (column, texts) in enumerate(literals.items()):
+            self.name = f"later_pages_{number}"
+            self.create(f"v {column}")
+            follower = self.client.follow(self.name)
+            for text in texts:
+                with self.subTest(column=column, text=text[:50]):
+                    self.sql(f"INSERT INTO @ VALUES (NULL), ('{text}')")
+                    next(follower), next(follower)
+                    self.sql(f"INSERT INTO @ VALUES ('{text}')")
+                    later = next(follower)
+                    [first] = self.client.follow(self.name, (later.entry_id - 1,), wait=False)
+                    self.assertEqual(ascii(later), ascii(first))
+            follower.close()

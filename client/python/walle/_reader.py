@@ -50,8 +50,8 @@ class Page(NamedTuple):
     end: Position
     tail: int | None  # the stream's last entry, if a majority has confirmed it
     size: int  # in bytes, roughly
+    types: dict[str, int]  # of the declared columns, in their order
     key_column: str | None
-    key_type: int | None
     key: object  # the reader's, as rows have it
 
 
@@ -62,6 +62,8 @@ class Reader:
         self.name, self.key, self.waits = name, key, waits
         self.at, self.from_oldest = after or Position(0), after is None
         self.parameter: object = None  # the key, encoded for its column
+        self.types: dict[str, int] = {}  # of its last own page
+        self.needs_text = False  # it has met a value that psycopg cannot load in binary
         self.first_tail: int | None = None  # at the first page
         self.caught_up = False  # its last own page has reached the end of the stream
         self.shares_rows = False  # other readers have its last entries too
@@ -72,6 +74,6 @@ class Reader:
 
     def advance(self, page: Page) -> None:
         self.at, self.key, self.from_oldest, self.shares_rows = page.end, page.key, False, False
-        self.caught_up = page.end.entry_id == page.tail
+        self.types, self.caught_up = page.types, page.end.entry_id == page.tail
         if self.first_tail is None:
             self.first_tail = page.tail

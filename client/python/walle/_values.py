@@ -10,12 +10,19 @@ from uuid import uuid4
 import psycopg
 from psycopg.abc import AdaptContext, Buffer
 from psycopg.adapt import Loader
+from psycopg.pq import Format
 from psycopg.types.json import Json, Jsonb
 
 BYTEA, INTERVAL, JSON, JSONB = 17, 1186, 114, 3802
 BYTEA_ARRAY, JSON_ARRAY, JSONB_ARRAY = 1001, 199, 3807
 TIMES_WITH_ZONE = (1184, 1185)  # timestamptz, and its array
 TEXTS = (25, 1043, 1042, 19, 1009, 1015, 1014, 1003)  # text, varchar, char and name, and their arrays
+
+# psycopg loads the same value from the binary form of these types as from their text, or fails. It does not for real,
+# whose 0.1 would become 0.10000000149, or for interval, whose months would become days.
+ALIKE = """bool int2 int4 int8 float8 numeric text varchar bpchar name bytea uuid json jsonb
+    date time timestamp timestamptz"""
+BINARY_TYPES = {psycopg.adapters.types.get_oid(name + array) for name in ALIKE.split() for array in ("", "[]")}
 
 # json.dumps cannot write a Decimal, so that passes through it as a string with this prefix.
 MARK = str(uuid4())
@@ -146,6 +153,17 @@ class LenientLoader(Loader):
             return bytes(data) if self.oid in (JSON, JSONB) else bytes(data).decode()
 
 
+class BinaryJSONLoader(LenientLoader):
+    """The binary form of JSON is its text. That of jsonb begins with a version."""
+
+    format = Format.BINARY
+
+    def load(self, data: Buffer) -> object:
+        return super().load(data[1:] if self.oid == JSONB else data)
+
+
 def load_leniently(conn: psycopg.Connection[Any]) -> None:
     for name in ("date", "time", "timetz", "timestamp", "timestamptz", "interval", "json", "jsonb"):
         conn.adapters.register_loader(name, LenientLoader)
+    for name in ("json", "jsonb"):
+        conn.adapters.register_loader(name, BinaryJSONLoader)

@@ -35,8 +35,9 @@ type Session interface {
 type Rows interface {
 	// Fills reports whether there are rows for the new table with a provisional id.
 	Fills(id replication.StreamID) bool
-	// Fill appends them to a nameless table. Its error must not say that the outcome is unknown: the table will be dropped.
-	Fill(ctx context.Context, id replication.StreamID, nameless state.Desc) error
+	// Fill appends the rows of some new tables to their nameless ones. Its error must not say that the outcome is unknown: the
+	// tables will be dropped.
+	Fill(ctx context.Context, tables []state.DraftTable, nameless []state.Desc) error
 	// Try returns the error that the rows for the existing stream would get now. The stream is nil if it would get none.
 	Try(context.Context) (*state.Desc, error)
 	// Append follows every commit that is published, and appends those rows. tables is as in catalog.Committed.
@@ -47,7 +48,7 @@ type Rows interface {
 type NoRows struct{}
 
 func (NoRows) Fills(replication.StreamID) bool                                   { return false }
-func (NoRows) Fill(context.Context, replication.StreamID, state.Desc) error      { return nil }
+func (NoRows) Fill(context.Context, []state.DraftTable, []state.Desc) error      { return nil }
 func (NoRows) Try(context.Context) (*state.Desc, error)                          { return nil, nil }
 func (NoRows) Append(context.Context, map[replication.StreamID]state.Desc) error { return nil }
 
@@ -177,16 +178,16 @@ func (a *attempt) plan(ctx context.Context) error {
 			}
 			a.filled = append(a.filled, t)
 		case t.IsRedefined():
-			wanted := Unproven(t.Before.Schema, t.After.Schema)
-			if wanted.IsEmpty() {
-				continue
+			if wanted := Unproven(t.Before.Schema, t.After.Schema); !wanted.IsEmpty() {
+				a.trials = append(a.trials, &trial{table: t, wanted: wanted, typeOf: a.TypeOf})
 			}
-			trial, err := a.planTrial(ctx, t, wanted)
-			if err != nil {
-				return err
-			}
-			a.trials = append(a.trials, trial)
 		}
+	}
+	if err := forTrials(a.trials, func(t *trial) error { return a.measure(ctx, t) }); err != nil {
+		return err
+	}
+	for _, t := range a.trials {
+		t.chooseRules()
 	}
 	if len(a.trials) > 0 { // each abandoned trial uses up a table's limits, and a full quota can refuse a migration for hours
 		if err := a.tryRows(ctx); err != nil {
@@ -282,10 +283,8 @@ func (a *attempt) work(ctx context.Context) error {
 			return err
 		}
 	}
-	for i, t := range a.filled {
-		if err := a.Rows.Fill(ctx, t.ID(), a.nameless[i]); err != nil {
-			return err
-		}
+	if err := a.Rows.Fill(ctx, a.filled, a.nameless); err != nil {
+		return err
 	}
 	if err := a.validate(ctx); err != nil {
 		return err
@@ -318,11 +317,12 @@ func (a *attempt) validate(ctx context.Context) error {
 			return err
 		}
 	}
+	// Even without trial rules, the sequencer must know the mark.
+	if err := forTrials(a.trials, func(t *trial) error { return a.Sequencer.AwaitChecked(ctx, a.current(t.table)) }); err != nil {
+		return err
+	}
 	for _, t := range a.trials {
 		d := a.current(t.table)
-		if err := a.Sequencer.AwaitChecked(ctx, d); err != nil { // even without trial rules, the sequencer must know the mark
-			return err
-		}
 		d.Name, d.Schema, d.Mark = t.table.After.Name, t.table.After.Schema, state.Mark{}
 		if err := a.Test(ctx, d, t.wanted); err != nil {
 			return err

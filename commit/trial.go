@@ -1,10 +1,12 @@
 package commit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/walle-log/walle/catalog/state"
@@ -47,28 +49,46 @@ type trial struct {
 
 var errEnough = errors.New("the other entries are not needed")
 
-// planTrial chooses the trial rules for some rules of a table.
-func (c Commit) planTrial(ctx context.Context, table state.DraftTable, wanted Rules) (_ *trial, err error) {
-	t := &trial{table: table, wanted: wanted, typeOf: c.TypeOf}
-	d := c.current(table)
-	if t.last, err = c.Engine.ReadPoint(ctx, d.ID, d.Config); err != nil {
-		return nil, d.Ref().Named(err)
-	}
-	if len(wanted.Keys) > 0 {
-		if t.isLarge, err = c.isLarge(ctx, d); err != nil {
-			return nil, d.Ref().Named(err)
+// trialsAtOnce is the number of tables for which a commit waits for other nodes at the same time.
+const trialsAtOnce = 32
+
+// forTrials calls ask for all trials, many at a time, and returns the error of the first one that has failed.
+func forTrials(trials []*trial, ask func(*trial) error) error {
+	for some := range slices.Chunk(trials, trialsAtOnce) {
+		errs := make([]error, len(some))
+		var running sync.WaitGroup
+		for i, t := range some {
+			running.Go(func() { errs[i] = ask(t) })
+		}
+		running.Wait()
+		if err := cmp.Or(errs...); err != nil {
+			return err
 		}
 	}
-	for _, i := range wanted.NotNull {
+	return nil
+}
+
+// measure finds out where the table of a trial ends, and whether it is large.
+func (n Node) measure(ctx context.Context, t *trial) (err error) {
+	d := n.current(t.table)
+	t.last, err = n.Engine.ReadPoint(ctx, d.ID, d.Config)
+	if err == nil && len(t.wanted.Keys) > 0 {
+		t.isLarge, err = n.isLarge(ctx, d)
+	}
+	return d.Ref().Named(err)
+}
+
+// chooseRules chooses the trial rules of a table that has been measured.
+func (t *trial) chooseRules() {
+	for _, i := range t.wanted.NotNull {
 		t.addNotNull(i)
 	}
-	for _, i := range wanted.Checks {
+	for _, i := range t.wanted.Checks {
 		t.addCheck(i)
 	}
-	for _, i := range wanted.Keys {
-		t.addKey(table.After.Schema.Keys[i])
+	for _, i := range t.wanted.Keys {
+		t.addKey(t.table.After.Schema.Keys[i])
 	}
-	return t, nil
 }
 
 func (n Node) isLarge(ctx context.Context, d state.Desc) (bool, error) {

@@ -101,22 +101,50 @@ type draftRows struct {
 
 func (r *draftRows) Fills(id replication.StreamID) bool { return r.draft.session.tx.rowsOf(id) != nil }
 
-// Fill leaves the transaction's group as it is, for another attempt.
-func (r *draftRows) Fill(ctx context.Context, id replication.StreamID, nameless state.Desc) error {
+// fillsAtOnce is how many new tables a commit fills at a time. Each has to choose its sequencer first, which takes several round
+// trips and syncs.
+const fillsAtOnce = 32
+
+// Fill returns the error of the first table that has failed by itself, and not only because another append has.
+func (r *draftRows) Fill(ctx context.Context, tables []state.DraftTable, nameless []state.Desc) error {
+	for first := 0; first < len(tables); first += fillsAtOnce {
+		var running []submission
+		for i := first; i < min(first+fillsAtOnce, len(tables)); i++ {
+			running = append(running, r.startFill(ctx, tables[i], nameless[i]))
+		}
+		var failed error
+		for _, fill := range running {
+			if err := r.awaitFill(ctx, fill); err != nil && (failed == nil || isBehind(failed)) {
+				failed = err
+			}
+		}
+		if failed != nil {
+			return failed
+		}
+	}
+	return nil
+}
+
+// startFill leaves the transaction's group as it is, for another attempt.
+func (r *draftRows) startFill(ctx context.Context, t state.DraftTable, nameless state.Desc) submission {
 	s := r.draft.session
-	g := *s.tx.rowsOf(id)
-	t, _ := r.draft.Changes().Table(id)
+	g := *s.tx.rowsOf(t.ID())
 	nameless.Name = t.After.Name // for errors
 	s.redirect(&g, &nameless)
 	g.shared.name = ""
-	_, err := s.shared.submit(ctx, &g, s.shared.request(&g)).await(ctx)
+	return s.shared.submit(ctx, &g, s.shared.request(&g))
+}
+
+func (r *draftRows) awaitFill(ctx context.Context, fill submission) error {
+	s := r.draft.session
+	_, err := fill.await(ctx)
 	switch {
 	case err == nil || s.node.Explain(err).Code != unknownCode(s):
 		return err
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	}
-	return errUndecided(&nameless)
+	return errUndecided(fill.group.desc())
 }
 
 // redirect addresses a group to its table as the commit has made it. The commit has checked the rights and the quota.

@@ -39,7 +39,7 @@ func (n *Node) explainShared(desc *state.Desc, rules []rowRule, err error) error
 		return errVersion(desc, engine.KindOf(err), refused, counted)
 	}
 	if errors.Is(err, sequencer.ErrBehind) {
-		return pgerror.Newf(pgerrcode.SerializationFailure, "an earlier append of this pipeline has failed").
+		return pgerror.Newf(pgerrcode.SerializationFailure, messageBehind).
 			WithDetail("The session's appends to stream \"%s\" keep their order.", desc.Name).
 			WithHint(failure.NothingAppended + "Handle the earlier error, then send this append again.")
 	}
@@ -64,6 +64,14 @@ func (n *Node) explainShared(desc *state.Desc, rules []rowRule, err error) error
 		}
 	}
 	return &told
+}
+
+const messageBehind = "an earlier append of this pipeline has failed"
+
+// isBehind reports whether an error of explainShared only follows from that of another append.
+func isBehind(err error) bool {
+	told, ok := errors.AsType[*pgerror.Error](err)
+	return ok && told.Message == messageBehind
 }
 
 // ExplainSequencer is explainShared for a request that is no group of the transaction.

@@ -122,13 +122,17 @@ func (m *migrator) enter(step commitStep) {
 
 func (m *migrator) Fills(replication.StreamID) bool { return true }
 
-func (m *migrator) Fill(ctx context.Context, _ replication.StreamID, nameless state.Desc) error {
-	m.enter(filling)
-	err := appendRow(ctx, m.process, nameless, []byte(m.name))
-	if engine.KindOf(err) == engine.KindUnknown {
-		return &engine.Error{Op: "append", Kind: engine.KindNoQuorum}
+func (m *migrator) Fill(ctx context.Context, _ []state.DraftTable, nameless []state.Desc) error {
+	for _, table := range nameless {
+		m.enter(filling)
+		err := appendRow(ctx, m.process, table, []byte(m.name))
+		if engine.KindOf(err) == engine.KindUnknown {
+			return &engine.Error{Op: "append", Kind: engine.KindNoQuorum}
+		} else if err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 // test looks for duplicates of the new keys.

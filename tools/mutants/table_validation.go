@@ -23,7 +23,7 @@ func validationMutants() []mutant {
 		{name: "a marked table's sequencer lags", dir: "sequencer", file: "lease.go", rests: holds, test: early,
 			old: " || d.Mark.IsSet()", new: ""},
 		{name: "the sequencer misses the mark", dir: "commit", file: "commit.go", rests: holds, test: early,
-			old: "a.Sequencer.AwaitChecked(ctx, d)", new: "ctx.Err()"},
+			old: "a.Sequencer.AwaitChecked(ctx, a.current(t.table))", new: "ctx.Err()"},
 		{name: "a backup has trial rules", dir: folded, file: "dump.go", rests: undone, test: test{folded, "^TestDumpDuringCommit$"},
 			old: "Schema: d.schemaAfterAbandon(),", new: "Schema: d.Schema,"},
 	}

@@ -11,7 +11,7 @@ import (
 // TryOnEmpty answers a dry run as the sequencer of an empty table would. It is for a table that a transaction has created
 // and not yet committed, which has no sequencer. The rows must be well-formed.
 func TryOnEmpty(schema *state.Schema, req Request) Result {
-	t := emptyTable{schema: schema, req: &req, rows: make(map[state.KeyValue][]int)}
+	t := emptyTable{schema: schema, req: &req, rows: make(map[state.KeyValue][]int, len(req.Rows))}
 	result := Result{Versions: make([]int64, len(req.Rows))}
 	for i := range req.Rows {
 		var err error
@@ -43,7 +43,7 @@ func (t *emptyTable) add(i int) (version int64, _ error) {
 	version = 1
 	for _, v := range values {
 		current := int64(len(t.rows[v]))
-		refused := &VersionError{Row: i, Key: []byte(v.Value), Current: current, Further: v.Further}
+		refused := VersionError{Row: i, Current: current, Further: v.Further}
 		if v.Further == 0 {
 			version, refused.Given = current+1, given
 		}
@@ -51,15 +51,20 @@ func (t *emptyTable) add(i int) (version int64, _ error) {
 		case repeats && mode == SkipSame && t.schema.Repeats(t.req.Rows[t.rows[v][given-1]], data, t.req.given(i)):
 			return 0, nil
 		case repeats, current > 0 && isUnique(v):
-			return 0, &engine.Error{Op: "append", Kind: engine.KindEntryExists, Err: refused}
+			return 0, versionRefusal(engine.KindEntryExists, refused, v)
 		case refused.Given > current+1:
-			return 0, &engine.Error{Op: "append", Kind: engine.KindHole, Err: refused}
+			return 0, versionRefusal(engine.KindHole, refused, v)
 		}
 	}
 	for _, v := range values {
 		t.rows[v] = append(t.rows[v], i)
 	}
 	return version, nil
+}
+
+func versionRefusal(kind engine.Kind, refused VersionError, key state.KeyValue) error {
+	refused.Key = []byte(key.Value)
+	return &engine.Error{Op: "append", Kind: kind, Err: &refused}
 }
 
 // givenVersion returns 0 if a row leaves its version to the sequencer.

@@ -6,6 +6,8 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
+	"github.com/walle-log/walle/engine/status"
+	"github.com/walle-log/walle/replication"
 )
 
 // The members of a stream that has just been created may not have heard of it yet. That is no lack of a majority.
@@ -24,6 +26,28 @@ func TestReignsOfNewStream(t *testing.T) {
 		f.Host(created, f.config)
 		if err := <-answered; err != nil {
 			t.Error(err)
+		}
+	})
+}
+
+// Among more streams than one call may name, each gets its own outcome.
+func TestReignsOfManyStreams(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		searches := make([]status.ReignSearch, 300)
+		for i := range searches {
+			searches[i] = status.ReignSearch{Stream: stream + 1 + replication.StreamID(i), Config: f.config}
+			if i%7 > 0 {
+				f.Host(searches[i].Stream, f.config)
+			}
+		}
+		f.Nodes[0].Engine.Status.FindReigns(f.ctx, searches)
+		for i, s := range searches {
+			if i%7 == 0 {
+				wantKind(t, s.Err, engine.KindNoQuorum)
+			} else if s.Err != nil {
+				t.Errorf("stream %v: %v", s.Stream, s.Err)
+			}
 		}
 	})
 }

@@ -42,10 +42,9 @@ func (w *schema) listClaims(ctx context.Context, l listing) ([][]query.Value, er
 			return nil, err
 		}
 	}
-	rows, errs := make([][][]query.Value, len(l.streams)), make([]error, len(l.streams))
+	rows, found := make([][][]query.Value, len(l.streams)), w.reignsOf(ctx, l.streams)
 	if err := cluster.InParallel(ctx, len(l.streams), func(i int) {
-		d, history := l.streams[i], claimHistory{}
-		history.reigns, errs[i] = w.cluster.Engine.Status.Reigns(ctx, d.ID, d.Config)
+		d, history := l.streams[i], claimHistory{reigns: found[i].Reigns}
 		if ends != nil {
 			history.end = ends[i]
 		}
@@ -57,11 +56,21 @@ func (w *schema) listClaims(ctx context.Context, l listing) ([][]query.Value, er
 		return nil, err
 	}
 	for i, d := range l.streams {
-		if errs[i] != nil && !w.dropped(d) {
-			return nil, d.Ref().Named(errs[i])
+		if found[i].Err != nil && !w.dropped(d) {
+			return nil, d.Ref().Named(found[i].Err)
 		}
 	}
 	return slices.Concat(rows...), nil
+}
+
+// reignsOf returns the reigns of each stream.
+func (w *schema) reignsOf(ctx context.Context, streams []state.Desc) []status.ReignSearch {
+	searches := make([]status.ReignSearch, len(streams))
+	for i, d := range streams {
+		searches[i] = status.ReignSearch{Stream: d.ID, Config: d.Config}
+	}
+	w.cluster.Engine.Status.FindReigns(ctx, searches)
+	return searches
 }
 
 // lossesOf asks the nodes on which leases have expired for the reasons.

@@ -19,60 +19,71 @@ var writersDesc = relation.SystemDesc("writers", firstOID+4,
 	column("since", datum.TimestamptzOID), column("standbys", datum.TextArrayOID), column("standby_nodes", datum.TextArrayOID),
 	column("append_p50_ms", datum.Float8OID), column("append_p99_ms", datum.Float8OID))
 
+// These are positions in writersDesc.
+const writersSince, writersStandbys, writersStandbyNodes, writersMedian, writersP99 = 6, 7, 8, 9, 10
+
 // listWriters shows the streams that have a writer.
 func (w *schema) listWriters(ctx context.Context, l listing) ([][]query.Value, error) {
 	list, err := w.statuses(ctx, l.streams)
 	if err != nil {
 		return nil, err
 	}
+	writers, isLed := make([]status.Writer, len(list)), make([]bool, len(list))
+	if err := cluster.InParallel(ctx, len(list), func(i int) {
+		writers[i], isLed[i] = w.cluster.Engine.Status.WriterOf(ctx, list[i].desc.ID, list[i].desc.Config, list[i].replicas)
+	}); err != nil {
+		return nil, err
+	}
+	var listed []state.Desc // those that have a writer, and a list of reigns
+	for i, d := range l.streams {
+		if isLed[i] && !d.Shared && l.snapshot.ClusterVersion() >= state.Version14 && l.needs(writersSince, writersStandbyNodes) {
+			listed = append(listed, d)
+		}
+	}
+	reigns := make(map[replication.StreamID][]replication.Reign)
+	for _, found := range w.reignsOf(ctx, listed) {
+		reigns[found.Stream] = found.Reigns
+	}
 	rows := make([][]query.Value, len(list))
 	err = cluster.InParallel(ctx, len(list), func(i int) {
-		d := list[i].desc
-		if writer, ok := w.cluster.Engine.Status.WriterOf(ctx, d.ID, d.Config, list[i].replicas); ok {
-			rows[i] = w.writerRow(ctx, l, d, writer)
+		if d := l.streams[i]; isLed[i] {
+			rows[i] = w.writerRow(ctx, l, d, writers[i], reignOf(writers[i], reigns[d.ID]))
 		}
 	})
 	return slices.DeleteFunc(rows, func(row []query.Value) bool { return row == nil }), err
 }
 
-func (w *schema) writerRow(ctx context.Context, l listing, d state.Desc, writer status.Writer) []query.Value {
-	const since, standbys, standbyNodes, median, p99 = 6, 7, 8, 9, 10
+func (w *schema) writerRow(ctx context.Context, l listing, d state.Desc, writer status.Writer, reign replication.Reign) []query.Value {
 	row := []query.Value{
 		datum.String(d.Name), number(writer.Term), datum.String(writer.Name), datum.String(cluster.NodeName(l.snapshot, writer.Node)),
 		milliseconds(writer.Lease), milliseconds(writer.Remaining), datum.Null, datum.Null, datum.Null, datum.Null, datum.Null,
 	}
-	var reign replication.Reign
-	if l.needs(since, standbyNodes) {
-		reign = w.reignOf(ctx, l.snapshot, d, writer)
-	}
-	if l.needs(standbys, standbyNodes) {
-		row[standbys], row[standbyNodes] = w.standbysOf(ctx, l.snapshot, d, writer, reign.SharesSession && !w.session.AsksForLine())
+	if l.needs(writersStandbys, writersStandbyNodes) {
+		sharesSession := reign.SharesSession && !w.session.AsksForLine()
+		row[writersStandbys], row[writersStandbyNodes] = w.standbysOf(ctx, l.snapshot, d, writer, sharesSession)
 	}
 	if !w.cluster.Alive(writer.Node) {
 		return row
 	}
-	if l.needs(since, since) {
+	if l.needs(writersSince, writersSince) {
 		switch at, serves := w.cluster.Engine.Status.WriterSince(ctx, d.ID, writer); {
 		case serves && reign.Began != 0: // which a move leaves as it is
-			row[since] = timeOfWall(reign.Began)
+			row[writersSince] = timeOfWall(reign.Began)
 		case serves:
-			row[since] = datum.Time(at)
+			row[writersSince] = datum.Time(at)
 		}
 	}
-	if l.needs(median, p99) {
+	if l.needs(writersMedian, writersP99) {
 		if took := w.cluster.Engine.Status.WriterLatency(ctx, d.ID, writer); took.Median > 0 {
-			row[median], row[p99] = exactMilliseconds(took.Median.Round(time.Microsecond)), exactMilliseconds(took.P99.Round(time.Microsecond))
+			row[writersMedian] = exactMilliseconds(took.Median.Round(time.Microsecond))
+			row[writersP99] = exactMilliseconds(took.P99.Round(time.Microsecond))
 		}
 	}
 	return row
 }
 
 // reignOf returns the reign of a writer; zero if it is not listed, or cannot be found out.
-func (w *schema) reignOf(ctx context.Context, snapshot *state.Snapshot, d state.Desc, writer status.Writer) replication.Reign {
-	if d.Shared || snapshot.ClusterVersion() < state.Version14 {
-		return replication.Reign{}
-	}
-	reigns, _ := w.cluster.Engine.Status.Reigns(ctx, d.ID, d.Config)
+func reignOf(writer status.Writer, reigns []replication.Reign) replication.Reign {
 	for _, r := range reigns {
 		if r.FirstTerm <= writer.Term && writer.Term <= r.LastTerm {
 			return r

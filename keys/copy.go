@@ -46,7 +46,7 @@ func codeFileRequest(c *rpc.Coder, r *fileRequest) {
 }
 
 // copySegment copies the segment that covers entry next from another member, and reports whether it has succeeded. The
-// copy transfers 8 bytes for each entry, where building the segment would read the entries themselves. The copy is
+// copy transfers a few bytes for each entry, where building the segment would read the entries themselves. The copy is
 // checked when it is used, like any other file.
 func (s *stream) copySegment(ctx context.Context, next replication.EntryID) bool {
 	x, list := s.index, s.list()

@@ -17,6 +17,8 @@ type Definition struct {
 	// look-ups carry the fingerprint, so they never mix two definitions.
 	Fingerprint segment.Fingerprint
 	Summarized  int // as in segment.Segment
+	// Sorted gives each segment a sorted list of its ranks. It needs summaries too.
+	Sorted bool
 	// NewEvaluator returns an evaluator for one goroutine. It is not used again once ctx has ended.
 	NewEvaluator func(ctx context.Context) Evaluator
 	// Plain says that an evaluation only decodes columns. It is then cheap enough for a look-up to evaluate the

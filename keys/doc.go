@@ -30,6 +30,7 @@
 //	search.go   candidates
 //	newest.go   the values of entries that wait for their segment
 //	scanner.go  a look-up; estimate.go tells the planner how many candidates it would have
+//	reach.go    how far the first values of a sorted index reach
 //	follow.go   its new entries, which package fanout finds for all followers at once
 //	archived.go its archived candidates
 //	lost.go     abandoned entries

@@ -45,9 +45,9 @@ func (s *scanner) planFiltered(ctx context.Context) error {
 	return nil
 }
 
-// nextStride begins with no more than the reader needs if that reads backwards: the latest rows are mostly the last entries.
+// nextStride doubles the stride, so that a cutoff which leaves out little is not asked often.
 func (s *scanner) nextStride() int {
-	if few := s.req.CutoffAfter; s.stride == 0 && s.order == descending && few > 0 {
+	if few := s.req.CutoffAfter; s.stride == 0 && few > 0 {
 		return min(few, s.usualStride())
 	}
 	return max(2*s.stride, s.usualStride())
@@ -63,9 +63,6 @@ func (s *scanner) sift(ctx context.Context, f *Filter) (lacks bool) {
 	s.runs, s.planned = found.intersect(runs{q.part}), s.order.end(q.part)
 	if s.order == descending {
 		slices.Reverse(s.runs)
-	}
-	if q.listed { // each listed entry moves the cutoff, and costs more than one that is scanned
-		s.stride = min(s.stride, max(s.usualStride(), 2*s.req.CutoffAfter))
 	}
 	for i, left := 0, s.stride; left > 0 && i < len(s.runs); i++ {
 		s.runs[i] = s.order.head(s.runs[i], left)

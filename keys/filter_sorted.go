@@ -1,37 +1,55 @@
 package keys
 
 import (
-	"slices"
-
 	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/replication"
 )
 
-// listedBatches is how many batches of a segment's records are read at most, to list the entries of a range.
-const listedBatches = 64
+// recordsPerEntry is how many records of a sorted list are read in the time that it takes to scan one small entry.
+const recordsPerEntry = 16
 
-// appendSorted is appendRanked for an index whose records are in the order of their values. Summaries do not help with
-// values that are scattered along the log, such as random UUIDs. So if they leave far more entries than the range has
-// records, it lists those records.
+// appendSorted is appendRanked for a segment with a sorted list.
+//
+// The list names exactly the entries of the range, but in the order of their values, and a look-up needs them in the order
+// of the log. So each part of the look-up has to read all records of the range again, and each listed entry has to be
+// picked. The summaries cost almost nothing, but leave whole runs to scan: few if the values follow the log, and all if
+// they are scattered. appendSorted takes the cheaper way, so a range never costs much more than a scan.
 func (q *sifting) appendSorted(found []span, r *segment.Reader, wanted segment.Range, among span) []span {
-	summarized := union(q.appendRanked(nil, r, wanted, among))
-	count, entries := r.Between(wanted.Low.Hash(), wanted.High.Hash())
-	if count*denseShare >= summarized.entries() || count > listedBatches*q.scan.index.cfg.Batch {
-		return append(found, summarized...)
+	if wanted.Null {
+		found = q.appendHashed(found, r, []segment.Hash{segment.NullHash}, among)
+		wanted.Null = false
 	}
-	ids := make([]replication.EntryID, 0, count)
-	for id := range entries {
-		if among.has(id) {
-			ids = append(ids, id)
+	begin, end := r.Locate(&wanted)
+	count := end - begin
+	cost := count * (denseShare + count/q.enough/recordsPerEntry) // in scanned entries
+	switch {
+	case count == 0:
+		return found
+	case count > fewSearches && !summariesLeave(r, wanted, among, cost):
+		return q.appendRanked(found, r, wanted, among)
+	}
+	listed := search{order: q.scan.order, most: q.enough, part: among}
+	for ; begin < end; begin += listed.most {
+		listed.ids = r.AppendSorted(listed.ids, begin, min(begin+listed.most, end), listed.part.low, listed.part.high)
+		if len(listed.ids) > 2*listed.most {
+			listed.cut()
 		}
 	}
-	slices.Sort(ids)
-	if q.scan.order == descending {
-		slices.Reverse(ids)
+	listed.cut()
+	if listed.part != among {
+		q.endPart(listed.part)
 	}
-	for _, id := range ids {
-		found = append(found, span{id, id})
+	return appendSingles(found, listed.ids)
+}
+
+// summariesLeave reports whether more than so many entries lie in runs whose summaries overlap a range.
+func summariesLeave(r *segment.Reader, wanted segment.Range, among span, entries int) bool {
+	if among.len() <= entries {
+		return false
 	}
-	q.listed = true
-	return found
+	r.Overlapping(wanted, among.low, among.high, false, func(from, to replication.EntryID) bool {
+		entries -= span{from, to}.len()
+		return entries >= 0
+	})
+	return entries < 0
 }

@@ -8,73 +8,99 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/replication"
 )
 
+const (
+	scatteredEntries = 20_000
+	nullEntry        = 12_345
+)
+
 func scatteredValue(id replication.EntryID) uint64 { return uint64(id) * 0x9e3779b97f4a7c15 }
 
-var scattered = Definition{Fingerprint: testIndex, Summarized: 256, NewEvaluator: func(context.Context) Evaluator {
+var scattered = Definition{Fingerprint: testIndex, Summarized: 256, Sorted: true, NewEvaluator: func(context.Context) Evaluator {
 	return func(e *replication.Entry, v *segment.Value) {
-		rank := segment.Rank{scatteredValue(e.ID)}
-		*v = segment.Value{Hash: rank.Hash(), Rank: rank, HasHash: true, HasRank: true}
+		*v = segment.Value{Rank: segment.Rank{scatteredValue(e.ID)}, HasRank: e.ID != nullEntry, Null: e.ID == nullEntry}
 	}
 }}
 
-// TestSortedRanges fails if a narrow range of scattered values has other candidates than its entries, or if the first
-// rows in the order of those values are wrong or cost a scan.
+// newScattered returns the index on the stream's member, one on a node without a replica, and the sorted values.
+func newScattered(t *testing.T) (f *fixture, nodes []*Index, values []uint64) {
+	f = newFixture(t, 2, t.TempDir())
+	f.open(t.TempDir(), 256)
+	filterCall.Handle(f.cluster.Nodes[0].Calls, f.index.serveFiltered)
+	reachCall.Handle(f.cluster.Nodes[0].Calls, rpc.Infallible(f.index.reach))
+	f.index.others.keep(map[replication.StreamID][]Definition{testStream: {scattered}})
+	for range 5 {
+		f.append(scatteredEntries/5, 400)
+		f.index.others.round()
+	}
+	for id := replication.EntryID(1); id <= scatteredEntries; id++ {
+		if id != nullEntry {
+			values = append(values, scatteredValue(id))
+		}
+	}
+	slices.Sort(values)
+	other := f.cluster.Nodes[1]
+	return f, []*Index{f.index, newIndex(Config{Engine: other.Engine, Storage: other.Store, Dir: segment.Disk(t.TempDir()), Batch: 256})}, values
+}
+
+// TestSortedRanges fails if a narrow range of scattered values has other candidates than its entries, or if a wide one is
+// not scanned.
 func TestSortedRanges(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
-		const entries, wanted = 20_000, 10
-		f := newFixture(t, 1, t.TempDir())
-		f.open(t.TempDir(), 256)
-		f.index.others.keep(map[replication.StreamID][]Definition{testStream: {scattered}})
-		for range 4 {
-			f.append(entries/4, 400)
-			f.index.others.round()
-		}
-		sorted := func(low, high uint64) Filter {
-			filter := between(low, high)
-			filter.Sorted = true
-			return filter
-		}
-		var values []uint64
-		for id := range replication.EntryID(entries) {
-			values = append(values, scatteredValue(id+1))
-		}
-		slices.Sort(values)
-		for _, first := range []int{0, 7000, entries - 100} {
-			low, high := values[first], values[first+99]
-			var want []span
-			for id := replication.EntryID(1); id <= entries; id++ {
-				if v := scatteredValue(id); low <= v && v <= high {
-					want = append(want, span{id, id})
+		f, nodes, values := newScattered(t)
+		for _, x := range nodes {
+			for _, c := range []struct {
+				first, count int
+				null         bool
+			}{{0, 100, false}, {7000, 1, true}, {9000, 1200, false}, {len(values) - 100, 100, true}} {
+				filter := between(values[c.first], values[c.first+c.count-1])
+				filter.Range.Null = c.null
+				var want []span
+				for id := replication.EntryID(1); id <= scatteredEntries; id++ {
+					v := segment.Value{Rank: segment.Rank{scatteredValue(id)}, HasRank: id != nullEntry, Null: id == nullEntry}
+					if filter.Range.Has(&v) {
+						want = append(want, span{id, id})
+					}
 				}
+				f.wantCandidates(x, filter, union(want)...)
 			}
-			f.wantCandidates(f.index, sorted(low, high), union(want)...)
+			f.wantCandidates(x, between(values[100], values[9000]), span{1, scatteredEntries})
+		}
+	})
+}
 
-			var seen []uint64
-			req := Request{ReadRequest: engine.ReadRequest{Stream: testStream, Config: f.config}, Filter: new(sorted(low, math.MaxUint64))}
-			req.CutoffAfter, req.Cutoff = wanted, func() Filter {
-				slices.Sort(seen)
-				if len(seen) < wanted {
-					return Filter{}
+// TestReach fails if a reach does not end with the last of the first values, or is given where it saves nothing.
+func TestReach(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		f, nodes, values := newScattered(t)
+		upTo := func(v uint64) *segment.Range { return &segment.Range{High: segment.Rank{v}} }
+		later := slices.DeleteFunc(slices.Clone(values), func(v uint64) bool { return v*0xf1de83e19937733d <= 10_000 }) // the inverse factor
+		for _, x := range nodes {
+			for i, c := range []struct {
+				filter Filter
+				from   replication.EntryID
+				first  First
+				want   *segment.Range
+			}{
+				{first: First{Count: 10}, want: upTo(values[9])},
+				{first: First{Count: 3, Greatest: true, NullsFirst: true},
+					want: &segment.Range{Low: segment.Rank{values[len(values)-3]}, High: segment.MaxRank, Null: true}},
+				{filter: between(values[500], math.MaxUint64), first: First{Count: 20}, want: upTo(values[519])},
+				{from: 10_001, first: First{Count: 10}, want: upTo(later[9])},
+				{filter: between(values[500], values[520]), first: First{Count: 20}},
+				{filter: Filter{Kind: Entries, From: 1, To: 100}, first: First{Count: 10}},
+				{first: First{Count: 1000}},
+			} {
+				c.first.Index = testIndex
+				req := Request{ReadRequest: engine.ReadRequest{Stream: testStream, Config: f.config, From: c.from}, Filter: &c.filter}
+				got, ok := x.Reach(f.Context(), req, engine.Bounds{First: 1, Commit: scatteredEntries}, c.first)
+				if ok != (c.want != nil) || ok && got != *c.want {
+					t.Errorf("case %d: got %v, %t; want %v", i, got, ok, c.want)
 				}
-				return sorted(0, seen[wanted-1])
-			}
-			scan, err := f.index.Read(f.Context(), req)
-			f.must(err)
-			read := 0
-			for ; scan.Next(f.Context()); read++ {
-				if v := scatteredValue(scan.Entry().ID); v >= low {
-					seen = append(seen, v)
-				}
-			}
-			f.must(scan.Err())
-			f.must(scan.Close())
-			slices.Sort(seen)
-			if !slices.Equal(seen[:wanted], values[first:][:wanted]) || read > entries/20 {
-				t.Errorf("the first values are %v after %d entries, want %v", seen[:wanted], read, values[first:][:wanted])
 			}
 		}
 	})

@@ -58,16 +58,20 @@ func (it *scanRows) heed(h *scanHorizon) {
 		it.ordering = it.indexes.on(h.key.e, false)
 		it.spec.Cutoff = func() (all relation.Lookup) {
 			if last := h.of.last.Load(); last != nil && !h.path.combinesRows {
-				return upTo(*last)
+				found := upTo(*last)
+				if len(h.of.sort.by) == 1 {
+					return withoutTies(found, *last)
+				}
+				return found
 			}
 			return all
-		}
-		if h.of.sort != nil && !h.path.changesRows {
-			it.spec.CutoffAfter = h.of.sort.most
 		}
 		if h.key.desc && !h.path.combinesRows && !it.spec.Descending {
 			it.spec.Descending = true
 			it.readSpans(it.spans)
+		}
+		if it.spec.Descending && h.of.sort != nil && !h.path.changesRows { // the latest rows are mostly the last entries
+			it.spec.CutoffAfter = h.of.sort.most
 		}
 		if (h.readsAhead() || h.skipsOffset()) && !slices.ContainsFunc(it.conds, isSample) {
 			it.unfixed = h
@@ -109,7 +113,7 @@ func (h *scanHorizon) admits(v Value, moves bool) bool {
 // finderOf returns a function for the rows that a key does not sort after a value, or nil if the scan cannot find those.
 func (it *scanRows) finderOf(key sortKey) func(Value) relation.Lookup {
 	if x := it.indexes.on(key.e, false); x != nil {
-		key.nullsFirst = key.nullsFirst && !it.indexes.holds(it.indexes.signature(notNull(key.e)))
+		key.nullsFirst = it.nullsFirst(key)
 		return func(last Value) relation.Lookup { return notAfter(x, key, last) }
 	}
 	c, isColumn := key.e.(*column)
@@ -131,19 +135,32 @@ func (it *scanRows) finderOf(key sortKey) func(Value) relation.Lookup {
 	}
 }
 
+// nullsFirst reports whether the scan may have nulls that a key sorts before the other values.
+func (it *scanRows) nullsFirst(key sortKey) bool {
+	return key.nullsFirst && !it.indexes.holds(it.indexes.signature(notNull(key.e)))
+}
+
 // notAfter returns the rows that a key does not sort after a value.
 func notAfter(x *relation.Index, key sortKey, last Value) relation.Lookup {
 	values := relation.Lookup{Kind: relation.LookupRange, Index: x, High: last}
 	if key.desc {
 		values.Low, values.High = last, datum.Null
 	}
-	switch {
-	case last.IsNull() && key.nullsFirst:
+	if last.IsNull() && key.nullsFirst {
 		return relation.Lookup{Kind: relation.LookupNull, Index: x}
-	case last.IsNull() || key.nullsFirst:
-		return orNull(values)
 	}
+	values.OrNull = last.IsNull() || key.nullsFirst
 	return values
+}
+
+// withoutTies takes the rows that have the value last out of a result of notAfter. A sort with a single key drops them once
+// it is full, and there may be any number of them.
+func withoutTies(found relation.Lookup, last Value) relation.Lookup {
+	if found.Kind == relation.LookupNull {
+		return relation.Lookup{Kind: relation.LookupAny}
+	}
+	found.Exclusive, found.OrNull = true, found.OrNull && !last.IsNull()
+	return found
 }
 
 // mostCandidates returns about how many entries the scan reads once it has fixed its horizon. h may be nil.
@@ -211,15 +228,33 @@ type firstKeys struct {
 	countBefore int   // the rows up to that key
 }
 
-// readFirstKeys reads a copy of the scan, with no other columns than its filter and its key need.
+// readFirstKeys sorts a copy of the scan, as sortNode.open would.
 func (it *scanRows) readFirstKeys(h *scanHorizon, keys *firstKeys) error {
-	key, probe := h.key, *it
+	key := h.key
 	key.e = &column{index: 0, t: h.key.e.typ(), typmod: -1}
-	own := &horizon{key: key}
+	own := (&horizonSite{mayFix: true}).firstHorizon(key, keys.wanted, 0)
+	for {
+		rows, err := it.sortKeys(h, own)
+		if err != nil {
+			return err
+		}
+		own = own.wider(nil)
+		if own == nil {
+			return cmp.Or(keys.read(rows, h, it.f.run), rows.Close())
+		}
+		_ = rows.Close() // nobody reads them
+	}
+}
+
+// sortKeys returns the keys and the ids of the first rows within the horizon own. It reads a copy of the scan, with no other
+// columns than its filter and its key need.
+func (it *scanRows) sortKeys(h *scanHorizon, own *horizon) (Rows, error) {
+	probe := *it
 	probe.spans, probe.spec.Prefilters = slices.Clone(it.spans), slices.Clip(it.spec.Prefilters)
+	probe.spec.Lookups = slices.Clip(it.spec.Lookups)
 	probe.spec.Columns = h.node.reading(columnSet{}.with(h.key.e))
 	probe.heed(&scanHorizon{scanOrder: scanOrder{key: h.key, path: orderPath{mayFail: h.skipsOffset()}}, of: own, node: h.node})
-	parts, cutoff := max(bits.Len(uint(keys.wanted)), 5)+1, probe.spec.Cutoff // each part of a scan has twice as many entries
+	parts, cutoff := max(bits.Len(uint(own.needed)), 5)+1, probe.spec.Cutoff // each part of a scan has twice as many entries
 	if h.isSought {
 		probe.spec.Cutoff = func() relation.Lookup {
 			parts--
@@ -230,18 +265,15 @@ func (it *scanRows) readFirstKeys(h *scanHorizon, keys *firstKeys) error {
 		}
 	}
 	exprs := []expr{h.key.e, &column{index: it.rel.Desc().EntryID, t: datum.Int8OID, typmod: -1}}
-	sort := &sortNode{keys: []sortKey{key}}
+	sort := &sortNode{keys: []sortKey{own.key}}
 	f := frame{outer: it.f.outer, run: it.f.run}
-	own.sort = sort.sorter(f.run, h.node, keys.wanted)
+	own.sort = sort.sorter(f.run, h.node, own.needed)
 	rows, err := sort.sorted(newProjectRows(&probe, exprs, f), &f, own)
-	if err != nil {
-		return err
+	if err == nil && parts < 0 {
+		_ = rows.Close() // nobody reads them
+		return nil, errNoHorizon
 	}
-	err = cmp.Or(keys.read(rows, h, f.run), rows.Close())
-	if parts < 0 {
-		err = errNoHorizon
-	}
-	return err
+	return rows, err
 }
 
 func (keys *firstKeys) read(rows Rows, h *scanHorizon, r *run) error {

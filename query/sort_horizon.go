@@ -3,6 +3,8 @@ package query
 import (
 	"slices"
 	"sync/atomic"
+
+	"github.com/walle-log/walle/query/relation"
 )
 
 // horizon tells the scans below ORDER BY … LIMIT which rows cannot be among the first ones: those that the first key sorts
@@ -12,7 +14,8 @@ import (
 // join. There each scan first finds the key of its own first rows, and fixes the horizon. If the steps then make too few
 // rows within it, the sort reads its input again with a wider horizon, and in the end with none.
 //
-// A scan whose rows all reach the sort also finds the key at which OFFSET ends, so the sort keeps only the page.
+// A scan whose rows all reach the sort also finds the key at which OFFSET ends, so the sort keeps only the page. Without
+// such a step or a long OFFSET, it lets a sorted index guess the horizon, which the sort checks in the same way.
 type horizon struct {
 	key  sortKey
 	sort *firstRows
@@ -27,10 +30,11 @@ type horizon struct {
 
 	isInOrder bool // the input has just the rows that the sort would return: see maybeReadLatest
 
-	reach   *Value // up to which the input is complete; nil if all of it is
-	within  int    // the rows of the sort that are not after reach
-	skipped int    // the rows of the offset that the sort has not kept
-	gaveUp  bool   // a scan has failed with errNoHorizon
+	reach   *Value           // up to which the input is complete; nil if all of it is
+	guesses []relation.Reach // further limits of that kind
+	within  int              // the rows of the sort that are within all limits
+	skipped int              // the rows of the offset that the sort has not kept
+	gaveUp  bool             // a scan has failed with errNoHorizon
 }
 
 // horizonSite is the key of a sort's horizon in run.shared.
@@ -39,6 +43,8 @@ type horizonSite struct{ mayFix bool }
 const (
 	// maxRounds is how often a sort tries a fixed horizon.
 	maxRounds = 3
+	// guessGrowth is by how much a guess is widened if none of its rows has passed the filter.
+	guessGrowth = 16
 	// maxFixedRows bounds the rows for which it does so below a step that reads ahead.
 	maxFixedRows = 100_000
 )
@@ -83,18 +89,23 @@ func (site *horizonSite) firstHorizon(key sortKey, most, offset int) *horizon {
 // count counts the sort's rows within the reach. It is called at the end of the input.
 func (h *horizon) count() {
 	s := h.sort
-	for i := 0; i < len(s.rows) && h.reach != nil && s.runs == nil; i++ {
-		if h.key.compare(s.rows[i].row[s.at[0]], *h.reach) <= 0 {
+	for i := 0; i < len(s.rows) && h.isLimited() && s.runs == nil; i++ {
+		key := s.rows[i].row[s.at[0]]
+		lacks := func(guess relation.Reach) bool { return !guess.Has(key) }
+		if (h.reach == nil || h.key.compare(key, *h.reach) <= 0) && !slices.ContainsFunc(h.guesses, lacks) {
 			h.within++
 		}
 	}
 }
 
+// isLimited reports whether a scan has left out rows that the sort may need.
+func (h *horizon) isLimited() bool { return h.reach != nil || h.guesses != nil }
+
 // wider returns the horizon for another reading, or nil if the outcome of this one stands. An error counts only without a
 // fixed horizon, since a window or a group beyond it is incomplete.
 func (h *horizon) wider(err error) *horizon {
 	next := &horizon{key: h.key, needed: h.needed, round: h.round + 1}
-	if h.reach == nil && (err == nil || !h.gaveUp) {
+	if !h.isLimited() && (err == nil || !h.gaveUp) {
 		return nil
 	}
 	if err != nil {
@@ -103,7 +114,13 @@ func (h *horizon) wider(err error) *horizon {
 	if h.within >= h.needed {
 		return nil
 	}
-	if rows := 2 * h.rows * h.needed / max(h.within, 1); h.within > 0 && next.round < maxRounds && rows <= maxFixedRows {
+	var rows int
+	if h.within > 0 {
+		rows = 2 * h.rows * h.needed / h.within
+	} else if h.reach == nil {
+		rows = guessGrowth * h.rows
+	}
+	if next.round < maxRounds && rows <= maxFixedRows {
 		next.rows = rows
 	}
 	return next

@@ -62,7 +62,7 @@ func (set indexSet) signature(e expr) string {
 	return signature(e, set.f, set.number)
 }
 
-// on returns an index on e with ranks, or nil. For an equality, it prefers one with hashes.
+// on returns an index on e with ranks, or nil. For an equality, it prefers one with hashes, and otherwise a sorted one.
 func (set indexSet) on(e expr, equality bool) (found *relation.Index) {
 	text := ""
 	for _, x := range set.list {
@@ -76,7 +76,7 @@ func (set indexSet) on(e expr, equality bool) (found *relation.Index) {
 		case text != x.Signature:
 		case equality && x.Hashes:
 			return x
-		case x.Ranks:
+		case x.Sorted, x.Ranks && (found == nil || !found.Sorted):
 			found = x
 		}
 	}
@@ -129,7 +129,7 @@ func (set indexSet) among(c comparison, values []Value) selection {
 	default:
 		for _, v := range values {
 			part := relation.Lookup{Kind: relation.LookupRange, Index: x}
-			part.Low, part.High = set.rangeOf(x.Type, c, v)
+			part.Low, part.High, part.Exclusive = set.rangeOf(x.Type, c, v)
 			l.Parts = append(l.Parts, part)
 		}
 	}
@@ -137,11 +137,11 @@ func (set indexSet) among(c comparison, values []Value) selection {
 }
 
 // rangeOf returns bounds of the values of an index that satisfy a comparison with v. Null is no bound.
-func (set indexSet) rangeOf(indexed OID, c comparison, v Value) (low, high Value) {
+func (set indexSet) rangeOf(indexed OID, c comparison, v Value) (low, high Value, exclusive bool) {
 	var span relation.Span
 	switch {
 	case c.isPattern():
-		return datum.String(likePrefix(v)), datum.String(likePrefix(v) + "\xff") // no text has that byte
+		return datum.String(likePrefix(v)), datum.String(likePrefix(v) + "\xff"), false // no text has that byte
 	case indexed == datum.TimestamptzOID:
 		span = timesOf(c, v, set.f.run)
 	case !c.comparesAlike():
@@ -149,13 +149,13 @@ func (set indexSet) rangeOf(indexed OID, c comparison, v Value) (low, high Value
 	case v.Kind() == datum.KindInt || v.Kind() == datum.KindTime:
 		span = spanOf(c.op, v.Int())
 	case c.op[0] == '<':
-		return datum.Null, v
+		return datum.Null, v, c.op == "<"
 	case c.op[0] == '>':
-		return v, datum.Null
+		return v, datum.Null, c.op == ">"
 	default:
-		return v, v
+		return v, v, false
 	}
-	return datum.Int(span.From), datum.Int(span.To)
+	return datum.Int(span.From), datum.Int(span.To), false
 }
 
 // localTimesOf returns a span with all dates or timestamps that satisfy a comparison with a moment of another type.
@@ -188,14 +188,10 @@ func localTimesOf(t OID, c comparison, v Value, r *run) relation.Span {
 func (set indexSet) partial() (list []relation.Lookup) {
 	for _, x := range set.list {
 		if x.Conditions != nil && x.Ranks {
-			list = append(list, orNull(relation.Lookup{Kind: relation.LookupRange, Index: x}))
+			list = append(list, relation.Lookup{Kind: relation.LookupRange, Index: x, OrNull: true})
 		}
 	}
 	return list
-}
-
-func orNull(l relation.Lookup) relation.Lookup {
-	return relation.Lookup{Kind: relation.LookupAny, Index: l.Index, Parts: []relation.Lookup{l, {Kind: relation.LookupNull, Index: l.Index}}}
 }
 
 // maxAlternatives bounds the parts of a LookupAny, each of which is a search of its own.

@@ -31,8 +31,13 @@ func (c Blocks) slot(s *Segment, number int) *atomic.Pointer[keptBlock] {
 		scatter        = 0x9e3779b1
 		entriesPerSlot = blockRecords - 8 // leaves room for the upper levels
 		small          = 16 * blockRecords
+		sortedFactor   = 6 // a sorted list makes a file at most so many times as large
 	)
-	start := uint64(s.Stream)*scatter + uint64(s.Index) + uint64(s.After.ID)/entriesPerSlot
+	start := uint64(s.After.ID) / entriesPerSlot
+	if s.IsSorted() {
+		start *= sortedFactor
+	}
+	start += uint64(s.Stream)*scatter + uint64(s.Index)
 	if s.Len() < small {
 		start += uint64(s.After.ID) * scatter >> 16
 	}

@@ -32,12 +32,19 @@ func Cut(ctx context.Context, dir Dir, whole Segment, first replication.EntryID)
 			return rest, err
 		}
 	}
+	rest.Ranked = 0
+	for ranks := newSortedInput(r, first, whole.Width+offsetBytes); ranks.advance(); {
+		rest.Ranked++
+	}
 	// The file is synced however small it is. If it were torn, all later segments would be built again too.
 	return rest, writeFile(dir, rest, true, func(w *writer) error {
 		w.summaries = r.appendSummaries(nil)[whole.summaries()-rest.summaries():]
 		// Reset a summary that was cut, because its bounds may be values of earlier entries.
 		if len(w.summaries) > 0 && int(first)%whole.Summarized != 0 {
 			w.summaries[0] = anyValue
+		}
+		if err := w.sorted.merge(ctx, []*Reader{r}, first); err != nil {
+			return err
 		}
 		return r.recordsFrom(ctx, first, w.add)
 	})

@@ -18,7 +18,7 @@ func TestCut(t *testing.T) {
 		word := uint64(0xabcdef<<40 | id<<offsetBits)
 		return &Value{HasHash: true, Hash: Hash(word), HasRank: true, Rank: Rank{word}, Failed: id%100 == 50}
 	}
-	for _, whole := range []Segment{{Stream: 1}, {Stream: 1, Index: 7, Summarized: 8}, {Stream: 1, Index: 7, Summarized: 8, Gaps: MaxGaps}} {
+	for _, whole := range []Segment{{Stream: 1}, {Stream: 1, Index: 7, Summarized: 8}, {Stream: 1, Index: 7, Summarized: 8, Gaps: MaxGaps, Width: 1}} {
 		dir, draft := Disk(t.TempDir()), NewDraft(whole, 0)
 		for id := replication.EntryID(1); id <= last; id++ {
 			draft.Add(replication.Position{ID: id}, valueOf(id))
@@ -39,7 +39,8 @@ func TestCut(t *testing.T) {
 			r := newReader(dir, rest, nil)
 			for id := replication.EntryID(1); id <= last; id++ {
 				v := valueOf(id)
-				if id < first && bytes.Contains(file, binary.LittleEndian.AppendUint64(nil, uint64(v.Hash))[offsetBits/8:]) {
+				hash, rank := binary.LittleEndian.AppendUint64(nil, uint64(v.Hash))[offsetBytes:], v.Rank.Bytes()
+				if id < first && (bytes.Contains(file, hash) || bytes.Contains(file, rank[:len(hash)])) {
 					t.Fatalf("from %d: the file has entry %d", first, id)
 				}
 				if id >= first && !finds(r, id, v) {

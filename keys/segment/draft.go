@@ -15,28 +15,44 @@ type Value struct {
 // FailedHash is the hash under which failed entries are recorded. A value that happens to have it does no harm.
 const FailedHash Hash = 0
 
+// NullHash is the hash under which a segment with a sorted list records its nulls. A value may have it too.
+const NullHash Hash = 1 << offsetBits
+
 // Draft is a segment in memory, to which entries are added.
 type Draft struct {
 	Segment
 	records   []Hash
 	summaries []summary
+	ranks     rankList
 }
 
-// NewDraft returns a draft without entries, with room for so many records.
+// NewDraft returns a draft without entries, with room for so many records. If s has a sorted list, its Width grows
+// with the ranks that are added.
 func NewDraft(s Segment, records int) *Draft {
 	s.Last = s.After
-	return &Draft{Segment: s, records: make([]Hash, 0, records)}
+	d := &Draft{Segment: s, records: make([]Hash, 0, records)}
+	if s.IsSorted() {
+		d.ranks.items = make([]rankItem, 0, records)
+	}
+	return d
 }
 
 // Add adds the entry that follows d.Last. In the index of a stream's key, every entry must have a hash.
 func (d *Draft) Add(entry replication.Position, v *Value) {
 	offset := Hash(d.Len())
 	d.Last = entry
-	if v.Failed {
+	switch {
+	case v.Failed:
 		d.records = append(d.records, FailedHash|offset)
 		d.Failures = d.Failures.plus(failureOf(entry.ID))
-	} else if v.HasHash {
+	case v.HasHash:
 		d.records = append(d.records, v.Hash|offset)
+	case v.Null && d.IsSorted():
+		d.records = append(d.records, NullHash|offset)
+	}
+	if v.HasRank && d.IsSorted() {
+		d.ranks.add(&v.Rank, int(offset))
+		d.Ranked, d.Width = d.Ranked+1, max(d.Width, d.ranks.width)
 	}
 	if d.Index != Key {
 		d.Records = len(d.records)
@@ -53,6 +69,7 @@ func (d *Draft) Add(entry replication.Position, v *Value) {
 // Write writes the segment's file. The draft must not be used afterwards, except for its Segment.
 func (d *Draft) Write(dir Dir) error {
 	return write(dir, d.Segment, func(w *writer) error {
+		d.ranks.write(&w.sorted)
 		for _, r := range sortByHash(d.records) {
 			w.add(uint64(r))
 		}

@@ -1,7 +1,5 @@
 package segment
 
-import "math/bits"
-
 // MaxGaps is the most gaps that a summary keeps between its least and its greatest value. Without them, one device whose
 // clock says 1970 would make every summary of an index on time overlap all earlier times.
 const MaxGaps = 3
@@ -61,11 +59,3 @@ func (s *intervals) replace(begin, end int, with interval) {
 
 // isSuccessorOf reports whether o and r could be the ranks of two consecutive integers.
 func (r *Rank) isSuccessorOf(o *Rank) bool { return r[0] != 0 && r[0]-1 == o[0] && r[1]|o[1] == 0 }
-
-func (r *Rank) minus(o *Rank) (difference Rank) {
-	var borrow uint64
-	for i := len(r) - 1; i >= 0; i-- {
-		difference[i], borrow = bits.Sub64(r[i], o[i], borrow)
-	}
-	return difference
-}

@@ -3,7 +3,6 @@ package segment
 import (
 	"errors"
 	"fmt"
-	"iter"
 	"sort"
 	"sync"
 	"syscall"
@@ -31,7 +30,9 @@ type Reader struct {
 	seed      uint64
 	levels    []level // the levels of the tree, starting with the records
 	summaries level
-	buffers   [maxLevels + 1]block
+	sorted    sortedTree
+	anyBlock  level // the whole file, for the sorted list and for copies
+	buffers   [maxLevels + 2]block
 	err       error
 }
 
@@ -61,7 +62,11 @@ func Open(dir Dir, s Segment) (*Reader, error) {
 func newReader(dir Dir, s Segment, kept Blocks) *Reader {
 	r := readers.Get().(*Reader)
 	r.segment, r.dir, r.kept, r.file, r.levels, r.err = s, dir, kept, nil, r.levels[:0], nil
-	for start, records := 0, s.records(); ; start, records = start+blocksOf(records), blocksOf(records) {
+	r.sorted, r.anyBlock = sortedTree{}, level{loaded: -1, buffer: &r.buffers[maxLevels+1]}
+	if s.IsSorted() {
+		r.sorted = s.sortedTree()
+	}
+	for start, records := r.sorted.blocks, s.records(); ; start, records = start+blocksOf(records), blocksOf(records) {
 		r.levels = append(r.levels, level{start: start, records: records, loaded: -1, buffer: &r.buffers[len(r.levels)]})
 		if records <= blockRecords {
 			r.summaries = level{start: start + blocksOf(records), loaded: -1, buffer: &r.buffers[maxLevels]}
@@ -125,19 +130,6 @@ func (r *Reader) Count(h Hash, from, to replication.EntryID) (count int, first, 
 	return end - begin, base + replication.EntryID(r.record(begin)%MaxEntries), base + replication.EntryID(r.record(end-1)%MaxEntries)
 }
 
-// Between returns how many entries have a hash from low to high, and yields them in the order of their hashes.
-func (r *Reader) Between(low, high Hash) (count int, entries iter.Seq[replication.EntryID]) {
-	begin := r.search(func(record uint64) bool { return record >= uint64(low) })
-	end := r.search(func(record uint64) bool { return record > uint64(high)|(MaxEntries-1) })
-	return max(end-begin, 0), func(yield func(replication.EntryID) bool) {
-		for i := begin; i < end; i++ {
-			if !yield(r.segment.First() + replication.EntryID(r.record(i)%MaxEntries)) {
-				return
-			}
-		}
-	}
-}
-
 // ReadPiece returns a part of a segment's file, after it has checked its blocks. offset and size are multiples of 4 KiB.
 // The result is shorter at the end of the file.
 func ReadPiece(dir Dir, s Segment, offset, size uint64) (piece []byte, err error) {
@@ -147,7 +139,7 @@ func ReadPiece(dir Dir, s Segment, offset, size uint64) (piece []byte, err error
 	}
 	blocks := uint64(r.summaries.start + s.summaryBlocks())
 	for n := offset / blockBytes; n < blocks && uint64(len(piece)) < size; n++ {
-		piece = append(piece, r.load(&r.levels[0], int(n))[:]...) // the first level begins with the file
+		piece = append(piece, r.load(&r.anyBlock, int(n))[:]...)
 	}
 	return piece, r.Close()
 }

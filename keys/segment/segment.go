@@ -12,7 +12,10 @@
 //	0                           4088       4096
 //	| 511 records, zero padded  | checksum |      little endian
 //
-// Blocks with summaries may follow, which answer ranges of values: see summary.go.
+// Two other sections answer ranges of values. A sorted list may precede the hashes (sorted.go), and summaries may follow
+// them (summary.go):
+//
+//	| sorted list | its upper levels | hashes | their upper levels | summaries |
 //
 // All else is in the file's name, which also seeds the checksums, together with the block's number.
 //
@@ -90,13 +93,19 @@ type Segment struct {
 	Failures   Failures
 	Summarized int // how many entries a summary covers; 0 if there are no summaries
 	Gaps       int // that a summary may have, up to MaxGaps. Release 0.7 knows only files with 0
+	Ranked     int // the records of the sorted list
+	Width      int // the bytes of a rank in such a record; 0 if there is no sorted list
 }
 
+// IsSorted reports whether s has a sorted list. It then also has a record with NullHash for each null.
+func (s Segment) IsSorted() bool { return s.Width > 0 }
+
 const (
-	nameFormat  = "%d-%d-%d-%016x-%d-%016x.v1"
-	indexFormat = "-%016x-%d-%d-%x-%d" // follows, unless the index is the key's
-	gapsFormat  = "-%d"                // follows that, unless it is 0
-	blindSuffix = ".blind"
+	nameFormat   = "%d-%d-%d-%016x-%d-%016x.v1"
+	indexFormat  = "-%016x-%d-%d-%x-%d" // follows, unless the index is the key's
+	gapsFormat   = "-%d"                // follows that, unless it is 0
+	sortedFormat = "-%d-%d"             // follows that, if there is a sorted list
+	blindSuffix  = ".blind"
 )
 
 // Name returns the name of the file.
@@ -106,8 +115,11 @@ func (s Segment) Name() string {
 	if s.Index != Key {
 		name += fmt.Sprintf(indexFormat, uint64(s.Index), s.Records, s.Failures.Count, s.Failures.Sum, s.Summarized)
 	}
-	if s.Gaps > 0 {
+	if s.Gaps > 0 || s.IsSorted() {
 		name += fmt.Sprintf(gapsFormat, s.Gaps)
+	}
+	if s.IsSorted() {
+		name += fmt.Sprintf(sortedFormat, s.Ranked, s.Width)
 	}
 	if s.Blind {
 		return name + blindSuffix
@@ -118,11 +130,13 @@ func (s Segment) Name() string {
 // Parse is the inverse of Name.
 func Parse(name string) (s Segment, ok bool) {
 	// The name of a key's file ends early. The comparison below finds all other errors.
-	_, _ = fmt.Sscanf(name, nameFormat+indexFormat+gapsFormat, &s.Stream, &s.Column, &s.After.ID, &s.After.Chain, &s.Last.ID, &s.Last.Chain,
-		&s.Index, &s.Records, &s.Failures.Count, &s.Failures.Sum, &s.Summarized, &s.Gaps)
+	_, _ = fmt.Sscanf(name, nameFormat+indexFormat+gapsFormat+sortedFormat,
+		&s.Stream, &s.Column, &s.After.ID, &s.After.Chain, &s.Last.ID, &s.Last.Chain,
+		&s.Index, &s.Records, &s.Failures.Count, &s.Failures.Sum, &s.Summarized, &s.Gaps, &s.Ranked, &s.Width)
 	s.Blind = strings.HasSuffix(name, blindSuffix)
 	sized := s.After.ID < s.Last.ID && (s.Blind || s.Last.ID-s.After.ID <= MaxEntries)
-	return s, s.Name() == name && sized && min(s.Records, s.Summarized) >= 0 && s.Records <= s.Len() && s.Gaps <= MaxGaps
+	counted := min(s.Records, s.Summarized, s.Ranked) >= 0 && max(s.Records, s.Ranked) <= min(s.Len(), MaxEntries)
+	return s, s.Name() == name && sized && counted && s.Gaps <= MaxGaps && s.Width <= RankBytes
 }
 
 // First returns the first entry that s covers.
@@ -132,7 +146,9 @@ func (s Segment) First() replication.EntryID { return s.After.ID + 1 }
 func (s Segment) Len() int { return int(s.Last.ID - s.After.ID) }
 
 // Bytes returns about how large the file is.
-func (s Segment) Bytes() uint64 { return uint64(blocksOf(s.records())+s.summaryBlocks()) * blockBytes }
+func (s Segment) Bytes() uint64 {
+	return uint64(s.sortedTree().blocks+blocksOf(s.records())+s.summaryBlocks()) * blockBytes
+}
 
 func (s Segment) records() int {
 	if s.Index == Key && !s.Blind {

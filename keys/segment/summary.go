@@ -1,7 +1,6 @@
 package segment
 
 import (
-	"math"
 	"slices"
 
 	"github.com/walle-log/walle/replication"
@@ -37,48 +36,6 @@ func (s Segment) summaryStart(n int) int {
 	}
 	perBlock := blockRecords / words
 	return n/perBlock*blockRecords + n%perBlock*words
-}
-
-// Rank stands for a value in comparisons: a greater value never has a lower rank, and equal values have the same.
-// Different values may share a rank too. The first word counts most.
-type Rank [4]uint64
-
-// MaxRank is the highest rank. The lowest is the zero value.
-var MaxRank = Rank{math.MaxUint64, math.MaxUint64, math.MaxUint64, math.MaxUint64}
-
-// Hash returns the first bits of the rank. An index with such hashes has its records in the order of the values.
-func (r Rank) Hash() Hash { return Hash(r[0] >> offsetBits << offsetBits) }
-
-func (r *Rank) below(o *Rank) bool {
-	for i := range r {
-		if r[i] != o[i] {
-			return r[i] < o[i]
-		}
-	}
-	return false
-}
-
-// Range is the values with the ranks Low..High, none if Low is above High, and perhaps null.
-type Range struct {
-	Low, High Rank
-	Null      bool
-}
-
-// Intersect returns the values that are in both ranges.
-func (r Range) Intersect(o Range) Range {
-	if r.Low.below(&o.Low) {
-		r.Low = o.Low
-	}
-	if o.High.below(&r.High) {
-		r.High = o.High
-	}
-	r.Null = r.Null && o.Null
-	return r
-}
-
-// Has reports whether a value may lie in the range.
-func (r *Range) Has(v *Value) bool {
-	return (v.Null && r.Null) || (v.HasRank && !v.Rank.below(&r.Low) && !r.High.below(&v.Rank))
 }
 
 type summary struct {

@@ -41,7 +41,7 @@ func Merged(parts []Segment) Segment {
 	s := parts[0]
 	for _, part := range parts[1:] {
 		s.Last, s.Records, s.Failures = part.Last, s.Records+part.Records, s.Failures.plus(part.Failures)
-		s.Gaps = max(s.Gaps, part.Gaps)
+		s.Gaps, s.Ranked, s.Width = max(s.Gaps, part.Gaps), s.Ranked+part.Ranked, max(s.Width, part.Width)
 	}
 	return s
 }
@@ -50,6 +50,7 @@ func Merged(parts []Segment) Segment {
 func Merge(ctx context.Context, dir Dir, parts []Segment) error {
 	s := Merged(parts)
 	return write(dir, s, func(w *writer) (err error) {
+		var readers []*Reader
 		var inputs []input
 		for _, part := range parts {
 			r, failed := Open(dir, part)
@@ -57,10 +58,13 @@ func Merge(ctx context.Context, dir Dir, parts []Segment) error {
 				return failed
 			}
 			defer func() { err = errors.Join(err, r.Close()) }()
-			w.summaries = r.appendSummaries(w.summaries)
+			readers, w.summaries = append(readers, r), r.appendSummaries(w.summaries)
 			if shift := uint64(part.After.ID - s.After.ID); part.records() > 0 {
 				inputs = append(inputs, input{reader: r, shift: shift, head: r.record(0) + shift})
 			}
+		}
+		if err := w.sorted.merge(ctx, readers, s.First()); err != nil {
+			return err
 		}
 		return w.merge(ctx, inputs)
 	})
@@ -111,8 +115,9 @@ type writer struct {
 	firsts  []uint64 // the first record of each block of this level
 	err     error
 
-	summaries []summary // the first level; they follow the tree
-	gaps      int       // of each
+	sorted    sortedWriter // for the sorted list, which precedes the tree
+	summaries []summary    // the first level; they follow the tree
+	gaps      int          // of each
 }
 
 // write writes a file with the records that fill adds in ascending order.
@@ -123,6 +128,7 @@ func write(dir Dir, s Segment, fill func(*writer) error) error {
 func writeFile(dir Dir, s Segment, durable bool, fill func(*writer) error) error {
 	return dir.Write(s.Name(), durable, func(out io.Writer) error {
 		w := &writer{out: out, seed: xxhash.Sum64String(s.Name()), gaps: s.Gaps}
+		w.sorted = sortedWriter{file: w, size: s.Width + offsetBytes}
 		if err := fill(w); err != nil {
 			return err
 		}
@@ -151,10 +157,17 @@ func (w *writer) flush() {
 	if w.filled == 0 {
 		return
 	}
-	clear(w.block[8*w.filled:])
+	w.firsts = append(w.firsts, w.block.record(0))
+	w.writeBlock(8 * w.filled)
+	w.filled = 0
+}
+
+// writeBlock writes the first bytes of w.block as the next block of the file.
+func (w *writer) writeBlock(bytes int) {
+	clear(w.block[bytes:])
 	w.block.set(blockRecords, w.block.checksum(w.seed, w.written))
 	if w.err == nil {
 		_, w.err = w.out.Write(w.block[:])
 	}
-	w.firsts, w.filled, w.written = append(w.firsts, w.block.record(0)), 0, w.written+1
+	w.written++
 }

@@ -55,7 +55,9 @@ func (t Translator) Filter(l relation.Lookup) (f keys.Filter) {
 			f.Hashes = append(f.Hashes, h.hash(l.Index.Type, v))
 		}
 	case relation.LookupRange, relation.LookupNull:
-		f = keys.Filter{Kind: keys.Within, Index: segment.Fingerprint(l.Index.Fingerprint), Range: rangeOf(l), Sorted: isSorted(l.Index)}
+		f = keys.Filter{Kind: keys.Within, Index: segment.Fingerprint(l.Index.Fingerprint), Range: rangeOf(l)}
+	case relation.LookupReach:
+		f = keys.Filter{Kind: keys.Within, Index: segment.Fingerprint(l.Index.Fingerprint), Range: l.Reach.(*Reach).Ranks}
 	}
 	slices.Sort(f.Hashes)
 	f.Hashes = slices.Compact(f.Hashes)
@@ -74,12 +76,33 @@ func rangeOf(l relation.Lookup) segment.Range {
 	if l.Kind == relation.LookupNull {
 		return segment.Range{Low: segment.MaxRank, Null: true}
 	}
-	r := segment.Range{High: segment.MaxRank}
+	r, t := segment.Range{High: segment.MaxRank}, l.Index.Type
 	if !l.Low.IsNull() {
-		r.Low = rankOf(l.Index.Type, l.Low)
+		r.Low = rankOf(t, l.Low)
+		if l.Exclusive && isUnshared(t, r.Low) {
+			r = segment.Above(r.Low)
+		}
 	}
 	if !l.High.IsNull() {
-		r.High = rankOf(l.Index.Type, l.High)
+		r.High = rankOf(t, l.High)
+		if l.Exclusive && isUnshared(t, r.High) {
+			r = r.Intersect(segment.Below(r.High))
+		}
 	}
+	r.Null = l.OrNull
 	return r
+}
+
+// Reach is a relation.Reach.
+type Reach struct {
+	Type  datum.OID // of the index
+	Ranks segment.Range
+}
+
+// Has is relation.Reach's.
+func (r *Reach) Has(v datum.Value) bool {
+	if v.IsNull() {
+		return r.Ranks.Null
+	}
+	return r.Ranks.Has(&segment.Value{Rank: rankOf(r.Type, v), HasRank: true})
 }

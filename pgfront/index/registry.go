@@ -112,8 +112,8 @@ func (r *Registry) describe(d state.Desc, x state.Index) relation.Index {
 		return out
 	}
 	out.IndexedValue = e.IndexedValue
+	out.Hashes, out.Ranks, out.Sorted = x.Method != state.BRIN && !out.IsDerived(), x.Method != state.Hash, x.Method == state.BTree
 	out.Fingerprint = r.fingerprint(d.Schema, &out, e)
-	out.Hashes, out.Ranks = x.Method != state.BRIN, x.Method != state.Hash && hasRanks(e.Type)
 	return out
 }
 
@@ -128,8 +128,8 @@ const (
 // function may round differently on another processor. So an index with functions belongs to one program.
 func (r *Registry) fingerprint(schema *state.Schema, x *relation.Index, e *query.IndexedExpr) uint64 {
 	text := fmt.Appendf(nil, "%d %d %s %d %q %q", revision, summarized, x.Method, e.Type, e.Signature, e.Conditions)
-	if isSorted(x) {
-		text = append(text, " sorted"...)
+	if x.IsDerived() {
+		text = append(text, " derived"...)
 	}
 	if !e.IsPlain() {
 		text = fmt.Appendf(text, " %q %s %s", r.cfg.Release, runtime.Version(), runtime.GOARCH)
@@ -157,7 +157,7 @@ func (r *Registry) Definitions(d state.Desc) (list []keys.Definition) {
 		definition := keys.Definition{Fingerprint: segment.Fingerprint(x.Fingerprint), Plain: x.Column >= 0 && x.Where == ""}
 		definition.InTurns = func(ctx context.Context) (context.Context, func()) { return r.inTurnsOfOwner(ctx, d.ID) }
 		if x.Ranks {
-			definition.Summarized = summarized
+			definition.Summarized, definition.Sorted = summarized, x.Sorted
 		}
 		definition.NewEvaluator = func(ctx context.Context) keys.Evaluator {
 			e, err := r.plan(ctx, d, p.sources[i])
@@ -205,9 +205,6 @@ func (r *Registry) newEvaluator(schema *state.Schema, x *relation.Index, expr *q
 			}
 			if x.Ranks {
 				out.Rank = rankOf(x.Type, v)
-			}
-			if isSorted(x) {
-				out.Hash, out.HasHash = out.Rank.Hash(), true
 			}
 		}
 		return nil

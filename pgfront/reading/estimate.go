@@ -6,22 +6,21 @@ import (
 	"slices"
 	"time"
 
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/keys"
+	"github.com/walle-log/walle/keys/segment"
+	"github.com/walle-log/walle/pgfront/index"
 	"github.com/walle-log/walle/query/relation"
 )
 
 // Candidates is relation.Log's. It leaves errors to the scan.
 func (v *streamView) Candidates(ctx context.Context, spec relation.ScanSpec, spans []relation.Span) (count int64) {
-	if v.pin == nil || v.failure != nil {
+	r := v.found
+	req, asked := v.keptOf(ctx, spec, spans)
+	if len(asked) == 0 {
 		return 0
 	}
-	r, kept := v.found, relation.Span{From: int64(v.pin.First), To: int64(v.pin.Commit)}
-	asked := relation.Union(slices.Clone(spans)...).Intersect(relation.Spans{kept})
-	spec.Entries = asked.Hull()
-	req := r.request(spec, v.pin)
-	if len(asked) == 0 || r.narrow(ctx, &req, spec.AppendedAt) != nil {
-		return 0
-	}
-	for _, span := range asked.Intersect(relation.Spans{{From: int64(req.From), To: cmp.Or(int64(req.To), kept.To)}}) {
+	for _, span := range asked {
 		count += span.To - span.From + 1
 	}
 	if len(spec.Keys) > 0 && spec.KeyLeads(r.rel.Key) {
@@ -34,6 +33,37 @@ func (v *streamView) Candidates(ctx context.Context, spec relation.ScanSpec, spa
 		return min(count, int64(len(spec.Keys[0].Values)))
 	}
 	return count
+}
+
+// keptOf returns the entries that a scan of some spans would read without any index, and a request for their hull. It
+// returns none after an error.
+func (v *streamView) keptOf(ctx context.Context, spec relation.ScanSpec, spans []relation.Span) (req engine.ReadRequest, _ relation.Spans) {
+	if v.pin == nil || v.failure != nil {
+		return req, nil
+	}
+	kept := relation.Span{From: int64(v.pin.First), To: int64(v.pin.Commit)}
+	asked := relation.Union(slices.Clone(spans)...).Intersect(relation.Spans{kept})
+	spec.Entries = asked.Hull()
+	req = v.found.request(spec, v.pin)
+	if len(asked) == 0 || v.found.narrow(ctx, &req, spec.AppendedAt) != nil {
+		return req, nil
+	}
+	return req, asked.Intersect(relation.Spans{{From: int64(req.From), To: cmp.Or(int64(req.To), kept.To)}})
+}
+
+// Reach is relation.Log's. It leaves errors to the scan.
+func (v *streamView) Reach(ctx context.Context, spec relation.ScanSpec, spans []relation.Span, first relation.First) relation.Reach {
+	r := v.found
+	req, asked := v.keptOf(ctx, spec, spans)
+	if len(asked) != 1 || !r.looksUp(&spec) {
+		return nil
+	}
+	ranks, ok := r.reader.Keys.Reach(ctx, r.filtered(ctx, req, &spec), v.pin.Bounds, keys.First{
+		Index: segment.Fingerprint(first.Index.Fingerprint), Count: first.Count, Greatest: first.Greatest, NullsFirst: first.NullsFirst})
+	if !ok {
+		return nil
+	}
+	return &index.Reach{Type: first.Index.Type, Ranks: ranks}
 }
 
 // EntrySize is relation.Log's. It takes the mean of the last few entries, once for each planned statement.

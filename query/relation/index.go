@@ -16,9 +16,10 @@ type Index struct {
 	Comment      string
 	IndexedValue
 
-	// Hashes says that it finds equal values, and Ranks that it finds ranges.
-	Hashes, Ranks bool
-	Fingerprint   uint64
+	// Hashes says that it finds equal values, and Ranks that it finds ranges. Sorted says that it finds them even if the
+	// values are scattered along the log, and that it knows its first values.
+	Hashes, Ranks, Sorted bool
+	Fingerprint           uint64
 	// Invalid is why its expressions do not fit the stream's columns any more, or nil. An invalid index finds nothing.
 	Invalid error
 }
@@ -59,9 +60,27 @@ type Lookup struct {
 	Parts []Lookup // of LookupAll and LookupAny
 	Span  Span     // of LookupEntries and LookupTimes
 
-	Index     *Index        // of LookupEqual, LookupRange and LookupNull
+	Index     *Index        // of LookupEqual, LookupRange, LookupNull and LookupReach
 	Values    []datum.Value // of LookupKey and LookupEqual
-	Low, High datum.Value   // of LookupRange, both included; null is no bound
+	Low, High datum.Value   // of LookupRange, null is no bound
+	Exclusive bool          // of LookupRange: the values Low and High themselves are not needed
+	OrNull    bool          // of LookupRange: nulls are needed too
+	Reach     Reach         // of LookupReach
+}
+
+// First names the first rows in the order of a sorted index.
+type First struct {
+	Index      *Index
+	Count      int
+	Greatest   bool // the order begins with the greatest value
+	NullsFirst bool
+}
+
+// Reach is the values of an index from the start of some order up to a limit. The index keeps only a part of each value, so it
+// cannot name the limit as a value.
+type Reach interface {
+	// Has reports whether a value, which may be null, is within the limit. All values before it in the order then are too.
+	Has(datum.Value) bool
 }
 
 // LookupKind says which fields of a Lookup count.
@@ -76,6 +95,7 @@ const (
 	LookupEqual
 	LookupRange
 	LookupNull
+	LookupReach
 )
 
 // KeyLeads reports whether a scan of some keys has to do without other indexes. A tail shares the reader of all

@@ -74,6 +74,8 @@ type Log interface {
 	EntriesDuring(ctx context.Context, entries Span, times Spans) (Spans, error)
 	// Candidates estimates how many entries a scan of some spans would read. It does not count as a read.
 	Candidates(ctx context.Context, spec ScanSpec, spans []Span) int64
+	// Reach guesses how far the first rows of such a scan reach. It returns nil unless that spares most of the scan.
+	Reach(ctx context.Context, spec ScanSpec, spans []Span, first First) Reach
 	// EntrySize estimates the bytes of an entry. It does not count as a read either.
 	EntrySize(ctx context.Context) int
 }

@@ -49,7 +49,7 @@ type ScanSpec struct {
 	Lookups []Lookup
 	// Cutoff returns one more, which gets stricter as the reader sees rows. It may be nil.
 	Cutoff func() Lookup
-	// CutoffAfter is how many rows the reader has to see before Cutoff leaves any out; 0 if that is not known.
+	// CutoffAfter is after how many rows Cutoff is likely to leave out all others; 0 if that is not known.
 	CutoffAfter int
 	// Versions bounds the version if Keys has a single value of the relation's Key. It is a hint, too; nil is no bound.
 	Versions *Span

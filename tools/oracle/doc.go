@@ -20,8 +20,8 @@
 //	                                            the planner's steps and with a small work_mem;
 //	                                            errors and warnings beside that release's
 //	go run ./tools/oracle -walle ./walle -indexes
-//	                                            random indexes on random streams, also beside a writer; the plain plan takes
-//	                                            the place of PostgreSQL
+//	                                            random indexes on random streams, also trimmed, archived and beside a writer;
+//	                                            the plain plan takes the place of PostgreSQL
 //	go run ./tools/oracle -walle ./walle -laws -n 500
 //	                                            another index, or another order, at most doubles the entries read
 //	go run ./tools/oracle -walle ./walle -distort -n 200000 [-accepted]

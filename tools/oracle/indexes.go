@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -13,9 +15,10 @@ import (
 
 // A case of a campaign over indexes is a stream with random columns, rows and indexes. Its queries are answered by the
 // plain plan, by the indexes on its only member, and through a node without a replica. Some cases are tables, whose unique
-// keys serve as indexes too.
+// keys serve as indexes too. Some are trimmed, and some have their first rows only in the archive.
 
 const (
+	rowsOfCase           = 4000
 	indexesOfCase        = 6
 	indexedQueriesOfCase = 60
 	queriesBesideWriter  = 10
@@ -27,6 +30,21 @@ var indexFamilies = [][]datum.OID{
 	{datum.TextOID, datum.VarcharOID, datum.BPCharOID}, {datum.DateOID, datum.TimestampOID, datum.TimestamptzOID},
 	{datum.BoolOID}, {datum.ByteaOID}, {datum.UUIDOID}, {datum.TimeOID}, {datum.IntervalOID}, {datum.JSONBOID},
 	{arrayOf(datum.NumericOID)},
+}
+
+// scatteredValues make a value of each type from a number n below 10007. They have common prefixes, dense digits and ties.
+var scatteredValues = map[datum.OID][]string{
+	datum.Int2OID: {"n - 5000", "n % 7"}, datum.Int4OID: {"n * 1000 - 99", "n / 40"}, datum.Int8OID: {"1800000000000000000 + n"},
+	datum.NumericOID: {"(n - 5000) / 8.0", "1e20 + n", "-1e70 - n"}, datum.Float4OID: {"n / 7.0 - 99"}, datum.Float8OID: {"1 / (n - 5000.5)"},
+	datum.TextOID: {"'order-' || n", "md5(n::text)", "repeat('x', 29) || n"}, datum.VarcharOID: {"'order-2027-01-' || n / 3"},
+	datum.BPCharOID: {"n || repeat(' ', n % 3)"}, datum.DateOID: {"date '1990-01-01' + n"},
+	datum.TimestampOID:   {"timestamp '1999-12-01' + n * interval '17 min'"},
+	datum.TimestamptzOID: {"to_timestamp(1.7e9 + n * 0.001)", "to_timestamp(n * 1e5)"}, datum.BoolOID: {"n < 20"},
+	datum.ByteaOID: {"decode(lpad(to_hex(n / 3), 4, '0') || repeat('00', n % 3), 'hex')"},
+	datum.UUIDOID:  {"md5(n::text)", "lpad(n::text, 32, '7')"}, datum.TimeOID: {"time '00:00' + n * interval '8 s'"},
+	datum.IntervalOID:         {"make_interval(days => n % 50, hours => n / 50 - 99)"},
+	datum.JSONBOID:            {"to_jsonb(n - 99)", "case n % 3 when 0 then to_jsonb(n) when 1 then to_jsonb('k' || n) else jsonb_build_array(n) end"},
+	arrayOf(datum.NumericOID): {"array[n / 3, n % 3]"},
 }
 
 // sessionStyles must not change what an index finds.
@@ -43,6 +61,8 @@ type indexedCase struct {
 	rows    int
 	id      string // the unique value of row g
 	indexes []indexedValue
+
+	scattered map[string]string // the value in row n of each column that does not follow the log
 }
 
 // indexedValue is an index that the node has accepted.
@@ -59,12 +79,19 @@ func (c *campaign) indexes(ctx context.Context, program string) (_ *findings, er
 	}
 	p := &panel{closers: []func() error{nodes.Close}}
 	defer func() { err = errors.Join(err, p.close()) }()
+	archive := filepath.Join(nodes.dir, "archive")
+	if err := os.Mkdir(archive, 0o700); err != nil {
+		return nil, err
+	}
 	for i, settings := range []string{"set enable_indexscan = off; " + withoutSteps, "", ""} {
 		session, err := p.dial(ctx, nodes.DSN(max(i, 1)), "set read_consistency = linearizable; "+settings)
 		if err != nil {
 			return nil, err
 		}
 		p.ours = append(p.ours, session)
+	}
+	if _, err := p.ours[0].rows(ctx, "alter cluster set (archive = '"+archive+"')"); err != nil {
+		return nil, err
 	}
 	w := &worker{campaign: c, found: newFindings()}
 	first, end := 0, (c.count+indexedQueriesOfCase-1)/indexedQueriesOfCase
@@ -81,7 +108,7 @@ func (c *campaign) indexes(ctx context.Context, program string) (_ *findings, er
 
 // tryIndexes runs one case. The first session scans.
 func (w *worker) tryIndexes(ctx context.Context, n int64, sessions []*postgres) error {
-	c := &indexedCase{name: fmt.Sprint("case_", n)}
+	c := &indexedCase{name: fmt.Sprint("case_", n), scattered: make(map[string]string)}
 	c.generator = &generator{rng: rand.New(rand.NewPCG(w.seed, uint64(n))), catalog: catalogOnce()}
 	run := func(s *postgres, sql string) error {
 		_, err := s.conn.Exec(ctx, sql).ReadAll()
@@ -92,6 +119,11 @@ func (w *worker) tryIndexes(ctx context.Context, n int64, sessions []*postgres) 
 	}
 	if err := c.build(func(sql string) error { return run(sessions[0], sql) }); err != nil {
 		return err
+	}
+	if n%3 == 1 {
+		if err := c.archive(ctx, sessions[0], func(sql string) error { return run(sessions[0], sql) }); err != nil {
+			return err
+		}
 	}
 	if err := awaitIndexes(ctx, sessions[0]); err != nil {
 		return err
@@ -114,13 +146,37 @@ func (w *worker) tryIndexes(ctx context.Context, n int64, sessions []*postgres) 
 }
 
 func awaitIndexes(ctx context.Context, node *postgres) error {
+	return awaitNoRows(ctx, node, "walle.indexes where state <> 'ready'")
+}
+
+func awaitNoRows(ctx context.Context, node *postgres, from string) error {
 	for range 3000 {
-		rows, err := node.rows(ctx, "select pg_sleep(0.02) from walle.indexes where state <> 'ready' limit 1")
+		rows, err := node.rows(ctx, "select pg_sleep(0.02) from "+from+" limit 1")
 		if err != nil || len(rows) == 0 {
 			return err
 		}
 	}
-	return errors.New("the indexes are not built")
+	return fmt.Errorf("there are still rows in %s", from)
+}
+
+// archive moves all rows to the archive, and then adds some that stay on the node, and an index that has to read both kinds.
+func (c *indexedCase) archive(ctx context.Context, node *postgres, run func(sql string) error) error {
+	if err := run("alter stream " + c.name + " set (local_retention = '1s')"); err != nil {
+		return err
+	}
+	if err := awaitNoRows(ctx, node, fmt.Sprintf("walle.streams where name = '%s' and first_local_entry_id <= %d", c.name, c.rows)); err != nil {
+		return err
+	}
+	if err := run("alter stream " + c.name + " set (local_retention = '1h')"); err != nil {
+		return err
+	}
+	if sql, rows := c.insert(); run(sql) == nil {
+		c.rows += rows
+	}
+	if x, sql := c.index(); run(sql) == nil {
+		c.indexes = append(c.indexes, x)
+	}
+	return nil
 }
 
 // compareIndexed passes over a query whose scan fails: an index may spare it the entry with the error.
@@ -149,6 +205,10 @@ func (c *indexedCase) build(run func(sql string) error) error {
 	for i := range 4 {
 		t := pick(c.generator, slices.Concat(indexFamilies...))
 		c.columns = append(c.columns, column{fmt.Sprint("c", i), t})
+		if c.chance(60) {
+			c.scattered[c.columns[i].name] = fmt.Sprintf("case when n %% %d > 0 then (%s)::%s end",
+				pick(c.generator, []int{2, 90, 3000, 20_000}), pick(c.generator, scatteredValues[t]), strings.TrimSuffix(datum.FormatType(t, -1), "(1)"))
+		}
 		definitions += fmt.Sprintf(", c%d %s", i, strings.TrimSuffix(datum.FormatType(t, -1), "(1)"))
 	}
 	create := "create stream " + c.name + " (" + definitions + ") with (key = 'k', members = 'n1'); claim stream " + c.name
@@ -166,28 +226,32 @@ func (c *indexedCase) build(run func(sql string) error) error {
 	if err := run(create); err != nil {
 		return err
 	}
-	for attempt := 0; c.rows < 2500 || len(c.indexes) < indexesOfCase; attempt++ {
+	for attempt := 0; c.rows < rowsOfCase || len(c.indexes) < indexesOfCase; attempt++ {
 		if attempt == 1000 {
 			return errors.New("the node refuses all rows or all indexes")
 		}
-		if sql, rows := c.insert(); c.rows < 2500 && run(sql) == nil {
+		if sql, rows := c.insert(); c.rows < rowsOfCase && run(sql) == nil {
 			c.rows += rows
 		}
-		if x, sql := c.index(); c.rows >= 2500 && run(sql) == nil {
+		if x, sql := c.index(); c.rows >= rowsOfCase && run(sql) == nil {
 			c.indexes = append(c.indexes, x)
 		}
 	}
 	return run(fmt.Sprintf("trim stream %s to %d", c.name, 1+c.rng.IntN(2)*c.rng.IntN(600)))
 }
 
-// insert returns a run of rows in which each column has a usual value and a rare one, so that blocks differ.
+// insert returns a run of rows in which each column has a usual value and a rare one, so that blocks differ. In a scattered
+// column, the usual value is another one in each row.
 func (c *indexedCase) insert() (sql string, rows int) {
 	rows, sql = 1+c.rng.IntN(500), "insert into "+c.name+" select g % 97, "+c.id
 	for _, col := range c.columns {
-		sql += fmt.Sprintf(", case when g %% %d = 0 then %s else %s end",
-			pick(c.generator, []int{3, 50, 700}), pick(c.generator, literals[col.t]), pick(c.generator, literals[col.t]))
+		usual, every := pick(c.generator, literals[col.t]), pick(c.generator, []int{3, 50, 700})
+		if value, ok := c.scattered[col.name]; ok {
+			usual, every = value, 700
+		}
+		sql += fmt.Sprintf(", case when g %% %d = 0 then %s else %s end", every, pick(c.generator, literals[col.t]), usual)
 	}
-	return sql + fmt.Sprintf(" from generate_series(%d, %d) g", c.rows+1, c.rows+rows), rows
+	return sql + fmt.Sprintf(" from (select g, g * 4001 %% 10007 from generate_series(%d, %d) g) s (g, n)", c.rows+1, c.rows+rows), rows
 }
 
 func (c *indexedCase) index() (x indexedValue, sql string) {

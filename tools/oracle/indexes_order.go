@@ -15,6 +15,10 @@ var orderedForms = []string{
 	"select id FROM order by KEY UP, id LIMIT",
 	"select id FROM order by KEY UP, id LIMIT",
 	"select id from (select KEY as v, id FROM) s order by v UP, id LIMIT",
+	// With a single key, any of several equal values may come first. Each is shown as the least id that has it.
+	"select n from (select KEY as v FROM order by 1 UP LIMIT) s left join (select KEY as w, min(id) as n FROM group by 1) g on v = w order by n",
+	"select n from (select v from (select KEY as v, id, k FROM) s JOIN OTHER on TIE order by v UP LIMIT) s " +
+		"left join (select KEY as w, min(id) as n FROM group by 1) g on v = w order by n",
 	"select id, oid from (select KEY as v, id, k FROM) s JOIN OTHER on TIE order by v UP, id, oid LIMIT",
 	"select id, oid from OTHER JOIN (select KEY as v, id, k FROM) s on TIE order by v UP, id, oid LIMIT",
 	"select id, oid from (select KEY as v, id, k FROM) s JOIN OTHER on TIE where ok < 20 order by v UP, id, oid LIMIT",

@@ -2,6 +2,7 @@ package sql
 
 import (
 	"fmt"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/jackc/pgerrcode"
@@ -35,6 +36,9 @@ const (
 func checkText(query string) *pgerror.Error {
 	if len(query) > MaxQuery {
 		return ErrTooLong(len(query))
+	}
+	if strings.IndexByte(query, 0) < 0 && utf8.ValidString(query) { // many times faster than the loop
+		return nil
 	}
 	for i, r := range query {
 		if r == 0 || r == utf8.RuneError && badEncoding(query[i:]) {

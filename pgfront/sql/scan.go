@@ -23,7 +23,7 @@ type scanner struct {
 // scan reads at most limit tokens; more are an error.
 func scan(query string, limit int) (*scanned, *pgerror.Error) {
 	s := &scanner{scanned: scanned{query: query}, allowed: maxEffort + 2*len(query)}
-	s.tokens = make([]token, 0, 2+len(query)/6)
+	s.tokens = make([]token, 0, 2+min(len(query)/6, limit/8)) // a long query with a low limit is mostly a string
 	for {
 		t := s.next()
 		if s.effort > s.allowed {
@@ -169,6 +169,13 @@ func (s *scanner) quoted(start int, how quoting) token {
 	quote := s.peek(0)
 	s.at++
 	for s.at < len(s.query) {
+		if how&escapes == 0 { // only a quote matters, and a string may be most of an INSERT
+			skipped := strings.IndexByte(s.query[s.at:], quote)
+			if skipped < 0 {
+				break
+			}
+			s.at += skipped
+		}
 		c := s.query[s.at]
 		s.at++
 		switch {

@@ -14,15 +14,26 @@ import (
 
 // BenchmarkInsert appends with a thousand in flight, from one session to one
 // node: what is left is the cost of the path, the client's half included.
-func BenchmarkInsert(b *testing.B) { benchmarkInsert(b, serve(b, 1).connect(0)) }
+func BenchmarkInsert(b *testing.B) { benchmarkInsert(b, serve(b, 1).connect(0), preparedInsert()...) }
 
 // BenchmarkInsertTLS is the same with TLS.
 func BenchmarkInsertTLS(b *testing.B) {
 	s, ca := serveTLS(b)
-	benchmarkInsert(b, s.connectSecurely(ca))
+	benchmarkInsert(b, s.connectSecurely(ca), preparedInsert()...)
 }
 
-func benchmarkInsert(b *testing.B, conn *pgx.Conn) {
+// BenchmarkInsertSimple has the entry in the text of a Query, as psycopg2 sends it.
+func BenchmarkInsertSimple(b *testing.B) {
+	text := `INSERT INTO s (data) VALUES ('\x` + strings.Repeat("00", 1024) + "')"
+	benchmarkInsert(b, serve(b, 1).connect(0), &pgproto3.Query{String: text})
+}
+
+func preparedInsert() []pgproto3.FrontendMessage {
+	bind := &pgproto3.Bind{PreparedStatement: "ins", ParameterFormatCodes: []int16{1}, Parameters: [][]byte{make([]byte, 1024)}}
+	return []pgproto3.FrontendMessage{bind, &pgproto3.Execute{}, &pgproto3.Sync{}}
+}
+
+func benchmarkInsert(b *testing.B, conn *pgx.Conn, request ...pgproto3.FrontendMessage) {
 	exec(b, conn, "CREATE STREAM s", "CLAIM STREAM s")
 	if _, err := conn.Prepare(context.Background(), "ins", "INSERT INTO s (data) VALUES ($1)"); err != nil {
 		b.Fatal(err)
@@ -32,7 +43,6 @@ func benchmarkInsert(b *testing.B, conn *pgx.Conn) {
 		b.Fatal(err)
 	}
 	front := wire.Frontend
-	bind := &pgproto3.Bind{PreparedStatement: "ins", ParameterFormatCodes: []int16{1}, Parameters: [][]byte{make([]byte, 1024)}}
 	const window = 1000
 	places := make(chan struct{}, window)
 	done := make(chan error, 1)
@@ -55,9 +65,9 @@ func benchmarkInsert(b *testing.B, conn *pgx.Conn) {
 	b.ReportAllocs()
 	b.ResetTimer()
 	for i := range b.N {
-		front.Send(bind)
-		front.Send(&pgproto3.Execute{})
-		front.Send(&pgproto3.Sync{})
+		for _, m := range request {
+			front.Send(m)
+		}
 		if i%64 == 0 || len(places) == window {
 			if err := front.Flush(); err != nil {
 				b.Fatal(err)

@@ -67,8 +67,8 @@ func (c *planCache) bind(g *genericQuery) *portal {
 	tally := memory.Tally{Room: memory.Room{Node: s.Node().Memory(), Account: s.Account()}}
 	for i, t := range kept.params() {
 		text := g.Literals[i].Text
-		if (t == datum.ByteaOID || datum.ElemType(t) == datum.ByteaOID) && strings.LastIndexByte(text, '\\') > 0 { // the planner may refuse it: see statement.CheckJSONText
-			return nil
+		if text != "" && strings.Contains(text[1:], `\`) && (t == datum.ByteaOID || datum.ElemType(t) == datum.ByteaOID) {
+			return nil // the planner may refuse it: see statement.CheckJSONText
 		}
 		v, err := s.Codec().ParseArgument(t, text)
 		if err != nil || tally.Add(v) != nil {

@@ -151,7 +151,8 @@ func (b *generalizer) replace(i int, ends func(i int) bool) {
 		return
 	}
 	if b.literals == nil {
-		b.generic.Grow(len(b.query) + 16)
+		b.generic.Grow(min(len(b.query), 128) + 16) // the rest of a long query is mostly literals
+		b.literals = make([]Literal, 0, len(b.tokens)/4)
 	}
 	b.literals = append(b.literals, l)
 	b.generic.WriteString(b.query[b.copied:b.tokens[i].start])

@@ -97,8 +97,8 @@ func ParseBytea(s string) (string, error) {
 // DecodeHex reads pairs of hexadecimal digits. Between pairs there may be blanks.
 func DecodeHex(s string) (string, error) {
 	raw := make([]byte, 0, len(s)/2)
-	if raw, ok := AppendFromHex(raw, []byte(s)); ok {
-		return string(raw), nil
+	if raw, ok := AppendFromHex(raw, String(s).Bytes()); ok {
+		return Bytes(raw).Str(), nil
 	}
 	for s != "" {
 		if strings.IndexByte(" \t\n\r", s[0]) >= 0 {

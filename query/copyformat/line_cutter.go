@@ -124,6 +124,10 @@ func indexOrEnd(buf []byte, c byte) int {
 func (l *lineCutter) skipCSV(buf []byte, i int, last bool) int {
 	for ; i < len(buf); i++ {
 		c := buf[i]
+		if c > '\r' && c != l.quote && c != l.escape && c != '\\' { // most bytes
+			l.escaped = false
+			continue
+		}
 		if !last && l.unclear(buf[i:]) {
 			return i
 		}

@@ -53,7 +53,7 @@ type conversation struct {
 
 // newConversation opens a session for a client that has logged in, and welcomes the client.
 func (s *Server) newConversation(client *login.Client) (_ *conversation, err error) {
-	c := &conversation{cfg: s.cfg, kinds: s.kinds, statements: make(statements), portals: make(portals)}
+	c := &conversation{cfg: s.cfg, kinds: s.kinds, statements: make(statements), portals: portals{named: make(map[string]*portal)}}
 	c.plans.conv, c.overlapped.conv, c.watch.conv = c, c, c
 	if client.Replication {
 		if err := s.admitSubscriber(); err != nil {
@@ -61,7 +61,7 @@ func (s *Server) newConversation(client *login.Client) (_ *conversation, err err
 		}
 		c.subscriber = &subscriber{conv: c}
 	}
-	if c.Driver, err = s.node.NewSession(client, c, c.portals, &c.overlapped); err != nil {
+	if c.Driver, err = s.node.NewSession(client, c, &c.portals, &c.overlapped); err != nil {
 		return nil, err
 	}
 	if err := s.register(c); err != nil { // from here on other sessions find it

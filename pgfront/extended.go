@@ -109,7 +109,7 @@ func (s *conversation) bindMessage(body []byte) error {
 	if err := checkFormats(results, len(p.columns())); err != nil {
 		return err
 	}
-	if name != "" && s.portals[name] != nil {
+	if name != "" && s.portals.get(name) != nil {
 		return errPortalExists(name)
 	}
 	s.portals.close("")
@@ -123,7 +123,7 @@ func (s *conversation) bindMessage(body []byte) error {
 			return err
 		}
 	}
-	s.portals[name] = portal
+	s.portals.add(name, portal)
 	s.Out().Raw(bindComplete)
 	return nil
 }
@@ -260,7 +260,7 @@ func (s *conversation) syncMessage([]byte) error {
 func (s *conversation) endQuery() {
 	defer s.Reserved().Release()
 	s.EndBatch()
-	if len(s.portals) == 0 {
+	if s.portals.isEmpty() {
 		s.Account().RepayAll()
 	}
 }

@@ -39,7 +39,7 @@ func (d *declarePlan) Run(ctx context.Context, args []query.Value) (*session.Res
 			return nil, err
 		}
 	}
-	if s.portals[stmt.Name] != nil {
+	if s.portals.get(stmt.Name) != nil {
 		return nil, errPortalExists(stmt.Name)
 	}
 	p := &portal{prepared: d.query, args: args, depth: s.Tx().Depth(), hold: stmt.Hold,
@@ -54,7 +54,7 @@ func (d *declarePlan) Run(ctx context.Context, args []query.Value) (*session.Res
 		p.close()
 		return nil, sql.Located(stmt.Query, err)
 	}
-	s.portals[stmt.Name] = p
+	s.portals.add(stmt.Name, p)
 	return &session.Result{Tag: stmt.Tag()}, nil
 }
 

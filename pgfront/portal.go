@@ -128,19 +128,41 @@ func (s *conversation) makeCursor(p *portal, k keeping) {
 
 // portals are those of one session by name. The unnamed one lasts until the next Bind or Query. The
 // others last until they are closed, or until their transaction ends.
-type portals map[string]*portal
+type portals struct {
+	unnamed *portal // not in the map, since each prepared INSERT would add it, find it and delete it there
+	named   map[string]*portal
+}
 
-func (ps portals) find(name string) (*portal, error) {
-	if p := ps[name]; p != nil {
+// get returns the portal with a name, or nil.
+func (ps *portals) get(name string) *portal {
+	if name == "" {
+		return ps.unnamed
+	}
+	return ps.named[name]
+}
+
+// add adds a portal under a name that is free.
+func (ps *portals) add(name string, p *portal) {
+	if name == "" {
+		ps.unnamed = p
+	} else {
+		ps.named[name] = p
+	}
+}
+
+func (ps *portals) isEmpty() bool { return ps.unnamed == nil && len(ps.named) == 0 }
+
+func (ps *portals) find(name string) (*portal, error) {
+	if p := ps.get(name); p != nil {
 		return p, nil
 	}
 	return nil, &pgerror.Error{Code: pgerrcode.InvalidCursorName, Message: fmt.Sprintf("portal \"%s\" does not exist", name)}
 }
 
 // cursor finds the portal that FETCH names: one of DECLARE, or one that was bound and returns rows.
-func (ps portals) cursor(name string) (*portal, error) {
-	p := ps[name]
-	if p == nil || name == "" || p.result != nil && p.result.Rows == nil {
+func (ps *portals) cursor(name string) (*portal, error) {
+	p := ps.named[name]
+	if p == nil || p.result != nil && p.result.Rows == nil {
 		return nil, errNoCursor(name)
 	}
 	return p, nil
@@ -151,25 +173,35 @@ func errNoCursor(name string) error {
 }
 
 // close closes a portal, if there is one of that name.
-func (ps portals) close(name string) {
-	if p := ps[name]; p != nil {
-		delete(ps, name)
-		p.close()
+func (ps *portals) close(name string) {
+	p := ps.get(name)
+	if p == nil {
+		return
 	}
+	if name == "" {
+		ps.unnamed = nil
+	} else {
+		delete(ps.named, name)
+	}
+	p.close()
 }
 
-func (ps portals) closeIf(ends func(*portal) bool) {
-	for name, p := range ps {
+// closeIf closes some of the named portals.
+func (ps *portals) closeIf(ends func(*portal) bool) {
+	for name, p := range ps.named {
 		if ends(p) {
 			ps.close(name)
 		}
 	}
 }
 
-func (ps portals) closeAll() { ps.closeIf(func(*portal) bool { return true }) }
+func (ps *portals) closeAll() {
+	ps.close("")
+	ps.closeIf(func(*portal) bool { return true })
+}
 
 func closeCursor(_ context.Context, s *conversation, stmt *sql.CloseCursor) error {
-	ps := s.portals
+	ps := &s.portals
 	if stmt.All {
 		ps.closeIf(func(p *portal) bool { return p.cursor != nil })
 		return nil
@@ -183,8 +215,8 @@ func closeCursor(_ context.Context, s *conversation, stmt *sql.CloseCursor) erro
 
 // ReadHeld reads the rows that cursors WITH HOLD need after their transaction, which is about to
 // commit. Once it has, KeepHeld keeps these cursors.
-func (ps portals) ReadHeld(ctx context.Context) error {
-	for _, p := range ps {
+func (ps *portals) ReadHeld(ctx context.Context) error {
+	for _, p := range ps.named {
 		if !p.hold || p.held {
 			continue
 		}
@@ -195,39 +227,36 @@ func (ps portals) ReadHeld(ctx context.Context) error {
 	return nil
 }
 
-func (ps portals) KeepHeld() {
-	for _, p := range ps {
+func (ps *portals) KeepHeld() {
+	for _, p := range ps.named {
 		p.held = p.hold
 	}
 }
 
 // EndTransaction closes the portals that do not outlive their transaction.
-func (ps portals) EndTransaction() {
+func (ps *portals) EndTransaction() {
 	ps.close("") // mostly the only one
-	if len(ps) > 0 {
+	if len(ps.named) > 0 {
 		ps.closeIf(func(p *portal) bool { return !p.held })
 	}
 }
 
 // ReleaseSavepoint gives the cursors of savepoint n, and of later ones, to the one before.
-func (ps portals) ReleaseSavepoint(n int) {
-	for _, p := range ps {
+func (ps *portals) ReleaseSavepoint(n int) {
+	for _, p := range ps.named {
 		p.depth = min(p.depth, n)
 	}
 }
 
 // RollbackTo closes the cursors that were declared after savepoint n.
-func (ps portals) RollbackTo(n int) {
+func (ps *portals) RollbackTo(n int) {
 	ps.closeIf(func(p *portal) bool { return p.cursor != nil && p.depth > n })
 }
 
 // Cursors lists the portals that have a name.
-func (ps portals) Cursors() []pgcatalog.Cursor {
+func (ps *portals) Cursors() []pgcatalog.Cursor {
 	var list []pgcatalog.Cursor
-	for name, p := range ps {
-		if name == "" {
-			continue
-		}
+	for name, p := range ps.named {
 		c := pgcatalog.Cursor{Name: name, Statement: p.prepared.stmt.Text(), Hold: p.hold, Created: p.made,
 			Binary: len(p.formats) == 1 && p.formats[0] == 1, Scroll: p.cursor != nil && p.cursor.keeps != keepsNone}
 		if p.declared != nil {

@@ -189,7 +189,7 @@ func (o *overlappedInserts) mayPass(m passedMessage) bool {
 	case 'P', 'B':
 		return isUnnamed
 	case 'E':
-		p := o.conv.portals[""]
+		p := o.conv.portals.unnamed
 		return isUnnamed && p != nil && p.result == nil && o.joinable(p.prepared.plan) != nil
 	}
 	return false

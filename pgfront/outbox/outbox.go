@@ -5,6 +5,7 @@ import (
 	"context"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/walle-log/walle/pgfront/socket"
@@ -17,6 +18,7 @@ type Outbox struct {
 	conn    net.Conn
 	limit   Limits
 	running sync.WaitGroup
+	failed  atomic.Bool // see Failed. The session asks twice for each append, so it is outside of mu
 
 	mu       sync.Mutex // guards what follows
 	work     sync.Cond  // wakes the writer
@@ -30,7 +32,6 @@ type Outbox struct {
 	writing  bool              // a goroutine is in conn.Write
 	inFlight int               // items that are not resolved
 	resolved chan struct{}     // closed when inFlight is 0; nil unless AwaitAppends has asked for it
-	failed   bool              // see Failed
 	closed   bool
 	err      error         // of the connection; it sticks
 	timeout  time.Duration // how long a write may make no progress; 0 is no limit
@@ -158,7 +159,9 @@ func (o *Outbox) resolveLocked(t *Ticket, err error) {
 		return
 	}
 	t.resolved, t.err = true, err
-	o.failed = o.failed || err != nil
+	if err != nil {
+		o.failed.Store(true)
+	}
 	if !t.waits { // it is not queued yet
 		return
 	}
@@ -174,18 +177,10 @@ func (o *Outbox) resolveLocked(t *Ticket, err error) {
 }
 
 // Failed reports whether an append has failed, or SetFailed has said so, since SetFailed(false).
-func (o *Outbox) Failed() bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.failed
-}
+func (o *Outbox) Failed() bool { return o.failed.Load() }
 
 // SetFailed sets what Failed reports.
-func (o *Outbox) SetFailed(failed bool) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.failed = failed
-}
+func (o *Outbox) SetFailed(failed bool) { o.failed.Store(failed) }
 
 // Abandon resolves all replies that wait, without the outcomes of their appends.
 func (o *Outbox) Abandon() {

@@ -43,6 +43,7 @@ func (s settingsOwner) SettingsChanged() {
 	s.out.encoder = encode.NewRows(s.codec, s.node.memory)
 	s.encoding.Set(s.codec.Client)
 	s.shared.setWriter(s.settings.Get("shared_writer"))
+	s.shared.expectedID = s.settings.Get("shared_stream_id")
 	s.conn.Tune(s.settings.Keepalive())
 	s.life.SetApplication(s.settings.Get("application_name"))
 	s.meter.slow.Store(int64(s.settings.Slow))

@@ -42,6 +42,7 @@ type SharedStreams struct {
 
 	outlivesClient bool // a COPY has begun to append, so its other groups do not expire: see presence.go
 
+	expectedID string            // the setting shared_stream_id, which each append checks twice
 	writerName string            // the setting shared_writer
 	writer     *sequencer.Writer // nil if that is empty
 }
@@ -202,7 +203,7 @@ func needsHistories(known *state.Snapshot, g *Group) bool {
 
 // mustBeExpected returns an error if the setting shared_stream_id names another stream.
 func (all *SharedStreams) mustBeExpected(desc *state.Desc) error {
-	expected := all.session.settings.Get("shared_stream_id")
+	expected := all.expectedID
 	if expected == "" {
 		return nil
 	}

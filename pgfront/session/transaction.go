@@ -216,8 +216,10 @@ func (s *Session) finish(rollback bool) {
 	s.channels.settle(rollback)
 	s.shared.marks.end()
 	s.tx.release()
+	if s.tx.block {
+		s.out.box.HoldLatest(false)
+	}
 	s.tx = Transaction{}
-	s.out.box.HoldLatest(false)
 	s.portals.EndTransaction()
 }
 

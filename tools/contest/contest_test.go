@@ -21,7 +21,7 @@ func TestConfidence(t *testing.T) {
 // TestTable says that a ratio is taken within a round and against the best rival, that a small difference shows on a
 // machine whose speed changes much more, and that neither noise nor a few rounds are judged.
 func TestTable(t *testing.T) {
-	table := Table{Entrants: []string{"new", "old", "A", "B"}, Aside: "old"}
+	table := Table{Entrants: []string{"new", "old", "A", "B"}, Asides: []string{"old"}}
 	type rounds map[string][]float64
 	add := func(m Metric, all rounds) {
 		for name, values := range all {
@@ -37,13 +37,13 @@ func TestTable(t *testing.T) {
 	add(Cost("p50", "%.0f"), drifting)
 	add(Rate("noise"), rounds{"new": {8, 9, 10, 10, 12, 13}, "A": {10, 10, 10, 10, 10, 10}})
 	table.Note("A", "alone", "waits")
-	const want = `figure  new   old   A      B     advantage of new
-one     1 ms  -     -      3 ms  3.00 x B (3.00 to 3.00)
-many    20/s  99/s  1/s    20/s  2.00 x B (0.50 to 3.00)
-rate    77/s  -     70/s   -     1.10 x A (95 % within 1.10 to 1.10: better)
-p50     77    -     70     -     0.91 x A (95 % within 0.91 to 0.91: WORSE)
-noise   10/s  -     10/s   -     1.00 x A (95 % within 0.80 to 1.30)
-alone   -     -     waits  -     -
+	const want = `figure  new   old   A      B     advantage of new           advantage of new
+one     1 ms  -     -      3 ms  -                          3.00 x B (3.00 to 3.00)
+many    20/s  99/s  1/s    20/s  0.20 x old (0.10 to 0.61)  2.00 x B (0.50 to 3.00)
+rate    77/s  -     70/s   -     -                          1.10 x A (95 % within 1.10 to 1.10: better)
+p50     77    -     70     -     -                          0.91 x A (95 % within 0.91 to 0.91: WORSE)
+noise   10/s  -     10/s   -     -                          1.00 x A (95 % within 0.80 to 1.30)
+alone   -     -     waits  -     -                          -
 `
 	var got strings.Builder
 	if err := table.Write(&got); err != nil || got.String() != want {

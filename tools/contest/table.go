@@ -26,7 +26,7 @@ func Cost(title, format string) Metric { return Metric{title, format, true} }
 // A Table collects the figures of all rounds.
 type Table struct {
 	Entrants []string  // its columns; the first is the one that is judged
-	Aside    string    // an entrant that is shown, but is no rival
+	Asides   []string  // entrants that are no rivals: each has its own column of ratios
 	Progress io.Writer // gets each figure at once; may be nil
 	rows     []row
 }
@@ -61,33 +61,44 @@ func (t *Table) enter(entrant, title, text string) *row {
 	return &t.rows[i]
 }
 
-// Write writes the table. Its last column is above 1 where the first entrant is better than all its rivals.
+// Write writes the table. A ratio is above 1 where the first entrant is better: than one of the Asides, or in the last
+// column than all its rivals.
 func (t *Table) Write(w io.Writer) error {
-	out := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	line := func(title string, cells []string, verdict string) {
-		if len(t.Entrants) > 1 {
-			cells = append(slices.Clip(cells), verdict)
+	var rivals []string
+	var opponents [][]string // of each column of ratios
+	for _, e := range t.Entrants[1:] {
+		if slices.Contains(t.Asides, e) {
+			opponents = append(opponents, []string{e})
+		} else {
+			rivals = append(rivals, e)
 		}
-		fmt.Fprintln(out, title+"\t"+strings.Join(cells, "\t"))
 	}
-	line("figure", t.Entrants, "advantage of "+t.Entrants[0])
+	if rivals != nil {
+		opponents = append(opponents, rivals)
+	}
+	out := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	heads := slices.Concat([]string{"figure"}, t.Entrants, slices.Repeat([]string{"advantage of " + t.Entrants[0]}, len(opponents)))
+	fmt.Fprintln(out, strings.Join(heads, "\t"))
 	for _, r := range t.rows {
-		var cells []string
+		cells := []string{r.Title}
 		for _, e := range t.Entrants {
 			cells = append(cells, cmp.Or(r.cells[e], "-"))
 		}
-		line(r.Title, cells, t.verdict(r))
+		for _, others := range opponents {
+			cells = append(cells, r.verdict(t.Entrants[0], others))
+		}
+		fmt.Fprintln(out, strings.Join(cells, "\t"))
 	}
 	return out.Flush()
 }
 
-// verdict gives the first entrant's median advantage over the rival that does best against it.
-func (t *Table) verdict(r row) string {
+// verdict gives an entrant's median advantage over the opponent that does best against it.
+func (r row) verdict(of string, opponents []string) string {
 	text, least := "-", math.Inf(1)
-	for _, rival := range t.Entrants[1:] {
-		if ratios := r.advantages(t.Entrants[0], rival); rival != t.Aside && len(ratios) > 0 && Median(ratios) < least {
+	for _, other := range opponents {
+		if ratios := r.advantages(of, other); len(ratios) > 0 && Median(ratios) < least {
 			least = Median(ratios)
-			text = fmt.Sprintf("%.2f x %s (%s)", least, rival, spread(ratios))
+			text = fmt.Sprintf("%.2f x %s (%s)", least, other, spread(ratios))
 		}
 	}
 	return text

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -70,22 +71,24 @@ type script struct {
 	values     func(events int) int64 // $1 is random, and below this
 	rows       int                    // that the statements must return together
 	mode       mode
-	metered    bool // the servers' processor time is a figure too, if the system tells it
+	beside     []*session // insert rows at a fixed rate meanwhile
 }
-
-// A meter is a system that tells how much processor time its servers have used.
-type meter interface{ processorTime() time.Duration }
 
 var keyEvents = script{title: "a key's 20 events", values: func(events int) int64 { return int64(events / eventsPerKey) }, rows: eventsPerKey,
 	statements: []string{"SELECT entry_id, body FROM events WHERE k = $1 ORDER BY entry_id"}}
 
+const insertOrder = `INSERT INTO orders (id, kind, body)
+	VALUES ($1, 'placed', '{"items": [{"sku": "a1", "n": 2}], "total": 19.9}') ON CONFLICT DO NOTHING`
+
+func newID(int) int64 { return 1 << 62 }
+
+var keyedInserts = script{title: "publish with a primary key", values: newID, rows: 1, mode: prepared,
+	statements: []string{insertOrder + " RETURNING entry_id"}}
+
 func scripts() []load {
-	const insert = `INSERT INTO orders (id, kind, body)
-		VALUES ($1, 'placed', '{"items": [{"sku": "a1", "n": 2}], "total": 19.9}') ON CONFLICT DO NOTHING`
-	newID := func(int) int64 { return 1 << 62 }
 	return inEachMode([]script{
-		{title: "publish with a primary key", values: newID, rows: 1, statements: []string{insert + " RETURNING entry_id"}},
-		{title: "publish in a transaction", values: newID, statements: []string{"BEGIN", insert, "COMMIT"}},
+		keyedInserts,
+		{title: "publish in a transaction", values: newID, statements: []string{"BEGIN", insertOrder, "COMMIT"}},
 		{title: "a page of ten entries", values: func(events int) int64 { return int64(events - pageRows) }, rows: pageRows,
 			statements: []string{fmt.Sprint("SELECT entry_id, body FROM events WHERE entry_id > $1 ORDER BY entry_id LIMIT ", pageRows)}},
 	}...)
@@ -100,34 +103,28 @@ func inEachMode(scripts ...script) (list []load) {
 	return list
 }
 
-func (s script) run(ctx context.Context, o *options, sys system, _ string) ([]figure, error) {
-	db, ok := sys.(database)
+func (s script) run(ctx context.Context, t *turn) ([]figure, error) {
+	db, ok := t.system.(database)
 	if !ok {
 		return nil, nil
 	}
 	list, err := openEach(clients, func(int) (*session, error) {
-		conn, err := db.application(ctx, o.events)
+		conn, err := db.application(ctx, t.events)
 		for i := 0; s.mode == prepared && i < len(s.statements) && err == nil; i++ {
 			_, err = conn.Prepare(ctx, strconv.Itoa(i), s.statements[i], nil)
 		}
-		return &session{entries: 1, call: func([]byte) error { return s.runOnce(conn, rand.Int64N(s.values(o.events))) }}, err
+		return &session{entries: 1, call: func([]byte) error { return s.runOnce(conn, rand.Int64N(s.values(t.events))) }}, err
 	})
 	if err != nil {
 		return nil, err
 	}
-	m, metered := sys.(meter)
-	var before time.Duration
-	if metered {
-		before = m.processorTime()
-	}
-	latencies, took, err := runSessions(ctx, o, list)
-	title, count := s.title+", "+string(s.mode), float64(len(latencies))
-	figures := []figure{{contest.Rate(title), count / took.Seconds()}}
-	if metered && s.metered {
-		micros := float64((m.processorTime() - before).Microseconds())
-		figures = append(figures, figure{contest.Cost(title+", processor time", "%.1f µs"), micros / count})
-	}
-	return figures, err
+	latencies, used, err := t.runSessions(ctx, append(list, s.beside...), func(client *session, end time.Time) ([]time.Duration, error) {
+		if slices.Contains(s.beside, client) {
+			return nil, insertPaced(client, end)
+		}
+		return client.run(end)
+	})
+	return used.rateFigures(s.title+", "+string(s.mode), len(latencies)), err
 }
 
 // runOnce needs no context, since dial closes the connection.
@@ -184,16 +181,16 @@ func queries() []load {
 	}
 }
 
-func (q *query) run(ctx context.Context, o *options, sys system, _ string) ([]figure, error) {
-	db, ok := sys.(database)
+func (q *query) run(ctx context.Context, t *turn) ([]figure, error) {
+	db, ok := t.system.(database)
 	if !ok {
 		return nil, nil
 	}
-	conn, err := db.application(ctx, o.events)
+	conn, err := db.application(ctx, t.events)
 	if err != nil {
 		return nil, err
 	}
-	awaitIdle(ctx, o.settle)
+	awaitIdle(ctx, t.settle)
 	var took time.Duration
 	for range 2 { // the first run only warms the caches
 		began := time.Now()

@@ -25,8 +25,8 @@ const (
 	minProcessorSeconds = 0.1
 )
 
-func (followers) run(ctx context.Context, o *options, s system, log string) ([]figure, error) {
-	w, ok := s.(*walle)
+func (followers) run(ctx context.Context, t *turn) ([]figure, error) {
+	w, ok := t.system.(*walle)
 	if _, hasProc := busySeconds(); !ok || !hasProc {
 		return nil, nil
 	}
@@ -35,24 +35,24 @@ func (followers) run(ctx context.Context, o *options, s system, log string) ([]f
 		return nil, err
 	}
 	for _, text := range []string{"CREATE STREAM %s (k int) WITH (writers = 'any', key = 'k')", "INSERT INTO %s (k) VALUES (0)"} {
-		if err := writer.pg.Exec(ctx, fmt.Sprintf(text, log)).Close(); err != nil {
+		if err := writer.pg.Exec(ctx, fmt.Sprintf(text, t.log)).Close(); err != nil {
 			return nil, err
 		}
 	}
-	if err := writer.prepare(ctx, "INSERT INTO "+log+" (k) VALUES ($1)"); err != nil {
+	if err := writer.prepare(ctx, "INSERT INTO "+t.log+" (k) VALUES ($1)"); err != nil {
 		return nil, err
 	}
-	alone, err := w.appendCost(ctx, o, writer.pg)
+	alone, err := w.appendCost(ctx, t.options, writer.pg)
 	if err != nil {
 		return nil, err
 	}
 	var waiting errgroup.Group // its sessions end with ctx at the latest
-	for key := 1; key <= o.followers; key++ {
+	for key := 1; key <= t.followers; key++ {
 		l, err := w.connect(ctx)
 		if err != nil {
 			return nil, err
 		}
-		if err := l.prepare(ctx, fmt.Sprintf("SELECT k FROM tail('%s', 1) WHERE k = %d LIMIT 1", log, key)); err != nil {
+		if err := l.prepare(ctx, fmt.Sprintf("SELECT k FROM tail('%s', 1) WHERE k = %d LIMIT 1", t.log, key)); err != nil {
 			return nil, err
 		}
 		if _, err := l.Write(appendExecution(nil)); err != nil {
@@ -60,16 +60,16 @@ func (followers) run(ctx context.Context, o *options, s system, log string) ([]f
 		}
 		waiting.Go(func() error { return l.awaitRows(1) })
 	}
-	beside, err := w.appendCost(ctx, o, writer.pg)
+	beside, err := w.appendCost(ctx, t.options, writer.pg)
 	if err != nil {
 		return nil, err
 	}
-	if err := writer.pg.Exec(ctx, fmt.Sprintf("INSERT INTO %s (k) SELECT generate_series(1, %d)", log, o.followers)).Close(); err != nil {
+	if err := writer.pg.Exec(ctx, fmt.Sprintf("INSERT INTO %s (k) SELECT generate_series(1, %d)", t.log, t.followers)).Close(); err != nil {
 		return nil, err
 	}
 	return []figure{
 		{contest.Cost("processor time for an append, alone", "%.2f ms"), 1000 * alone},
-		{contest.Cost(fmt.Sprintf("beside %d followers of other keys", o.followers), "%.2f ms"), 1000 * beside},
+		{contest.Cost(fmt.Sprintf("beside %d followers of other keys", t.followers), "%.2f ms"), 1000 * beside},
 		{contest.Metric{Title: "alone against beside them", Format: "%.2f"}, alone / beside},
 	}, waiting.Wait()
 }

@@ -7,8 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/walle-log/walle/tools/contest"
 )
 
@@ -41,12 +39,12 @@ type broker interface {
 // A worker takes a batch, and returns its size once the acknowledgements are confirmed.
 type worker func() (int, error)
 
-func (j jobs) run(ctx context.Context, o *options, s system, log string) (_ []figure, err error) {
-	b, ok := s.(broker)
+func (j jobs) run(ctx context.Context, t *turn) (_ []figure, err error) {
+	b, ok := t.system.(broker)
 	if !ok {
 		return nil, nil
 	}
-	switch err := b.enqueue(ctx, log, o.jobs); {
+	switch err := b.enqueue(ctx, t.log, t.jobs); {
 	case errors.Is(err, errors.ErrUnsupported):
 		return nil, nil
 	case err != nil:
@@ -54,27 +52,21 @@ func (j jobs) run(ctx context.Context, o *options, s system, log string) (_ []fi
 	}
 	crew := make([]worker, workers)
 	for i := range crew {
-		if crew[i], err = b.worker(ctx, log, j); err != nil {
+		if crew[i], err = b.worker(ctx, t.log, j); err != nil {
 			return nil, err
 		}
 	}
-	awaitIdle(ctx, o.settle)
-	var group errgroup.Group
 	var asked, done atomic.Int64
-	began := time.Now()
-	for _, work := range crew {
-		group.Go(func() error {
-			// No worker asks for more than is left, so none waits at the end.
-			for time.Since(began) < o.duration && asked.Add(batchSize) <= int64(o.jobs) {
-				n, err := work()
-				if err != nil {
-					return fmt.Errorf("after %d jobs: %w", done.Load(), err)
-				}
-				done.Add(int64(n))
+	used, err := t.inSlices(ctx, workers, func(i int, end time.Time) error {
+		// No worker asks for more than is left, so none waits at the end.
+		for time.Now().Before(end) && asked.Add(batchSize) <= int64(t.jobs) {
+			n, err := crew[i]()
+			if err != nil {
+				return fmt.Errorf("after %d jobs: %w", done.Load(), err)
 			}
-			return nil
-		})
-	}
-	err = group.Wait()
-	return []figure{{j.Metric, float64(done.Load()) / time.Since(began).Seconds()}}, err
+			done.Add(int64(n))
+		}
+		return nil
+	})
+	return used.rateFigures(j.Title, int(done.Load())), err
 }

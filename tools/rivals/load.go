@@ -9,9 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/prometheus/procfs"
-	"golang.org/x/sync/errgroup"
-
 	"github.com/walle-log/walle/tools/contest"
 )
 
@@ -23,7 +20,7 @@ type figure struct {
 
 // A load is what a system does in one turn, usually on a new log. It returns no figures if the system cannot run it.
 type load interface {
-	run(ctx context.Context, o *options, s system, log string) ([]figure, error)
+	run(ctx context.Context, t *turn) ([]figure, error)
 }
 
 var (
@@ -32,8 +29,8 @@ var (
 	window   = appends{contest.Rate("1 KiB appends, 1,000 in flight"), 1, 1000}
 )
 
-var loadNames = []string{"one", "paced", "sessions", "window", "copy", "jobs", "locks", "queries", "statements", "keys", "quiet", "busy", "followers",
-	"commands", "catalogs", "python"}
+var loadNames = []string{"one", "paced", "random", "sessions", "table", "window", "copy", "jobs", "locks", "queries", "statements", "keys",
+	"quiet", "busy", "followers", "commands", "catalogs", "python"}
 
 // loadsNamed returns all loads if there are no names.
 func loadsNamed(names []string) (list []load, err error) {
@@ -43,15 +40,17 @@ func loadsNamed(names []string) (list []load, err error) {
 	quiet, busy := shortReads()
 	for _, name := range names {
 		l := map[string][]load{
-			"one": {one}, "paced": {paced{}}, "sessions": {sessions}, "window": {window}, "copy": {bulk{}},
-			"jobs": {leasedJobs}, "locks": {lockedJobs},
+			"one": {one}, "paced": {paced{}}, "random": {random{}}, "sessions": {sessions}, "table": {keyedInserts}, "window": {window},
+			"copy": {bulk{}}, "jobs": {leasedJobs}, "locks": {lockedJobs},
 			"queries": queries(), "statements": scripts(), "keys": inEachMode(keyEvents), "followers": {followers{}},
 			"quiet": quiet, "busy": busy, "commands": commands(), "catalogs": catalogs(), "python": pythonTasks(),
 		}[name]
 		if l == nil {
 			return nil, fmt.Errorf("there is no load %q: there are %s", name, strings.Join(loadNames, ", "))
 		}
-		list = append(list, l...)
+		if name != "table" || !slices.Contains(names, "statements") { // which includes it
+			list = append(list, l...)
+		}
 	}
 	return list, nil
 }
@@ -82,44 +81,53 @@ type appends struct {
 	sessions, inFlight int
 }
 
-func (a appends) run(ctx context.Context, o *options, s system, log string) ([]figure, error) {
-	list, err := s.open(ctx, log, a)
+func (a appends) run(ctx context.Context, t *turn) ([]figure, error) {
+	list, err := t.system.open(ctx, t.log, a)
 	if err != nil || len(list) == 0 {
 		return nil, err
 	}
-	all, took, err := runSessions(ctx, o, list)
-	if err != nil {
-		return nil, err
-	}
+	all, used, err := t.runSessions(ctx, list, (*session).run)
 	if a.Cost {
-		return latencyFigures(a.Title, all), nil
+		return latencyFigures(a.Title, all, p50, p99), err
 	}
-	return []figure{{a.Metric, float64(len(all)*list[0].entries) / took.Seconds()}}, nil
+	return used.rateFigures(a.Title, len(all)*list[0].entries), err
 }
 
-// latencyFigures returns the median and the p99 of at least one latency.
-func latencyFigures(title string, all []time.Duration) []figure {
+// warmUp is the load window, for a turn. A new WALLE node is slower until it has allocated its memory and grown its
+// journal, which depends on bytes and not on time. So a WALLE cluster gets a number of entries instead.
+type warmUp struct{}
+
+func (warmUp) run(ctx context.Context, t *turn) ([]figure, error) {
+	if _, isWALLE := t.system.(*walle); !isWALLE {
+		return window.run(ctx, t)
+	}
+	list, err := t.system.open(ctx, t.log, window)
+	for entries := 0; err == nil && entries < t.warm; {
+		var latencies []time.Duration
+		latencies, err = list[0].run(time.Now().Add(t.slice))
+		entries += len(latencies)
+	}
+	return nil, err
+}
+
+// A percentile is the time within which so many of a thousand requests finish.
+type percentile struct {
+	name     string
+	perMille int
+}
+
+var p50, p99, p999 = percentile{"median", 500}, percentile{"p99", 990}, percentile{"p99.9", 999}
+
+// latencyFigures sorts the latencies, and returns their percentiles. It returns nothing if there are no latencies.
+func latencyFigures(title string, all []time.Duration, percentiles ...percentile) (figures []figure) {
+	if len(all) == 0 {
+		return nil
+	}
 	slices.Sort(all)
-	return []figure{
-		{contest.Cost(title+", median", "%.2f ms"), 1000 * contest.Median(all).Seconds()},
-		{contest.Cost(title+", p99", "%.2f ms"), 1000 * all[len(all)*99/100].Seconds()},
+	for _, p := range percentiles {
+		figures = append(figures, figure{contest.Cost(title+", "+p.name, "%.2f ms"), 1000 * all[len(all)*p.perMille/1000].Seconds()})
 	}
-}
-
-// runSessions runs sessions side by side for a turn, and returns the latencies of all their requests.
-func runSessions(ctx context.Context, o *options, list []*session) (all []time.Duration, took time.Duration, err error) {
-	awaitIdle(ctx, o.settle)
-	var group errgroup.Group
-	latencies, began := make([][]time.Duration, len(list)), time.Now()
-	for i, s := range list {
-		group.Go(func() (err error) {
-			latencies[i], err = s.run(began.Add(o.duration))
-			return err
-		})
-	}
-	err = group.Wait()
-	took = time.Since(began)
-	return slices.Concat(latencies...), took, err
+	return figures
 }
 
 // bulk is one COPY, and then the first scan of its rows.
@@ -131,50 +139,21 @@ type copier interface {
 	scan(ctx context.Context, log string, rows int) (time.Duration, error)
 }
 
-func (bulk) run(ctx context.Context, o *options, s system, log string) ([]figure, error) {
-	c, ok := s.(copier)
+func (bulk) run(ctx context.Context, t *turn) ([]figure, error) {
+	c, ok := t.system.(copier)
 	if !ok {
 		return nil, nil
 	}
-	text := copyText(o.rows)
-	awaitIdle(ctx, o.settle)
-	copied, err := c.copyIn(ctx, log, text)
+	text := copyText(t.rows)
+	awaitIdle(ctx, t.settle)
+	copied, err := c.copyIn(ctx, t.log, text)
 	if err != nil {
 		return nil, err
 	}
-	awaitIdle(ctx, o.settle)
-	scanned, err := c.scan(ctx, log, o.rows)
+	awaitIdle(ctx, t.settle)
+	scanned, err := c.scan(ctx, t.log, t.rows)
 	return []figure{
-		{contest.Rate("COPY of 100 B entries"), float64(o.rows) / copied.Seconds()},
-		{contest.Rate("the first scan of these"), float64(o.rows) / scanned.Seconds()},
+		{contest.Rate("COPY of 100 B entries"), float64(t.rows) / copied.Seconds()},
+		{contest.Rate("the first scan of these"), float64(t.rows) / scanned.Seconds()},
 	}, err
-}
-
-// awaitIdle waits until the machine uses less than a quarter of a processor, so that the background work of one system
-// does not slow the next one down. On systems other than Linux it waits for all of limit.
-func awaitIdle(ctx context.Context, limit time.Duration) {
-	const period = 200 * time.Millisecond
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	for {
-		before, _ := busySeconds()
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(period):
-		}
-		if after, ok := busySeconds(); ok && after-before < period.Seconds()/4 {
-			return
-		}
-	}
-}
-
-// busySeconds returns how long the machine's processors have worked or waited for a disk.
-func busySeconds() (seconds float64, ok bool) {
-	fs, err := procfs.NewDefaultFS()
-	if err != nil {
-		return 0, false
-	}
-	stat, err := fs.Stat()
-	return stat.CPUTotal.User + stat.CPUTotal.System + stat.CPUTotal.Iowait, err == nil
 }

@@ -6,12 +6,15 @@
 //
 // It starts three servers of each system on loopback, and removes them and their data at the end. Each system syncs an
 // entry on two servers before it acknowledges it. The systems take turns, and only the ratios within a round count.
+// With -twin, a second cluster of the same program takes part. Its ratios would be 1 on a perfect machine, so they show
+// how large a difference has to be before it means anything.
 //
 // SQL sessions with one append in flight use pgx, as applications do. Otherwise the client encodes each protocol itself,
 // which costs less than any driver.
 //
+//	turn      how the systems alternate
 //	load      the loads; session: the loop that keeps appends in flight
-//	paced     single appends at a fixed rate, for their tail
+//	paced     appends at a fixed rate or at random times, for their tail
 //	jobs      the load of workers, and how each system serves it
 //	application, reads, followers
 //	          what applications send to streams with columns and keys
@@ -38,12 +41,16 @@ import (
 
 type options struct {
 	walle, old string
+	twin       bool
 	python     string
 	against    string
 	dir        string
 	rounds     int
 	rate       int
+	arrivals   int
+	warm       int
 	duration   time.Duration
+	slice      time.Duration
 	settle     time.Duration
 	rows, jobs int
 	events     int
@@ -56,12 +63,16 @@ func main() {
 	var o options
 	flag.StringVar(&o.walle, "walle", "walle", "the `program` to measure")
 	flag.StringVar(&o.old, "old", "", "another walle `program` to show beside it")
+	flag.BoolVar(&o.twin, "twin", false, "also compare -walle with itself, to show the noise")
 	flag.StringVar(&o.against, "against", "postgresql,valkey,nats", "the other `systems`, if any")
 	flag.StringVar(&o.dir, "dir", os.TempDir(), "`directory` for the servers' data, on the disk to measure")
 	flag.IntVar(&o.rounds, "rounds", 3, "how often each system runs each load")
 	flag.DurationVar(&o.duration, "duration", 3*time.Second, "how long a turn of appends or statements lasts")
-	flag.DurationVar(&o.settle, "settle", 3*time.Second, "the longest wait for an idle machine before a turn")
+	flag.DurationVar(&o.slice, "slice", 200*time.Millisecond, "how long such a turn runs before the next system's continues")
+	flag.DurationVar(&o.settle, "settle", time.Second, "the longest wait for an idle machine before a slice, or a turn without slices")
+	flag.IntVar(&o.warm, "warm", 300_000, "how many entries of 1 KiB each WALLE cluster gets before the first round")
 	flag.IntVar(&o.rate, "rate", 400, "how many appends a second paced makes")
+	flag.IntVar(&o.arrivals, "arrivals", 3000, "how many appends a second random makes")
 	flag.IntVar(&o.rows, "rows", 500_000, "how many rows a turn of copy writes and scans")
 	flag.IntVar(&o.jobs, "jobs", 100_000, "the backlog of a turn of jobs or locks, which ends early if that is done")
 	flag.IntVar(&o.events, "events", 1_000_000, "how many rows queries, statements and keys read from")
@@ -95,8 +106,11 @@ type entrant struct {
 // entrants returns the systems to measure, WALLE first.
 func (o *options) entrants() ([]entrant, error) {
 	list := []entrant{{system: &walle{program: o.walle}, name: "WALLE"}}
+	if o.twin {
+		list = append(list, entrant{system: &walle{program: o.walle, prefix: "twin-"}, name: "twin"})
+	}
 	if o.old != "" {
-		list = append(list, entrant{system: &walle{program: o.old, old: true}, name: "old"})
+		list = append(list, entrant{system: &walle{program: o.old, prefix: "old-", old: true}, name: "old"})
 	}
 	rivals := []entrant{{new(postgresql), "PostgreSQL"}, {new(valkey), "Valkey"}, {new(nats), "NATS"}}
 	for name := range strings.FieldsFuncSeq(o.against, func(r rune) bool { return r == ',' }) {
@@ -111,8 +125,8 @@ func (o *options) entrants() ([]entrant, error) {
 }
 
 func (o *options) run(ctx context.Context, s *rig.Site) error {
-	if o.rounds < 1 || o.rate < 1 || o.rows < 1 || o.lines < 1 || o.jobs < batchSize || o.duration <= 0 {
-		return errors.New("-rounds, -rate, -rows, -lines and -duration must be positive, and -jobs at least a batch")
+	if min(o.rounds, o.rate, o.arrivals, o.rows, o.lines) < 1 || min(o.duration, o.slice) <= 0 || o.jobs < batchSize {
+		return errors.New("-rounds, -rate, -arrivals, -rows, -lines, -duration and -slice must be positive, and -jobs at least a batch")
 	}
 	if o.followers < 1 || o.events < 1 || o.events%eventsPerKey != 0 {
 		return fmt.Errorf("-followers must be positive, and -events a positive multiple of %d", eventsPerKey)
@@ -142,38 +156,25 @@ func (o *options) run(ctx context.Context, s *rig.Site) error {
 
 // measure warms the systems up, and then runs all rounds.
 func (o *options) measure(ctx context.Context, entrants []entrant, loads []load) (*contest.Table, error) {
-	results := &contest.Table{Aside: "old", Progress: os.Stderr}
+	results := &contest.Table{Asides: []string{"twin", "old"}, Progress: os.Stderr}
 	for _, e := range entrants {
 		results.Entrants = append(results.Entrants, e.name)
-		if _, err := o.turn(ctx, e, window, "warm"); err != nil {
-			return nil, err
-		}
+	}
+	if _, err := o.takeTurns(ctx, entrants, warmUp{}, "warm", 0); err != nil {
+		return nil, err
 	}
 	for round := range o.rounds {
 		for n, l := range loads {
-			for _, e := range contest.Turns(round, entrants) {
-				figures, err := o.turn(ctx, e, l, fmt.Sprintf("log_%d_%d", round, n))
-				if err != nil {
-					return nil, err
-				}
-				for _, f := range figures {
+			figures, err := o.takeTurns(ctx, entrants, l, fmt.Sprintf("log_%d_%d", round, n), round)
+			if err != nil {
+				return nil, err
+			}
+			for i, e := range entrants {
+				for _, f := range figures[i] {
 					results.Add(e.name, f.Metric, f.value)
 				}
 			}
 		}
 	}
 	return results, nil
-}
-
-// turnPatience is how much longer than its duration a turn may take.
-const turnPatience = 5 * time.Minute
-
-func (o *options) turn(ctx context.Context, e entrant, l load, log string) ([]figure, error) {
-	ctx, cancel := context.WithTimeout(ctx, o.duration+turnPatience)
-	defer cancel()
-	figures, err := l.run(ctx, o, e.system, log)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", e.name, errors.Join(context.Cause(ctx), err))
-	}
-	return figures, nil
 }

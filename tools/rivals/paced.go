@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"time"
 )
 
@@ -10,31 +11,53 @@ import (
 // machine's limits sooner; and however long a stall lasts, it delays only one append.
 type paced struct{}
 
-func (paced) run(ctx context.Context, o *options, s system, log string) ([]figure, error) {
-	list, err := s.open(ctx, log, one)
+func (paced) run(ctx context.Context, t *turn) ([]figure, error) {
+	interval := func() time.Duration { return time.Second / time.Duration(t.rate) }
+	latencies, err := t.runOpenLoop(ctx, 1, interval)
+	return latencyFigures(fmt.Sprintf("%d appends a second", t.rate), latencies, p50, p99), err
+}
+
+// random is many independent clients: each session appends at the times of a Poisson process. A server that waits for
+// such sessions, to make its batches larger, only delays the others.
+type random struct{}
+
+const randomSessions = 100
+
+func (random) run(ctx context.Context, t *turn) ([]figure, error) {
+	mean := float64(randomSessions*time.Second) / float64(t.arrivals)
+	interval := func() time.Duration { return time.Duration(rand.ExpFloat64() * mean) }
+	latencies, err := t.runOpenLoop(ctx, randomSessions, interval)
+	return latencyFigures(fmt.Sprintf("%d random arrivals a second", t.arrivals), latencies, p50, p99, p999), err
+}
+
+// runOpenLoop returns the latencies of sessions that each append at the given intervals.
+func (t *turn) runOpenLoop(ctx context.Context, sessions int, interval func() time.Duration) ([]time.Duration, error) {
+	list, err := t.system.open(ctx, t.log, appends{sessions: sessions, inFlight: 1})
 	if err != nil || len(list) == 0 {
 		return nil, err
 	}
-	awaitIdle(ctx, o.settle)
-	latencies, err := list[0].runPaced(time.Second/time.Duration(o.rate), time.Now().Add(o.duration))
-	if err != nil {
-		return nil, err
-	}
-	return latencyFigures(fmt.Sprintf("%d appends a second", o.rate), latencies), nil
+	latencies, _, err := t.runSessions(ctx, list, func(s *session, end time.Time) ([]time.Duration, error) {
+		return s.runPaced(interval, end)
+	})
+	return latencies, err
 }
 
-// runPaced sends one request at a time until end, but at least one. A latency includes how long the request would have
+// runPaced sends the requests that are due until end, one at a time. A latency includes how long the request would have
 // waited for the earlier ones if the client's timers were exact.
-func (s *session) runPaced(interval time.Duration, end time.Time) (latencies []time.Duration, err error) {
-	var queued time.Duration
-	for due := time.Now(); len(latencies) == 0 || time.Now().Before(end); due = due.Add(interval) {
+func (s *session) runPaced(interval func() time.Duration, end time.Time) (latencies []time.Duration, err error) {
+	var latency time.Duration
+	for due := time.Now(); ; {
+		gap := interval()
+		due = due.Add(gap)
+		if due.After(end) {
+			return latencies, nil
+		}
 		time.Sleep(time.Until(due))
 		took, err := s.run(time.Time{})
 		if err != nil {
 			return nil, err
 		}
-		latencies = append(latencies, queued+took[0])
-		queued = max(0, queued+took[0]-interval)
+		latency = max(0, latency-gap) + took[0]
+		latencies = append(latencies, latency)
 	}
-	return latencies, nil
 }

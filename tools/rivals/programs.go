@@ -137,20 +137,20 @@ func pythonTasks() []load {
 	}
 }
 
-func (p program) run(ctx context.Context, o *options, sys system, log string) ([]figure, error) {
-	sh, ok := sys.(shell)
+func (p program) run(ctx context.Context, t *turn) ([]figure, error) {
+	sh, ok := t.system.(shell)
 	if !ok {
 		return nil, nil
 	}
-	dir, err := os.MkdirTemp(o.dir, "input")
+	dir, err := os.MkdirTemp(t.dir, "input")
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
 	file := filepath.Join(dir, "rows")
-	names := []string{"{log}", log, "{file}", file, "{rows}", fmt.Sprint(o.lines)}
+	names := []string{"{log}", t.log, "{file}", file, "{rows}", fmt.Sprint(t.lines)}
 	if p.filled {
-		p.before = slices.Concat(p.before, insertOrders(o.lines))
+		p.before = slices.Concat(p.before, insertOrders(t.lines))
 	}
 	l, err := sh.connect(ctx)
 	for _, statement := range replaceEach(p.before, names...) {
@@ -158,19 +158,19 @@ func (p program) run(ctx context.Context, o *options, sys system, log string) ([
 			err = l.pg.Exec(ctx, statement).Close()
 		}
 	}
-	line := replaceEach(sh.line(p, o), names...)
+	line := replaceEach(sh.line(p, t.options), names...)
 	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
 	switch {
 	case err != nil, p.input == nil:
 	case p.piped:
-		cmd.Stdin = bytes.NewReader(p.input(o.lines))
+		cmd.Stdin = bytes.NewReader(p.input(t.lines))
 	default:
-		err = os.WriteFile(file, p.input(o.lines), 0o600)
+		err = os.WriteFile(file, p.input(t.lines), 0o600)
 	}
 	if err != nil {
 		return nil, err
 	}
-	awaitIdle(ctx, o.settle)
+	awaitIdle(ctx, t.settle)
 	figures, err := p.measure(cmd)
 	if err == nil && p.done != "" {
 		err = sh.holds(ctx, strings.NewReplacer(names...).Replace(p.done))

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"sync/atomic"
@@ -40,34 +39,30 @@ type cluster interface {
 	secondServer() system
 }
 
-func (r shortRead) run(ctx context.Context, o *options, sys system, log string) ([]figure, error) {
-	db, isDatabase := sys.(database)
-	c, isCluster := sys.(cluster)
+func (r shortRead) run(ctx context.Context, t *turn) ([]figure, error) {
+	db, isDatabase := t.system.(database)
+	c, isCluster := t.system.(cluster)
 	if !isDatabase || (r.elsewhere && !isCluster) {
 		return nil, nil
 	}
-	writers, err := openTable(ctx, o, db, log)
+	writers, err := openTable(ctx, t.options, db, t.log)
 	if err != nil {
 		return nil, err
 	}
-	r.statements = []string{strings.ReplaceAll(r.statements[0], "{log}", log)}
-	r.mode, r.values, r.metered = prepared, func(int) int64 { return loadedRows }, true
+	r.statements = []string{strings.ReplaceAll(r.statements[0], "{log}", t.log)}
+	r.mode, r.values = prepared, func(int) int64 { return loadedRows }
 	if !r.busy {
 		if err := growRowByRow(ctx, writers); err != nil {
 			return nil, err
 		}
-		return r.script.run(ctx, o, sys, log)
+		return r.script.run(ctx, t)
 	}
 	r.title += fmt.Sprintf(", beside %d inserts a second", busyRate)
 	if r.elsewhere {
-		r.title, sys = r.title+" on another server", c.secondServer()
+		r.title, t.system = r.title+" on another server", c.secondServer()
 	}
-	awaitIdle(ctx, o.settle)
-	inserts := insertPaced(writers, o.duration)
-	atOnce := *o
-	atOnce.settle = 0
-	figures, err := r.script.run(ctx, &atOnce, sys, log)
-	return figures, errors.Join(err, inserts.Wait())
+	r.beside = writers
+	return r.script.run(ctx, t)
 }
 
 // openTable creates and loads a table, and returns sessions that insert further rows.
@@ -87,20 +82,19 @@ func openTable(ctx context.Context, o *options, db database, table string) ([]*s
 	})
 }
 
-func insertPaced(writers []*session, d time.Duration) *errgroup.Group {
-	inserts, end := new(errgroup.Group), time.Now().Add(d)
-	for _, w := range writers {
-		inserts.Go(func() error {
-			_, err := w.runPaced(busyWriters*time.Second/busyRate, end)
-			return err
-		})
-	}
-	return inserts
+// insertPaced inserts one writer's share of busyRate.
+func insertPaced(writer *session, end time.Time) error {
+	_, err := writer.runPaced(func() time.Duration { return busyWriters * time.Second / busyRate }, end)
+	return err
 }
 
 // growRowByRow inserts single rows for a second, and a few more once the indexes have had time for those.
 func growRowByRow(ctx context.Context, writers []*session) error {
-	err := insertPaced(writers, time.Second).Wait()
+	var inserts errgroup.Group
+	for _, w := range writers {
+		inserts.Go(func() error { return insertPaced(w, time.Now().Add(time.Second)) })
+	}
+	err := inserts.Wait()
 	select {
 	case <-time.After(1200 * time.Millisecond):
 	case <-ctx.Done():

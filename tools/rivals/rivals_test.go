@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"compress/gzip"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -82,9 +83,41 @@ func TestPaced(t *testing.T) {
 			takes = takes[1:]
 			return nil
 		}}
-		got, err := s.runPaced(10*time.Millisecond, time.Now().Add(50*time.Millisecond))
+		got, err := s.runPaced(func() time.Duration { return 10 * time.Millisecond }, time.Now().Add(60*time.Millisecond))
 		if want := "[1ms 25ms 16ms 7ms 1ms 1ms]"; fmt.Sprint(got) != want {
 			t.Errorf("got %v, want %s; error %v", got, want, err)
+		}
+	})
+}
+
+// recorded is a load that notes each of its steps, and whose slices take 10 ms longer than they should.
+type recorded struct{ steps *[]string }
+
+func (r recorded) run(ctx context.Context, t *turn) ([]figure, error) {
+	note := func(step string) { *r.steps = append(*r.steps, t.system.(*walle).program+step) }
+	note("+")
+	defer note("-")
+	used, err := t.inSlices(ctx, 1, func(_ int, end time.Time) error {
+		note("")
+		time.Sleep(time.Until(end) + 10*time.Millisecond)
+		return nil
+	})
+	return used.rateFigures("slices", 11), err
+}
+
+// The slices of two systems must alternate, with each system first in turn. Neither system may prepare or clean up between
+// the other's slices, or be charged for them.
+func TestSlices(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var steps []string
+		o := options{duration: 400 * time.Millisecond, slice: 100 * time.Millisecond}
+		entrants := []entrant{{system: &walle{program: "a"}}, {system: &walle{program: "b"}}}
+		figures, err := o.takeTurns(t.Context(), entrants, recorded{&steps}, "log", 0)
+		if got, want := strings.Join(steps, " "), "a+ b+ b a a b b a a b b- a-"; err != nil || got != want {
+			t.Fatalf("got %s, want %s; error %v", got, want, err)
+		}
+		if a, b := figures[0][0].value, figures[1][0].value; a != 25 || b != 25 {
+			t.Errorf("the rates are %v and %v, want 25", a, b)
 		}
 	})
 }

@@ -13,16 +13,13 @@ import (
 type walle struct {
 	sqlClient
 	program string
-	old     bool // it may lack workers
+	prefix  string // of the nodes' names, which must differ between clusters
+	old     bool   // it may lack workers
 	nodes   []*rig.Node
 }
 
 func (w *walle) start(ctx context.Context, s *rig.Site) (string, error) {
-	cfg := rig.Config{Program: w.program, Nodes: servers}
-	if w.old {
-		cfg.Prefix = "old-"
-	}
-	cluster, err := s.StartCluster(ctx, cfg)
+	cluster, err := s.StartCluster(ctx, rig.Config{Program: w.program, Nodes: servers, Prefix: w.prefix})
 	if err != nil {
 		return "", err
 	}

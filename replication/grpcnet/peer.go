@@ -80,13 +80,12 @@ func (p *peer) end(why error) {
 	p.closeCalls(why)
 }
 
-// send queues e for the peer.
-func (p *peer) send(e *replication.Envelope) {
+// queueFor returns the queue of the lane that carries e.
+func (p *peer) queueFor(e *replication.Envelope) *queue {
 	if outflow.IsBackfill(e) {
-		p.bulk.queue.put(e)
-		return
+		return p.bulk.queue
 	}
-	p.live.queue.put(e)
+	return p.live.queue
 }
 
 func (p *peer) status() PeerStatus {

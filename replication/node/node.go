@@ -165,12 +165,17 @@ func (n *Node) shardOf(stream replication.StreamID) *shard {
 // Deliver takes envelopes that arrived from other nodes. It never blocks; messages that do not
 // fit are lost. It keeps the envelopes, not the slice. It may run a round, and so call the Transport.
 func (n *Node) Deliver(envelopes []replication.Envelope) {
+	unattended, bytes := make([]*shard, 0, maxShards), 0
 	for i := range envelopes {
 		if e := &envelopes[i]; e.To == n.config.Self && isForMachine(e.Msg) {
 			if s := n.shardOf(e.Stream); s.inbox.putMessage(e) {
-				s.attend(len(envelopes), entryBytes(e.Msg))
+				unattended, bytes = append(unattended, s), entryBytes(e.Msg)
 			}
 		}
+	}
+	// A shard that was woken for the first message would begin with a part of the frame, and sync twice.
+	for _, s := range unattended {
+		s.attend(len(envelopes), bytes)
 	}
 }
 

@@ -163,7 +163,9 @@ type reached struct {
 // reader would take the missing entries for trimmed ones. When a gap closes, its entries are
 // already stored.
 func (p *Progress) publish(r reached) {
-	p.tailAt.Store(r.tailAt)
+	if p.tailAt.Load() != r.tailAt { // a store is a memory barrier, and most steps change nothing
+		p.tailAt.Store(r.tailAt)
+	}
 	changed := false
 	if gaps := p.Gaps(); !slices.Equal(gaps, r.gaps) {
 		kept := slices.Clone(r.gaps)

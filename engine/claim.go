@@ -294,7 +294,7 @@ func (c *Claim) tryStart(
 	}
 	opts := node.AppendOptions{
 		First: first, Term: req.Stamp.Term, At: at, Timeout: c.timeoutOf(req),
-		Steady: req.Steady, UseReserve: req.UseReserve, Taken: req.Taken,
+		Pause: req.Pause, UseReserve: req.UseReserve, Taken: req.Taken,
 	}
 	if req.Trace != nil {
 		opts.Trace = req.Trace.inner

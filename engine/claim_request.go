@@ -3,6 +3,7 @@ package engine
 import (
 	"time"
 
+	"github.com/walle-log/walle/internal/gather"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -76,8 +77,8 @@ type AppendRequest struct {
 	Stamp Stamp
 	// Timeout limits the wait for the outcome; 0 is the engine's default.
 	Timeout time.Duration
-	// Steady is node.AppendOptions.Steady.
-	Steady bool
+	// Pause is node.AppendOptions.Pause.
+	Pause gather.Pause
 	// UseReserve is replication.Propose.UseReserve.
 	UseReserve bool
 	// Trace, if not nil, records the timing of the append. NewTrace makes one.

@@ -121,6 +121,7 @@
 //	lost.go       the versions of keys with abandoned entries
 //	aside.go      requests that wait for the archive; fetch.go reads it, and sender_aside.go expects their answers
 //	dispatcher.go the same pipes and claim for the log of a consumer with workers, which another package decides
+//	gathering.go  its rounds wait for the workers that are about to call again
 //
 // docs/concepts.md explains the terms.
 //

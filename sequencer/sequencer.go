@@ -316,7 +316,7 @@ func (q *sequencer) decide(j *job) error {
 	}
 	// With First, the engine refuses every append after one that it has refused. The sender enforces a short timeout
 	// by itself. If the append timed out here, the claim would end for all sessions.
-	req := engine.AppendRequest{Payloads: rows, First: q.next, Timeout: max(j.Timeout, timeoutDefault)}
+	req := engine.AppendRequest{Payloads: rows, First: q.next, Timeout: max(j.Timeout, timeoutDefault), Pause: j.Pause}
 	if err := q.claim.Append(q.ctx, req, q.flight.callback()); err != nil {
 		return q.flight.rollBack(err)
 	}

@@ -31,7 +31,7 @@ func sampleJobs() (jobs []job, message []byte) {
 		{Request: Request{Name: "s", Rows: [][]byte{{1}, {}}, Timeout: time.Second}, version: 7},
 		{Request: Request{Name: "s", Rows: [][]byte{{}}, OnConflict: []OnConflict{2}, DryRun: true}, version: 7},
 		{Request: Request{Name: "t", Rows: [][]byte{{3}}, Unchanged: new(replication.EntryID(4))}, version: 9},
-		{Request: Request{Name: "t", Rows: [][]byte{{3}}, MustCompare: true, NeedsHistories: true}, version: 9},
+		{Request: Request{Name: "t", Rows: [][]byte{{3}}, MustCompare: true, NeedsHistories: true, Pause: 250_000}, version: 9},
 		{Request: Request{Name: "t", Rows: [][]byte{{3}}, DryRun: true, Early: true}, version: 9},
 		{Request: Request{Name: "t", Rows: [][]byte{{4}}, Authority: Authority{User: 16384, Role: 16385, Version: 8}}, version: 9},
 		{Request: Request{Name: "t", Rows: [][]byte{{5}}, Authority: Authority{User: 16384, Role: 16385, Version: 8}}, version: 9},

@@ -43,7 +43,10 @@ func (s Driver) commitImplicit() {
 	}
 	c, r := g.claim, s.out.openReply()
 	r.stream, r.inserts, r.rows = c.Stream(), g.inserts, len(g.payloads)
-	done := func(outcome engine.AppendResult) { r.resolve(nil, s.claims.answered(c, outcome)) }
+	done := func(outcome engine.AppendResult) {
+		s.cadence.answered(outcome.Took)
+		r.resolve(nil, s.claims.answered(c, outcome))
+	}
 	start := func(call func(context.Context) error) {
 		ctx := s.life.Resume() // an append that waits for capacity can be cancelled
 		defer s.End()
@@ -68,7 +71,7 @@ func (s Driver) commitImplicit() {
 func (s *Session) appendRequest() engine.AppendRequest {
 	stream := s.tx.group.claim.Stream()
 	req := s.tx.group.request(s.settings.AppendTimeout())
-	req.Steady = s.cadence.steady(stream, s.tx.statementAt, s.cadence.moreInput || s.out.box.InFlight() > 0)
+	req.Pause = s.cadence.next(stream, s.tx.statementAt)
 	req.UseReserve = s.settings.FreesSpace()
 	return req
 }
@@ -194,6 +197,7 @@ func (s *Session) appendTraced(ctx context.Context, trace *engine.Trace) (engine
 	c, inserts, rows := s.tx.group.claim, s.tx.group.inserts, len(s.tx.group.payloads)
 	done := make(chan engine.AppendResult, 1)
 	err := s.startGroup(ctx, trace, func(r engine.AppendResult) {
+		s.cadence.answered(r.Took)
 		r.Err = s.claims.answered(c, r)
 		if r.Err == nil {
 			inserts.Appended(rows, nil)

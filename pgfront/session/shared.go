@@ -157,7 +157,14 @@ func (all *SharedStreams) start(ctx context.Context, g *Group, req sequencer.Req
 	// precedence, because it is based on newer entries and has more detail.
 	req.DryRun = req.DryRun || refusal != nil
 	req.MustCompare, req.NeedsHistories = true, needsHistories(s.node.cfg.Catalog.Snapshot(), g)
+	if !req.DryRun {
+		req.Pause = s.cadence.next(to.desc.ID, s.tx.statementAt)
+	}
 	err := all.appendWithinQuota(ctx, to, req, func(r sequencer.Result) {
+		took := time.Since(s.since) - began
+		if !req.DryRun {
+			s.cadence.answered(took)
+		}
 		if refusal != nil && r.Err == nil {
 			r = sequencer.Result{AppendResult: engine.AppendResult{Err: refusal}}
 		} else if refusal != nil && engine.KindOf(r.Err) == engine.KindUnknown {
@@ -166,7 +173,7 @@ func (all *SharedStreams) start(ctx context.Context, g *Group, req sequencer.Req
 		if r.Err == nil && r.Unchecked {
 			r = sequencer.Result{AppendResult: engine.AppendResult{Err: errUncheckedVersions(&to.desc, req, r)}}
 		}
-		countSharedAppend(&s.meter, req, r, time.Since(s.since)-began)
+		countSharedAppend(&s.meter, req, r, took)
 		if r.Err != nil {
 			r.Err = s.node.explainShared(&to.desc, rules, r.Err)
 		} else if r.Last != 0 && !req.DryRun {

@@ -16,7 +16,6 @@ import (
 // NoteMessage is called when a message has been read.
 func (s Driver) NoteMessage(kind byte) {
 	s.pipeline.noteMessage(kind)
-	s.cadence.moreInput = s.reader.Buffered()
 }
 
 // NoteStatement is called when a statement is parsed, bound or about to run. An error from then on is that statement's.

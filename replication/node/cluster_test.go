@@ -26,13 +26,14 @@ type cluster struct {
 	fatal []error
 }
 
-// network delivers messages at once.
+// network delivers messages at once, unless it has a delay.
 type network struct {
 	changed chan struct{} // a value tells one node that a link has changed
 
 	mu    sync.RWMutex // guards the rest
 	peers map[replication.NodeID]*node.Node
-	loses func() bool // called for each message, by many goroutines; nil loses none
+	delay time.Duration // of each frame
+	loses func() bool   // called for each message, by many goroutines; nil loses none
 }
 
 // wire is the network as one node sees it.
@@ -48,8 +49,15 @@ func (w wire) Send(envelopes []replication.Envelope) {
 			frames[to] = append(frames[to], e)
 		}
 	}
+	w.net.mu.RLock()
+	delay := w.net.delay
+	w.net.mu.RUnlock()
 	for to, frame := range frames {
-		to.Deliver(frame)
+		if delay > 0 {
+			time.AfterFunc(delay, func() { to.Deliver(frame) })
+		} else {
+			to.Deliver(frame)
+		}
 	}
 }
 

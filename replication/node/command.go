@@ -70,8 +70,7 @@ func (s *shard) execute(c *command) {
 // propose gives one append to the machine. The caller gets its answer at the end of the round
 // in which the machine replies.
 func (s *shard) propose(w *Writer, c *command) {
-	ref := w.waiting.add(c.done, c.size)
-	w.paced.lastSteady = c.opts.Steady
+	ref := w.waiting.add(waiter{done: c.done, size: c.size, began: s.now, eager: s.pacing.enter(c.opts.Pause)})
 	s.pacing.count(w)
 	if w.over {
 		s.answer(w, replication.Reply{Ref: ref, Outcome: replication.NotApplied, Why: w.cause})

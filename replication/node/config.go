@@ -29,7 +29,7 @@ type Config struct {
 	KeptTerms int
 	// Nearness returns how near the other nodes are. It must not block. Nil, or a result of nil, prefers none.
 	Nearness func() replication.Nearness
-	// Pace returns how slow the nodes are. It is called for every step of a machine. Nil is the usual speed.
+	// Pace returns how slow the nodes are. It is called for every round. Nil is the usual speed.
 	Pace func() replication.Pace
 	// OnFatal is called once, by its own goroutine, when the storage has failed and the node
 	// acknowledges nothing any more. It must not call Close, which waits for it.

@@ -32,9 +32,9 @@
 // In 2, a thousand appends that arrived since the last round become one message to each
 // peer, and in 4 one Write. Before a round the owner lets other goroutines run, as long
 // as that is cheap, so that more appends arrive (batching.go). While many sessions append,
-// new appends wait in 1 until the latest has passed 6; while many streams append at a steady
-// rate, until it has passed 8, and for at least 2 ms (pacing.go). In 5 one goroutine
-// applies the writes of all shards as one batch. In 6 it waits until the batch is
+// new appends wait in 1 until the latest has passed 8, or only 6 if the majority is far away. They
+// also wait for the sessions that append again as soon as they have passed 9 (pacing.go). In 5
+// one goroutine applies the writes of all shards as one batch. In 6 it waits until the batch is
 // durable, while another one may apply the next. The slower the disk, the
 // larger the batches; no write waits in 5 to make a batch larger. In 8 all appends that a
 // majority has reached are answered together.

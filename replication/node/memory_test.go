@@ -3,6 +3,7 @@ package node_test
 import (
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -16,6 +17,7 @@ type memory struct {
 	applyErr error
 	waitErr  error
 	hold     chan struct{} // if not nil: Wait returns when it is closed
+	syncTime time.Duration // how long each Wait takes
 	forget   bool          // keep no entries, so that a benchmark does not fill the memory
 	space    node.Space
 	fills    bool // entries take twice their size from space.Free
@@ -99,7 +101,7 @@ func (m *memory) Apply(writes []replication.Write, sync bool) (node.Pending, err
 	for i := range writes {
 		m.applyLocked(&writes[i])
 	}
-	return &memoryPending{memory: m, hold: m.hold}, nil
+	return &memoryPending{memory: m, hold: m.hold, takes: m.syncTime}, nil
 }
 
 func (m *memory) applyLocked(w *replication.Write) {
@@ -258,9 +260,11 @@ func (m *memory) appliedSoFar() []applied {
 type memoryPending struct {
 	memory *memory
 	hold   chan struct{}
+	takes  time.Duration
 }
 
 func (p *memoryPending) Wait() error {
+	time.Sleep(p.takes)
 	if p.hold != nil {
 		<-p.hold
 	}

@@ -17,12 +17,14 @@ const firstWaiters = 2
 type waiter struct {
 	done     func(replication.Reply)
 	size     int64
+	began    replication.Time // when the writer got the append
+	eager    bool             // counted in pacing.eager
 	answered bool
 	reply    replication.Reply
 }
 
 // add adds a waiter and returns its Ref.
-func (q *waiters) add(done func(replication.Reply), size int64) uint64 {
+func (q *waiters) add(w waiter) uint64 {
 	if q.next == 0 {
 		q.head, q.next = 1, 1
 	}
@@ -31,7 +33,7 @@ func (q *waiters) add(done func(replication.Reply), size int64) uint64 {
 	}
 	ref := q.next
 	q.next++
-	*q.at(ref) = waiter{done: done, size: size}
+	*q.at(ref) = w
 	return ref
 }
 

@@ -26,7 +26,7 @@ func TestWaitersAreToldInOrder(t *testing.T) {
 	for range 20_000 {
 		if random.IntN(2) == 0 || len(open) == 0 {
 			added++
-			open = append(open, q.add(func(r replication.Reply) { told = append(told, r.First) }, 1))
+			open = append(open, q.add(waiter{done: func(r replication.Reply) { told = append(told, r.First) }, size: 1}))
 			continue
 		}
 		i := random.IntN(min(len(open), 1+random.IntN(8)))
@@ -55,9 +55,9 @@ func TestWaitersRest(t *testing.T) {
 	var q waiters
 	var told []replication.Outcome
 	done := func(r replication.Reply) { told = append(told, r.Outcome) }
-	q.add(done, 0)
-	second := q.add(done, 0)
-	q.add(done, 0)
+	q.add(waiter{done: done})
+	second := q.add(waiter{done: done})
+	q.add(waiter{done: done})
 	q.answer(replication.Reply{Ref: second, Outcome: replication.Applied})
 	q.answerRest(replication.Reply{Outcome: replication.Unknown})
 	for w, ok := q.pop(); ok; w, ok = q.pop() {

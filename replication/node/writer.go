@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/walle-log/walle/internal/gather"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -56,7 +57,7 @@ type Writer struct {
 	answered    bool              // in the round's list of writers with answers
 	trace       *Trace            // of the append that is traced now; mostly nil
 	kept        int               // bytes counted in Node.kept
-	paced       paced
+	sessions    int               // counted in pacing.sessions
 	age         flightAge
 	shared      bool // see ClaimRequest
 	lease       time.Duration
@@ -103,9 +104,9 @@ type AppendOptions struct {
 	At int64
 	// Timeout is how long an append may take before it is answered Unknown; 0 means no limit.
 	Timeout time.Duration
-	// Steady says that the caller's rate does not depend on how soon it is answered. While many streams have such
-	// appends, each may wait for some milliseconds, to share frames and syncs with others.
-	Steady bool
+	// Pause says how soon the caller is likely to append again once it is answered. If that is soon, the next batch may
+	// wait for the caller.
+	Pause gather.Pause
 	// UseReserve is replication.Propose.UseReserve.
 	UseReserve bool
 	// Trace, if set, records the times of the append. It needs First. A writer traces one

@@ -85,6 +85,9 @@ func parseReceipts(log state.Desc, array query.Value) ([]dispatch.Receipt, error
 
 func settleReceipts(ctx context.Context, s *session.Session, t dispatch.Target, what dispatch.Settlement) ([]queue.Verdict, error) {
 	if t.Log.HasWorkers() {
+		var end func()
+		t.Pause, end = s.BeginCall(t.Log.ID)
+		defer end()
 		return s.Cluster().Dispatch.Settle(ctx, t, what)
 	}
 	if what.Verb != dispatch.Ack && what.Verb != dispatch.Renew {

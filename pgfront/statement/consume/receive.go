@@ -166,6 +166,9 @@ func (rc *receiver) receive(ctx context.Context, t dispatch.Target, want dispatc
 	s := rc.session
 	if t.Log.HasWorkers() {
 		want.Worker = rc.worker(s.Cluster().Catalog.Snapshot(), want.Worker.Session)
+		var end func()
+		t.Pause, end = s.BeginCall(t.Log.ID)
+		defer end()
 		return s.Cluster().Dispatch.Receive(ctx, t, want)
 	}
 	c, err := s.Claims().Find(ctx, t.Log)

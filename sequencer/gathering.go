@@ -1,0 +1,71 @@
+package sequencer
+
+import (
+	"time"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/gather"
+)
+
+// gathering lets the next round of a Dispatcher wait for the eager workers that the last round has answered: see
+// package gather. The node cannot do that, as it does for a table, because it sees only one append for each round.
+//
+// The sequencer's goroutine owns it, except that appended runs while that goroutine waits for the flight.
+type gathering struct {
+	sequencer *sequencer
+	rule      gather.Rule
+
+	began     time.Time // of the round
+	committed time.Time // zero unless the round has appended a record
+	early     int       // the calls that had arrived for the next round by then
+}
+
+func (g *gathering) begin() { g.began, g.committed = time.Now(), time.Time{} }
+
+// appended takes the outcome of the round's append. It counts the calls before any answer leaves, or a worker that
+// returns quickly would be counted twice.
+func (g *gathering) appended(r engine.AppendResult) {
+	g.committed, g.early = time.Now(), g.sequencer.queued()
+	g.sequencer.flight.appended(r)
+}
+
+// await waits until the eager workers of the round have called again, or the rule's patience is over.
+func (g *gathering) await(round []job) {
+	if g.committed.IsZero() {
+		return
+	}
+	g.rule.Batch.Add(g.committed.Sub(g.began))
+	eager := 0
+	for i := range round {
+		if g.rule.IsEager(round[i].Pause) {
+			eager++
+		}
+	}
+	if gather.IsCrowd(eager, len(round)) {
+		g.sequencer.awaitJobs(g.early+eager, g.committed.Add(g.rule.Patience()))
+	}
+}
+
+// awaitJobs waits until so many jobs are queued, or a deadline has passed.
+func (q *sequencer) awaitJobs(jobs int, deadline time.Time) {
+	timer := time.NewTimer(time.Until(deadline))
+	defer timer.Stop()
+	woken := false
+	for over := false; !over && q.queued() < jobs; {
+		select {
+		case <-q.wake:
+			woken = true
+		case <-timer.C:
+			over = true
+		}
+	}
+	if woken { // nextBatch needs the signal too
+		signal(q.wake)
+	}
+}
+
+func (q *sequencer) queued() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.queue)
+}

@@ -9,28 +9,30 @@ import (
 	"github.com/walle-log/walle/query/memory"
 )
 
-// aggState feeds one aggregator: DISTINCT and ORDER BY are seen to before it.
+// aggState feeds the rows of one group to one aggregator. It applies DISTINCT and ORDER BY before the aggregator sees
+// the rows.
 type aggState struct {
 	*aggInput
 	agg    builtins.Aggregator
-	number uint32 // among the states of its aggInput
-	// later are the rows that come to the aggregator in order, at the end: all of them with ORDER BY,
-	// and with DISTINCT those for which seen has no room.
+	number uint32 // identifies this state among those of its aggInput
+	// later holds the rows that reach the aggregator only at the end, sorted. With ORDER BY, these are all rows. With
+	// DISTINCT, they are the rows that no longer fit into seen.
 	later *rowSorter
 }
 
-// aggInput is what the states of an aggregate share: each row is for one group after the other.
+// aggInput is the part of an aggregate call that all groups share. Sharing is safe because only one group processes a
+// row at a time.
 type aggInput struct {
 	call   *aggCall
 	info   builtins.Call
 	args   []Value
-	alone  bool // there is no other group at the same time, so that it may use files
+	alone  bool // only one group exists at a time, so its state may spill to files
 	key    []byte
-	states uint32   // how many were made
-	seen   keyTable // for DISTINCT: the number of a state, and arguments that it has had
-	// only is the argument, if that is all of a strict aggregate: no FILTER, DISTINCT or ORDER BY. Otherwise it is nil.
+	states uint32   // the number of states created so far
+	seen   keyTable // for DISTINCT: the pairs of state number and arguments that have occurred
+	// only is the single argument of a strict aggregate that has no FILTER, DISTINCT or ORDER BY. Otherwise it is nil.
 	only   expr
-	column *column // the same, if it is a column
+	column *column // the same as only, if that is a plain column
 }
 
 func newAggInput(c *aggCall, alone bool) *aggInput {
@@ -50,7 +52,8 @@ func (in *aggInput) state() aggState {
 	return aggState{aggInput: in, agg: in.call.make(), number: in.states}
 }
 
-// evalArgs evaluates the arguments for the frame's row; ok is false if the row does not count.
+// evalArgs evaluates the arguments for the frame's row. ok is false if FILTER rejects the row, or if a strict
+// aggregate gets a null.
 func (s *aggState) evalArgs(f *frame) (ok bool, err error) {
 	if s.call.filter != nil {
 		v, err := s.call.filter.eval(f)
@@ -69,7 +72,8 @@ func (s *aggState) evalArgs(f *frame) (ok bool, err error) {
 	return !s.call.strict || !anyNull, nil
 }
 
-// remove takes the frame's row out of the aggregate, which is a remover. Unless removed is true, the state is of no more use.
+// remove takes the frame's row out of the aggregate, which must be a builtins.Remover. If removed is false, the caller
+// must discard the state.
 func (s *aggState) remove(f *frame) (removed bool, err error) {
 	counts, err := s.evalArgs(f)
 	return err == nil && (!counts || s.agg.(builtins.Remover).Remove(&s.info, s.args)), err
@@ -99,7 +103,7 @@ func (s *aggState) add(f *frame, b *memory.Budget) error {
 	return s.agg.Add(&s.info, s.args)
 }
 
-// addColumn is add for many rows, if s.column is set.
+// addColumn is like add for a batch of rows. s.column must be set.
 func (s *aggState) addColumn(f *frame, b *memory.Budget, rows [][]Value) error {
 	s.info.Statement, s.info.Budget = &f.run.Statement, b
 	for _, row := range rows {
@@ -113,8 +117,8 @@ func (s *aggState) addColumn(f *frame, b *memory.Budget, rows [][]Value) error {
 	return nil
 }
 
-// fresh says whether the arguments have not been seen before. Without room to remember them, that is
-// found out later.
+// fresh reports whether the arguments are new to this group, for DISTINCT. If there is no memory to remember them,
+// fresh postpones the row and returns false. The final sort then removes the duplicates.
 func (s *aggState) fresh(f *frame, b *memory.Budget) (bool, error) {
 	s.key = binary.LittleEndian.AppendUint32(s.key[:0], s.number)
 	for i, v := range s.args {
@@ -137,11 +141,12 @@ func (s *aggState) fresh(f *frame, b *memory.Budget) (bool, error) {
 	return true, nil
 }
 
-// postpone keeps the arguments until all rows are there. With DISTINCT they are sorted by all of them
-// in the end, so that equal ones follow each other.
+// postpone stores the row's arguments in a sorter until all rows have arrived. With DISTINCT, the sort keys include
+// all arguments, so that duplicates become adjacent.
 func (s *aggState) postpone(f *frame, b *memory.Budget) error {
 	if s.later == nil {
-		if s.alone { // what else is kept leaves no room to sort in
+		// The shared budget may be too full for a sort, so the sorter gets its own.
+		if s.alone {
 			own := f.run.NewBudget("aggregate")
 			b = &own
 		}

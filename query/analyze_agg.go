@@ -20,9 +20,9 @@ import (
 type aggCall struct {
 	make     func() builtins.Aggregator
 	args     []expr
-	direct   []expr // of an ordered-set aggregate
+	direct   []expr // the direct arguments of an ordered-set aggregate
 	distinct bool
-	order    []sortKey // of the rows within the group
+	order    []sortKey // the aggregate's own ORDER BY
 	filter   expr
 	strict   bool
 	slot     int
@@ -72,8 +72,9 @@ func (c *aggCall) isVolatile() bool {
 	return isVolatile(c.filter) || slices.ContainsFunc(placesOf(c.args, c.order), func(e *expr) bool { return isVolatile(*e) })
 }
 
-// aggregateLevel is how many levels out the query is to which a call of an aggregate belongs: the nearest
-// of which it reads a column, or else its own. An error is found again when the call is analyzed there.
+// aggregateLevel returns how many query levels out an aggregate call belongs. The call belongs to the nearest query
+// whose columns it reads, or to its own query if it reads none. Errors are ignored here, since the later analysis of
+// the call reports them.
 func (a *analyzer) aggregateLevel(c *pg_query.FuncCall, s *scope) int {
 	if s.outer == nil {
 		return 0
@@ -145,7 +146,8 @@ func (a *analyzer) aggregateCall(f *overload.Function, args []expr, c *pg_query.
 	call := &aggCall{make: build, args: args, distinct: c.AggDistinct, strict: strict}
 	inner := s.aggregateArguments()
 	if c.Over != nil {
-		inner = s.within(clauseAggArgs) // a window sees the groups, and not their rows
+		// A window aggregate runs over the grouped rows, and not over the rows of a group.
+		inner = s.within(clauseAggArgs)
 	}
 	if call.order, err = a.aggregateOrder(c, inner, written); err != nil {
 		return nil, err
@@ -164,14 +166,14 @@ func (a *analyzer) aggregateCall(f *overload.Function, args []expr, c *pg_query.
 		}
 	}
 	if call.distinct && call.order == nil && showsOrder(f.Name, f.ArgTypes) {
-		call.order = alsoBy(nil, args) // as PostgreSQL finds duplicates by sorting
+		call.order = alsoBy(nil, args) // PostgreSQL finds duplicates by sorting, so its input is sorted too
 	}
 	call.text = call.describe(f.Name)
 	return call, nil
 }
 
-// showsOrder says whether the result of an aggregate depends on the order of its input: floats
-// are rounded, and may overflow, at each step.
+// showsOrder reports whether the result of an aggregate depends on the order of its input. That includes aggregates of
+// floats, which are rounded, and may overflow, at each step.
 func showsOrder(name string, args []OID) bool {
 	return name == "string_agg" || name == "array_agg" || strings.Contains(name, "json") ||
 		slices.Contains(args, datum.Float4OID) || slices.Contains(args, datum.Float8OID)

@@ -13,7 +13,7 @@ import (
 	"github.com/walle-log/walle/query/syntax"
 )
 
-// arrayOf analyzes ARRAY[…], with want as the type of a cast directly around it, or 0.
+// arrayOf analyzes ARRAY[…]. want is the type of a cast directly around the expression, or 0 if there is none.
 func (a *analyzer) arrayOf(x *pg_query.A_ArrayExpr, s *scope, want OID, typmod int32) (expr, error) {
 	args, err := tryMapped(x.Elements, func(n *pg_query.Node) (expr, error) {
 		if inner := n.GetAArrayExpr(); inner != nil {
@@ -35,7 +35,7 @@ func (a *analyzer) arrayOf(x *pg_query.A_ArrayExpr, s *scope, want OID, typmod i
 	return &arrayExpr{args: args, elem: datum.ElemType(want), t: want}, err
 }
 
-// freeArray takes the type of the array from its elements.
+// freeArray analyzes an ARRAY[…] without a cast around it. Its type follows from its elements.
 func (a *analyzer) freeArray(args []expr, at int32) (expr, error) {
 	if len(args) == 0 {
 		return nil, pgerror.Newf(pgerrcode.IndeterminateDatatype, "cannot determine type of empty array").
@@ -49,7 +49,8 @@ func (a *analyzer) freeArray(args []expr, at int32) (expr, error) {
 	return &arrayExpr{args: args, elem: elem, t: array}, err
 }
 
-// arrayTypeOf returns the type of an array of values of type t. If these are arrays, it only has one more dimension.
+// arrayTypeOf returns the type of an array whose elements have type t. If t is an array type itself, the result is t:
+// only the number of dimensions grows.
 func arrayTypeOf(t OID, at int32) (array, elem OID, err error) {
 	if elem := datum.ElemType(t); elem != 0 {
 		return t, elem, nil
@@ -158,7 +159,7 @@ func (a *analyzer) bound(n *pg_query.Node, s *scope) (expr, error) {
 	return out, err
 }
 
-// jsonSubscripts makes j['a'][0] the path operator j #> '{a,0}'.
+// jsonSubscripts rewrites j['a'][0] as the path operator j #> '{a,0}'.
 func (a *analyzer) jsonSubscripts(base expr, list []*pg_query.Node, s *scope, at int32) (expr, error) {
 	var keys []expr
 	for _, n := range list {

@@ -106,7 +106,7 @@ func checkPlainCall(name string, c *pg_query.FuncCall) error {
 func (a *analyzer) callArguments(c *pg_query.FuncCall, s *scope) (args []expr, names []string, err error) {
 	inner := s
 	if c.AggWithinGroup {
-		inner = s.within(clauseAggArgs) // direct arguments see the groups, and not their rows
+		inner = s.within(clauseAggArgs) // direct arguments are evaluated once for each group, and not for each row
 	} else if syntax.IsAggregate(c) {
 		inner = s.aggregateArguments()
 	}
@@ -164,7 +164,7 @@ func (a *analyzer) columnSize(arg expr, s *scope, at int32) (expr, error) {
 	return newCall("pg_column_size", builtins.Fn1(size), true, false, []expr{arg}, datum.Int4OID)
 }
 
-// valueFunctions have the function that each keyword calls, and the type to which it casts the result, if any.
+// valueFunctions maps each keyword to the function that it calls, and to the type to which the result is cast, if any.
 var valueFunctions = map[string]struct {
 	function string
 	cast     OID
@@ -181,7 +181,7 @@ var valueFunctions = map[string]struct {
 	"current_schema":    {function: "current_schema"},
 }
 
-// valueFunction analyzes CURRENT_DATE and its like, which have no parentheses.
+// valueFunction analyzes keywords such as CURRENT_DATE, which call a function without parentheses.
 func (a *analyzer) valueFunction(v *pg_query.SQLValueFunction) (expr, error) {
 	keyword, ok := valueFunctions[syntax.ValueFunctionName(v.Op)]
 	if !ok {

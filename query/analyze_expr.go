@@ -102,12 +102,12 @@ func (a *analyzer) literal(c *pg_query.A_Const) (expr, error) {
 	case *pg_query.A_Const_Bsval:
 		return nil, pgerror.Unsupported("bit string literal").At(c.Location)
 	}
-	// The parser leaves the value out where it is the zero of its kind.
+	// The parser omits the value of a literal that is zero.
 	return newConstant(datum.Int(0), datum.Int4OID), nil
 }
 
-// numberLiteral is int4 (the least one, which the parser does not see as an integer), int8
-// if the digits fit, else numeric.
+// numberLiteral returns a number as the first of int4, int8 and numeric that can hold it. The only int4 that gets here
+// is the smallest one, which the parser does not treat as an integer.
 func (a *analyzer) numberLiteral(s string) (expr, error) {
 	if v, err := datum.ParseInt(datum.Int8OID, s); err == nil && v.Int() == int64(int32(v.Int())) {
 		return newConstant(v, datum.Int4OID), nil
@@ -348,7 +348,7 @@ func checkCollation(c *pg_query.CollateClause, t OID) error {
 	return nil
 }
 
-// condition analyzes the argument of WHERE, AND and their like.
+// condition analyzes an expression that must be boolean, such as the argument of WHERE or AND.
 func (a *analyzer) condition(n *pg_query.Node, s *scope, what string) (expr, error) {
 	e, err := a.expr(n, s)
 	if err != nil {

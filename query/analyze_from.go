@@ -17,7 +17,7 @@ type source struct {
 	plan    planNode
 	names   namespace
 	width   int
-	lateral bool // reads the row of its left siblings
+	lateral bool // the item reads the row of the items to its left
 }
 
 // from analyzes the whole FROM clause into s, and returns its plan.
@@ -62,9 +62,11 @@ func checkAliases(have, more namespace) error {
 	return nil
 }
 
-// fromItem analyzes one item. siblings is the scope around it: what is left of it, seen
-// only by LATERAL items, and then the enclosing queries. The plan that is returned is opened
-// with the frame around siblings, unless it is lateral: then with that of siblings.
+// fromItem analyzes one item of FROM. siblings is the scope around the item. It holds the items to the left, which
+// only LATERAL items can see, and its outer scopes are the enclosing queries.
+//
+// The plan of a lateral item must be opened with the frame of siblings. Any other plan must be opened with the frame
+// one level further out.
 func (a *analyzer) fromItem(n *pg_query.Node, siblings *scope) (*source, error) {
 	a.work.enter()
 	defer a.work.leave()
@@ -121,13 +123,14 @@ func (a *analyzer) rangeVar(v *pg_query.RangeVar, s *scope) (*source, error) {
 	return &source{plan: scan, names: names, width: len(rel.Desc().Columns)}, names.rename(v.Alias, v.Location)
 }
 
-// relationNames is what a relation makes visible; used, if given, is marked by what is
-// looked up.
+// relationNames returns the names that a relation makes visible. If used is not nil, each column that is looked up is
+// marked in it.
 func relationNames(desc *relation.Desc, alias string, used []bool) namespace {
 	return entryNames(desc, alias, used, desc.Hidden)
 }
 
-// entryNames is relationNames with any number of hidden columns. What follows entries shows their ids, also in a table.
+// entryNames is like relationNames, but the caller chooses the number of hidden columns. Functions that follow a log
+// use it to show the entries' ids, which a table normally hides.
 func entryNames(desc *relation.Desc, alias string, used []bool, hidden int) namespace {
 	entry := &rangeEntry{schema: desc.Schema, alias: alias, desc: desc}
 	for i, c := range desc.Columns {
@@ -183,7 +186,8 @@ func (a *analyzer) readCTE(c *cte, v *pg_query.RangeVar, s *scope, levels int) (
 	if err := src.names.rename(v.Alias, v.Location); err != nil {
 		return nil, err
 	}
-	// The reader depends on whatever the WITH query does. home is beside its definition: it may be the next WITH query.
+	// The reader depends on the same outer rows as the WITH query. home walks out to the scope in which the WITH query
+	// is defined. The reader there may be another WITH query.
 	home := s
 	for range levels {
 		if c.varies() {
@@ -206,16 +210,17 @@ func (a *analyzer) readCTE(c *cte, v *pg_query.RangeVar, s *scope, levels int) (
 	if c.volatile {
 		a.volatile++ // a WITH query that reads this one is volatile too
 	}
-	if c.volatile && s.mayRepeat(!follows(c.q.plan)) { // the rows of a tail would be kept for ever
+	// A lateral tail does not count, since its shared rows would be kept forever.
+	if c.volatile && s.mayRepeat(!follows(c.q.plan)) {
 		*c.uses++
 	}
-	// The item's own frame is the one around siblings, which is one level out of s.
+	// The item is opened with the frame around the scope of its siblings, which is one level out from s.
 	src.plan = &cteNode{cte: c, levels: levels}
 	return src, nil
 }
 
-// mayRepeat reports whether an item of FROM may be opened more than once: within an expression or a recursion, or, if
-// lateral counts, for each row of the items to its left.
+// mayRepeat reports whether an item of FROM may be opened more than once. That happens inside an expression or a
+// recursion. If lateral is true, being opened for each row of the items to the left counts as well.
 func (s *scope) mayRepeat(lateral bool) bool {
 	for _, c := range s.ctes {
 		if c.recursive != nil {
@@ -257,7 +262,7 @@ func (a *analyzer) rangeSubselect(r *pg_query.RangeSubselect, siblings *scope) (
 
 // join analyzes JOIN … ON, USING, NATURAL and CROSS JOIN.
 func (a *analyzer) join(j *pg_query.JoinExpr, siblings *scope) (*source, error) {
-	// The sides are opened by the join, whose own outer frame is that of siblings.
+	// The join opens both sides. Its own outer frame is that of the scope siblings.
 	left, err := a.fromItem(j.Larg, &scope{outer: siblings, lateral: true, joined: true})
 	if err != nil {
 		return nil, err
@@ -301,9 +306,9 @@ func (a *analyzer) join(j *pg_query.JoinExpr, siblings *scope) (*source, error) 
 	return src, src.names.rename(j.Alias, 0)
 }
 
-// joinPlan attaches the conditions of ON. Those of an inner join go down into its sides, those of
-// an outer join into the side that is filled up with nulls, if they are about that side alone: its
-// rows that do not satisfy them match nothing.
+// joinPlan attaches the conditions of ON to a join. An inner join pushes them down into both sides. An outer join
+// pushes a condition down only if it reads nothing but the nullable side. That is safe because a row of that side
+// which fails the condition cannot match anything.
 func (a *analyzer) joinPlan(n *joinNode, conds []expr) planNode {
 	if n.kind == innerJoin {
 		return a.push(n, conds)
@@ -317,7 +322,7 @@ func (a *analyzer) joinPlan(n *joinNode, conds []expr) planNode {
 			right = append(right, rebase(c, -n.leftWidth))
 		case n.kind == rightJoin && n.onLeft(c):
 			left = append(left, c)
-		case i < len(conds): // the join need not check what they imply
+		case i < len(conds): // only the written conditions: the join need not check implied ones
 			both = append(both, c)
 		}
 	}

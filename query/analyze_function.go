@@ -106,7 +106,7 @@ func functionSource(node *functionNode, r *pg_query.RangeFunction, siblings *sco
 	return src, src.names.rename(r.Alias, 0)
 }
 
-// scalarResult says whether the function returns values rather than rows of OUT columns.
+// scalarResult reports whether the function returns single values, and not rows of OUT columns.
 func (c *setCall) scalarResult() bool { return len(c.shape) == 1 && !c.record }
 
 // functionItem returns the calls that one function in FROM stands for. defined is its column definition list.
@@ -150,7 +150,8 @@ func (a *analyzer) functionItem(n *pg_query.Node, defined []*pg_query.Node, s *s
 	return []*setCall{call}, err
 }
 
-// returnsRows reports whether a function in FROM is a set, or has OUT parameters and is implemented as a set of one row.
+// returnsRows reports whether a function in FROM is called as a set-returning function. That includes a function with
+// OUT parameters, which is implemented as a set of one row.
 func returnsRows(f *overload.Function) bool {
 	_, asSet := builtins.Load().Set(f.Proc)
 	return f.Set || asSet
@@ -179,7 +180,8 @@ func errNeedlessColumns(at int32) error {
 	return pgerror.Newf(pgerrcode.SyntaxError, message).At(at)
 }
 
-// recordCall is a call of a function that makes rows with some columns of JSON objects.
+// recordCall builds a call of a function such as json_to_record, which converts JSON objects to rows with the given
+// columns.
 func (a *analyzer) recordCall(f *overload.Function, args []expr, columns []outColumn, at int32) (*setCall, error) {
 	var fields []builtins.RecordColumn
 	for _, c := range columns {
@@ -189,7 +191,8 @@ func (a *analyzer) recordCall(f *overload.Function, args []expr, columns []outCo
 	if err != nil {
 		return nil, err
 	}
-	types := append(typesOf(args), columnTypes(columns)...) // the columns tell whether the catalog is looked at
+	// Include the columns' types, which decide whether the call needs the catalog.
+	types := append(typesOf(args), columnTypes(columns)...)
 	return &setCall{fn: builtins.RecordFunc(f.Name, fields, a.env.CheckBytea), args: args, info: call0(types, f.ResultType),
 		shape: columns, record: true, text: f.Name + "(" + joinStrings(args) + ")"}, nil
 }
@@ -213,8 +216,9 @@ func (a *analyzer) definedColumns(defined []*pg_query.Node) (columns []outColumn
 	return columns, nil
 }
 
-// unnestMany is unnest(a, b, …): each array in a column of its own. PostgreSQL refuses a column definition list for
-// it. Here, a list that has the types of the elements names the columns.
+// unnestMany analyzes unnest(a, b, …), which returns each array in its own column. PostgreSQL refuses a column
+// definition list for it. WALLE accepts a list whose types are those of the elements, and takes the columns' names
+// from it.
 func (a *analyzer) unnestMany(args []expr, defined []*pg_query.Node, at int32) ([]*setCall, error) {
 	calls, err := tryMapped(args, func(arg expr) (*setCall, error) {
 		f, err := overload.FindFunction("unnest", []OID{arg.typ()}, nil, false, at)
@@ -272,7 +276,8 @@ func (a *analyzer) stream(text string, at int32) (relation.Relation, error) {
 	return rel, err
 }
 
-// scanSource is a relation that a function in FROM stands for. s is the scope of the function's arguments.
+// scanSource returns the source for a function in FROM that scans a relation. s is the scope of the function's
+// arguments.
 func scanSource(scan *scanNode, as *pg_query.Alias, s *scope) (*source, error) {
 	return relationSource(scan, scan.rel.Desc(), scan.used, as, s)
 }
@@ -282,11 +287,12 @@ func relationSource(plan planNode, desc *relation.Desc, used []bool, as *pg_quer
 	return &source{plan: plan, names: names, width: len(desc.Columns), lateral: s.outer.referenced}, names.rename(as, 0)
 }
 
-// defaultBorder is where runs of walle.verify() end if it is not said.
+// defaultBorder is the default of the argument border of walle.verify(), which decides where the reported runs of
+// entries end.
 const defaultBorder = 4096
 
-// verify analyzes walle.verify('stream' [, border]): what this node finds out
-// about its own copy of a stream. walle.verify_archive('stream') is about its archived entries.
+// verify analyzes walle.verify('stream' [, border]), which checks this node's copy of a stream, and
+// walle.verify_archive('stream'), which checks the stream's archived entries.
 func (a *analyzer) verify(c *pg_query.FuncCall, as *pg_query.Alias, s *scope) (*source, error) {
 	archived := isCallOf(c, "walle", "verify_archive")
 	border, numbers := int64(defaultBorder), []string{"border"}
@@ -307,7 +313,8 @@ func (a *analyzer) verify(c *pg_query.FuncCall, as *pg_query.Alias, s *scope) (*
 	return scanSource(newScan(v.Verified(border)), as, s)
 }
 
-// backup analyzes walle.backup('stream' [, first [, format [, local]]]): the entries with all that a copy of them needs.
+// backup analyzes walle.backup('stream' [, first [, format [, local]]]), which returns the entries with everything
+// that is needed to restore them.
 func (a *analyzer) backup(c *pg_query.FuncCall, as *pg_query.Alias, s *scope) (*source, error) {
 	first, format, local := int64(1), int64(1), int64(0)
 	rel, err := a.streamAndNumbers(c, []string{"first_entry_id", "format", "local"}, &first, &format, &local)
@@ -321,8 +328,8 @@ func (a *analyzer) backup(c *pg_query.FuncCall, as *pg_query.Alias, s *scope) (*
 	return scanSource(newScan(archive.Backup(first, format, local != 0)), as, s)
 }
 
-// streamAndNumbers reads the arguments ('stream' [, n …]) of a function in schema walle. A number that is not given
-// keeps its value. Their names are for errors.
+// streamAndNumbers reads the arguments ('stream' [, n …]) of a function in schema walle, and stores the numbers
+// through to. An omitted number leaves its variable unchanged. names are the numbers' names, for error messages.
 func (a *analyzer) streamAndNumbers(c *pg_query.FuncCall, names []string, to ...*int64) (relation.Relation, error) {
 	function := strings.Join(syntax.Names(c.Funcname), ".")
 	if len(c.Args) < 1 || len(c.Args) > 1+len(names) {
@@ -341,7 +348,8 @@ func (a *analyzer) streamAndNumbers(c *pg_query.FuncCall, names []string, to ...
 	for i, arg := range c.Args[1:] {
 		if small := arg.GetAConst().GetIval(); small != nil {
 			*to[i] = int64(small.Ival)
-		} else if *to[i], err = strconv.ParseInt(arg.GetAConst().GetFval().GetFval(), 10, 64); err != nil { // a bigint
+		} else if *to[i], err = strconv.ParseInt(arg.GetAConst().GetFval().GetFval(), 10, 64); err != nil {
+			// The parser stores a literal beyond int4 as a float.
 			return nil, pgerror.Unsupported("%s() with a %s that is not an integer literal", function, names[i]).
 				At(c.Location)
 		}

@@ -10,8 +10,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// groupingExpr is GROUPING(key, …), until the grouping of its query is planned: then the value is
-// a column that the grouping makes.
+// groupingExpr is a placeholder for GROUPING(key, …). When the query's grouping is planned, a column that the grouping
+// computes replaces it.
 type groupingExpr struct {
 	leaf
 	args []expr
@@ -63,8 +63,8 @@ func (b *selectBuilder) groupingOf(g *groupingExpr) (expr, error) {
 	return &computed{slot: &slot, t: datum.Int4OID, text: g.String()}, nil
 }
 
-// groupingValue has a bit for each of the keys, the first one's highest: whether it is none of
-// the set.
+// groupingValue computes GROUPING. The result has one bit for each key, with the first key in the highest bit. A bit
+// is 1 if its key is not in the grouping set.
 func groupingValue(keys, set []int) Value {
 	bits := int64(0)
 	for _, k := range keys {

@@ -21,7 +21,7 @@ func operatorName(x *pg_query.A_Expr) (string, error) {
 	return names[len(names)-1], nil
 }
 
-// operatorExpr analyzes everything the grammar makes an A_Expr of.
+// operatorExpr analyzes an A_Expr, which is the parser's node for operators and for forms such as IN and BETWEEN.
 func (a *analyzer) operatorExpr(x *pg_query.A_Expr, s *scope) (expr, error) {
 	name, err := operatorName(x)
 	if err != nil {
@@ -67,7 +67,8 @@ func (a *analyzer) plainOperator(name string, x *pg_query.A_Expr, s *scope) (exp
 	return a.binary(name, left, right, x.Location)
 }
 
-// comparedWithNull returns x of x = NULL where transform_null_equals makes x IS NULL of that.
+// comparedWithNull returns x if the expression is x = NULL and transform_null_equals turns it into x IS NULL.
+// Otherwise it returns nil.
 func (a *analyzer) comparedWithNull(name string, x *pg_query.A_Expr) *pg_query.Node {
 	tested, other := x.Lexpr, x.Rexpr
 	if !other.GetAConst().GetIsnull() {
@@ -95,7 +96,7 @@ func (a *analyzer) distinctFrom(x *pg_query.A_Expr, s *scope) (expr, error) {
 	return a.distinct(left, right, x.Kind == pg_query.A_Expr_Kind_AEXPR_NOT_DISTINCT, x.Location)
 }
 
-// distinct makes left IS [NOT] DISTINCT FROM right, of rows pair by pair.
+// distinct builds left IS [NOT] DISTINCT FROM right. Rows are compared field by field.
 func (a *analyzer) distinct(left, right expr, not bool, at int32) (expr, error) {
 	if areConstructors(left, right) || areUnlikeRows(left, right) {
 		l, r := left.(*rowExpr), right.(*rowExpr)
@@ -148,12 +149,12 @@ func (a *analyzer) nullIf(x *pg_query.A_Expr, s *scope) (expr, error) {
 	}
 	markImplied(equal)
 	var shared draws
-	equal.left = shared.share(equal.left) // as it was converted to compare
+	equal.left = shared.share(equal.left) // the operand after its conversion for the comparison
 	return shared.around(&nullIf{arg: equal.left, equal: equal}), nil
 }
 
-// between makes two comparisons, or four when it is symmetric. As in PostgreSQL, each evaluates the operand, unless it
-// is large.
+// between expands BETWEEN into two comparisons, or four for SYMMETRIC. As in PostgreSQL, each comparison evaluates the
+// operand again, unless the operand is large.
 func (a *analyzer) between(x *pg_query.A_Expr, s *scope) (expr, error) {
 	bounds := x.Rexpr.GetList().GetItems()
 	if len(bounds) != 2 {
@@ -201,8 +202,8 @@ func (a *analyzer) between(x *pg_query.A_Expr, s *scope) (expr, error) {
 	return shared.around(&junction{or: !not, args: []expr{there, back}}), nil
 }
 
-// inList makes an array comparison of a list that is constant and has one type. It ORs (or ANDs) the comparisons with
-// the items of any other list.
+// inList analyzes x IN (list). A list of constants of one type becomes a comparison with an array. Any other list
+// becomes one comparison for each item, joined by OR, or by AND for NOT IN.
 func (a *analyzer) inList(name string, x *pg_query.A_Expr, s *scope) (expr, error) {
 	left, err := a.expr(x.Lexpr, s)
 	if err != nil {
@@ -246,8 +247,8 @@ func (a *analyzer) inList(name string, x *pg_query.A_Expr, s *scope) (expr, erro
 	return shared.around(&junction{or: !all, args: args}), nil
 }
 
-// unifyInList converts the items that read no column of the row to the type that they have in common with left, and
-// returns that type. As in PostgreSQL, this needs two such items. It returns 0 if it leaves the items as they are.
+// unifyInList converts the items that read no column to their common type with left, and returns that type. As in
+// PostgreSQL, it does so only if there are at least two such items. It returns 0 if it converts nothing.
 func (a *analyzer) unifyInList(left expr, items []expr, at int32) (OID, error) {
 	fixed := slices.DeleteFunc(slices.Clone(items), isVariable)
 	if len(fixed) < 2 {
@@ -257,7 +258,7 @@ func (a *analyzer) unifyInList(left expr, items []expr, at int32) (OID, error) {
 	t, err := overload.CommonType(types, "IN", at)
 	if err != nil || datum.ArrayType(t) == 0 || t == datum.RecordOID ||
 		!overload.CanCoerce(types[1:], slices.Repeat([]OID{t}, len(fixed)), overload.ImplicitCast) {
-		return 0, nil // each comparison finds an operator of its own, or an error
+		return 0, nil // each comparison then resolves its own operator, or fails
 	}
 	if fixed, err = a.coerceCommon(fixed, t, "IN", at); err != nil {
 		return 0, err

@@ -30,7 +30,7 @@ func (a *analyzer) orderedSet(name string, c *pg_query.FuncCall, s *scope) (expr
 	if err != nil {
 		return nil, err
 	}
-	// Literals of unknown type in ORDER BY stay that: the aggregate decides.
+	// Literals in ORDER BY keep their unknown type, because the aggregate's signature decides it.
 	call, inner := &aggCall{}, s.aggregateArguments()
 	call.args, err = tryMapped(c.AggOrder, func(n *pg_query.Node) (expr, error) { return a.expr(n.GetSortBy().Node, inner) })
 	if err != nil {
@@ -60,8 +60,8 @@ func (a *analyzer) orderedSet(name string, c *pg_query.FuncCall, s *scope) (expr
 	return &computed{slot: &call.slot, t: f.ResultType, text: call.text, volatile: call.isVolatile()}, nil
 }
 
-// orderedArguments converts direct and ordered arguments to what the aggregate takes, and
-// makes the sort keys. For a hypothetical row both are of one type, column by column.
+// orderedArguments converts the direct and the ordered arguments to the aggregate's types, and builds the sort keys.
+// In a hypothetical-set aggregate, each direct argument gets the same type as its ordered argument.
 func (a *analyzer) orderedArguments(f *overload.Function, call *aggCall, direct []expr, c *pg_query.FuncCall) error {
 	hypothetical := pgdata.Load().ProcByOID(f.OID).Variadic != 0
 	var err error

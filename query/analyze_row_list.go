@@ -1,10 +1,11 @@
 package query
 
-// longRowList is the number of rows from which (x, y) IN ((1, 2), …) is hashed. A scan looks up each row of a shorter list.
+// longRowList is the length from which the list of (x, y) IN ((1, 2), …) is hashed. With a shorter list, a scan can
+// look up each row instead.
 const longRowList = 32
 
-// maybeHashedRows returns (x, y) IN (VALUES …), or its negation, in place of the comparisons with each row of a long list.
-// ok is false unless all rows are constants or parameters, and are compared in the same way.
+// maybeHashedRows replaces the comparisons with each row of a long list by (x, y) IN (VALUES …), or its negation. ok
+// is false unless all rows consist of constants or parameters, and are compared with the same types.
 func (a *analyzer) maybeHashedRows(comparisons []expr, not bool, at int32) (_ expr, ok bool) {
 	if len(comparisons) < longRowList {
 		return nil, false
@@ -40,8 +41,8 @@ func (a *analyzer) maybeHashedRows(comparisons []expr, not bool, at int32) (_ ex
 	return hashed, hashed.keys != nil
 }
 
-// fieldComparisons returns the parts of a comparison of two rows. ok is false unless the right row is fixed for a run, and
-// it does not matter whether a field of the left one is evaluated.
+// fieldComparisons splits a comparison of two rows into the comparisons of their fields. ok is true only if the right
+// row is constant during a run, and no field of the left row can fail.
 func fieldComparisons(e expr) (fields []*call2, ok bool) {
 	rows, ok := e.(*junction)
 	for i := 0; ok && i < len(rows.args); i++ {

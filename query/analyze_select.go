@@ -73,15 +73,15 @@ type target struct {
 	name string
 	e    expr
 	node *pg_query.Node // nil if it came from a star
-	// firstUse to lastUse are its own among the level's outerUses.
+	// firstUse and lastUse delimit the part of levelState.outerUses that this item has added.
 	firstUse, lastUse int
-	// isKey says that GROUP BY means this very item, and not only one that is written alike.
+	// isKey says that GROUP BY refers to this very item, and not just to an identical expression.
 	isKey bool
 	exposure
 }
 
-// simpleSelect analyzes SELECT … FROM …; the clauses in the order in which they see each
-// other's names.
+// simpleSelect analyzes SELECT … FROM …. It takes the clauses in dependency order, since later ones see the names of
+// earlier ones.
 func (a *analyzer) simpleSelect(stmt *pg_query.SelectStmt, s *scope) (*query, error) {
 	steps := len(a.steps)
 	p, err := a.from(stmt, s)
@@ -97,7 +97,7 @@ func (a *analyzer) simpleSelect(stmt *pg_query.SelectStmt, s *scope) (*query, er
 	s.level.after = true
 	s.level.namedWindows = map[string]*pg_query.WindowDef{}
 	for _, n := range stmt.WindowClause {
-		// The definition's own name is not a reference.
+		// Store the definition without its own name, which would be taken for a reference to another window.
 		def := n.GetWindowDef()
 		if s.level.namedWindows[def.Name] != nil {
 			return nil, pgerror.Newf(pgerrcode.WindowingError, "window \"%s\" is already defined", def.Name).At(def.Location)
@@ -128,8 +128,8 @@ func (a *analyzer) simpleSelect(stmt *pg_query.SelectStmt, s *scope) (*query, er
 	return b.build()
 }
 
-// filtered applies WHERE to the plan of FROM, before or after the select list is analyzed. alone says that the plan
-// needs no row of an enclosing query.
+// filtered applies WHERE to the plan of FROM. It may be called before or after the select list is analyzed. alone says
+// that the plan does not depend on a row of an enclosing query.
 func (a *analyzer) filtered(p planNode, where *pg_query.Node, s *scope, alone bool) (planNode, error) {
 	usesOuter, after := s.usesOuter, s.level.after
 	s.usesOuter, s.level.after = false, false
@@ -144,7 +144,7 @@ func (a *analyzer) filtered(p planNode, where *pg_query.Node, s *scope, alone bo
 	return a.push(p, conds), nil
 }
 
-// where analyzes the conditions that all have to be true.
+// where analyzes a WHERE clause, and splits it at AND.
 func (a *analyzer) where(n *pg_query.Node, s *scope) ([]expr, error) {
 	if n == nil {
 		return nil, nil
@@ -348,8 +348,8 @@ func (a *analyzer) matchColumns(left, right *query, word string) (*query, *query
 	return out, &query{columns: out.columns, plan: projected(right.plan, rights)}, nil
 }
 
-// outExpr stands for a column of the query's result; a literal of unknown type stays one,
-// so that the other side of a UNION may decide its type.
+// outExpr returns an expression for column i of the query's result. A literal of unknown type is returned as it is, so
+// that the other side of a UNION can decide its type.
 func (q *query) outExpr(i int) expr {
 	if literal := q.columns[i].literal; literal != nil {
 		return literal
@@ -367,8 +367,7 @@ func projected(p planNode, exprs []expr) planNode {
 	return p
 }
 
-// orderAndLimit applies ORDER BY and LIMIT over the result columns, which is all that
-// VALUES and set operations have.
+// orderAndLimit applies ORDER BY and LIMIT to VALUES or a set operation. They can refer only to the result's columns.
 func (a *analyzer) orderAndLimit(q *query, stmt *pg_query.SelectStmt, s *scope) (*query, error) {
 	result := &scope{outer: s.outer, clause: clauseOrder, names: queryNames("", q.columns), width: len(q.columns)}
 	keys, err := sortKeysOf(stmt.SortClause, func(n *pg_query.Node) (expr, error) { return a.resultKey(n, q, result) })
@@ -458,7 +457,8 @@ func (a *analyzer) limits(stmt *pg_query.SelectStmt, s *scope) (limit, offset ex
 	return limit, offset, err
 }
 
-// sortLimit returns LIMIT and OFFSET for a step below the limit, which evaluates them again; nil if it must not.
+// sortLimit returns the LIMIT and OFFSET expressions for a step below the limit, which evaluates them a second time.
+// It returns nil if there is no limit, or if the step must not rely on it.
 func sortLimit(stmt *pg_query.SelectStmt, limit, offset expr) []expr {
 	if limit == nil || stmt.LimitOption == pg_query.LimitOption_LIMIT_OPTION_WITH_TIES || isVolatile(limit) || isVolatile(offset) {
 		return nil

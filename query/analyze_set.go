@@ -12,8 +12,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// setCall is a set-returning function in a select list: it makes a row for each of its
-// rows, in step with the others of the list.
+// setCall is a call of a set-returning function. Several calls in one select list advance together: the n-th output
+// row has the n-th row of each call.
 type setCall struct {
 	fn      builtins.SetFunc
 	args    []expr
@@ -29,8 +29,8 @@ type setCall struct {
 	acts bool
 }
 
-// setFunction analyzes a set-returning function in an expression. A call that GROUP BY, ORDER BY or a
-// window repeats from the select list makes the same rows.
+// setFunction analyzes a set-returning function in an expression. If GROUP BY, ORDER BY or a window repeats a call of
+// the select list, both share one call.
 func (a *analyzer) setFunction(f *overload.Function, args []expr, c *pg_query.FuncCall, s *scope) (expr, error) {
 	switch {
 	case s.level != nil && (s.clause == clauseSelect || s.clause == clauseGroup || s.clause == clauseOrder || s.clause == clauseWindow):
@@ -57,7 +57,8 @@ func (a *analyzer) setFunction(f *overload.Function, args []expr, c *pg_query.Fu
 	return out, nil
 }
 
-// withoutSets is the error for a set-returning function in a form that need not evaluate it.
+// withoutSets calls analyze, and fails if the expression has a set-returning function. It is for forms such as CASE,
+// which may skip their operands.
 func withoutSets(s *scope, form string, at int32, analyze func() (expr, error)) (expr, error) {
 	if s.level == nil {
 		return analyze()

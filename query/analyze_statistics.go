@@ -20,7 +20,8 @@ func isStatementStats(c *pg_query.FuncCall) bool {
 	return name == statementStats && len(c.Args) == 1 && cmp.Or(c.Args[0].GetNamedArgExpr().GetName(), "showtext") == "showtext"
 }
 
-// statementStats analyzes the second function as its view, and the first as
+// statementStats analyzes a call of pg_stat_statements_info() as a read of its view. It analyzes
+// pg_stat_statements(showtext) as
 //
 //	LATERAL (SELECT …, CASE WHEN showtext THEN query END AS query, … FROM walle.pg_stat_statements)
 func (a *analyzer) statementStats(c *pg_query.FuncCall, as *pg_query.Alias, siblings *scope) (*source, error) {

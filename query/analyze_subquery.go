@@ -60,8 +60,8 @@ func (a *analyzer) subquery(l *pg_query.SubLink, s *scope) (*query, error) {
 	return q, nil
 }
 
-// noteTwin makes a subquery the same expression as an earlier one with its text, so that either can stand for a key of
-// GROUP BY. Two volatile subqueries have different values.
+// noteTwin marks a subquery as identical to an earlier one with the same text, so that either can match a key of GROUP
+// BY. Volatile subqueries are never identical, since their values differ.
 func (s *scope) noteTwin(q *query, l *pg_query.SubLink) {
 	if s.level == nil || !s.level.after && s.clause != clauseGroup || q.volatile || len(s.statement().GetGroupClause()) == 0 {
 		return
@@ -119,8 +119,8 @@ func (a *analyzer) quantifiedQuery(q *query, l *pg_query.SubLink, s *scope) (exp
 	return shared.around(&negation{arg: out.comparing(compare)}), err
 }
 
-// compareWithRow makes left op row for a row of the query, which is read from the slots. left is
-// a row too unless the query has one column.
+// compareWithRow builds "left op row", where row is a row of the query. The expression reads that row from the
+// returned slots. left must be a row too, unless the query has a single column.
 func (a *analyzer) compareWithRow(name string, left expr, q *query, at int32) (slots []*slot, compare expr, err error) {
 	lefts := []expr{left}
 	if row, ok := left.(*rowExpr); ok && (row.names == nil || len(q.columns) != 1 || q.columns[0].t != datum.RecordOID) {

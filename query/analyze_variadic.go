@@ -14,7 +14,7 @@ import (
 // spread calls a function of VARIADIC "any" with the elements of an array as its last
 // arguments: f(VARIADIC array[…]).
 type spread struct {
-	call  callN // over the fixed arguments and the array
+	call  callN // its arguments are the fixed ones, followed by the array
 	elem  OID
 	fixed int
 }
@@ -57,7 +57,7 @@ func (s *spread) eval(f *frame) (Value, error) {
 		return Value{}, err
 	}
 	array := values[s.fixed]
-	if array.IsNull() && s.call.name != "format" { // which goes on without arguments
+	if array.IsNull() && s.call.name != "format" { // format() treats a null array as no arguments
 		return Value{}, nil
 	}
 	info := s.call.info

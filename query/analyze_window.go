@@ -49,10 +49,10 @@ type frameBound struct {
 	unbounded bool
 	offset    expr // nil for CURRENT ROW
 	preceding bool
-	distance  *rangeOffset // of an offset in mode RANGE
+	distance  *rangeOffset // set for an offset in mode RANGE
 }
 
-// eachExpr lets every expression of the call be replaced.
+// eachExpr calls visit with a pointer to each expression of the call, so that visit can replace it.
 func (w *windowCall) eachExpr(visit func(*expr)) {
 	for _, place := range append(placesOf(w.args, nil), placesOf(w.partition, w.order)...) {
 		visit(place)
@@ -110,8 +110,8 @@ func (a *analyzer) windowCall(f *overload.Function, args []expr, c *pg_query.Fun
 	return &computed{slot: &w.slot, t: f.ResultType, text: w.text, volatile: volatile}, nil
 }
 
-// windowDef reads the keys of a definition, after those of the window that it names. followed counts the names that
-// have led to def. It returns the definition whose frame applies, which is the nearest one that has a frame.
+// windowDef adds the keys of a window definition to w, after the keys of the window that the definition refers to.
+// followed counts the references that have led to def. It returns the nearest definition that has a frame clause.
 func (a *analyzer) windowDef(
 	w *windowCall, def *pg_query.WindowDef, s *scope, followed int,
 ) (framed *pg_query.WindowDef, err error) {
@@ -152,13 +152,15 @@ func (a *analyzer) windowDef(
 	return framed, nil
 }
 
-// contradicts reports whether the keys of a window neither leave those of its base as they are, nor continue them.
+// contradicts reports whether a window's own keys conflict with those of its base window. They do not if they are
+// absent, or begin with all keys of the base.
 func contradicts[K fmt.Stringer](own, base []K) bool {
 	same := func(a, b K) bool { return a.String() == b.String() }
 	return own != nil && !slices.EqualFunc(own[:min(len(own), len(base))], base, same)
 }
 
-// namedWindow finds a definition of the WINDOW clause. followed counts the names that have led to this one.
+// namedWindow finds a definition of the WINDOW clause. followed counts the references that have led here, to detect a
+// cycle.
 func (l *levelState) namedWindow(name string, followed int) (*pg_query.WindowDef, error) {
 	def, ok := l.namedWindows[name]
 	if ok && followed < len(l.namedWindows) {
@@ -269,7 +271,7 @@ func (a *analyzer) frameOffset(w *windowCall, b *frameBound, n *pg_query.Node, a
 	return err
 }
 
-// readsRow says whether e is a column or what has been computed of the row.
+// readsRow reports whether e is a column of the current row, or a value computed for that row, such as an aggregate.
 func readsRow(e expr) bool {
 	switch e.(type) {
 	case *column, *computed:
@@ -292,7 +294,7 @@ func (w *windowCall) describe(name string) string {
 	return b.String()
 }
 
-// window is a text that is the same for calls with the same partitions in the same order.
+// window returns a key that is equal for calls with the same PARTITION BY and ORDER BY.
 func (w *windowCall) window() string {
 	order := strings.Join(mapped(w.order, sortKey.String), ", ")
 	return "PARTITION BY " + joinStrings(w.partition) + " ORDER BY " + order

@@ -22,29 +22,30 @@ type analyzer struct {
 	// into is the SELECT of INSERT … SELECT, whose columns are assigned to targets.
 	into    *pg_query.SelectStmt
 	targets []Target
-	// outermost is the query that all others which are being analyzed are part of.
+	// outermost is the top-level query, which contains all others that are being analyzed.
 	outermost *pg_query.SelectStmt
-	// keepsIDs says that exposed columns count like any others: see mayNeedIDs.
+	// keepsIDs says that exposed id columns are treated like any other column: see mayNeedIDs.
 	keepsIDs bool
-	// steps are the recursions whose present step has been read from so far.
+	// steps lists the recursive queries whose work tables the analyzed expressions have read so far.
 	steps []*recursion
 	// volatile counts the calls of volatile functions so far.
 	volatile     int
 	counterCalls CounterCalls
-	// hasEffects says that one of those calls does more than compute a value.
+	// hasEffects says that a volatile call has a side effect.
 	hasEffects bool
-	// hasVolatileSet says that one of them returns rows, as the functions of replication slots do.
+	// hasVolatileSet says that a volatile call returns rows, as the functions of replication slots do.
 	hasVolatileSet bool
 	subqueryNames  syntax.SubqueryNames
-	// reads are the relations that were named so far, and tables those of them that stand in FROM by themselves.
+	// reads lists all relations that the statement has named so far. tables lists those that it names directly in
+	// FROM, and not through a function.
 	reads, tables []relation.Relation
-	// subqueries are those in expressions that have not been simplified yet.
+	// subqueries lists the subqueries of expressions that have not been simplified yet.
 	subqueries []*query
 	// hasTail says that tail(), or a continuous walle.read(), was called so far.
 	hasTail bool
-	// pages counts the other calls of walle.read().
+	// pages counts the calls of walle.read() that are not continuous.
 	pages int
-	// constants counts the values of the plan that can be much larger than their text.
+	// constants counts the memory of those constants in the plan that can be much larger than their text.
 	constants memory.Tally
 	work      work
 }
@@ -97,9 +98,9 @@ func (a *analyzer) prepareSelect(stmt *pg_query.SelectStmt, targets []Target) (*
 		reads: a.reads, tables: a.tables, readsNothing: a.readsNothing(root), hasTail: a.hasTail}, nil
 }
 
-// assignUnknown gives literals and parameters whose type nothing tells that of the column of
-// INSERT … SELECT into which they go. A parameter that has its type from another use is converted here too, where it
-// is still known to be one.
+// assignUnknown handles the select list of INSERT … SELECT. A literal or parameter of unknown type takes the type of
+// its target column. A parameter that got its type from another use is converted here too, because later steps can no
+// longer tell that the value is a parameter.
 func (a *analyzer) assignUnknown(stmt *pg_query.SelectStmt, list []target) (err error) {
 	if a.into != stmt {
 		return nil
@@ -223,11 +224,11 @@ type query struct {
 	volatile bool
 	// outerReads are the columns that a subquery reads of the row for which it is evaluated.
 	outerReads []expr
-	// firstUse to lastUse are a subquery's own among the outerUses of the level around it.
+	// firstUse and lastUse delimit the part of the enclosing level's outerUses that this subquery has added.
 	firstUse, lastUse int
 	// twin is an earlier subquery that is the same expression, or nil.
 	twin *query
-	// remembers says that a correlated subquery keeps its results by the values of memoKeys: see memo.
+	// remembers says that a correlated subquery caches its results, keyed by the values of memoKeys: see memo.
 	remembers bool
 	memoKeys  []expr
 }
@@ -238,9 +239,9 @@ type outColumn struct {
 	t      OID
 	typmod int32
 	origin relation.Origin
-	// literal is set for a literal of unknown type, which UNION may still give one.
+	// literal is set if the column is a literal of unknown type. A UNION may still give it a type.
 	literal *constant
-	shape   []outColumn // of a record, nil if unknown
+	shape   []outColumn // the fields, if it is a record; nil if unknown
 	exposure
 }
 

@@ -16,7 +16,7 @@ import (
 	"github.com/walle-log/walle/query/tempfile"
 )
 
-// The words of other packages that callers meet everywhere.
+// Aliases for the types of other packages that nearly every caller needs.
 type (
 	Rows  = relation.Rows
 	Value = datum.Value
@@ -25,7 +25,7 @@ type (
 	Style = datum.Style
 )
 
-// Env is what a statement is planned in.
+// Env is the environment in which a statement is planned and run: its session, its catalog and its limits.
 type Env struct {
 	Resolver relation.Resolver
 	Session  pgcatalog.Session
@@ -33,22 +33,22 @@ type Env struct {
 	ParamTypes []OID
 	// WorkMem bounds the bytes that one sort, hash or aggregate may hold. 0 means 64 MiB.
 	WorkMem int64
-	// Temp takes what does not fit; with nil a statement fails with 53200.
+	// Temp holds the rows that do not fit into memory. If it is nil, such a statement fails with 53200.
 	Temp *tempfile.Space
 	// Memory bounds what all statements of the process keep; nil for no bound.
 	Memory *memory.Limit
-	// Account counts it for the role of the session; with nil, scans have no workers.
+	// Account charges the statement's memory to the session's role. If it is nil, scans get no parallel workers.
 	Account *memory.Account
-	// MayRead returns an error if the session must not read a relation. It is asked for all relations that a
-	// statement names, each time the statement starts; nil allows all.
+	// MayRead returns an error if the session must not read a relation. Each time a statement starts, it is called for
+	// every relation that the statement names. If it is nil, everything is allowed.
 	MayRead func(relation.Relation) error
-	// Snapshot is called each time a statement that names relations starts. With nil, they are read as they are.
-	// tables are those that it names in FROM, and relation.Followed streams. With growing, each read of a View also finds
-	// the rows that were added since the previous one.
+	// Snapshot is called at the start of each statement that names relations. If it is nil, the statement reads the
+	// current state of each relation. tables lists the relations in FROM, and the relation.Followed streams. If
+	// growing is true, each read of a View also finds the rows that were added since the previous read.
 	Snapshot func(ctx context.Context, tables []relation.Relation, growing bool) (relation.Snapshot, error)
 	// NoteTail is called for each tail() that is planned, in any part of a statement. It may be nil.
 	NoteTail func()
-	// NoteRowType is the same for each use of a relation as a type.
+	// NoteRowType is called for each use of a relation's name as a type. It may be nil.
 	NoteRowType func()
 	// Running returns the context of the statement that is being planned. It may be nil, and may return nil.
 	Running func() context.Context
@@ -57,7 +57,8 @@ type Env struct {
 	CheckBytea func(text string) error
 }
 
-// parseText reads a text as a value of a type, and asks CheckBytea for a bytea and for the elements of an array of them.
+// parseText parses a text as a value of type t. It calls CheckBytea for a bytea, and for each element of a bytea
+// array.
 func (e *Env) parseText(codec *Codec, t OID, text string) (Value, error) {
 	v, err := codec.ParseText(t, text)
 	if err != nil || e.CheckBytea == nil {
@@ -66,7 +67,7 @@ func (e *Env) parseText(codec *Codec, t OID, text string) (Value, error) {
 	return v, datum.CheckByteaInput(codec, t, text, e.CheckBytea)
 }
 
-// mayRead asks Env.MayRead for some relations.
+// mayRead calls Env.MayRead for each relation in list.
 func (e *Env) mayRead(list []relation.Relation) error {
 	if e.MayRead == nil {
 		return nil
@@ -109,15 +110,15 @@ type Field struct {
 	relation.Origin
 }
 
-// Planner plans the parts of one statement: parameters are numbered and inferred across
-// all of them. It is used once, by one goroutine.
+// Planner plans the parts of one statement. Parameters are numbered, and their types inferred, across all parts. A
+// Planner is used once, by one goroutine. Each kind of statement calls these methods:
 //
 //	SELECT          Select
 //	INSERT … VALUES Exprs for each row, then Returning
 //	INSERT … SELECT SelectInto, then Returning
 //	EXECUTE, LIMIT  Exprs
 //
-// After the last part, Params closes it.
+// Call Params after the last part.
 type Planner struct {
 	a     *analyzer
 	begun bool // inBestTyping has analyzed the first part
@@ -131,9 +132,9 @@ type Target struct {
 	Name   string // of the column, for messages
 	Type   OID
 	Typmod int32 // -1 if none
-	// Optional says that a query may have no column for this target and those after it.
+	// Optional says that a query may omit the column for this target, and those for all later targets.
 	Optional bool
-	// Default is the value of DEFAULT in the VALUES of SelectInto; nil refuses it.
+	// Default is the value of the keyword DEFAULT in the VALUES of SelectInto. If it is nil, DEFAULT is refused.
 	Default *Value
 }
 
@@ -150,8 +151,8 @@ func Plan(stmt *pg_query.SelectStmt, env Env) (*Prepared, error) {
 	return prepared, nil
 }
 
-// PlanText parses and plans one SELECT. It is for tests and tools: a session has the tree,
-// and has bounded the text before.
+// PlanText parses and plans one SELECT. It is for tests and tools, and does not limit the size of the text. A session
+// parses the text itself, and calls Plan.
 func PlanText(sql string, env Env) (*Prepared, error) {
 	tree, err := pg_query.Parse(sql)
 	if err != nil {
@@ -196,13 +197,14 @@ func (p *Planner) Type(name *pg_query.TypeName) (t OID, typmod int32, err error)
 	return p.a.catalog.Type(name)
 }
 
-// Params returns the types of all parameters, or 42P18 if one cannot be told. It is called
-// once, after the last part has been planned.
+// Params returns the types of all parameters, or 42P18 if a type cannot be inferred. Call it once, after the last part
+// has been planned.
 func (p *Planner) Params() ([]OID, error) {
 	return p.a.params.finish()
 }
 
-// Prepared is a planned SELECT. It may be executed many times, one at a time.
+// Prepared is a planned SELECT. A session keeps it for a prepared statement, and calls Execute with new arguments each
+// time. The plan is reused, but its expressions have scratch space, so it supports only one execution at a time.
 type Prepared struct {
 	fields []Field
 	params *params
@@ -225,15 +227,15 @@ func (p *Prepared) HasTable(oid OID) bool {
 // Columns describes the result.
 func (p *Prepared) Columns() []Field { return p.fields }
 
-// MayRun returns an error if the session must not read what the statement names, also if it may need no row of
-// it. Execute asks by itself.
+// MayRun returns an error if the session lacks the right to read a relation that the statement names, even if no row
+// of that relation is needed. Execute makes this check itself.
 func (p *Prepared) MayRun() error { return p.env.mayRead(p.reads) }
 
 // ParamTypes returns the inferred types of $1, $2 …
 func (p *Prepared) ParamTypes() []OID { return p.params.types }
 
-// CastsParams reports whether a function converts a parameter. That may happen for each row, whereas a literal is
-// converted once.
+// CastsParams reports whether the plan calls a cast function on a parameter. Such a cast may run for each row, whereas
+// a literal is converted only once.
 func (p *Prepared) CastsParams() bool { return p.params.cast }
 
 // Exprs is a planned list of scalar expressions.
@@ -252,8 +254,9 @@ func (e *Exprs) MayRun() error { return e.env.mayRead(e.reads) }
 // Columns describes the results (RETURNING).
 func (e *Exprs) Columns() []Field { return e.fields }
 
-// Tables returns the relations that the parts so far name in FROM.
+// Tables returns the relations in the FROM clauses of the parts that have been planned so far.
 func (p *Planner) Tables() []relation.Relation { return p.a.tables }
 
-// HasTail reports whether a part so far follows a stream. If that has a computed name, Tables does not have it.
+// HasTail reports whether a part that has been planned so far follows a stream. Tables omits such a stream if its name
+// is computed.
 func (p *Planner) HasTail() bool { return p.a.hasTail }

@@ -6,15 +6,15 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// rowArena copies rows that are dropped together. Few large pieces of memory cost less than one for
-// each value; but they are there as long as one row of them is.
+// rowArena holds copies of rows that are all dropped at the same time. It allocates a few large blocks, which is
+// cheaper than one allocation for each value. In return, a single live row keeps its whole block in memory.
 type rowArena struct {
-	values []Value // not used yet
-	text   []byte  // used up to its length
-	size   int     // of the last piece of text
+	values []Value // the unused rest of the current block of values
+	text   []byte  // the current block of text; its length is the part in use
+	size   int     // the size of the last block of text
 }
 
-// Pieces of memory grow from minArena to maxArena bytes. Longer texts have memory of their own.
+// Blocks grow from minArena to maxArena bytes. A longer text gets its own allocation.
 const (
 	minArena = 1 << 10
 	maxArena = 64 << 10
@@ -46,10 +46,11 @@ func (a *rowArena) bytes(b []byte) []byte {
 	return a.text[at:len(a.text):len(a.text)]
 }
 
-// slab hands out zero values from pieces of memory that grow, so that many cost few allocations.
+// slab hands out zero values of T. It takes them from blocks of growing size, so that many values need few
+// allocations.
 type slab[T any] struct {
 	free []T
-	size int // of the last piece
+	size int // the size of the last block
 }
 
 func (s *slab[T]) take(n int) []T {
@@ -62,7 +63,8 @@ func (s *slab[T]) take(n int) []T {
 	return taken
 }
 
-// appendDoubling is append for a list that may get long. append would grow that by a quarter, and so copy it far more often.
+// appendDoubling is like append, but doubles the capacity. The built-in append grows a long slice by only a quarter,
+// and so copies it far more often.
 func appendDoubling[T any](list []T, v T) []T {
 	if len(list) == cap(list) {
 		list = slices.Grow(list, len(list))

@@ -20,7 +20,7 @@ import (
 // mayHaveEffects reports whether it may matter when e is evaluated. e may be nil.
 func mayHaveEffects(e expr) bool { return e != nil && (isVolatile(e) || hasSubquery(e)) }
 
-// feed passes all rows of in to add. With batched, it passes many at a time where it can.
+// feed passes all rows of in to add. If batched is true, it passes them in batches where in supports that.
 func feed(run *run, in Rows, batched bool, add func([][]Value) error) error {
 	single := make([][]Value, 1)
 	for in.Next(run.Ctx) {
@@ -79,7 +79,8 @@ func passing(cond expr, f *frame, rows [][]Value) ([][]Value, error) {
 	return rows[:n], nil
 }
 
-// onlyColumns reports whether a projection computes nothing. Computed values may be too large to hold a batch of them.
+// onlyColumns reports whether a projection only selects columns. Other projections are not batched, since a batch of
+// computed values may be too large.
 func onlyColumns(exprs []expr) bool {
 	return !slices.ContainsFunc(exprs, func(e expr) bool {
 		_, ok := e.(*column)
@@ -106,7 +107,8 @@ func (it *projectRows) Batch(ctx context.Context, most int) [][]Value {
 	return out
 }
 
-// pickSmall copies columns of a row to out. It gives up at a value that the limits of evalRow may apply to.
+// pickSmall copies the selected columns of a row to out. It returns false at a value that is large enough for the
+// limits of evalRow to apply.
 func pickSmall(columns []expr, row, out []Value) bool {
 	for i, c := range columns {
 		v := row[c.(*column).index]

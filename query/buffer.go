@@ -11,32 +11,32 @@ import (
 	"github.com/walle-log/walle/query/tempfile"
 )
 
-// buffer keeps rows in their order. They can be read again from any of them, also while more are added. Pages
-// for which work_mem has no room are in the statement's temporary file.
+// buffer stores rows in the order in which they were added. A reader can start at any row, even while more rows are
+// added. The rows are grouped into pages, and pages that exceed work_mem move to the statement's temporary file.
 type buffer struct {
 	run    *run
 	kept   memory.Budget
 	arena  rowArena
 	pages  []page
-	size   int64 // of the last page
-	count  int   // of all rows
+	size   int64 // the bytes in the last page
+	count  int   // the number of rows in all pages
 	file   *tempfile.RowFile
-	loaded []int // the pages of the file that are in memory, too
+	loaded []int // the pages of the file that are cached in memory
 	recent int   // the page that was read last
 
 	spilled *tempfile.Spilled
 }
 
-// page is some rows that follow each other.
+// page is a run of consecutive rows of a buffer.
 type page struct {
 	first int       // the number of its first row
-	rows  [][]Value // nil while they are only in the file
-	at    int64     // where they are in the file; -1 if they are not
+	rows  [][]Value // nil while the page is only in the file
+	at    int64     // the page's offset in the file, or -1 if it has not been written
 }
 
 const (
-	pageSize  = 32 << 10 // of a page, if its last row is small
-	maxLoaded = 8        // a window reads at several places in turn
+	pageSize  = 32 << 10 // the bytes at which a page is full; its last row may exceed that
+	maxLoaded = 8        // pages cached from the file; a window function reads at several positions
 )
 
 func (r *run) buffer(what string, site any, s *tempfile.Spilled) *buffer {
@@ -57,7 +57,7 @@ func (b *buffer) add(row []Value) error {
 	return nil
 }
 
-// turn begins a page. Once a page did not fit into memory, it and all later ones go to the file.
+// turn starts a new page. After the first page that does not fit into memory, all pages go to the file.
 func (b *buffer) turn() error {
 	last := len(b.pages) - 1
 	if last >= 0 && b.file == nil && !b.kept.Fits(b.size) {
@@ -101,7 +101,8 @@ func (b *buffer) spill(f *tempfile.File) error {
 	b.arena, b.loaded = rowArena{}, nil
 	for i := range b.pages {
 		p := &b.pages[i]
-		if i == len(b.pages)-1 { // it shares its memory with earlier pages
+		// The last page shares its arena with earlier pages, so copy its rows to free that arena.
+		if i == len(b.pages)-1 {
 			for n, row := range p.rows {
 				p.rows[n] = b.arena.clone(row)
 			}
@@ -115,7 +116,7 @@ func (b *buffer) spill(f *tempfile.File) error {
 	return nil
 }
 
-// loads counts a page of the file that is in memory, and drops the oldest one.
+// loads records that a page of the file is cached in memory. If the cache is full, it evicts the oldest page.
 func (b *buffer) loads(page int) {
 	if len(b.loaded) == maxLoaded {
 		b.pages[b.loaded[0]].rows = nil
@@ -124,7 +125,7 @@ func (b *buffer) loads(page int) {
 	b.loaded = append(b.loaded, page)
 }
 
-// row returns row i, which is there. It stays as it is.
+// row returns row i, which must exist. The returned row stays valid.
 func (b *buffer) row(i int) ([]Value, error) {
 	p := &b.pages[b.recent]
 	if i < p.first || i >= p.first+len(p.rows) {
@@ -167,7 +168,7 @@ func (b *buffer) clear() {
 // rows reads from the first row on.
 func (b *buffer) rows() *bufferRows { return &bufferRows{of: b} }
 
-// bufferRows are the rows of a buffer, which stays.
+// bufferRows iterates over a buffer. Closing the iterator leaves the buffer intact.
 type bufferRows struct {
 	base
 	of   *buffer
@@ -213,7 +214,7 @@ func (k *KeptRows) Size() int64 { return k.size }
 func (k *KeptRows) Row(i int) ([]Value, error) {
 	k.buffer.run.Ledger.Resume()
 	row, err := k.buffer.row(i)
-	return slices.Clone(row), err // the original would keep its neighbors in memory after a spill
+	return slices.Clone(row), err // copy the row, since the original would keep its neighbors in memory after a spill
 }
 
 // Clear drops the rows.

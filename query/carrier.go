@@ -6,11 +6,12 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// carrier lets a step that keeps rows hold the stored documents that it only carries along as plain texts. A jsonb counts
-// with the tree that it may get, which is many times larger, and would send the rows to a file early.
+// carrier helps a step that keeps rows, such as a sort. It replaces each stored jsonb that the step does not examine
+// by its plain text. A jsonb is charged for the parsed tree that it may get, which is many times larger than the text,
+// and would make the step spill early.
 type carrier struct {
-	looksAt columnSet // the step's own columns
-	held    columnSet // those in which a text stands for a jsonb
+	looksAt columnSet // the columns that the step examines
+	held    columnSet // the columns in which a text stands in for a jsonb
 	row     []Value
 }
 
@@ -32,7 +33,7 @@ func (c *carrier) hold(row []Value) []Value {
 	return kept
 }
 
-// carriedRows are the rows of the step, with their documents again.
+// carriedRows returns the rows of a step that uses a carrier, and turns the texts back into jsonb values.
 type carriedRows struct {
 	Rows
 	of  *carrier

@@ -26,7 +26,7 @@ func (a *analyzer) coerce(e expr, t OID, typmod int32, ctx overload.CastContext,
 	return a.applyTypmod(out, t, typmod, ctx), nil
 }
 
-// coerceType converts the type and leaves the modifier to the caller; nil if there is no way.
+// coerceType converts e to type t, and leaves the type modifier to the caller. It returns nil if no cast exists.
 func (a *analyzer) coerceType(e expr, t OID, typmod int32, ctx overload.CastContext, at int32) (expr, error) {
 	source := e.typ()
 	if isOpenParam(e) && t != datum.AnyOID && t != datum.UnknownOID && !datum.IsPolymorphic(t) {
@@ -127,7 +127,8 @@ func (a *analyzer) fold(e expr, immutable bool) (expr, error) {
 	v, err := e.eval(&frame{run: r})
 	a.work.step(1)
 	if err != nil {
-		return e, nil // an error only if it is evaluated: it may stand in a CASE
+		// Report the error only at run time: the call may be in a branch of CASE that is never taken.
+		return e, nil
 	}
 	if outgrows(v, e.inputs()) {
 		return e, nil
@@ -136,7 +137,8 @@ func (a *analyzer) fold(e expr, immutable bool) (expr, error) {
 }
 
 // outgrows reports whether v is much larger than the constants that it was computed from, as 'x'::char(10000000) is.
-// A plan does not keep such a value: its size has to follow from the length of the statement.
+// Such a value is not folded into the plan, because a plan's size must stay proportional to the length of its
+// statement.
 func outgrows(v Value, from []expr) bool {
 	size := int64(1 << 10)
 	for _, in := range from {
@@ -158,7 +160,7 @@ func (a *analyzer) arrayCast(e expr, t OID, typmod int32, ctx overload.CastConte
 	return &arrayCast{arg: e, slot: slot, elem: elem, t: t}, nil
 }
 
-// coerceToBool makes the condition of WHERE, AND … ; what names it in the message.
+// coerceToBool converts a condition to boolean. what names its clause, such as WHERE, in the error message.
 func (a *analyzer) coerceToBool(e expr, what string, at int32) (expr, error) {
 	if t := e.typ(); t != datum.BoolOID && t != datum.UnknownOID {
 		return nil, pgerror.Newf(pgerrcode.DatatypeMismatch, "argument of %s must be type boolean, not type %s", what, datum.TypeName(t)).At(at)

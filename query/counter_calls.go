@@ -1,6 +1,6 @@
 package query
 
-// CounterCalls says which functions of counters a part of a statement calls.
+// CounterCalls says which sequence functions a part of a statement calls.
 type CounterCalls struct {
 	Reads bool // currval() or lastval()
 	Moves bool // nextval() or setval()
@@ -11,7 +11,7 @@ func (c *CounterCalls) note(function string) {
 	c.Moves = c.Moves || function == "nextval" || function == "setval"
 }
 
-// TakeCounterCalls returns those of the parts that were planned since it was last called.
+// TakeCounterCalls returns the calls in the parts that were planned since the previous TakeCounterCalls.
 func (p *Planner) TakeCounterCalls() CounterCalls {
 	calls := p.a.counterCalls
 	p.a.counterCalls = CounterCalls{}

@@ -30,4 +30,25 @@
 //	syntax     questions to the parser's tree that need no types
 //	pgcatalog  the relations of pg_catalog and information_schema, and what names mean
 //	builtins   the functions of SQL
+//
+// These terms are used throughout the package:
+//
+// A step is a node of a plan. A run is one execution of a plan. A frame holds the current row of one query level, and
+// points to the frames of the enclosing queries. An expression is fixed if it has the same value for all rows of a
+// scan. A slot is a placeholder for a column or a value that is filled in later. It has nothing to do with a
+// replication slot.
+//
+// A tail is a scan that follows a stream: at the end of the log, it waits for new entries. A page is one batch of
+// entries that a scan gets from its stream.
+//
+// A bound is a comparison of entry_id or appended_at that says which entries the statement asks for. To narrow a scan
+// is to make it skip further entries that cannot affect the result. A term is a condition in a form that can narrow a
+// scan (where_term.go). A hint is a copy of a condition that is pushed down the plan to drop rows early
+// (simplify_hint.go). A horizon is the last sort key that ORDER BY … LIMIT can still need (sort_horizon.go).
+//
+// A hash join holds its kept side in memory, and streams its passing side past it (join.go). To thin a side is to drop
+// buffered rows that cannot match (join_thin.go). A packed row has only the columns that a step needs (rowLayout). To
+// spill is to move rows from memory to a temporary file.
+//
+// To test it: go test ./query
 package query

@@ -8,8 +8,9 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// A slot's function consumes the entries that it returns. So a plan calls it last, after everything that can show
-// without its rows that the result does not need them: conditions that read no row, and the other side of a join.
+// The functions of a replication slot consume the entries that they return. A plan therefore calls such a function as
+// late as possible. It first evaluates everything that could show that the function's rows are not needed: conditions
+// that read no row, and the other side of a join.
 
 // acts reports whether a plan calls a set-returning function that may have an effect.
 func acts(p planNode) (found bool) {
@@ -29,7 +30,8 @@ func anyActs(calls []*setCall) bool {
 	return slices.ContainsFunc(calls, func(c *setCall) bool { return c.acts })
 }
 
-// checkedFirst returns a plan that opens p only if those of conds hold that read no row.
+// checkedFirst returns a plan that first evaluates the conditions that read no row, and opens p only if they hold. It
+// returns p itself if p has no side effects.
 func checkedFirst(p planNode, conds []expr) planNode {
 	conds = slices.DeleteFunc(slices.Clone(conds), func(c expr) bool { return reads(c, readsRow) || isVolatile(c) })
 	if len(conds) == 0 || !acts(p) {
@@ -38,7 +40,8 @@ func checkedFirst(p planNode, conds []expr) planNode {
 	return &oneTimeFilterNode{input: p, cond: conjunction(conds)}
 }
 
-// guardEffects returns a finished step that calls no function with an effect in vain.
+// guardEffects rewrites a finished step so that it calls a function with side effects only if the function's rows may
+// be needed.
 func guardEffects(p planNode) planNode {
 	switch n := p.(type) {
 	case *filterNode:
@@ -98,7 +101,8 @@ func openUnlessEmpty(p planNode, r *run, outer *frame) (Rows, error) {
 	_, scans := lowest.(*scanRows)
 	switch found := rows.Next(r.Ctx); {
 	case scans && (found || rows.Err() != nil):
-		// A join can narrow only a scan that has not begun. That may also spare the row for which this scan has failed.
+		// Reopen the scan, because a join can narrow only a scan that has not begun. Narrowing may also skip the row
+		// on which the scan has just failed.
 		_ = rows.Close()
 		return p.open(r, outer)
 	case found:
@@ -107,7 +111,7 @@ func openUnlessEmpty(p planNode, r *run, outer *frame) (Rows, error) {
 	return nil, cmp.Or(rows.Err(), rows.Close())
 }
 
-// peekedRows begin with the row at which their input stands.
+// peekedRows wraps an input whose first row has already been fetched. The first Next returns that row.
 type peekedRows struct {
 	Rows
 	unread bool

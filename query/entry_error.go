@@ -9,8 +9,9 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// atEntry names the entry for which an expression has failed. row is the current row of in, or one of its current batch.
-// The error stays as it is if it is not about a value, or if the row no longer stands for one entry, as after a grouping.
+// atEntry adds to an error the stream and entry for which an expression has failed. row is the current row of in, or a
+// row of its current batch. The error is unchanged if it is not about a value, or if the row does not come from a
+// single entry, as after a grouping.
 func atEntry(err error, in Rows, row []Value) error {
 	told, ok := err.(*pgerror.Error)
 	if !ok || told.Context != "" || !isAboutValue(told.Code) {
@@ -33,7 +34,7 @@ func isAboutValue(code string) bool {
 	return pgerrcode.IsDataException(code) || pgerrcode.IsCardinalityViolation(code) || pgerrcode.IsProgramLimitExceeded(code)
 }
 
-// originOf returns the scan from whose row a row of in was made, and that row; nil if there is none.
+// originOf traces a row of in back to its scan. It returns the scan and the scan's row, or nil if there is none.
 func originOf(in Rows, row []Value) (*scanRows, []Value) {
 	switch it := in.(type) {
 	case *scanRows:

@@ -2,9 +2,8 @@ package query
 
 import "github.com/walle-log/walle/query/datum"
 
-// leadingEqualities counts the conditions at the beginning of a list that are x = v for one x, and
-// values v of one type that do not depend on the row. All of them can be decided by one look into an
-// index of the values.
+// leadingEqualities counts the leading conditions of the form x = v that have the same x, and values v of one type
+// that do not depend on the row. A single lookup in an index of the values decides all of them.
 func leadingEqualities(conds []expr, isValue func(expr) bool) int {
 	if len(conds) == 0 {
 		return 0
@@ -36,8 +35,8 @@ func isConstant(e expr) bool { _, is := e.(*constant); return is }
 
 func isConstantOrParam(e expr) bool { _, is := e.(*paramRef); return is || isConstant(e) }
 
-// joinEqualities makes x = ANY (ARRAY[a, b]) of neighbours x = a OR x = b: x is looked up among the
-// values, and a scan looks up its entries.
+// joinEqualities rewrites adjacent operands x = a OR x = b as x = ANY (ARRAY[a, b]). Then x is looked up among the
+// values, and a scan can seek to the matching entries.
 func joinEqualities(args []expr) []expr {
 	var out []expr
 	for len(args) > 0 {
@@ -65,7 +64,7 @@ func equalToAny(equalities []expr) expr {
 type branches struct {
 	operand expr
 	index   *datum.ValueIndex
-	count   int // of the conditions that the index decides
+	count   int // the number of leading conditions that the index decides
 }
 
 // minBranches is the number of branches from which an index is faster.
@@ -84,8 +83,8 @@ func newBranches(conds []expr) *branches {
 	return &branches{operand: first.left, index: datum.NewValueIndex(first.right.typ(), values), count: n}
 }
 
-// find returns the place of the first condition that is true, or of the first that the index does
-// not decide.
+// find returns the position of the first condition that is true. If none of the indexed conditions is true, it returns
+// the position of the first condition that is not indexed, and found is false.
 func (b *branches) find(f *frame) (place int, found bool, err error) {
 	if b.count == 0 {
 		return 0, false, nil

@@ -2,32 +2,32 @@ package query
 
 import "github.com/walle-log/walle/query/datum"
 
-// Estimate is what a node is expected to cost and to return, in PostgreSQL's terms. This planner does not
-// choose by it. But PostgreSQL does if it leaves a part of a query to this server, through postgres_fdw.
+// Estimate is the expected cost and size of a node's result, in PostgreSQL's units. This planner makes no choices by
+// it. A PostgreSQL server that queries WALLE through postgres_fdw does.
 type Estimate struct {
-	Startup, Total float64 // cost: up to the first row, and to the last
+	Startup, Total float64 // the cost until the first row, and until the last
 	Rows           float64
-	Width          int // of a row, in bytes
+	Width          int // the average size of a row, in bytes
 }
 
-// What PostgreSQL assumes where it knows nothing.
+// PostgreSQL's default costs, and its assumptions when it has no statistics.
 const (
-	rowCost      = 0.01 // of a row that is looked at: cpu_tuple_cost
+	rowCost      = 0.01 // the cost of examining a row: cpu_tuple_cost
 	operatorCost = 0.0025
-	equalShare   = 0.005 // of rows that satisfy an equality
+	equalShare   = 0.005 // the share of rows that satisfy an equality
 	otherShare   = 1.0 / 3
-	callRows     = 1000 // of a function that returns a set
+	callRows     = 1000 // the rows of a set-returning function
 	groupRows    = 200
-	valueWidth   = 32 // of a text or the like
+	valueWidth   = 32 // the size of a value of variable length
 )
 
-// EstimateValues is of a list of rows.
+// EstimateValues returns the estimate for a constant list of rows.
 func EstimateValues(rows int) Estimate {
 	return Estimate{Total: float64(rows) * rowCost, Rows: float64(rows)}
 }
 
-// estimateInputs is of a node that returns what its inputs do, one after the other. It remembers its results,
-// since many paths may lead to the plan of a WITH query.
+// estimateInputs estimates a node that returns the rows of its inputs, one input after the other. It caches its
+// results, since many paths may lead to the plan of a WITH query.
 func (x *explainer) estimateInputs(n planNode) Estimate {
 	e, known := x.estimates[n]
 	if known {

@@ -17,30 +17,30 @@ import (
 // ExplainNode is a step of a plan, as EXPLAIN shows it.
 type ExplainNode struct {
 	Type     string   // "Stream Scan", "Hash Join"
-	Relation string   // that is read, with its schema unless that is public; or ""
-	Indexes  []string // of CREATE INDEX, with which it is read
-	Of       string   // "SubPlan 1", "CTE c": what hangs on its parent by an expression; or ""
+	Relation string   // the relation that is read, qualified unless its schema is public; or ""
+	Indexes  []string // the indexes that the step uses, by their names in CREATE INDEX
+	Of       string   // the label of a plan that an expression refers to, such as "SubPlan 1" or "CTE c"; or ""
 	Details  []ExplainDetail
 	Estimate Estimate
-	Actual   *ExplainActual // of ANALYZE
+	Actual   *ExplainActual // set by EXPLAIN ANALYZE
 	Children []*ExplainNode
 }
 
-// ExplainDetail says one more thing of a step: Filter, Sort Key.
+// ExplainDetail is one line of detail about a step, such as Filter or Sort Key.
 type ExplainDetail struct{ Name, Text string }
 
 // ExplainActual is what happened in a step, all its loops together.
 type ExplainActual struct {
-	Startup, Total time.Duration // up to the first row of each loop, and to its end
+	Startup, Total time.Duration // the time until the first row of each loop, and until its end
 	Rows, Loops    int64
-	Read           *ReadActual       // of a step that reads a relation
-	Spilled        *tempfile.Spilled // of a step that may need files
+	Read           *ReadActual       // set for a step that reads a relation
+	Spilled        *tempfile.Spilled // set for a step that may spill
 }
 
 // ReadActual is what a scan has read, before its filter.
 type ReadActual struct {
 	Rows, Bytes int64
-	Spans       []relation.Span // of entry_id that were asked for
+	Spans       []relation.Span // the ranges of entry_id that were requested
 }
 
 // Explain describes the plan, with its bounds for args.
@@ -81,13 +81,15 @@ func (p *Prepared) Analyze(ctx context.Context, args []Value) (tree *ExplainNode
 // explainer walks a plan. With analyze it puts an instrumentedNode around each node, in place: the plan
 // cannot be used for anything else afterwards.
 type explainer struct {
-	run       *run
-	analyze   bool
-	seen      map[any]bool             // WITH queries and subqueries that were shown
-	steps     map[planNode]ExplainNode // as they were shown. Both ways of a lookup may lead to one: it counts for both
-	estimates map[planNode]Estimate    // see estimateInputs
+	run     *run
+	analyze bool
+	seen    map[any]bool // WITH queries and subqueries that were shown
+	// steps holds the steps that have been described. Both inputs of a lookupNode may share a step, whose measurements
+	// then appear under both.
+	steps     map[planNode]ExplainNode
+	estimates map[planNode]Estimate // see estimateInputs
 	subplans  int
-	several   bool // relations: columns are shown with theirs
+	several   bool // the plan has several scans, so column names are qualified
 	err       error
 }
 
@@ -108,7 +110,8 @@ func scansSeveral(p planNode) bool {
 	return scans > 1 || repeats
 }
 
-// textLeft subtracts about the length of the text of a step, at some depth, from a number of bytes. It stops at 0.
+// textLeft subtracts the approximate length of a step's text, when printed at the given depth, from bytes. It returns
+// the remainder, or 0 if nothing remains.
 func (n *ExplainNode) textLeft(bytes, depth int) int {
 	const indentation = 16
 	bytes -= indentation * depth
@@ -123,7 +126,7 @@ func (n *ExplainNode) textLeft(bytes, depth int) int {
 	return max(bytes, 0)
 }
 
-// node describes n. With analyze, what is returned is to be run in its place.
+// node describes n. With analyze, it also returns an instrumented node, which must be run in place of n.
 func (x *explainer) node(n planNode) (planNode, *ExplainNode) {
 	out := x.describe(n)
 	if !x.analyze {
@@ -151,7 +154,7 @@ func (x *explainer) describe(n planNode) *ExplainNode {
 	return out
 }
 
-// over describes a node of some type with its inputs.
+// over describes a node with the given type name and inputs.
 func (x *explainer) over(name string, inputs ...*planNode) *ExplainNode {
 	out := &ExplainNode{Type: name}
 	for _, in := range inputs {
@@ -173,7 +176,7 @@ func (n *ExplainNode) detail(name string, text ...string) {
 	}
 }
 
-// files has a node count what it puts into files.
+// files makes a node count the data that it spills to files, for EXPLAIN ANALYZE.
 func (x *explainer) files(n *ExplainNode, spilled **tempfile.Spilled) {
 	if x.analyze {
 		*spilled = &tempfile.Spilled{}
@@ -186,7 +189,7 @@ func (x *explainer) equalities(keys []joinKey) string {
 	return strings.Join(equal, " AND ")
 }
 
-// named is a column by its name.
+// named is an expression that prints as the given name.
 type named struct {
 	expr
 	name string
@@ -194,7 +197,7 @@ type named struct {
 
 func (n *named) String() string { return n.name }
 
-// unprojected puts what a projection computes in the place of its columns.
+// unprojected replaces each column in e with the expression by which input computes it, if input is a projection.
 func unprojected(e expr, input planNode) expr {
 	p, ok := input.(*projectNode)
 	if !ok {
@@ -208,7 +211,7 @@ func unprojected(e expr, input planNode) expr {
 	})
 }
 
-// shown makes an expression print as a person would write it.
+// shown rewrites an expression so that it prints in a readable form, with names instead of column numbers.
 func (x *explainer) shown(e expr) expr {
 	return rewrite(e, func(e expr) expr {
 		switch e := e.(type) {
@@ -231,7 +234,7 @@ func (x *explainer) shown(e expr) expr {
 	})
 }
 
-// column drops the relation from a column's name where there is no other.
+// column removes the relation from a column's name, unless the plan has several scans.
 func (x *explainer) column(name string) string {
 	if _, column, ok := strings.Cut(name, "."); ok && !x.several {
 		return column
@@ -272,7 +275,7 @@ type instrumentedNode struct {
 	actual *ExplainActual
 }
 
-// unmeasured returns the step that p measures, or p.
+// unmeasured unwraps an instrumentedNode. It returns any other node unchanged.
 func unmeasured(p planNode) planNode {
 	if w, ok := p.(*instrumentedNode); ok {
 		return w.planNode
@@ -365,7 +368,7 @@ func widthOf(v Value) int64 {
 	return 8
 }
 
-// implements returns a relation as another of its interfaces, if it has that.
+// implements converts a relation to the optional interface T, looking through an instrumentedRelation.
 func implements[T any](rel relation.Relation) (T, bool) {
 	if w, ok := rel.(*instrumentedRelation); ok {
 		rel = w.Relation

@@ -11,18 +11,21 @@ import (
 	"github.com/walle-log/walle/query/syntax"
 )
 
-// Some clients get the hidden columns of a table in * (relation.Desc.Exposed). These ids differ in every row, and yet a
-// query must find the same rows as for any other client. So an id that only a * has asked for is marked, also through
-// subqueries, and is left out
+// For some clients, * includes the hidden id columns of a table (see relation.Desc.Exposed). These ids differ in every
+// row, but a query must still return the same rows as for any other client. The analyzer therefore marks an id that
+// was selected only through *, and the mark passes through subqueries.
 //
-//   - where rows are compared: in DISTINCT, GROUP BY, set operations, NATURAL JOIN, and whole rows in a condition;
-//   - where columns count by position, unless the statement has made room for the ids: in lists of aliases, in subqueries
-//     of expressions, and in INSERT.
+// A marked id is left out wherever rows are compared: in DISTINCT, GROUP BY, set operations, NATURAL JOIN, and whole
+// rows in a condition.
+//
+// It is also left out wherever columns count by position, unless the statement has made room for the ids: in lists of
+// aliases, in subqueries of expressions, and in INSERT.
 
-// exposure is that mark. It is zero for other columns.
+// exposure marks a hidden id column that was selected only through *. It is zero for other columns.
 type exposure struct {
 	exposed bool
-	// uniqueIn is the table whose unique key the same * has listed, or 0. Such an id separates no rows that the key does not.
+	// uniqueIn is the table whose unique key the same * has listed, or 0. If it is set, the id is harmless in
+	// comparisons, because rows with different ids also differ in that key.
 	uniqueIn OID
 }
 
@@ -36,21 +39,23 @@ func exposureIn(table *relation.Desc) exposure {
 func (x exposure) isExposed() bool     { return x.exposed }
 func (x exposure) separatesRows() bool { return x.exposed && x.uniqueIn == 0 }
 
-// mayNeedIDs reports whether a query may have failed because it names an id that was left out, as SELECT DISTINCT * … ORDER BY
-// entry_id does. No other client can run such a query, so it is analyzed again, and keeps all ids.
+// mayNeedIDs reports whether a query may have failed because it names an id column that was left out, as SELECT
+// DISTINCT * … ORDER BY entry_id does. Such a query works only for a client that sees the ids, so it is analyzed again
+// with all ids kept.
 func (a *analyzer) mayNeedIDs(err error) bool {
 	lacksColumn := pgerror.HasCode(err, pgerrcode.UndefinedColumn) || pgerror.HasCode(err, pgerrcode.InvalidColumnReference)
 	return lacksColumn && !a.keepsIDs && slices.ContainsFunc(a.tables, func(t relation.Relation) bool { return t.Desc().Exposed > 0 })
 }
 
-// unmarkIDs takes the names of one relation.
+// unmarkIDs clears the exposure of all columns. n must be the namespace of a single relation.
 func (n namespace) unmarkIDs() {
 	for i := range n.columns {
 		n.columns[i].exposure, n.entries[0].columns[i].exposure = exposure{}, exposure{}
 	}
 }
 
-// withoutSeparatingIDs removes the ids from a select list whose equal rows are going to be merged.
+// withoutSeparatingIDs removes exposed ids from a select list if DISTINCT or GROUP BY is going to merge equal rows,
+// because the ids would keep those rows apart.
 func withoutSeparatingIDs(list []target, stmt *pg_query.SelectStmt) []target {
 	for _, key := range stmt.DistinctClause {
 		if i, ok, _ := position(key, len(list), ""); ok && list[i].exposed { // the builder reports an error
@@ -67,7 +72,8 @@ func withoutSeparatingIDs(list []target, stmt *pg_query.SelectStmt) []target {
 	return list
 }
 
-// aliasedColumns returns the indexes of the columns that a list of so many aliases names, in their order.
+// aliasedColumns returns the indexes of the columns that a list of aliases names, in order. It skips exposed ids,
+// unless there are more aliases than other columns.
 func aliasedColumns[C interface{ isExposed() bool }](columns []C, aliases int) []int {
 	var all, declared []int
 	for i, c := range columns {
@@ -84,7 +90,7 @@ func aliasedColumns[C interface{ isExposed() bool }](columns []C, aliases int) [
 
 func (q *query) widthWithoutIDs() int { return len(aliasedColumns(q.columns, 0)) }
 
-// fit drops the ids, unless the query has the expected width with them.
+// fit drops the exposed ids, unless the query has the expected width with them.
 func (q *query) fit(width int) {
 	if len(q.columns) != width {
 		q.dropIDs()
@@ -100,7 +106,8 @@ func (q *query) dropIDs() {
 	q.columns = mapped(kept, func(i int) outColumn { return q.columns[i] })
 }
 
-// alignIDs prepares the sides of a set operation. The result takes its marks from the left side.
+// alignIDs makes the two sides of a set operation agree on their exposed ids. The result takes its exposure from the
+// left side.
 func alignIDs(left, right *query, comparesRows bool) {
 	samePlaces := slices.EqualFunc(left.columns, right.columns, func(l, r outColumn) bool { return l.exposed == r.exposed })
 	sameKeys := slices.EqualFunc(left.columns, right.columns, func(l, r outColumn) bool {
@@ -115,7 +122,8 @@ func alignIDs(left, right *query, comparesRows bool) {
 	case left.widthWithoutIDs() == right.widthWithoutIDs():
 		left.dropIDs()
 		right.dropIDs()
-	default: // the other side has columns of its own in their places, as a stream has
+	default:
+		// The other side has ordinary columns in the positions of the ids, as a stream does.
 		for i := range left.columns {
 			left.columns[i].exposure = exposure{}
 		}

@@ -12,16 +12,19 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// expr is a typed expression. Its evaluation has no side effect but that of volatile
-// functions; it is done by one goroutine at a time, because nodes keep scratch space.
+// expr is a typed expression. The analyzer builds a tree of them from the parser's tree: a + 1 becomes a call2 over a
+// column and a constant. eval computes the value for the row in a frame.
 //
-// String is canonical: two expressions of one scope are the same exactly if their strings
-// are. GROUP BY and EXPLAIN rely on it.
+// Evaluation has no side effects other than those of volatile functions. Only one goroutine at a time may evaluate an
+// expression, because nodes keep scratch space.
+//
+// String is canonical: two expressions of one scope are the same exactly if their strings are equal. GROUP BY and
+// EXPLAIN rely on that.
 type expr interface {
 	typ() OID
 	eval(f *frame) (Value, error)
 	String() string
-	// inputs are the direct operands, for walking; with rebuilds the node with others.
+	// inputs returns the direct operands. with returns a copy of the node with other operands.
 	inputs() []expr
 	with(inputs []expr) expr
 }
@@ -32,7 +35,7 @@ type frame struct {
 	row   []Value
 	outer *frame
 	run   *run
-	ahead *aheadRows // from which row comes, or nil
+	ahead *aheadRows // the iterator that row comes from, if it reads ahead; or nil
 }
 
 // leaf is embedded by expressions without operands.
@@ -68,7 +71,7 @@ type column struct {
 	t      OID
 	typmod int32
 	name   string      // as in messages, e.g. "s.data"
-	shape  []outColumn // of a record, nil if unknown
+	shape  []outColumn // the fields, if it is a record; nil if unknown
 }
 
 func (c *column) typ() OID                     { return c.t }
@@ -76,8 +79,8 @@ func (c *column) eval(f *frame) (Value, error) { return f.row[c.index], nil }
 func (c *column) with([]expr) expr             { return c }
 func (c *column) String() string               { return "$row" + strconv.Itoa(c.index) }
 
-// outerColumn is a column of the row of an enclosing query, level frames out. slot, if set, is
-// where that query puts an aggregate, known when its plan is built.
+// outerColumn is a column of the row of an enclosing query, level frames further out. For an aggregate of that query,
+// slot points to the column's index, which is known only after that query's plan is built.
 type outerColumn struct {
 	leaf
 	level  int
@@ -86,7 +89,7 @@ type outerColumn struct {
 	t      OID
 	typmod int32
 	name   string
-	shape  []outColumn // of a record, nil if unknown
+	shape  []outColumn // the fields, if it is a record; nil if unknown
 }
 
 func (c *outerColumn) typ() OID         { return c.t }
@@ -113,8 +116,9 @@ type paramRef struct {
 	leaf
 	params *params
 	number int // from 1
-	// open says that the use has not been given a type yet, and should not simply take that of the other uses. Under
-	// strictTyping it has come before the parameter had a type; under lenientTyping, the type is an inferred one.
+	// open says that this use has no type of its own yet, and must not simply take the type of the other uses. With
+	// strictTyping, the use was analyzed before the parameter had a type. With lenientTyping, the parameter's type was
+	// inferred.
 	open bool
 }
 
@@ -161,7 +165,7 @@ func walk(e expr, visit func(expr) bool) {
 	if e == nil || !visit(e) {
 		return
 	}
-	if c, ok := e.(*call2); ok { // the most common one, whose list of inputs would be allocated
+	if c, ok := e.(*call2); ok { // the most common node; calling inputs would allocate a slice
 		walk(c.left, visit)
 		walk(c.right, visit)
 		return
@@ -171,8 +175,8 @@ func walk(e expr, visit func(expr) bool) {
 	}
 }
 
-// rewrite replaces subexpressions from the top: where replace returns an expression, that
-// is taken and not looked into.
+// rewrite replaces subexpressions from the top down. If replace returns an expression, rewrite uses it and does not
+// descend into it. If replace returns nil, rewrite continues with the operands.
 func rewrite(e expr, replace func(expr) expr) expr {
 	if e == nil {
 		return nil
@@ -195,7 +199,7 @@ func rewrite(e expr, replace func(expr) expr) expr {
 	return e.with(out)
 }
 
-// contains says whether visit is true for any part of e.
+// contains reports whether match is true for any part of e.
 func contains(e expr, match func(expr) bool) bool {
 	found := false
 	walk(e, func(e expr) bool {

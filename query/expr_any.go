@@ -2,8 +2,8 @@ package query
 
 import "github.com/walle-log/walle/query/datum"
 
-// quantified is left op ANY/ALL (array); compare reads the element from slot. Where it asks whether
-// left is among the elements, it looks left up in an index of them.
+// quantified is left op ANY/ALL (array). compare reads the current element from slot. For a membership test such as =
+// ANY, it looks left up in an index of the elements instead.
 type quantified struct {
 	boolean
 	left    expr
@@ -12,14 +12,14 @@ type quantified struct {
 	slot    *slot
 	all     bool
 
-	fixed bool // all rows of a run have the same array
+	fixed bool // the array is the same for all rows of a run
 
-	// What is kept from one row to the next.
-	run   *run  // in which it is evaluated
-	list  Value // the array, if that is fixed and known
+	// The state that is cached from one row to the next.
+	run   *run  // the run that the cached state belongs to
+	list  Value // the array, if it is fixed and has been evaluated
 	known bool
-	last  *datum.Array      // with which left was compared last
-	index *datum.ValueIndex // of last
+	last  *datum.Array      // the array of the previous comparison
+	index *datum.ValueIndex // an index of the elements of last
 }
 
 func newQuantified(left, array expr, compare *call2, slot *slot, all bool) *quantified {
@@ -41,7 +41,7 @@ func (q *quantified) eval(f *frame) (Value, error) {
 	return q.search(f, left, list.Array())
 }
 
-// elements evaluates the array, or takes that of the row before.
+// elements evaluates the array. A fixed array is evaluated only once in a run.
 func (q *quantified) elements(f *frame) (Value, error) {
 	if q.run != f.run {
 		q.run, q.known = f.run, false
@@ -57,7 +57,7 @@ func (q *quantified) elements(f *frame) (Value, error) {
 	return v, err
 }
 
-// repeats says whether the row before had the same array, so that an index is worth its while.
+// repeats reports whether the previous row had the same array. Only then does an index of the elements pay off.
 func (q *quantified) repeats(a *datum.Array) bool {
 	if q.last == a {
 		return true
@@ -66,7 +66,7 @@ func (q *quantified) repeats(a *datum.Array) bool {
 	return false
 }
 
-// isMembership says whether the comparison is = ANY or <> ALL by values that have keys.
+// isMembership reports whether the comparison is = ANY or <> ALL over hashable values. If so, it builds the index.
 func (q *quantified) isMembership() bool {
 	if q.index != nil {
 		return true

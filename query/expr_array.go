@@ -6,7 +6,7 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// arrayExpr is ARRAY[…]. Elements that are arrays make further dimensions.
+// arrayExpr is ARRAY[…]. If the elements are arrays, the result has one more dimension.
 type arrayExpr struct {
 	args []expr
 	elem OID // of the result, also when the arguments are arrays
@@ -38,7 +38,7 @@ func (x *arrayExpr) with(in []expr) expr {
 	return &arrayExpr{args: in, elem: x.elem, t: x.t}
 }
 
-// subscript is array[i][j]…; with slice, the bounds come in pairs, a nil bound being the
+// subscript is array[i][j]…. With slice, each subscript has a lower and an upper bound, and a nil bound means the
 // array's own.
 type subscript struct {
 	array expr

@@ -7,8 +7,9 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// attempt is a copy of a condition that is evaluated earlier than the statement says, and so for more rows. A row for
-// which it fails passes. The condition itself reports the error if the row gets that far.
+// attempt is a copy of a condition that is evaluated earlier than the statement says, and so sees more rows. If it
+// raises an error for a row, the error is ignored and the row passes. The original condition reports the error if the
+// row gets that far.
 type attempt struct{ expr }
 
 // attempted returns cond in a form that does not fail.
@@ -30,7 +31,8 @@ func (a *attempt) eval(f *frame) (Value, error) {
 	return v, nil
 }
 
-// mayFail reports whether e could have an error for some row. It knows only the commonest expressions that cannot.
+// mayFail reports whether e could raise an error for some row. It is conservative, and returns false only for the most
+// common safe expressions.
 func mayFail(e expr) bool {
 	if _, ok := e.(*attempt); ok {
 		return false
@@ -38,7 +40,8 @@ func mayFail(e expr) bool {
 	return !isTotal(e) || slices.ContainsFunc(e.inputs(), mayFail)
 }
 
-// mayRejectRow is like mayFail, but leaves out overflows, and errors that all rows would have.
+// mayRejectRow reports whether e may raise an error for some rows but not for others, as a cast can. Unlike mayFail,
+// it ignores arithmetic overflow, and errors that every row would raise.
 func mayRejectRow(e expr) bool {
 	c, isCall := e.(*call2)
 	overflows := isCall && (isNumber(c.typ()) || datum.IsMoment(c.typ())) && slices.Contains([]string{"+", "-", "*"}, c.name)
@@ -48,7 +51,7 @@ func mayRejectRow(e expr) bool {
 	return !isFixed(e)
 }
 
-// isTotal reports whether e has a value whenever its operands have.
+// isTotal reports whether e itself cannot fail, provided that its operands do not.
 func isTotal(e expr) bool {
 	switch e := e.(type) {
 	case *column, *outerColumn, *computed, *constant, *paramRef, *junction, *negation, *nullTest, *boolTest, *relabel,

@@ -20,7 +20,8 @@ type callExpr struct {
 	volatile bool
 	// immutable calls depend on nothing but their arguments, so an index may have them.
 	immutable bool
-	// usesSession calls look at the session or its catalog, expensive ones may take long for small values.
+	// usesSession marks a call that reads the session or its catalog. expensive marks a call that may take long even
+	// for small arguments.
 	usesSession, expensive bool
 	info                   builtins.Call
 	scratch                []Value // for the arguments of a callN
@@ -59,14 +60,14 @@ func newCall(name string, fn any, strict, volatile bool, args []expr, result OID
 	return nil, pgerror.Newf(pgerrcode.InternalError, "builtin %s does not take %d arguments", name, len(args))
 }
 
-// noteProc tells a call, which may be nil, which function of pg_proc it is.
+// noteProc records in a call whether its function in pg_proc is immutable. It does nothing if e is not a call.
 func noteProc(e expr, p *pgdata.Proc) {
 	if c := callOf(e); c != nil && p != nil {
 		c.immutable = p.Volatile == 'i'
 	}
 }
 
-// foldNull replaces a call of a strict function by null if one of its arguments is that.
+// foldNull replaces a call of a strict function with null if an argument is the constant null.
 func foldNull(e expr) expr {
 	if c := callOf(e); c != nil && c.strict && slices.ContainsFunc(e.inputs(), isNull) {
 		return newConstant(Value{}, e.typ())
@@ -74,8 +75,8 @@ func foldNull(e expr) expr {
 	return e
 }
 
-// isNullFixed says whether e is null whatever the rows are. PostgreSQL finds that out when it
-// plans, and does not evaluate the other arguments of a strict function.
+// isNullFixed reports whether e is null for every row. PostgreSQL detects that while planning, and then does not
+// evaluate the other arguments of a strict function.
 func isNullFixed(e expr, f *frame) bool {
 	v, ok := fixedValue(e, f)
 	return ok && v.IsNull()
@@ -86,7 +87,7 @@ func isFixedInRun(e expr) bool {
 	return isFixed(e) && !hasSubquery(e) && !contains(e, func(e expr) bool { return isOuterColumn(e) || isComputed(e) })
 }
 
-// fixedValue evaluates what has one value in a statement.
+// fixedValue evaluates e if it has one value for the whole run. ok is false otherwise, or if it fails.
 func fixedValue(e expr, f *frame) (v Value, ok bool) {
 	if !isFixedInRun(e) {
 		return Value{}, false
@@ -134,13 +135,13 @@ type call2 struct {
 	fn          builtins.Fn2
 	left, right expr
 	op          *overload.Operator // set if the call is an operator
-	ints        intOp              // what it is of whole numbers
-	numerics    intOp              // which comparison it is of numerics
+	ints        intOp              // the inlined operation, if the operands are integers
+	numerics    intOp              // the inlined comparison, if the operands are numerics
 	implied     bool               // see markImplied
 }
 
-// markImplied marks the comparisons that a form such as CASE x WHEN 1 makes. They print like x = 1, but the statement
-// does not have that expression.
+// markImplied marks the comparisons that a form such as CASE x WHEN 1 generates. They print like x = 1, but must not
+// match that expression, which the statement does not contain.
 func markImplied(comparisons ...expr) {
 	for _, e := range comparisons {
 		if c, ok := e.(*call2); ok {
@@ -149,7 +150,7 @@ func markImplied(comparisons ...expr) {
 	}
 }
 
-// eval looks at columns and constants without asking them: a filter is run for every row.
+// eval reads columns and constants directly instead of calling their eval, because a filter runs for every row.
 func (c *call2) eval(f *frame) (l Value, err error) {
 	if col, ok := c.left.(*column); ok {
 		l = f.row[col.index]
@@ -226,7 +227,7 @@ func (c *callN) eval(f *frame) (Value, error) {
 	}
 	if slices.ContainsFunc(c.scratch, c.slowWith) {
 		args := slices.Clone(c.scratch)
-		clear(c.scratch) // a cursor would keep them in memory
+		clear(c.scratch) // an idle cursor would otherwise keep the arguments in memory
 		return c.detach(f.run, copySize(args...), func(info *builtins.Call) (Value, error) { return c.fn(info, args) })
 	}
 	return c.fn(info, c.scratch)
@@ -240,7 +241,8 @@ func (c *callN) with(in []expr) expr {
 	return &out
 }
 
-// isVolatile says whether evaluating e twice may give two answers. An uncorrelated subquery runs only once. e may be nil.
+// isVolatile reports whether evaluating e twice may give different results. An uncorrelated subquery does not count,
+// since it runs only once. e may be nil.
 func isVolatile(e expr) bool {
 	return contains(e, func(e expr) bool {
 		if c := callOf(e); c != nil {

@@ -13,8 +13,7 @@ type relabel struct {
 	typmod int32
 }
 
-// newRelabel makes a relabel; between the signed int4 and the unsigned OIDs the sign is
-// converted.
+// newRelabel returns e as type t. Between the signed int4 and the unsigned OID types, it converts the sign.
 func newRelabel(e expr, t OID) expr {
 	if c, ok := e.(*constant); ok {
 		return newConstant(relabeled(c.value, t), t)
@@ -82,7 +81,8 @@ func (c *textCast) String() string      { return c.arg.String() + "::" + datum.T
 func (c *textCast) inputs() []expr      { return []expr{c.arg} }
 func (c *textCast) with(in []expr) expr { return &textCast{arg: in[0], t: c.t} }
 
-// slot is the place of an array's element, or of the argument of a fixed expression.
+// slot is an expression whose value its owner sets before each evaluation, for example to each element of an array in
+// turn.
 type slot struct {
 	leaf
 	value Value
@@ -142,8 +142,8 @@ type modifier struct {
 	explicit bool
 }
 
-// applyTypmod adds the node that fits e to typmod, if one is needed. A value that is to be stored always needs it: its
-// column may have been widened since the statement was planned.
+// applyTypmod adds a node that fits e to typmod, if one is needed. A value that is going to be stored always gets the
+// node, because its column may have been widened since the statement was planned.
 func (a *analyzer) applyTypmod(e expr, t OID, typmod int32, ctx overload.CastContext) expr {
 	if typmod < 0 || typmodOf(e) == typmod && e.typ() == t && ctx != overload.AssignmentCast {
 		return e

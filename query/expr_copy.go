@@ -5,8 +5,8 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// isPortable reports whether ownCopy can copy e, and the copy needs neither the session nor other rows. A kind of
-// expression that is not listed here stays on the session's goroutine.
+// isPortable reports whether a parallel worker can evaluate e: ownCopy must be able to copy e, and the copy must need
+// neither the session nor other rows. Any kind of expression that is not listed here stays on the session's goroutine.
 func isPortable(e expr, r *run) bool {
 	stays := func(e expr) bool {
 		switch e := e.(type) {
@@ -23,11 +23,11 @@ func isPortable(e expr, r *run) bool {
 	return !contains(e, stays) && !containsCall(e, needsSession)
 }
 
-// isNow reports whether the call returns the time of the transaction, which a copy has as a constant.
+// isNow reports whether the call returns the transaction's time. ownCopy replaces such a call with a constant.
 func (c *callExpr) isNow() bool { return c.name == "now" || c.name == "transaction_timestamp" }
 
-// ownCopy returns a copy of a portable expression for one run, which shares no scratch space with e. Its parts that do
-// not depend on the row are computed only once.
+// ownCopy returns a copy of a portable expression for use in one run. The copy shares no scratch space with e, and
+// computes the parts that do not depend on the row only once.
 func ownCopy(e expr, r *run) expr { return copyExpr(e, r, false) }
 
 // copyExpr is ownCopy. inFixed says that e is within a part that is computed only once.
@@ -54,8 +54,8 @@ func copyExpr(e expr, r *run, inFixed bool) expr {
 	return out
 }
 
-// remembered is an expression that is evaluated when a row first needs it, and not again. So its errors come when they
-// would anyway.
+// remembered caches the value of an expression. It evaluates the expression only when a row first needs it, so an
+// error occurs at the same point as without the cache.
 type remembered struct {
 	expr
 	value Value

@@ -34,7 +34,8 @@ func (s *fieldSelect) eval(f *frame) (Value, error) {
 		datum.TypeName(s.t)).WithHint("Give the rows of each query of a UNION the same fields.")
 }
 
-// isHeldAlike reports whether a value of one type is also the same value of another.
+// isHeldAlike reports whether two types share a representation, so that a value of one can be used as a value of the
+// other.
 func isHeldAlike(a, b OID) bool {
 	isText := func(t OID) bool { return t == datum.UnknownOID || datum.Category(t) == 'S' }
 	return a == b || datum.HashCompatible(a, b) || (isText(a) && isText(b))
@@ -82,12 +83,12 @@ func fieldAt(base expr, shape []outColumn, i int) expr {
 	return &fieldSelect{arg: base, index: i, name: name, t: shape[i].t}
 }
 
-// agreedValue is the value of a name that several fields of a row have, as in
+// agreedValue returns the expression for a name that several fields of a row share, as in
 //
 //	SELECT q.id FROM (SELECT * FROM a LEFT JOIN b ON a.id = b.id) q
 //
-// PostgreSQL refuses such a name. Here it stands for the first field, and is ambiguous only in a row in which
-// another field has a different value.
+// PostgreSQL refuses such a name. WALLE returns the first field, and reports the ambiguity only for a row in which
+// another of the fields has a different value.
 func agreedValue(fields []expr, name string, at int32) (expr, error) {
 	t := fields[0].typ()
 	ambiguous := func() error {

@@ -1,6 +1,6 @@
 package query
 
-// exprIndex finds the place of an expression in a list. Two are the same if their strings are.
+// exprIndex finds the position of an expression in a list. Two expressions are the same if their strings are equal.
 type exprIndex struct {
 	places  map[string]int
 	largest int // how many nodes the largest expression has
@@ -26,8 +26,8 @@ func (x *exprIndex) add(e expr, place int) {
 	x.largest = max(x.largest, countNodes(e, maxNodes))
 }
 
-// find returns the place of e, -1 if it has none. It is asked for every part of large expressions, and
-// the string of one that cannot be in the list is not made.
+// find returns the position of e, or -1. It is called for every part of large expressions, so it avoids printing an
+// expression that is larger than any in the list.
 func (x *exprIndex) find(e expr) int {
 	if x.largest < maxNodes && countNodes(e, x.largest+1) > x.largest {
 		return -1
@@ -38,7 +38,7 @@ func (x *exprIndex) find(e expr) int {
 	return -1
 }
 
-// maxNodes is the size up to which expressions are told apart by their sizes.
+// maxNodes is the size up to which find compares the sizes of expressions before their strings.
 const maxNodes = 1000
 
 // countNodes counts the parts of e, up to most.

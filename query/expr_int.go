@@ -2,9 +2,9 @@ package query
 
 import "github.com/walle-log/walle/query/datum"
 
-// intOp is an operator of two whole numbers, or of two moments of one type, that a call2 does by
-// itself: to call a function for it takes longer than to do it, and filters over streams are
-// full of them. What would be an error is left to the function.
+// intOp is an operator on two integers, or on two dates or timestamps of one type, that call2 computes inline. Such
+// operators are common in filters, and calling their function would take longer than the operation. Cases that raise
+// an error still go to the function.
 type intOp uint8
 
 const (
@@ -17,9 +17,9 @@ const (
 	intGreaterEqual
 	intRemainder
 	intQuotient
-	intSum // of a bigint and another number, as intDifference is
+	intSum // intSum and intDifference need a bigint operand
 	intDifference
-	int4Sum // whose result is an integer, as for the next two
+	int4Sum // this and the next two have an int4 result
 	int4Difference
 	int4Product
 )
@@ -38,7 +38,8 @@ func intOpOf(name string, left, right OID) intOp {
 	switch {
 	case int4Ops[name] != noIntOp && narrow(left) && narrow(right) && (left == datum.Int4OID || right == datum.Int4OID):
 		return int4Ops[name]
-	case op >= intSum && left != datum.Int8OID && right != datum.Int8OID: // the result has to fit into a smaller type
+	case op >= intSum && left != datum.Int8OID && right != datum.Int8OID:
+		// The function must check that the result fits into a smaller type.
 		return noIntOp
 	case datum.IsInteger(left) && datum.IsInteger(right), op < intRemainder && left == right && datum.IsMoment(left):
 		return op
@@ -46,7 +47,8 @@ func intOpOf(name string, left, right OID) intOp {
 	return noIntOp
 }
 
-// numericComparison returns the operator that compares the order of two numerics with 0.
+// numericComparison returns the intOp for a comparison of two numerics, or noIntOp. The caller applies it to the
+// result of their three-way comparison and 0.
 func numericComparison(name string, left, right OID) intOp {
 	if op := intOps[name]; op < intRemainder && left == datum.NumericOID && right == left {
 		return op

@@ -5,15 +5,15 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// castMember is -> or ->> of a text that was cast to json or jsonb. It parses the whole document only
-// if it cannot find the member without.
+// castMember is -> or ->> applied to a text that was cast to json or jsonb. It tries to find the member directly in
+// the text, and parses the whole document only if that fails.
 type castMember struct {
 	*call2
 	text   *textCast // the left operand
 	asText bool
 }
 
-// overCast returns a castMember for e if e is such an operator, else e.
+// overCast returns a castMember if e is -> or ->> over a cast from text. Otherwise it returns e.
 func overCast(e expr) expr {
 	c, ok := e.(*call2)
 	if !ok || c.op == nil || c.name != "->" && c.name != "->>" || c.right.typ() != datum.TextOID {

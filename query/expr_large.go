@@ -13,7 +13,7 @@ func SlowToEncode(t OID, v Value) bool {
 	return v.Kind() != datum.KindString && large(v) && !hasNames(t)
 }
 
-// large tells whether to work on v may take long: some ten thousand bytes, digits or elements.
+// large reports whether v is big enough that a function may take long on it. The constants below give the limits.
 func large(v Value) bool {
 	switch v.Kind() {
 	case datum.KindString:
@@ -29,7 +29,7 @@ func large(v Value) bool {
 	return false
 }
 
-// mayBeLarge tells whether some thousand values like v may fill the memory.
+// mayBeLarge reports whether a few thousand values of v's size could exhaust the memory.
 func mayBeLarge(v Value) bool { return len(v.Str()) >= 1<<10 || large(v) }
 
 const (
@@ -38,22 +38,23 @@ const (
 	longList   = 1 << 10  // elements, at any depth
 )
 
-// copySize estimates what a function allocates for its result: as much as its arguments have. A function whose result
-// can be far larger reserves that itself.
+// copySize estimates the memory for a function's result as the size of its arguments. A function whose result can be
+// far larger must reserve that memory itself.
 func copySize(args ...Value) (bytes int64) {
 	for _, v := range args {
 		bytes += int64(len(v.Str()))
 		switch v.Kind() {
 		case datum.KindArray: // the copy shares the contents of the elements
 			bytes += int64(len(v.Array().Elems)) * datum.Null.Size()
-		case datum.KindRecord: // it is mostly printed
+		case datum.KindRecord: // a function of a record usually prints it
 			bytes += v.SizeUpTo(datum.MaxText)
 		}
 	}
 	return bytes
 }
 
-// detach runs build as Limit.RunDetached does, with so many bytes reserved. Small constants are computed without a context.
+// detach reserves bytes, and runs build through Limit.RunDetached, so that a cancelled statement need not wait for it.
+// A run without a context, which folds small constants, calls build directly.
 func (r *run) detach(bytes int64, build func() (Value, error)) (Value, error) {
 	compute := func() (Value, error) { return r.Codec.Build(bytes, build) }
 	if r.Ctx == nil {
@@ -66,7 +67,8 @@ func (r *run) detach(bytes int64, build func() (Value, error)) (Value, error) {
 	return bounded(r.env.Memory.RunDetached(r.Ctx, compute))
 }
 
-// inSession is detach for what needs the session, and so cannot be left behind. The statement can be stopped before it.
+// inSession is like detach for a computation that needs the session. Such a computation cannot be abandoned, so the
+// statement can be cancelled only before it starts.
 func (r *run) inSession(bytes int64, build func() (Value, error)) (Value, error) {
 	if err := r.Interrupted(); err != nil {
 		return Value{}, err
@@ -74,20 +76,22 @@ func (r *run) inSession(bytes int64, build func() (Value, error)) (Value, error)
 	return bounded(r.Codec.Build(bytes, build))
 }
 
-// bounded refuses a text that is too long. Many functions can double one, so nested calls would have no limit.
+// bounded refuses a text that is too long. Many functions can double the length of a text, so nested calls would
+// otherwise have no limit.
 func bounded(v Value, err error) (Value, error) {
 	return v, cmp.Or(err, datum.CheckLength(len(v.Str())))
 }
 
-// detach calls fn, which has the call for itself: the next execution of the statement may come
-// while this one goes on.
+// detach calls fn with a private copy of the call's state. If the statement is cancelled, fn may still be running when
+// the next execution begins.
 func (c *callExpr) detach(r *run, bytes int64, fn func(*builtins.Call) (Value, error)) (Value, error) {
 	if c.usesSession {
 		return r.inSession(bytes, func() (Value, error) { return fn(c.in(r)) })
 	}
 	own := c.info
 	own.Statement, c.info.Memo = &r.Statement, builtins.Memo{}
-	if t := datum.TypeInfo(own.Result); t != nil && t.Len > 0 { // as of length() or a comparison
+	// A result of fixed size, as from length() or a comparison.
+	if t := datum.TypeInfo(own.Result); t != nil && t.Len > 0 {
 		bytes = 0
 	}
 	v, err := r.detach(bytes, func() (Value, error) { return fn(&own) })
@@ -95,22 +99,24 @@ func (c *callExpr) detach(r *run, bytes int64, fn func(*builtins.Call) (Value, e
 		return v, err
 	}
 	c.info.Memo = own.Memo
-	if size := len(v.Str()); size >= longText { // it stays in memory as long as a cursor is on its row
+	// Count the result, which stays in memory while a cursor is on this row.
+	if size := len(v.Str()); size >= longText {
 		return v, r.Ledger.Set(c, int64(size), 0)
 	}
-	if !selectors[c.name] { // a result may have one argument many times over
+	if !selectors[c.name] { // the result may contain an argument many times
 		tally := memory.Tally{Room: r.Room()}
 		if err = tally.Add(v); err == nil {
-			err = datum.CheckDepth(v) // jsonb_set can double it
+			err = datum.CheckDepth(v) // jsonb_set can double the depth
 		}
 	}
 	return v, err
 }
 
-// selectors are functions that return a part of an argument. To measure it would take longer than to find it.
+// selectors are functions that return a part of an argument. Their results are not measured, which would take longer
+// than the function itself.
 var selectors = map[string]bool{"->": true, "#>": true, "jsonb_extract_path": true}
 
-// expensive are functions that may take long, or make a long text, for a small number.
+// expensive lists the functions that may take long, or return a long text, even for a small argument.
 var expensive = map[string]bool{
 	"exp": true, "ln": true, "log": true, "power": true, "pow": true, "^": true, "factorial": true,
 	"repeat": true, "lpad": true, "rpad": true,
@@ -121,7 +127,7 @@ func (c *callExpr) slowWith(v Value) bool {
 	return large(v) || c.expensive && (v.Kind() == datum.KindNumeric || v.Int() >= longText)
 }
 
-// hasNames tells whether values of the type are shown by names of the session's catalog.
+// hasNames reports whether printing a value of the type may need names from the session's catalog, as regclass does.
 func hasNames(t OID) bool {
 	return datum.IsReg(t) || datum.IsReg(datum.ElemType(t)) || t == datum.RecordOID || datum.ElemType(t) == datum.RecordOID
 }

@@ -56,8 +56,8 @@ func (j *junction) eval(f *frame) (Value, error) {
 	return datum.Bool(!j.or), nil
 }
 
-// isDecidedBy says whether e decides the junction whatever the rows are. PostgreSQL finds that out
-// when it plans, and does not evaluate the other operands.
+// isDecidedBy reports whether e is a constant that decides the junction. PostgreSQL detects that while planning, and
+// then does not evaluate the other operands.
 func (j *junction) isDecidedBy(e expr, f *frame) bool {
 	v, ok := fixedValue(e, f)
 	return ok && !v.IsNull() && v.Bool() == j.or
@@ -122,7 +122,7 @@ type nullTest struct {
 	boolean
 	arg expr
 	not bool
-	// whole is set for IS [NOT] DISTINCT FROM NULL of a row, which asks whether there is a row at all.
+	// whole is set for IS [NOT] DISTINCT FROM NULL on a row. That tests the row as a single value, and not its fields.
 	whole bool
 }
 
@@ -185,8 +185,7 @@ func (t *boolTest) String() string {
 func (t *boolTest) inputs() []expr      { return []expr{t.arg} }
 func (t *boolTest) with(in []expr) expr { return &boolTest{arg: in[0], want: t.want, not: t.not} }
 
-// distinctTest is IS [NOT] DISTINCT FROM, over the equality that equal holds: a call2
-// whose operands are the operands here.
+// distinctTest is IS [NOT] DISTINCT FROM. equal is the = operator over the same two operands.
 type distinctTest struct {
 	boolean
 	equal *call2
@@ -227,7 +226,7 @@ type caseExpr struct {
 	results  []expr
 	fallback expr
 	t        OID
-	branches *branches // made by the first row
+	branches *branches // built when the first row is evaluated
 }
 
 func (c *caseExpr) typ() OID { return c.t }

@@ -2,16 +2,17 @@ package query
 
 import "strconv"
 
-// Some forms compare one operand several times: CASE x WHEN …, NULLIF, IN and the comparison of rows. They are planned
-// with a copy of the operand in each comparison, so that the planner sees plain conditions. Two kinds of operand are
-// shared instead: a volatile one must have one value, and a large one would multiply with each form around it.
+// Some forms compare one operand several times: CASE x WHEN …, NULLIF, IN and the comparison of rows. Normally each
+// comparison gets its own copy of the operand, so that the planner sees plain conditions. Two kinds of operand are
+// shared instead. A volatile operand must have one value for all comparisons. And the copies of a large operand would
+// multiply with each nested form.
 
 // maxCopied is the number of parts from which an operand is large.
 const maxCopied = 500
 
 func isLargeOperand(e expr) bool { return countNodes(e, maxCopied) == maxCopied }
 
-// draws are the shared operands of one form.
+// draws lists the shared operands of one form, such as a CASE or an IN.
 type draws []*draw
 
 // share returns an operand that may be copied within the form. A row stays a row, since it is compared field by field.
@@ -28,7 +29,7 @@ func (d *draws) share(operand expr) expr {
 	})
 }
 
-// around completes a form that has shared its operands.
+// around wraps a form so that its shared operands are evaluated once. It returns the form unchanged if there are none.
 func (d draws) around(form expr) expr {
 	if len(d) == 0 {
 		return form
@@ -36,11 +37,12 @@ func (d draws) around(form expr) expr {
 	return &drawingForm{expr: form, draws: d, operands: mapped(d, func(shared *draw) expr { return shared.operand })}
 }
 
-// draw stands for a shared operand. The first comparison that needs the operand evaluates it.
+// draw stands for an operand that several comparisons share. The first comparison that needs the operand evaluates it,
+// and the others reuse the value.
 type draw struct {
 	leaf
 	number  int
-	operand expr // as the form that is being evaluated has it
+	operand expr // set by the drawingForm that is being evaluated
 	value   Value
 	known   bool
 }

@@ -14,10 +14,11 @@ import (
 type rowExpr struct {
 	args  []expr
 	names []string // nil for ROW(…): f1, f2 …
-	// aliases are what the query calls the columns of a relation. (row).name and (row).* go by them, and the value by names.
+	// aliases are the query's names for the columns of a relation. (row).name and (row).* use aliases, whereas the
+	// record value carries names.
 	aliases []string
-	// padded is set for the row of a relation that an outer join may have filled up: the row
-	// itself is null where there is none.
+	// padded is set for the row of a relation on the nullable side of an outer join. Where the join found no match,
+	// the whole row is null.
 	padded  bool
 	witness expr // or nil: see addWitness
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// subplan is a query within an expression. Its plan is opened for each row if it refers to
-// the row, else once in a run.
+// subplan is a subquery within an expression. If it refers to the current row, its plan is opened for each row.
+// Otherwise it is opened once in a run.
 type subplan struct{ q *query }
 
 func (s subplan) String() string { return fmt.Sprintf("(SubPlan %p)", cmp.Or(s.q.twin, s.q)) }
@@ -20,13 +20,13 @@ func (s subplan) inputs() []expr { return nil }
 
 func (s subplan) subquery() *query { return s.q }
 
-// hasSubquery says whether e holds a subquery: such an expression stays at the level and
+// hasSubquery reports whether e contains a subquery. The planner must not move such an expression from the level and
 // place where it was analyzed.
 func hasSubquery(e expr) bool {
 	return contains(e, func(e expr) bool { return queryOf(e) != nil })
 }
 
-// queryOf returns the query of which e is an expression, nil if it is not one of a subquery.
+// queryOf returns the query of a subquery expression, or nil if e is another kind of expression.
 func queryOf(e expr) *query {
 	if s, ok := e.(interface{ subquery() *query }); ok {
 		return s.subquery()
@@ -34,7 +34,7 @@ func queryOf(e expr) *query {
 	return nil
 }
 
-// reads is like contains, but also tries what the subqueries within e read of the row.
+// reads is like contains, but also tests the columns of the current row that subqueries within e read.
 func reads(e expr, match func(expr) bool) bool {
 	return contains(e, func(e expr) bool {
 		q := queryOf(e)
@@ -42,7 +42,7 @@ func reads(e expr, match func(expr) bool) bool {
 	})
 }
 
-// correlates says whether a subquery within e has another value for each row.
+// correlates reports whether e contains a correlated subquery.
 func correlates(e expr) bool {
 	return contains(e, func(e expr) bool {
 		q := queryOf(e)
@@ -70,7 +70,7 @@ func (s subplan) single(f *frame, valueOf func(row []Value) Value) (Value, error
 	})
 }
 
-// once returns what compute returns, and remembers it if the query does not run for each row.
+// once calls compute, unless the subquery's result is cached for the run or for an equal row.
 func (s subplan) once(f *frame, compute func() (Value, error)) (Value, error) {
 	switch {
 	case !s.runsForRow(f):
@@ -81,10 +81,11 @@ func (s subplan) once(f *frame, compute func() (Value, error)) (Value, error) {
 	return compute()
 }
 
-// runsForRow reports whether the query has to run for the frame's row. Otherwise its result is shared in the run.
+// runsForRow reports whether the subquery has to run for the frame's row. If not, one result is shared within the run.
 //
-// A volatile query that reads only rows further out has one result for all rows of the query around it, as in
-// PostgreSQL. That result is forgotten when the query around it is opened again, which makes a new frame.
+// A volatile subquery may read only rows of queries further out than its direct parent. As in PostgreSQL, it then has
+// one result for all rows of the parent. That result is discarded when the parent is opened again, which creates a new
+// frame.
 func (s subplan) runsForRow(f *frame) bool {
 	if !s.q.correlated || !s.q.volatile || len(s.q.outerReads) > 0 {
 		return s.q.correlated
@@ -96,7 +97,7 @@ func (s subplan) runsForRow(f *frame) bool {
 	return false
 }
 
-// drawnFor is the key under which a run keeps the frame to which the shared result of a query belongs.
+// drawnFor is the key in run.shared for the frame to which a subquery's shared result belongs.
 type drawnFor struct{ q *query }
 
 type existsQuery struct {
@@ -142,7 +143,8 @@ func (x *arrayQuery) eval(f *frame) (Value, error) {
 		var elems []Value
 		b := f.run.NewGrowingBudget("array").At(x)
 		err := x.each(f, func(row []Value) (bool, error) {
-			if large(row[0]) { // arrays of arrays multiply in size, in too few rows for any Tick
+			// Nested arrays multiply in size within too few rows for Tick to check for a cancellation.
+			if large(row[0]) {
 				if err := f.run.Interrupted(); err != nil {
 					return false, err
 				}
@@ -167,11 +169,11 @@ type quantifiedQuery struct {
 	compare expr
 	slots   []*slot
 	all     bool
-	// keys, if there are, are all of compare: equalities, of which right is over the slots.
+	// keys is set if compare consists only of hashable equalities. The right operand of each key reads the slots.
 	keys []joinKey
 }
 
-// comparing returns the expression with another comparison.
+// comparing returns a copy of x that uses another comparison.
 func (x quantifiedQuery) comparing(compare expr) *quantifiedQuery {
 	x.compare, x.keys = compare, nil
 	if x.all || x.q.correlated {

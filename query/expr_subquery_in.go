@@ -9,9 +9,9 @@ import (
 type hashedRows struct {
 	keys  map[string]struct{}
 	empty bool
-	// null says that one has no key, since a part of it is null. Its other columns may still differ from
-	// those on the left. So these rows are kept in nulls, to be compared one by one, and all rows in
-	// all, for a left side with a null.
+	// null says that some row contains a null, and so has no hash key. Such a row can still be ruled out by its other
+	// columns, so these rows are kept in nulls and compared one by one. all keeps every row, for a left operand that
+	// contains a null.
 	null       bool
 	nulls, all [][]Value
 	buf        []byte
@@ -48,7 +48,8 @@ func (x *quantifiedQuery) probe(f *frame) (Value, error) {
 	return datum.Bool(false), nil
 }
 
-// firstHashed runs the subquery at the first call, unless its rows have to keep up with a tail.
+// firstHashed returns the subquery's hash table, and fills it at the first call. If the rows have to keep up with a
+// tail, the table starts empty, and hashed fills it.
 func (x *quantifiedQuery) firstHashed(f *frame) (*hashedRows, error) {
 	return share(f.run, x.q, func() (*hashedRows, error) {
 		if fresh := f.run.refresher(x.q.plan); fresh != nil && !x.q.volatile {
@@ -59,7 +60,8 @@ func (x *quantifiedQuery) firstHashed(f *frame) (*hashedRows, error) {
 	})
 }
 
-// hashed returns the rows of the subquery. Beside a tail, each call adds its new rows.
+// hashed returns the hashed rows of the subquery. In a statement with a tail, each call first adds the subquery's new
+// rows.
 func (x *quantifiedQuery) hashed(f *frame) (*hashedRows, error) {
 	h, err := x.firstHashed(f)
 	if err != nil || h.fresh == nil {
@@ -69,7 +71,9 @@ func (x *quantifiedQuery) hashed(f *frame) (*hashedRows, error) {
 	if plan != nil {
 		err = x.hash(h, plan, replaces, f)
 	}
-	if err != nil { // the rows are incomplete, and a hint ignores the error: see share
+	// The rows are incomplete, so store the error for later callers: this caller may be a hint, which ignores errors.
+	// See share.
+	if err != nil {
 		f.run.keep(x.q, err)
 	}
 	return h, err

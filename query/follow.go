@@ -6,8 +6,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Resumable tells whether the rows of the statement can go on after ErrPaused:
-// each comes from one row of one relation, so nothing is half done in between.
+// Resumable reports whether the statement can continue after ErrPaused. That requires each result row to come from one
+// row of one relation, so that no work is half done between rows.
 func (p *Prepared) Resumable() bool { return resumable(p.root) }
 
 func resumable(p planNode) bool {
@@ -21,7 +21,7 @@ func resumable(p planNode) bool {
 // Follows tells whether the statement has no end, because it reads a tail.
 func (p *Prepared) Follows() bool { return p.hasTail && p.ReadsAnew() }
 
-// ReadsAnew tells whether the statement reads streams for entries that are newer than its snapshot.
+// ReadsAnew reports whether the statement reads entries that are newer than its snapshot.
 func (p *Prepared) ReadsAnew() bool {
 	if p.readsAnew == nil {
 		p.readsAnew = new(follows(p.root))
@@ -46,14 +46,14 @@ func follows(p planNode) (found bool) {
 	return found
 }
 
-// tailUse is what the tails below a step of a plan mean for its rows. It is zero if there are none.
+// tailUse describes how the tails below a step affect the step. It is zero if there are no tails.
 type tailUse struct {
 	follows bool // it may wait for entries
 	endless bool // its rows have no end
 	blocks  bool // it cannot pause while it waits, and go on later
 }
 
-// tailUses has the steps that were checked. Several may share an input.
+// tailUses caches the result for each step that has been checked, since several steps may share an input.
 type tailUses map[planNode]tailUse
 
 func (seen tailUses) of(p planNode) (use tailUse, err error) {
@@ -80,7 +80,7 @@ func (seen tailUses) of(p planNode) (use tailUse, err error) {
 	return use, err
 }
 
-// overTails checks a step that reads tails. use combines its inputs.
+// overTails checks a step that reads tails. use is the combined tailUse of its inputs.
 func (seen tailUses) overTails(p planNode, use tailUse, inputs []tailUse) (tailUse, error) {
 	switch n := p.(type) {
 	case rowStep, *projectSetNode, *cteNode, *withNode:
@@ -139,7 +139,7 @@ func (n *scanNode) hasLastEntry() bool {
 
 func (b bound) isLast() bool { return !b.onTime && b.op != ">" && b.op != ">=" }
 
-// interleave makes UNION ALL read its inputs in turns.
+// interleave makes UNION ALL alternate between its inputs, so that an endless one does not starve the others.
 func (n *appendNode) interleave(inputs []tailUse) error {
 	n.tails = inputs
 	if slices.ContainsFunc(inputs, func(in tailUse) bool { return in.endless && in.blocks }) {
@@ -153,7 +153,8 @@ func errBlocks(what string) error {
 		WithDetail("A tail can take turns if it is filtered, projected, limited, or joined with a relation that is no tail.")
 }
 
-// overTails makes a join keep the side that ends, and pass the other one by it.
+// overTails plans a join that reads a tail. The join keeps the finite side in memory, and streams the other side past
+// it.
 func (n *joinNode) overTails(use, left, right tailUse) (tailUse, error) {
 	if left.endless && right.endless {
 		return use, pgerror.Unsupported("a join of two tails, which have no end,").

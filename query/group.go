@@ -2,20 +2,22 @@ package query
 
 import "slices"
 
-// group is one group of one grouping set. It keeps no row of the output, which is as wide as the input's.
+// group is the state of one group of one grouping set. It does not store an output row, which would be as wide as an
+// input row.
 type group struct {
-	set    int     // among the node's
+	set    int     // the index in aggNode.sets
 	values []Value // the keys of the set, then the columns of groupLayout.others
 	aggs   []aggState
 }
 
-// What a group takes beside its key and values, and each of its aggregates: estimates.
+// Estimates of the bytes that a group takes in addition to its key and values, and that each aggregate's state takes.
 const (
 	groupSize = keySize + 48
 	stateSize = 96
 )
 
-// groupLayout makes the groups of an aggregation from rows of its input, and rows of its output from groups.
+// groupLayout converts between rows and the groups of an aggregation. It creates a group from an input row, and an
+// output row from a group.
 type groupLayout struct {
 	node   *aggNode
 	aggs   []*aggInput
@@ -29,7 +31,7 @@ type groupLayout struct {
 	packed *groupPacker // nil until a row does not fit into memory
 }
 
-// newGroupLayout returns a layout. With alone, there is only one group at a time.
+// newGroupLayout returns the layout for an aggregation. alone says that only one group exists at a time.
 func newGroupLayout(n *aggNode, alone bool) groupLayout {
 	l := groupLayout{node: n, out: make([]Value, n.width+len(n.calls)+len(n.keys)+len(n.groupings))}
 	l.aggs = mapped(n.calls, func(c *aggCall) *aggInput { return newAggInput(c, alone) })
@@ -42,7 +44,8 @@ func newGroupLayout(n *aggNode, alone bool) groupLayout {
 	return l
 }
 
-// newGroup makes the group of a row with some keys, without adding the row. Both may be nil for a set without keys.
+// newGroup creates the group for a row and its keys, without adding the row to the aggregates. row and keys may be nil
+// for a grouping set without keys.
 func (l *groupLayout) newGroup(set int, row, keys []Value) *group {
 	g := &l.spare.take(1)[0]
 	g.set, g.aggs = set, l.states.take(len(l.aggs))
@@ -82,11 +85,11 @@ func (l *groupLayout) finish(g *group, f *frame) (_ []Value, err error) {
 	for i, about := range n.groupings {
 		keys[len(n.keys)+i] = groupingValue(about, set)
 	}
-	f.row = l.out // what direct arguments may read
+	f.row = l.out // direct arguments may read the group's row
 	for i := 0; i < len(g.aggs) && err == nil; i++ {
 		l.out[n.width+i], err = g.aggs[i].finish(f)
 	}
-	clear(g.aggs) // the slabs stay in memory
+	clear(g.aggs) // drop the references, since the slabs stay in memory
 	clear(g.values)
 	return l.out, err
 }

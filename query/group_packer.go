@@ -2,8 +2,9 @@ package query
 
 import "slices"
 
-// groupPacker narrows the rows that an aggregation puts aside to the columns that it reads, followed by the keys that are
-// not columns. A stream's rows have a place for each of its columns, of which there may be hundreds.
+// groupPacker shrinks the rows that an aggregation spills. A packed row has only the columns that the aggregation
+// reads, followed by the keys that are not columns. A stream's row has a value for each of its columns, and there may
+// be hundreds.
 type groupPacker struct {
 	input        rowLayout
 	keys         []int // where each key is in a packed row

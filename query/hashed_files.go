@@ -7,17 +7,19 @@ import (
 	"github.com/walle-log/walle/query/tempfile"
 )
 
-// hashedFiles are rows in files by the hash of their keys: those with the same key are in the same file, in
-// their order.
+// hashedFiles partitions rows into files by the hash of their keys. Rows with the same key go to the same file, and
+// keep their order.
 type hashedFiles struct {
-	run     *run
-	depth   int // how often the rows have been divided before; each time by other bits of the hash
+	run *run
+	// How often the rows have been partitioned before. Each level uses other bits of the hash.
+	depth   int
 	spilled *tempfile.Spilled
-	files   []*tempfile.RowFile // nil: without rows
+	files   []*tempfile.RowFile // nil for a partition without rows
 }
 
-// hashedBits is how many bits tell files apart. Each file has a block in memory: together a quarter of work_mem, or less if
-// the statement has had to spill with much less than that. It stays the same, since each depth takes the next bits.
+// hashedBits returns how many bits of the hash choose a partition file. Each file buffers one block in memory, and the
+// buffers together take about a quarter of work_mem. They take less if the statement had to spill long before it
+// reached work_mem. The result is constant within a run, since each level of partitioning takes the next bits.
 func (r *run) hashedBits() int {
 	if r.hashWidth == 0 {
 		kept := r.WorkMem
@@ -42,11 +44,11 @@ func (h *hashedFiles) add(key []byte, row []Value) error {
 	return h.files[part].Add(row)
 }
 
-// hashedPart is one of the files. What works on it may divide it again.
+// hashedPart is one partition file. The step that reads it may partition it again.
 type hashedPart struct {
 	file  *tempfile.RowFile
 	depth int
-	set   int // of an aggregation's grouping sets
+	set   int // the index of the grouping set, in an aggregation
 }
 
 // parts lists the files; a nil hashedFiles has none.

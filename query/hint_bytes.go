@@ -7,8 +7,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// People who keep JSON in a stream of bytes meet three errors first. PostgreSQL's hints suggest a cast, but there is
-// none between bytea and JSON.
+// Users who keep JSON in a stream of bytes typically run into three errors. PostgreSQL's hints for them suggest a
+// cast, but there is no cast between bytea and JSON, so this file supplies better hints.
 
 const hintColumns = "Or declare the stream with columns: CREATE STREAM name (data jsonb)."
 

@@ -15,7 +15,8 @@ func equalityOf(e expr) (equality, bool) {
 	return equality{one, other}, ok && also
 }
 
-// equalities lists the columns that are equal in all rows of p, which begin at column at.
+// equalities lists the pairs of columns that are equal in all rows of p. at is the position of p's first column in the
+// joined row.
 func equalities(p planNode, at int) []equality {
 	if n, ok := unfiltered(p).(*joinNode); ok && n.kind == innerJoin {
 		return n.equalities(nil, at)
@@ -34,13 +35,13 @@ func (n *joinNode) equalities(conds []expr, at int) []equality {
 	return list
 }
 
-// implication is a condition that follows from another one, about another relation.
+// implication wraps a condition that the planner has derived from a condition on another relation.
 type implication struct{ expr }
 
 func (i *implication) inputs() []expr      { return []expr{i.expr} }
 func (i *implication) with(in []expr) expr { return &implication{in[0]} }
 
-// plainCondition returns a condition without that mark.
+// plainCondition unwraps an implication, and reports whether e was one.
 func plainCondition(e expr) (plain expr, implied bool) {
 	if i, ok := e.(*implication); ok {
 		return i.expr, true
@@ -48,8 +49,8 @@ func plainCondition(e expr) (plain expr, implied bool) {
 	return e, false
 }
 
-// boundedColumn returns the column that a condition compares with a fixed value. Null does not
-// satisfy it.
+// boundedColumn returns the column that a condition compares with a fixed value. If ok is true, a null in the column
+// fails the condition.
 func boundedColumn(e expr) (*column, bool) {
 	e, _ = plainCondition(e)
 	c := termReader(isFixed).comparisonOf(e)
@@ -58,11 +59,11 @@ func boundedColumn(e expr) (*column, bool) {
 	return bounded, isColumn && orders && isPlain(e) && isFixed(c.value) && !mayHaveEffects(e)
 }
 
-// implied returns what conds say about columns that equal the bounded ones: what bounds a.entry_id
-// bounds b.entry_id too if the two are equal.
+// implied returns the conditions that follow from conds through equal columns. For example, a.entry_id > 5 and
+// a.entry_id = b.entry_id imply b.entry_id > 5.
 func (a *analyzer) implied(conds []expr, equal []equality) []expr {
 	all := slices.Clone(conds)
-	var have *exprIndex             // of all, once there is a candidate
+	var have *exprIndex             // an index of all, built at the first candidate
 	for i := 0; i < len(all); i++ { // what is added may imply more
 		bounded, ok := boundedColumn(all[i])
 		if !ok {
@@ -96,8 +97,8 @@ func (a *analyzer) implied(conds []expr, equal []equality) []expr {
 	return all[len(conds):]
 }
 
-// impliedByWhere returns what follows for the join's sides from conditions on its result. An outer join also returns rows
-// for which ON is false, so a bound on such a row says nothing about its other columns.
+// impliedByWhere returns the conditions on the join's sides that follow from conditions on its result. An outer join
+// also returns rows for which ON is false, and in those rows a bound on one column says nothing about the others.
 func (a *analyzer) impliedByWhere(n *joinNode, conds []expr) []expr {
 	equal := n.equalities(conds, 0)
 	if n.kind == innerJoin {

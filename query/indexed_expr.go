@@ -18,16 +18,16 @@ import (
 )
 
 // The expressions of an index are evaluated without a session, on each member, and perhaps years before a query relies
-// on the result. So they must have the value that any session would compute, or else fail: an entry for which they fail
-// is read by every look-up.
+// on the result. They must therefore either return the value that any session would compute, or fail. An entry for
+// which they fail is read by every lookup.
 
 // Limits of the expressions of an index.
 const (
 	maxIndexedParts = 100
-	maxIndexedBytes = 1 << 20 // of each value that they read or compute
+	maxIndexedBytes = 1 << 20 // the size of each value that they read or compute
 )
 
-// IndexedExpr is the value of an index with its condition. One goroutine uses it.
+// IndexedExpr evaluates the expression and the condition of an index. One goroutine at a time uses it.
 type IndexedExpr struct {
 	relation.IndexedValue
 	value, where expr // where may be nil
@@ -94,8 +94,8 @@ func (x *IndexedExpr) check(e expr, part string) (err error) {
 	return x.checkConstants(e, part)
 }
 
-// checkConstants evaluates the parts that do not depend on the row, the innermost first. They must be small, since a node
-// evaluates them whenever it plans the index, while any statement that lists the stream waits.
+// checkConstants evaluates the parts that do not depend on the row, innermost first. Their values must be small,
+// because a node evaluates them whenever it plans the index, and any statement that lists the stream waits meanwhile.
 func (x *IndexedExpr) checkConstants(e expr, part string) error {
 	for _, in := range e.inputs() {
 		if err := x.checkConstants(in, part); err != nil {
@@ -125,7 +125,8 @@ func checkIndexable(e expr, part string) error {
 		return checkIndexable(e.equal, part)
 	case *quantified:
 		immutable = isIndexable(e.compare)
-	case *arrayCast: // as in an IN list for a varchar. guarded does not reach its elements
+	case *arrayCast:
+		// An IN list for a varchar has such a cast. guarded cannot check the elements, so timestamptz is excluded.
 		immutable = isIndexable(e.elem) && e.elem.typ() != datum.TimestamptzOID
 	case *textCast:
 		immutable = slices.Contains(printedAlike, e.arg.typ()) && slices.Contains(parsedAlike, e.t)
@@ -154,7 +155,8 @@ func isIndexable(e expr) bool {
 	return !contains(e, func(e expr) bool { return checkIndexable(e, "") != nil })
 }
 
-// No setting changes how these types are printed or parsed. For timestamptz, guarded sees to that.
+// The types whose text form depends on no session setting. A timestamptz can depend on the time zone, but guarded
+// rejects such input.
 var (
 	printedAlike = []OID{datum.TextOID, datum.VarcharOID, datum.BPCharOID, datum.Int2OID, datum.Int4OID, datum.Int8OID,
 		datum.NumericOID, datum.BoolOID, datum.UUIDOID, datum.InetOID, datum.JSONOID, datum.JSONBOID}
@@ -171,7 +173,7 @@ func needsZoneRules(c *callExpr, args []expr) bool {
 	return (c.name == "timezone" || c.name == "date_trunc" && len(args) == 3) && !slices.ContainsFunc(args, isUTC)
 }
 
-// guarded returns e in a form that fails for a value that is too large, and for a time that depends on the session.
+// guarded wraps e so that it fails for a value that is too large, and for a time whose meaning depends on the session.
 func guarded(e expr) expr {
 	inputs := slices.Clone(e.inputs())
 	if len(inputs) == 0 {
@@ -204,7 +206,7 @@ type guard struct {
 	admits func(Value) bool
 }
 
-// errNotIndexed has no SQLSTATE, so that no function takes it for invalid input, and returns null instead.
+// errNotIndexed has no SQLSTATE, so that no function mistakes it for invalid input and returns null.
 var errNotIndexed = errors.New("the value is beyond the limits of an index")
 
 func (g *guard) inputs() []expr      { return []expr{g.expr} }
@@ -232,11 +234,11 @@ func (r *indexedRoom) Check(bytes int64) error {
 	return nil
 }
 
-// IsPlain reports whether the index has all values of a column, so that no function decides what it keeps.
+// IsPlain reports whether the index has all values of a plain column, so that its content depends on no function.
 func (x *IndexedExpr) IsPlain() bool { return x.Column >= 0 && x.where == nil }
 
-// Eval returns the value for a row, and whether the row satisfies the condition. If the context ends meanwhile, a
-// computation may go on using the row.
+// Eval returns the value for a row, and whether the row satisfies the index's condition. If the context ends during
+// the call, an abandoned computation may still be reading the row afterwards.
 func (x *IndexedExpr) Eval(row []Value) (v Value, included bool, err error) {
 	defer pgerror.Recover(&err)
 	x.f.row, included = row, true
@@ -254,14 +256,16 @@ func (x *IndexedExpr) Eval(row []Value) (v Value, included bool, err error) {
 	return v, included, err
 }
 
-// signature returns a text that is the same only for expressions with the same values. Its parts that do not depend on
-// the row are evaluated, so data ->> $1 matches data ->> 'id' for that argument. number gives the attnum of a column.
+// signature returns a canonical text of e. Expressions with equal signatures have equal values. The parts that do not
+// depend on the row are evaluated first, so data ->> $1 matches data ->> 'id' if $1 is 'id'. number returns the attnum
+// of a column.
 func signature(e expr, f *frame, number func(column int) int) string {
 	return rewrite(withoutTextLabel(e), func(e expr) expr {
 		if c, ok := e.(*column); ok {
 			return &column{index: number(c.index), t: c.t}
 		}
-		if e.typ() == datum.BoolOID && len(e.inputs()) > 0 { // some forms need their comparisons as they are
+		// Do not fold a comparison, since forms such as IS DISTINCT FROM need it to stay a call.
+		if e.typ() == datum.BoolOID && len(e.inputs()) > 0 {
 			return nil
 		}
 		if v, ok := fixedValue(e, f); ok && !large(v) && !hasNames(e.typ()) {

@@ -22,20 +22,22 @@ type branch struct {
 	rows Rows // nil until it is opened
 }
 
-// interleavedRows are the rows of several branches that read tails, as they come. A branch has its turn until it
-// pauses, which a tail does after each page of entries. When all have paused, the session waits for any of them.
+// interleavedRows merges the rows of several branches that read tails, in the order of their arrival. It reads one
+// branch until that branch pauses, which a tail does after each page of entries. When all branches have paused, the
+// session waits until one of them has more.
 type interleavedRows struct {
 	base
 	run      *run
-	branches []branch // that have not ended
+	branches []branch // the branches that have not ended
 	turn     int
 	ready    relation.Poll
 	// polling is ctx with ready.
 	ctx, polling context.Context
 }
 
-// interleaved opens the branches with tails at once, unless they may wait. So a stream that they name
-// only now is pinned before a long history is read, and before the first FETCH.
+// interleaved returns the merged rows of branches. It immediately opens each branch that reads a tail and cannot
+// block. A stream whose name is computed is thus pinned before another branch reads a long history, and before the
+// first FETCH.
 func interleaved(r *run, branches []branch) (Rows, error) {
 	it := &interleavedRows{run: r, branches: branches, ready: make(relation.Poll, 1)}
 	for i := range branches {
@@ -82,8 +84,8 @@ func (it *interleavedRows) Next(ctx context.Context) bool {
 	return false
 }
 
-// contextOf returns the context in which a branch pauses instead of waiting. If these rows are themselves in a
-// branch, that is ctx.
+// contextOf returns a context that makes a branch pause instead of waiting. If this iterator is itself inside a
+// branch, ctx already does that.
 func (it *interleavedRows) contextOf(b *branch, ctx context.Context) context.Context {
 	if b.blocks {
 		return ctx
@@ -123,7 +125,7 @@ func (it *interleavedRows) Close() (err error) {
 	return err
 }
 
-// interleavedInputs are the rows of a UNION ALL of tails.
+// interleavedInputs returns the rows of a UNION ALL of tails.
 func (n *appendNode) interleavedInputs(r *run, outer *frame) (Rows, error) {
 	branches := make([]branch, len(n.inputs))
 	for i, in := range n.inputs {
@@ -137,7 +139,7 @@ func (n *appendNode) interleavedInputs(r *run, outer *frame) (Rows, error) {
 	return interleaved(r, branches)
 }
 
-// interleavedLateral are the rows of a join that follows a tail for each row of left, which it closes.
+// interleavedLateral returns the rows of a lateral join that follows one tail for each row of left. It closes left.
 func (n *joinNode) interleavedLateral(left Rows, r *run, outer *frame) (Rows, error) {
 	branches, err := n.lateralBranches(left, r, outer)
 	if err := cmp.Or(err, left.Close()); err != nil {

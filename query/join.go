@@ -11,16 +11,19 @@ import (
 	"github.com/walle-log/walle/query/tempfile"
 )
 
-// Sides that come in the order of their entry_ids are passed by each other (join_merge.go). Any other
-// join keeps one of its sides in memory and passes the other one by it, row by row. Which one is
-// kept is found out by reading both: the right one if it is short, and else the one that ends
-// first. If neither ends within work_mem, both are divided by their keys into files, so that rows
-// that match are in files of the same number, and each pair of files is a join of its own. What
-// cannot be divided is joined piece by piece: work_mem holds a piece of the right side, and the left
-// side is read again for each.
+// This file executes joins. If both sides arrive in the order of their entry_ids, they are merged (join_merge.go). Any
+// other join is a hash join: it holds one side in memory (the kept side), and streams the other side (the passing
+// side) past it.
+//
+// The join has no statistics, so it chooses the kept side by reading ahead on both. It keeps the right side if that is
+// short, and otherwise the side that ends first.
+//
+// If neither side fits into work_mem, both are partitioned into files by the hash of their keys. Matching rows land in
+// files of the same number, and each pair of files is joined separately. A pair that cannot be partitioned further is
+// joined in pieces: work_mem holds one piece of the right side, and the left side is read again for each piece.
 
-// joinAhead is how many bytes of a side are read before the other one is looked at. A right side of
-// less is always the one that is kept: rows come in the order of the left side then.
+// joinAhead is how many bytes a join reads of one side before it turns to the other. A right side below this size is
+// always the kept side, so the result then has the order of the left side.
 const joinAhead = 1 << 20
 
 // joinParts is how many files a side is divided into.
@@ -30,39 +33,40 @@ const joinPartBits = 4
 // joinSide is one side of a join while it is read.
 type joinSide struct {
 	rowLayout
-	at      int       // its first column in a joined row
-	other   *joinSide // of the same join; nil for rows in files
-	begun   bool      // its join has
-	guards  []*link   // that go first, or thin the side after its trial
-	rewound bool      // its trial has failed
+	at      int       // the position of its first column in a joined row
+	other   *joinSide // the other side of the join; nil for rows in files
+	begun   bool      // the join has begun
+	guards  []*link   // the links that must narrow the side first, or thin it after a trial read
+	rewound bool      // a trial read was undone: see try
 	resumed bool      // thinning has made room to read further ahead
-	keys    []expr    // over its own rows
+	keys    []expr    // the join keys, over the side's own rows
 	all     bool      // rows without a match are returned, too
 	follows bool      // it reads a tail
-	rows    [][]Value // packed
-	whole   []Value   // one of rows, unpacked
-	size    int64     // of rows, if they were not packed
-	full    bool      // memory holds no more of them
-	batch   [][]Value // taken from rest, but not passed yet
+	rows    [][]Value // the buffered rows, packed
+	whole   []Value   // scratch space for one unpacked row
+	size    int64     // the bytes that rows would take unpacked
+	full    bool      // no more rows fit into memory
+	batch   [][]Value // rows that were fetched from rest, but not returned yet
 	batches bool      // rest has just returned a row, and may have a batch
-	passed  int       // so many of rows were taken
-	rest    Rows      // behind rows; nil once it has ended
+	passed  int       // how many of rows have been returned
+	rest    Rows      // the input after rows; nil once it has ended
 	kept    memory.Budget
 	sieves  []*sieve
-	filled  []*sieve // taken from sieves
+	filled  []*sieve // the sieves that have been filled
 	arena   rowArena
-	shelf   tempfile.Shelf // takes rows when an idle statement spills
-	fresh   *refresher     // supplies the rows instead of rest, if the other side follows; or nil
+	shelf   tempfile.Shelf // holds the rows after an idle statement has spilled
+	fresh   *refresher     // supplies the rows instead of rest, if the other side reads a tail; or nil
 }
 
-// joinPair is what has to be joined.
+// joinPair is a pair of sides that remain to be joined.
 type joinPair struct {
 	left, right *joinSide
-	depth       int  // how often it was divided
-	whole       bool // it cannot be divided any more
+	depth       int  // how often the sides have been partitioned
+	whole       bool // partitioning again would not make it smaller
 }
 
-// joinRows are the rows of a join.
+// joinRows is the iterator of a join. It finds the matches of one passing row after the other, and then, in an outer
+// join, returns the kept rows without a match. The comment at the top of this file explains the algorithm.
 type joinRows struct {
 	base
 	node *joinNode
@@ -70,24 +74,24 @@ type joinRows struct {
 	f    frame
 	out  []Value // a joined row
 	key  []byte
-	todo []joinPair // after the present one, the next one last
+	todo []joinPair // the remaining pairs, as a stack
 
 	sides []*joinSide // the left and the right one; nil once the join has begun
 	links []*link
 
 	merge   *joinMerge // for sides in the order of their entry_ids, or nil
-	kept    *joinSide  // in memory
+	kept    *joinSide  // the side that is in memory
 	passing *joinSide
-	table   *rowIndex // of the kept rows; nil without keys
-	matched []bool    // of the kept rows, if they are all returned
-	looked  int       // at so many of these for those without a match
+	table   *rowIndex // the hash table of the kept rows; nil without keys
+	matched []bool    // which kept rows have matched, if the join preserves that side
+	looked  int       // how far nextUnmatched has searched matched
 
-	candidates keptCandidates // in place of table
+	candidates keptCandidates // replaces table in a join without keys
 	sharesKept bool           // kept outlives the join: see join_steady.go
 
-	inRow bool  // a passing row is looked at
-	match int32 // the next row that may match it, -1 for none
-	hit   bool  // one has
+	inRow bool  // a passing row is being matched
+	match int32 // the next kept row that may match the passing row, or -1
+	hit   bool  // the passing row has had a match
 	again *joinAgain
 }
 
@@ -125,7 +129,7 @@ func (n *joinNode) open(r *run, outer *frame) (Rows, error) {
 	return n.joined(left, right, r, outer)
 }
 
-// openLater leaves the side that a tail is joined with to keepFresh.
+// openLater returns no rows. It stands in for the side that is joined with a tail, which keepFresh opens later.
 func openLater(*run, *frame) (Rows, error) { return relation.RowsOf(), nil }
 
 func (n *joinNode) newRows(r *run, outer *frame) *joinRows {
@@ -164,13 +168,14 @@ func (n *joinNode) joined(left, right Rows, r *run, outer *frame) (Rows, error) 
 	if err != nil {
 		return nil, cmp.Or(err, it.Close())
 	}
-	if n.narrows && pair.left.fresh == nil && pair.right.fresh == nil { // the first rows must not narrow a tail for good
+	// A tail must not be narrowed by the other side's first rows, since more will come.
+	if n.narrows && pair.left.fresh == nil && pair.right.fresh == nil {
 		it.connect()
 	}
 	return it, nil
 }
 
-// begin finds the side to keep.
+// begin reads ahead on both sides, and chooses the side to keep in memory.
 func (it *joinRows) begin(p joinPair) error {
 	it.seek()
 	it.sides, p.left.begun, p.right.begun = nil, true, true
@@ -206,7 +211,7 @@ func (it *joinRows) begin(p joinPair) error {
 	return it.divide(p)
 }
 
-// read keeps rows until they take so many bytes, and tells whether there are more.
+// read buffers rows until they take most bytes or memory is full. It reports whether the side has ended.
 func (s *joinSide) read(r *run, most int64) (ended bool, err error) {
 	var packed []Value
 	for s.rest != nil && s.size < most && !s.full {
@@ -255,10 +260,10 @@ func (s *joinSide) unpacked(i int) []Value {
 	return s.unpack(s.whole, s.shelf.Row(s.rows, i))
 }
 
-// joinRowSize is what it takes to find a row, beside the row.
+// joinRowSize is the memory that the hash table needs for each row, in addition to the row itself.
 const joinRowSize = 64
 
-// keep makes the table of the side that is in memory.
+// keep makes kept the in-memory side of the join, and builds its hash table.
 func (it *joinRows) keep(kept, passing *joinSide) error {
 	it.kept, it.passing, it.inRow = kept, passing, false
 	passing.passed = 0
@@ -328,7 +333,7 @@ func (it *joinRows) Next(ctx context.Context) bool {
 	return false
 }
 
-// nextPassing takes a row of the passing side, and finds the first that may match it.
+// nextPassing fetches the next row of the passing side, and finds its first candidate among the kept rows.
 func (it *joinRows) nextPassing(ctx context.Context) bool {
 	s := it.passing
 	row, more, err := s.next(ctx)
@@ -385,7 +390,8 @@ func (s *joinSide) next(ctx context.Context) (row []Value, more bool, err error)
 	return nil, false, s.rest.Err()
 }
 
-// nextMatch looks at one row that may match. Behind the last one, the passing row may come alone.
+// nextMatch tests the next candidate for the passing row. After the last candidate, an outer join returns the passing
+// row with nulls if nothing has matched.
 func (it *joinRows) nextMatch() bool {
 	i := it.match
 	if i < 0 {
@@ -424,7 +430,7 @@ func (it *joinRows) nextMatch() bool {
 	return true
 }
 
-// nextUnmatched has the kept rows that nothing has matched, if they are all returned.
+// nextUnmatched advances to the next kept row that nothing has matched, if the join preserves the kept side.
 func (it *joinRows) nextUnmatched() bool {
 	for ; it.looked < len(it.matched); it.looked++ {
 		if !it.matched[it.looked] {
@@ -438,7 +444,7 @@ func (it *joinRows) nextUnmatched() bool {
 	return false
 }
 
-// nextPair goes on with what is still to be joined.
+// nextPair continues with the next piece, or with the next pair of partitions.
 func (it *joinRows) nextPair() bool {
 	if it.again != nil {
 		more, err := it.nextPiece()
@@ -453,7 +459,7 @@ func (it *joinRows) nextPair() bool {
 	p := it.todo[last]
 	it.todo = it.todo[:last]
 	if it.err = cmp.Or(it.kept.close(), it.passing.close(), it.begin(p)); it.err != nil {
-		it.todo = append(it.todo, p) // for Close
+		it.todo = append(it.todo, p) // so that Close finds it
 	}
 	return it.err == nil
 }

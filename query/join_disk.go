@@ -7,8 +7,7 @@ import (
 	"github.com/walle-log/walle/query/tempfile"
 )
 
-// divide puts the rows of both sides into files by their keys, and has them joined one pair of files
-// after the other.
+// divide partitions both sides into files by their keys, and queues each pair of files to be joined.
 func (it *joinRows) divide(p joinPair) error {
 	left, err := it.split(p.left, p.depth)
 	if err != nil {
@@ -32,8 +31,9 @@ func (it *joinRows) divide(p joinPair) error {
 	return nil
 }
 
-// offerToSpill is for a side that gets no more rows. For each, tableBytes stay in memory. Without keys, each passing row
-// would read all kept ones from the file.
+// offerToSpill lets the node spill the side's rows while the statement is idle. The side must get no more rows.
+// tableBytes for each row stay in memory. A side without keys is not offered, since each passing row would read the
+// whole file.
 func (s *joinSide) offerToSpill(r *run, tableBytes int64) {
 	if len(s.keys) > 0 && s.kept.IsCounted() {
 		s.kept.Unspillable = tableBytes * int64(len(s.rows))
@@ -54,7 +54,7 @@ func filled(files []*tempfile.RowFile) (n int) {
 	return n
 }
 
-// of returns the side with the rows of a file only.
+// of returns a copy of the side that reads its rows from one partition file.
 func (s *joinSide) of(r *run, file *tempfile.RowFile) *joinSide {
 	out := *s
 	out.rows, out.arena, out.rest, out.kept = nil, rowArena{}, file.LastRows(), r.NewBudget(s.kept.What).At(s.kept.Site)
@@ -62,7 +62,7 @@ func (s *joinSide) of(r *run, file *tempfile.RowFile) *joinSide {
 	return &out
 }
 
-// split puts rows of a side into a file by some bits of the hash of their keys: others each time.
+// split partitions the rows of a side into files by the hash of their keys. Each depth uses other bits of the hash.
 func (it *joinRows) split(s *joinSide, depth int) ([]*tempfile.RowFile, error) {
 	files := make([]*tempfile.RowFile, joinParts)
 	for i := range files {
@@ -77,7 +77,7 @@ func (it *joinRows) split(s *joinSide, depth int) ([]*tempfile.RowFile, error) {
 		case ok:
 			hash := space.Hash(it.key) >> (depth * joinPartBits)
 			return files[hash%joinParts].Add(row)
-		case s.all: // it matches nothing, wherever it is
+		case s.all: // a null key matches nothing, so any file will do
 			spread++
 			return files[spread%joinParts].Add(row)
 		}
@@ -85,7 +85,7 @@ func (it *joinRows) split(s *joinSide, depth int) ([]*tempfile.RowFile, error) {
 	})
 }
 
-// drain hands over all rows of a side.
+// drain passes all remaining rows of a side to put.
 func (s *joinSide) drain(r *run, put func([]Value) error) error {
 	for i := range s.rows {
 		if err := put(s.unpacked(i)); err != nil {
@@ -106,15 +106,17 @@ func (s *joinSide) drain(r *run, put func([]Value) error) error {
 	return nil
 }
 
-// joinAgain is a left side that is read once for each piece of the right one.
+// joinAgain is the state of a join in pieces. It holds the left side, which is read once for each piece of the right
+// side.
 type joinAgain struct {
 	file *tempfile.RowFile
-	hit  []bool // rows that have had a match
-	at   int    // the row that passes
-	last bool   // all pieces are through: rows without a match come now
+	hit  []bool // which left rows have had a match
+	at   int    // the index of the current left row
+	last bool   // all pieces are done, and this pass returns the rows without a match
 }
 
-// pieces begins with the rows of the right side that are in memory.
+// pieces starts a join in pieces. It writes the left side to a file, and takes the buffered rows of the right side as
+// the first piece.
 func (it *joinRows) pieces(p joinPair) error {
 	file := it.f.run.rowFile(it.node.spilled)
 	if err := p.left.drain(it.f.run, file.Add); err != nil {
@@ -125,7 +127,7 @@ func (it *joinRows) pieces(p joinPair) error {
 	return it.keep(p.right, p.left)
 }
 
-// nextPiece goes on with the next rows of the right side; more is false if all are through.
+// nextPiece loads the next piece of the right side. more is false after the last piece.
 func (it *joinRows) nextPiece() (more bool, err error) {
 	a := it.again
 	if !a.last {
@@ -145,7 +147,7 @@ func (it *joinRows) nextPiece() (more bool, err error) {
 	return false, nil
 }
 
-// alone tells whether the row that has passed comes without a match.
+// alone reports whether the current passing row has to be returned as unmatched.
 func (it *joinRows) alone() bool {
 	a := it.again
 	if a == nil {

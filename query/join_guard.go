@@ -6,12 +6,15 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// A program may rely on a join's look-up: it keeps rows away from an expression that would fail for them. Such a link
-// is the guard of its scan. The scan may go ahead of it only on trial, and the guard then thins the scan's rows before any
-// join sees them.
+// A program may rely on a join's lookup to keep rows away from an expression that would fail for them, such as a cast.
+// A link with that duty is the guard of its scan.
+//
+// The scan may be read before its guard has narrowed it only on trial: the read is undone if it fails (see try). After
+// a successful trial, the guard thins the buffered rows before any join sees them.
 
-// addGuards considers the join's first look-up of a key or an entry_id, or else all of its look-ups by equalities.
-// That of a scan which has keys of its own does not count as the first.
+// addGuards chooses the guards of a join. The candidate is the first link that looks up a key or an entry_id, unless
+// the statement names keys for that link's scan. If there is no such link, all links that look up by equalities are
+// candidates.
 func (it *joinRows) addGuards() {
 	isNamed := func(key relation.IndexKey) bool { return !key.Inferred }
 	first := slices.IndexFunc(it.links, func(l *link) bool { return l.byKey })
@@ -25,7 +28,7 @@ func (it *joinRows) addGuards() {
 	}
 }
 
-// guard makes the link the guard of its scan, if a program could tell the difference.
+// guard makes the link the guard of its scan, but only if the rows that the link skips could raise an error.
 func (l *link) guard() {
 	if !l.long.mayRejectRow() {
 		return
@@ -45,8 +48,8 @@ func (l *link) guard() {
 	}
 }
 
-// mayRejectRow reports whether the side's keys, or a step that a look-up passes, may fail for a row. All sides of a lower
-// join count, since each may narrow the others.
+// mayRejectRow reports whether the side's keys, or a step between the join and the scan, may fail for some row. It
+// checks all sides of a lower join, since each of them may narrow the others.
 func (s *joinSide) mayRejectRow() bool {
 	safe, _ := below(s.rest, nil, mayRejectRow)
 	if rows, _ := below(safe, nil, nil); rows != safe || isStopped(mayRejectRow, s.keys...) {
@@ -61,10 +64,10 @@ func (s *joinSide) mayRejectRow() bool {
 	return false
 }
 
-// isAwaited reports whether a guard, which may be nil, has yet to do its work.
+// isAwaited reports whether a guard still has to narrow or thin its scan. l may be nil.
 func (l *link) isAwaited() bool { return l != nil && !l.isIdle() && !l.short.isLong() }
 
-// mayTry reports whether a side is a scan that can be read and then rewound without a trace.
+// mayTry reports whether the side is a scan that can be read on trial, and then rewound without any visible effect.
 func (s *joinSide) mayTry() bool {
 	scan := s.scan(func(e expr) bool { return isVolatile(e) || correlates(e) })
 	if scan == nil || s.rewound || !scan.mayNarrow() {
@@ -74,7 +77,8 @@ func (s *joinSide) mayTry() bool {
 	return isLog && (!scan.guard.isAwaited() || slices.Contains(s.guards, scan.guard))
 }
 
-// try reads ahead. It rewinds a side that fails, or is too long for its guard to thin: a look-up may spare those rows.
+// try reads the side ahead on trial. It rewinds the side if the read fails, or if the side is too long for its guard
+// to thin. A later lookup may skip the offending rows.
 func (s *joinSide) try(r *run, all []*link) {
 	scan := s.scan(nil)
 	side, unread, guarded := *s, *scan, scan.guard.isAwaited()
@@ -84,7 +88,7 @@ func (s *joinSide) try(r *run, all []*link) {
 		ended, err = s.read(r, joinAhead)
 	}
 	if err != nil || guarded && !ended {
-		_ = s.close() // the next read has any error that matters
+		_ = s.close() // ignore the error, since the next read reports it if it matters
 		*s, *scan, s.rewound = side, unread, true
 		forgetErrors(s.rest)
 	}

@@ -8,34 +8,37 @@ import (
 	"github.com/walle-log/walle/query/memory"
 )
 
-// A join without keys would compare each passing row with all kept rows. Instead it indexes the kept rows by what its
-// conditions say about them: a hash table for each equality in an OR, and a tree for inequalities, as in a join of events
-// with a calendar. The conditions still decide about each candidate.
+// A join without keys would have to compare each passing row with all kept rows. To avoid that, it indexes the kept
+// rows by its conditions. It builds a hash table for each equality in an OR, and a tree for inequalities, as in a join
+// of events with the periods of a calendar. The index only finds candidates, and the conditions are still checked for
+// each.
 
 // keptIndex finds the kept rows that may match the passing row, which is in the frame.
 type keptIndex interface {
-	// find appends their numbers, in any order. ok is false if a value of the row has failed, or they are too many.
+	// find appends the numbers of the candidate rows, in any order. ok is false if an expression over the passing row
+	// fails, or if there are too many candidates.
 	find(f *frame, rows []int32) (_ []int32, ok bool)
 }
 
 const (
-	// fewKept rows are compared one by one, and so are all kept rows with the first fewPassing ones.
+	// A join builds no index for fewKept kept rows or less, nor before it has seen more than fewPassing passing rows.
 	fewKept, fewPassing = 8, 2
 	// maxIndexed bounds the comparisons that a join indexes, since each takes memory for every kept row.
 	maxIndexed = 8
 )
 
-// tooMany reports whether it is faster to compare all kept rows than to find and sort the candidates.
+// tooMany reports whether comparing all kept rows is faster than finding and sorting this many candidates.
 func tooMany(candidates []int32, kept int) bool { return len(candidates) > fewKept+kept/16 }
 
 // keptCandidates is the state of a join without keys.
 type keptCandidates struct {
-	passed  int           // rows so far
-	index   keptIndex     // nil before it is worth having, and if no condition helps
-	indexed int           // comparisons in it
-	memory  memory.Budget // of the index, which is left out if the node or the role has no room for it
-	rows    []int32       // that may match the passing row, ascending
-	next    int           // in rows; 0 if all kept rows are compared
+	passed  int       // the number of passing rows so far
+	index   keptIndex // nil until it is worth building, and if no condition can use one
+	indexed int       // the number of comparisons in index
+	// The index's budget. The join does without an index if the node or the role has no memory for it.
+	memory memory.Budget
+	rows   []int32 // the candidates for the passing row, ascending
+	next   int     // the position in rows; 0 if all kept rows are compared
 }
 
 // firstCandidate is firstMatch for a join without keys.
@@ -49,7 +52,7 @@ func (it *joinRows) firstCandidate(row []Value) int32 {
 		c.memory.WorkMem *= maxIndexed
 		c.index = it.indexBy(termOf(conjunction(it.node.rest), isKnown))
 		if c.index == nil {
-			c.memory.Fits(-c.memory.Used) // the attempt must not count until the statement ends
+			c.memory.Fits(-c.memory.Used) // release the memory of the failed attempt now
 		}
 	}
 	c.next = 0
@@ -83,7 +86,7 @@ func (s *joinSide) computes(e expr) bool {
 	return reads && low >= s.at && high < s.at+s.width
 }
 
-// indexBy returns nil if a term does not limit the kept rows.
+// indexBy builds an index of the kept rows for a term. It returns nil if the term cannot restrict them.
 func (it *joinRows) indexBy(t term) keptIndex {
 	if t.kind == orTerm {
 		var union keptUnion
@@ -126,7 +129,8 @@ func (it *joinRows) indexBy(t term) keptIndex {
 	return nil
 }
 
-// keptValues evaluates an expression for each kept row. It leaves an error to the join, which may never get to that row.
+// keptValues evaluates an expression for each kept row. On an error it returns false, and leaves the error to the
+// join, which may never reach that row.
 func (it *joinRows) keptValues(e expr) (values []Value, ok bool) {
 	it.candidates.indexed++
 	const nodesPerRow = 4 // at most, in the tree of keptRanges
@@ -200,12 +204,13 @@ func (h *keptHash) find(f *frame, rows []int32) (_ []int32, ok bool) {
 	return rows, true
 }
 
-// keptRanges finds the rows that satisfy some inequalities. It is a binary tree whose leaves are the rows, in the order of
-// the first inequality's operand. Node n has the children 2n and 2n+1. A search passes over a node if not even its best
-// value satisfies an inequality, so with a start and an end it is an interval tree.
+// keptRanges finds the kept rows that satisfy several inequalities. It is a binary tree whose leaves are the rows,
+// sorted by the operand of the first inequality. Node n has the children 2n and 2n+1. A search skips a node if even
+// the best value below it fails an inequality. With one bound for a start and one for an end, this is an interval
+// tree.
 type keptRanges struct {
 	bounds []*keptBound
-	leaves []int32 // the row of each
+	leaves []int32 // the kept row at each leaf
 	first  int     // the node of the first leaf, a power of two
 	call   builtins.Call
 }
@@ -213,13 +218,14 @@ type keptRanges struct {
 // keptBound is an inequality. Its operand is over a kept row, and its value over the passing row.
 type keptBound struct {
 	comparison
-	order   builtins.Ordering // of an operand and a value
-	best    []Value           // of each node: the operand below it that is the most likely to match, or null
+	order   builtins.Ordering // compares an operand with a value
+	best    []Value           // for each node, the operand below it that is most likely to match, or null
 	passing Value
 }
 
-// orderOfKept returns how an inequality compares. ok is false unless that agrees with the order of its operands among
-// themselves. A timestamp in the gap of a change to summer time is a later moment than one just after the gap.
+// orderOfKept returns the function with which an inequality compares. ok is false unless that function agrees with the
+// operands' own order. For example, a timestamp in the hour that a change to summer time skips converts to a later
+// moment than a timestamp just after that hour.
 func orderOfKept(c comparison) (_ builtins.Ordering, ok bool) {
 	t := c.operand.typ()
 	if !slices.Contains(comparedByWorkers, t) && t != datum.TimeOID || t == datum.TimestampOID && c.t == datum.TimestamptzOID {
@@ -231,7 +237,7 @@ func orderOfKept(c comparison) (_ builtins.Ordering, ok bool) {
 	return builtins.OrderOf(t, c.t)
 }
 
-// build makes the tree. Until then, each bound has the operands of the rows in place of its best values.
+// build builds the tree. Before the call, best in each bound holds the operand of each kept row.
 func (r *keptRanges) build() *keptRanges {
 	lead := r.bounds[0]
 	r.leaves = make([]int32, len(lead.best))
@@ -259,7 +265,7 @@ func (r *keptRanges) build() *keptRanges {
 	return r
 }
 
-// holds reports whether the inequality is true of two values that compare in some way.
+// holds reports whether the inequality is true, given the three-way comparison of its two values.
 func (b *keptBound) holds(order int) bool {
 	if order == 0 {
 		return len(b.op) == len("<=")

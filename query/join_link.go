@@ -6,24 +6,33 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// link is a way in which the rows of a short side save reading below the other side of a join. They are the known values
-// with which the join's conditions narrow a scan, or thin a side that has been read (join_thin.go).
+// link lets the rows of a short side of a join save work on the other, long side.
+//
+// Take orders JOIN items ON items.order_id = orders.id with three orders. Once the join has read those, it knows the
+// only three values of order_id that can match. The link can use them in two ways. It can narrow the scan of items,
+// which then looks up three keys. Or it can thin a side that has already been read, by dropping the buffered rows that
+// cannot match (join_thin.go).
+//
+// The planner cannot choose among the links, since it does not know which side is short. joinRows.seek chooses at run
+// time.
 type link struct {
 	join   *joinRows
-	long   *joinSide // above scan and target
+	long   *joinSide // the side that contains scan and target
 	short  joinSource
 	scan   *scanRows  // nil if the link only thins
-	terms  []term     // their operands are over the scan's row, and their values over the joined row
+	terms  []term     // their operands read the scan's row, and their values read the joined row
 	target joinSource // zero if the link only narrows
-	conds  []expr     // that thin target; with a scan, the equalities that it looks up for the join's other side
-	byKey  bool       // one of those is on the key or entry_id
-	tried  bool
+	// conds are the conditions that thin target. If the link has a scan, they are the equalities that the scan looks
+	// up for the join's other side.
+	conds []expr
+	byKey bool // one of conds is on the key or on entry_id
+	tried bool
 }
 
 // joinSource is a side of a join, or of a join below it.
 type joinSource struct {
 	*joinSide
-	places map[int]int // for each column of the joined row that the side has, where it is there
+	places map[int]int // maps a column of the joined row to its position in this side's rows
 }
 
 // sources returns a side, and the relations joined in it that the conditions read.
@@ -43,7 +52,7 @@ func (it *joinRows) sources(side *joinSide) []joinSource {
 	return list
 }
 
-// addLinks adds the links from one source to the other side, which is the first of the targets.
+// addLinks adds the links from the source short to the other side of the join. That side is targets[0].
 func (it *joinRows) addLinks(short joinSource, targets []joinSource) {
 	long := targets[0].joinSide
 	for _, cond := range it.node.conds {
@@ -82,7 +91,8 @@ func (it *joinRows) addLink(l *link, terms ...term) *link {
 	return l
 }
 
-// knows reports whether an expression over the joined row follows from a row of the short side and one of the target.
+// knows reports whether an expression over the joined row can be computed from one row of the short side and one row
+// of the target.
 func (l *link) knows(e expr) bool {
 	_, lists := e.(*subqueryValues)
 	return !mayHaveEffects(e) && !lists && hint{cond: e}.readsOnly(func(c int) bool { return l.short.has(c) || l.target.has(c) })
@@ -94,7 +104,8 @@ func (l *link) known(conds []expr) []expr {
 
 func (s joinSource) has(column int) bool { _, ok := s.places[column]; return ok }
 
-// overScan returns what a term says about the link's scan, which is the first one that can answer a part of it.
+// overScan rewrites a term in terms of the link's scan, and drops the parts that the scan cannot answer. If the link
+// has no scan yet, it takes the first one that can answer a part.
 func (l *link) overScan(t term, stops func(expr) bool) term {
 	for i, part := range t.parts {
 		t.parts[i] = l.overScan(part, stops)
@@ -136,8 +147,8 @@ func (l *link) locate() (s selection) {
 	return s
 }
 
-// values returns the distinct values that e has for the short side. ok is false after an error, which the join has too
-// if it gets to that row.
+// values returns the distinct values of e over the rows of the short side. ok is false if e fails. The join itself
+// reports that error if it reaches the row.
 func (l *link) values(e expr) (values []Value, ok bool) {
 	var seen rowIndex
 	var key []byte

@@ -2,15 +2,15 @@ package query
 
 import "context"
 
-// joinMerge joins two sides that come in the order of their entry_ids: it passes one by the other, and keeps
-// neither in memory. A constant may be added to an entry_id, as to find the entry behind it.
+// joinMerge is a merge join of two sides that arrive in the order of their entry_ids. It keeps neither side in memory.
+// A key may add a constant to the entry_id, as in a join of each entry with the next one.
 type joinMerge struct {
-	left  mergeKey  // may have a value several times
-	right mergeKey  // has each once
-	side  *joinSide // the right one
-	row   []Value   // of side; nil before the first and behind the last
-	value Value     // of right in row
-	ended bool      // row is behind the last
+	left  mergeKey  // its values may repeat
+	right mergeKey  // its values are unique
+	side  *joinSide // the right side
+	row   []Value   // the current row of side; nil before the first and after the last
+	value Value     // the value of the right key for row
+	ended bool      // the right side has ended
 }
 
 // mergeKey is a side's entry_id, or its sum with a constant.
@@ -35,8 +35,8 @@ func mergeKeyOf(e expr) (key mergeKey, ok bool) {
 	return mergeKey{expr: e, column: c.index}, true
 }
 
-// newMerge returns nil if the sides are not in such an order, or a row of the right side has to come
-// alone.
+// newMerge returns nil unless both sides are ordered by the entry_id in a join key. It also returns nil for a join
+// that returns unmatched rows of the right side.
 func newMerge(n *joinNode, left, right Rows) *joinMerge {
 	if n.kind != innerJoin && n.kind != leftJoin {
 		return nil
@@ -55,7 +55,7 @@ func newMerge(n *joinNode, left, right Rows) *joinMerge {
 	return nil
 }
 
-// byEntryID tells whether rows are in the order of a column that is an entry_id, and have each once.
+// byEntryID reports whether a column is an entry_id by which the rows are ordered, and whether its values are unique.
 func byEntryID(rows Rows, index int) (ordered, once bool) {
 	rows, e := below(rows, &column{index: index}, nil)
 	is := func(index int) bool { c, ok := e.(*column); return ok && c.index == index }
@@ -69,7 +69,7 @@ func byEntryID(rows Rows, index int) (ordered, once bool) {
 	return ordered, ordered
 }
 
-// mergeWith begins to pass the right side by the left one.
+// mergeWith starts the merge join, with the left side as the passing side.
 func (it *joinRows) mergeWith(p joinPair) {
 	it.merge.side = p.right
 	it.passing, it.kept = p.left, &joinSide{at: p.right.at, rowLayout: wholeRows(p.right.width)}
@@ -78,7 +78,7 @@ func (it *joinRows) mergeWith(p joinPair) {
 	}
 }
 
-// reach keeps only that row of the right side which belongs to a row of the left one, or none.
+// reach advances the right side to the key of a left row. The kept side then holds the matching right row, or no row.
 func (it *joinRows) reach(ctx context.Context, left []Value) error {
 	m := it.merge
 	it.f.row = left

@@ -8,31 +8,30 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// joinChain is a sequence of inner joins, each of which adds one relation. They run in the order in which they are
-// written, unless that would join a relation which no equality connects with the earlier ones. Then a connected
-// relation goes ahead.
+// joinChain is a sequence of inner joins, each of which adds one relation. The joins run in the written order, unless
+// the next relation has no equality with the earlier ones. In that case, a relation that has one is joined first.
 //
-// A program may rely on an earlier join to keep rows away from a cast that would fail for them. So if any condition can
-// fail, the conditions keep their order, and each joins just the relations that it needs:
+// A program may rely on an earlier join to keep rows away from a cast that would fail for them. So if any condition
+// can fail, the conditions keep their order, and each condition joins only the relations that it needs:
 //
 //	FROM a, b, c, d WHERE b.x = c.x AND a.x = d.x AND c.y::int = d.y      (a JOIN d) JOIN (b JOIN c)
 type joinChain struct {
-	groups []joinGroup   // by their first relations
-	conds  []chainCond   // that no join has yet
-	owners []relationSet // of each column of the row as it is written
+	groups []joinGroup   // ordered by their first relations
+	conds  []chainCond   // those that have not been attached to a join yet
+	owners []relationSet // the relation of each column, in the written order
 	moved  bool          // the order is not the written one
 }
 
-// joinGroup is some relations that have been joined.
+// joinGroup is a set of relations that have already been joined with each other.
 type joinGroup struct {
 	plan    planNode
 	members relationSet
-	columns []int // their places in the row as it is written
+	columns []int // the position of each of its columns in the row as written
 }
 
 type chainCond struct {
 	expr
-	needs relationSet // must be joined before it is evaluated
+	needs relationSet // the relations that must be joined before the condition is evaluated
 }
 
 // relationSet has a bit for each relation of a chain.
@@ -40,14 +39,15 @@ type relationSet uint64
 
 const maxChain = 64
 
-// maybeConnectedFirst returns a plan with the rows of n, in the same columns. ok is false if the order stays.
+// maybeConnectedFirst reorders a chain of joins to avoid cross products. The new plan has the same rows and columns as
+// n. ok is false if the order needs no change.
 func maybeConnectedFirst(n *joinNode, hints []hint) (_ planNode, ok bool) {
 	var c joinChain
 	c.collect(n, n.leftWidth+n.rightWidth, 0, maxChain)
 	if len(c.groups) < 3 {
 		return nil, false
 	}
-	more := mapped(hints, func(h hint) expr { return h.cond }) // with equalities that connect relations too
+	more := mapped(hints, func(h hint) expr { return h.cond }) // hints may have equalities that connect relations too
 	for _, cond := range c.conds {
 		more = append(more, cond.expr)
 	}
@@ -75,7 +75,8 @@ func (c chainCond) rank() int {
 	return rank
 }
 
-// collect adds at most room relations of p, which lies within some frames that the new joins will not have.
+// collect adds the relations of p to the chain, but at most room of them. frames counts the frameNodes around p, which
+// the new joins will not have.
 func (c *joinChain) collect(p planNode, width, frames, room int) {
 	switch n := p.(type) {
 	case *frameNode:
@@ -87,7 +88,8 @@ func (c *joinChain) collect(p planNode, width, frames, room int) {
 			c.collect(n.right, n.rightWidth, frames, 1)
 			for _, cond := range n.conds {
 				needs := c.readBy(cond)
-				if _, isKey := n.keyOf(cond); !isKey && mayRejectRow(cond) { // the join's other conditions guard it too
+				// The join's other conditions may protect it from rows for which it fails.
+				if _, isKey := n.keyOf(cond); !isKey && mayRejectRow(cond) {
 					needs = c.readBy(conjunction(n.conds))
 				}
 				c.conds = append(c.conds, chainCond{deepen(cond, -frames), needs})
@@ -115,7 +117,8 @@ func (c *joinChain) readBy(e expr) (set relationSet) {
 	return set
 }
 
-// next returns two groups that a condition connects, or else the first two. It prefers an equality, since that is hashed.
+// next chooses the two groups to join next: two that a condition connects, or else the first two. It prefers an
+// equality, since that allows a hash join.
 func (c *joinChain) next(inOrder bool) (left, right int) {
 	for _, takesAny := range []bool{inOrder, true} {
 		for _, cond := range c.conds {
@@ -133,7 +136,7 @@ func (c *joinChain) next(inOrder bool) (left, right int) {
 	return 0, 1
 }
 
-// join makes one group of two, and gives it the conditions that need no other.
+// join merges two groups into one, and attaches the conditions that need no other group.
 func (c *joinChain) join(left, right int) {
 	l, r := c.groups[left], c.groups[right]
 	n := &joinNode{kind: innerJoin, left: l.plan, right: r.plan, leftWidth: len(l.columns), rightWidth: len(r.columns), ordered: true}
@@ -151,7 +154,7 @@ func (c *joinChain) join(left, right int) {
 	c.groups, c.conds, c.moved = slices.Delete(c.groups, right, right+1), slices.DeleteFunc(c.conds, isDue), c.moved || right > 1
 }
 
-// columnsIn returns, for each written column that a group has, where it is there.
+// columnsIn maps each column of the row as written to its position in the group's row, if the group has it.
 func (c *joinChain) columnsIn(g joinGroup) []expr {
 	columns := make([]expr, len(c.owners))
 	for i, written := range g.columns {

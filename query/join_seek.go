@@ -8,12 +8,13 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// seek narrows the scans below a join that is about to begin. Of all links of the join and of those below it, it takes
-// the one whose short side is the cheapest to read, reads that side, and narrows the link's scan. That makes another
-// side cheaper, and so on.
+// seek narrows the scans below a join that is about to begin. Among the links of this join and of the joins below it,
+// it takes the one whose short side is cheapest to read. It reads that side, and narrows the link's scan. That makes
+// another side cheaper, and seek repeats.
 //
-// A scan that has begun cannot be narrowed, so the choice may be wrong. But any other choice would have read a side that
-// costs at least as much. So neither the written order nor an index that finds too much makes a join much slower.
+// A scan that has begun cannot be narrowed, so a choice may turn out to be wrong. But any other choice would have read
+// a side that costs at least as much. So neither the written order of the joins, nor an index that finds too many
+// rows, makes a join much slower.
 func (it *joinRows) seek() {
 	for all, compared := it.allLinks(), 0.0; ; {
 		links := slices.DeleteFunc(slices.Clone(all), func(l *link) bool {
@@ -35,7 +36,8 @@ func (it *joinRows) seek() {
 		case l.scan == nil:
 			compared += l.thin(all, l.thinningBudget(all)-compared, l.conds...)
 		case l.mayThin():
-			for _, cond := range l.conds { // the error of one must not keep a row that another drops
+			// Thin by each condition separately, so that an error in one does not keep a row that another would drop.
+			for _, cond := range l.conds {
 				l.thin(all, math.Inf(1), cond)
 			}
 		case l.scan.guard == l && !l.join.node.inferred && !l.short.resumed:
@@ -49,13 +51,16 @@ func (it *joinRows) seek() {
 	}
 }
 
-// isIdle reports whether a link is of no use now. A join that has begun may have moved the rows of its sides to files.
+// isIdle reports whether a link has nothing to do now. That includes the links of a join that has begun, since it may
+// have moved its rows to files.
 func (l *link) isIdle() bool {
-	prepares := l.scan == nil && l.short.rest != nil && l.target.mayTry() // to thin the target while that is read
+	// Reading the short side now lets it thin the target while the target is read.
+	prepares := l.scan == nil && l.short.rest != nil && l.target.mayTry()
 	return l.tried || l.short.begun || !prepares && !l.mayThin() && (l.scan == nil || !l.scan.mayNarrow())
 }
 
-// mayThin reports whether the target has rows to thin. A guard needs all of them.
+// mayThin reports whether the target has buffered rows to thin. A guard can thin only after the whole target has been
+// read.
 func (l *link) mayThin() bool {
 	return l.target.joinSide != nil && len(l.target.rows) > 0 && !l.target.begun && (l.scan == nil || l.target.rest == nil)
 }
@@ -94,14 +99,15 @@ func (it *joinRows) connect() {
 	it.addGuards()
 }
 
-// These costs put a side after all that can be counted, since one of those may narrow it.
+// These costs sort a side after all sides with a real estimate, since reading one of those first may narrow it.
 const (
-	costGuarded = 1e30 // it may fail unless it is narrowed
-	costRewound = 1e60 // it has failed
-	costLong    = 1e90 // it will not end
+	costGuarded = 1e30 // the side may fail unless it is narrowed first
+	costRewound = 1e60 // a trial read of the side has been undone
+	costLong    = 1e90 // the side is too long to be read ahead completely
 )
 
-// cost returns about how many small entries have to be read for the link. Rows at hand go first, and thin before they narrow.
+// cost estimates the reading that the link needs, in small entries. Links whose short side has already been read are
+// cheapest, and among those, thinning comes before narrowing.
 func (l *link) cost(all []*link) float64 {
 	switch {
 	case l.short.rest == nil && l.mayThin():
@@ -120,7 +126,8 @@ func (s *joinSide) isLong() bool {
 	return scan != nil && scan.dense && scan.candidates()*float64(joinRowSize+int64(s.width)*datum.Null.Size()) > joinAhead
 }
 
-// cost returns about how many small entries a side reads in scans that can still be narrowed. All others are read anyway.
+// cost estimates how many small entries a side reads in scans that can still be narrowed. Other scans do not count,
+// since they are read anyway.
 func (s *joinSide) cost(onTrial bool) (entries float64) {
 	switch scan, join := s.scan(nil), s.join(); {
 	case s.rewound && scan != nil && scan.mayNarrow():
@@ -134,18 +141,19 @@ func (s *joinSide) cost(onTrial bool) (entries float64) {
 			entries += side.cost(false)
 		}
 	}
-	return entries + min(entries, 1) // a join comes after its last relation, which may have fewer rows
+	return entries + min(entries, 1) // rank a join after its last relation, which may have fewer rows
 }
 
-// readAhead reports whether the side may be of use to a link: it has ended without an error, or was on trial. Under a LIMIT,
-// the join may never get to the row with the error, so the side returns that after the rows before it.
+// readAhead reads the side ahead, and reports whether a link can use it: the side has ended without an error, or was
+// read on trial. An error is deferred until the rows before it have been returned, because under a LIMIT the join may
+// never reach it.
 func (s *joinSide) readAhead(r *run, all []*link) bool {
 	if s.mayTry() {
 		s.try(r, all)
 		return true
 	}
 	ended, err := s.read(r, joinAhead)
-	if ended && err != nil { // else the statement was cancelled, which the next read finds too
+	if ended && err != nil { // an error without the end is a cancellation, which the next read reports too
 		s.rest = &valuesRows{base: base{err: err}}
 	}
 	return ended && err == nil

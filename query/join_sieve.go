@@ -10,19 +10,21 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// sieve tells a scan below a join which values of a key the other side has. The scan drops most other rows before it
-// decodes their columns, and before lower joins work on them. So a condition on the last relation of a query thins out the
-// first one, whatever the order of the joins.
+// sieve is a Bloom filter with a single hash function. It tells a scan below a join which values of a key the other
+// side has. The scan then drops most rows without a match, before it decodes their columns and before lower joins
+// process them. A condition on the last relation of a query thus reduces the first one, whatever the order of the
+// joins.
 //
-// A scan takes its prefilters when it begins, which is before the join knows the side that it keeps. So both sides get
-// sieves that admit everything, and the join fills those of the passing side. Workers may be reading them.
+// A scan takes its prefilters when it begins, which is before the join knows which side it keeps. So both sides get
+// sieves that admit everything, and the join later fills those of the passing side. Workers may be reading a sieve at
+// that time.
 type sieve struct {
-	key  int                      // among those of the join
-	bits atomic.Pointer[[]uint64] // one for each hash; the length is a power of two
+	key  int                      // the index of the key among the join's keys
+	bits atomic.Pointer[[]uint64] // one bit for each hash; the length is a power of two
 }
 
-// addSieves is called before the side is read. No step up to the join may fail for a row, or else the statement's error
-// would depend on when the sieve is filled.
+// addSieves adds sieves to the scans of a side, before the side is read. It adds none below a step that may fail for a
+// row, because the statement's error would then depend on when the sieve is filled.
 func (it *joinRows) addSieves(s *joinSide) {
 	for i, key := range s.keys {
 		scan, e := scanOf(s.rest, key, mayFail)
@@ -30,7 +32,7 @@ func (it *joinRows) addSieves(s *joinSide) {
 		if it.merge != nil || c == nil || !isExact(c.t) || !scan.rel.Desc().IsDeclared(c.index) {
 			continue
 		}
-		if s.join() != nil { // it is worth filling before that join begins
+		if s.join() != nil { // add a link, so that the sieve can be filled before the lower join begins
 			it.addLink(&link{join: it, long: s, short: joinSource{joinSide: s.other}, scan: scan})
 		}
 		added := &sieve{key: i}
@@ -48,7 +50,8 @@ func (it *joinRows) fillSieves(kept, passing *joinSide) {
 				return
 			}
 			it.f.row = kept.unpacked(i)
-			if v, err := kept.keys[s.key].eval(&it.f); err == nil { // else the join fails, or an earlier key of the row is null
+			// After an error, either the join fails, or an earlier key of the row is null.
+			if v, err := kept.keys[s.key].eval(&it.f); err == nil {
 				word, bit := bitOf(v, set)
 				*word |= bit
 			}

@@ -107,7 +107,7 @@ func (s *steadyJoin) read(n *joinNode, r *run) {
 	kept.rest, kept.rows = rows, make([][]Value, 0, s.expectedRows(n.steady.scan, r))
 	it := n.newRows(r, nil)
 	if ended, err := kept.read(r, math.MaxInt64); !ended || err != nil || it.keep(kept, passing) != nil {
-		_ = kept.close() // a later step has any error that matters
+		_ = kept.close() // ignore the error, since a later step reports it if it matters
 		return
 	}
 	kept.offerToSpill(r, joinRowSize)
@@ -121,7 +121,7 @@ func (s *steadyJoin) open(n *joinNode, r *run, outer *frame) (Rows, error) {
 	if err != nil {
 		return nil, err
 	}
-	it := new(s.first) // with a frame of its own, by which a subquery notices that the outer rows may have changed
+	it := new(s.first) // a new frame tells a subquery that the outer rows may have changed
 	s.passing = s.firstPassing
 	it.f.outer, s.passing.rest = outer, rows
 	return it, nil

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// keepFresh prepares the side that a tail is joined with. If that reads a stream, it begins empty, and refresh reads its
-// rows. Otherwise it is opened.
+// keepFresh prepares the side that is joined with a tail. If the side reads a stream, it starts empty, and refresh
+// reads its rows. Otherwise keepFresh opens it.
 func (it *joinRows) keepFresh(side *joinSide, plan planNode) (err error) {
 	if !side.all {
 		side.fresh = it.f.run.refresher(plan)
@@ -26,8 +26,8 @@ func (s *joinSide) open(plan planNode, f *frame) error {
 	return err
 }
 
-// refresh prepares the kept side for a row of the tail. If all rows of the side do not fit into memory, it reads only
-// those that may match, for this row and for each later one.
+// refresh brings the kept side up to date for a row of the tail. If the whole side does not fit into memory, refresh
+// reads only the rows that may match, and does so again for each later row.
 func (it *joinRows) refresh(row []Value) error {
 	side := it.kept
 	if !side.full {
@@ -50,8 +50,8 @@ func (it *joinRows) refresh(row []Value) error {
 	return err
 }
 
-// lookUp reads only the rows that may match, if an index finds them, and for as long as that is cheaper than reading all.
-// Otherwise each page of a few entries would read the whole table.
+// lookUp reads only the kept rows that may match a row of the tail. It does so if an index finds them, and only while
+// lookups are cheaper than reading the whole side. Without it, each small page of the tail would read the whole table.
 func (it *joinRows) lookUp(row []Value) (done bool, err error) {
 	side := it.kept
 	if affords, err := side.fresh.affordsLookup(); !affords {
@@ -111,6 +111,7 @@ func (it *joinRows) narrowedTo(row []Value) (_ planNode, usesIndex bool, _ error
 		hints = append(hints, hint{cond: cond.with(operands), saves: true})
 	}
 	s := simplifier{simplifies: true, narrows: true, work: &work{}, effort: maxEffort}
-	_, usesIndex = s.maybeNarrower(it.kept.fresh.plan, demand{hints: slices.Clone(hints)}) // that plan would check no other keys
+	// Discard the returned plan, which would not check the other keys.
+	_, usesIndex = s.maybeNarrower(it.kept.fresh.plan, demand{hints: slices.Clone(hints)})
 	return s.step(it.kept.fresh.plan, demand{hints: hints}), usesIndex, nil
 }

@@ -1,7 +1,8 @@
 package query
 
-// thin drops the rows of the target that satisfy some conditions with no row of the short side, and counts its comparisons.
-// It keeps a row for which they fail, which leaves the error to the join, and all rows after the most comparisons.
+// thin drops each buffered row of the target that satisfies conds with no row of the short side. It returns the number
+// of comparisons that it made. A row for which a condition raises an error is kept, so that the join reports the
+// error. After most comparisons, all remaining rows are kept.
 func (l *link) thin(all []*link, most float64, conds ...expr) (compared float64) {
 	it, split := l.join, joinNode{leftWidth: l.join.node.leftWidth}
 	split.setConds(conds)
@@ -17,7 +18,7 @@ func (l *link) thin(all []*link, most float64, conds ...expr) (compared float64)
 		if _, err := keyOf(l.short, i, l.long.other); err != nil || it.f.run.Tick() != nil {
 			return 0
 		}
-		partners.add(it.key) // a null cuts the key short, so that it equals no whole one
+		partners.add(it.key) // a key with a null is cut short, so it equals no complete key
 	}
 	rest, kept := attempt{&junction{args: split.rest}}, l.target.rows[:0]
 	for i, row := range l.target.rows {
@@ -25,7 +26,7 @@ func (l *link) thin(all []*link, most float64, conds ...expr) (compared float64)
 		keeps := err != nil
 		for p := partners.first(it.key); ok && !keeps && p >= 0; p = partners.next[p] {
 			it.load(l.short, int(p))
-			v, _ := rest.eval(&it.f) // the next read finds a cancellation too
+			v, _ := rest.eval(&it.f) // ignore the error, since the next read reports a cancellation too
 			compared++
 			keeps = v.IsTrue() || compared > most || it.f.run.Tick() != nil
 		}
@@ -39,7 +40,8 @@ func (l *link) thin(all []*link, most float64, conds ...expr) (compared float64)
 	return compared
 }
 
-// shrinkTo keeps only some rows. It reports whether they may look up fewer entries, or leave room to read a long side further.
+// shrinkTo replaces the side's buffered rows with a subset. It reports whether that is progress: either a complete
+// side now has fewer rows to look up, or an incomplete side has room to read further.
 func (s *joinSide) shrinkTo(rows [][]Value) bool {
 	before := len(s.rows)
 	s.rows = rows
@@ -53,7 +55,7 @@ func (s *joinSide) shrinkTo(rows [][]Value) bool {
 	return true
 }
 
-// isReadyToThin reports whether the link thins a side by rows that are at hand.
+// isReadyToThin reports whether the link can thin s now, because its short side has been read completely.
 func (l *link) isReadyToThin(s *joinSide) bool {
 	return l.scan == nil && l.target.joinSide == s && l.short.rest == nil && !l.short.begun
 }
@@ -69,7 +71,8 @@ func (s *joinSide) makesRoom(all []*link) bool {
 	return s.size < before
 }
 
-// thinningBudget returns how many comparisons are worth making to narrow the scans other than the link's own.
+// thinningBudget returns how many comparisons thinning may spend. It depends on how much reading could be saved in
+// scans other than the link's own.
 func (l *link) thinningBudget(all []*link) (most float64) {
 	const least, perEntry = 4096, 16
 	short, target := l.short.scan(nil), l.target.scan(nil)
@@ -77,7 +80,8 @@ func (l *link) thinningBudget(all []*link) (most float64) {
 		switch {
 		case other.scan == nil || !other.scan.mayNarrow():
 		case other.scan == short && !other.tried && isStopped(mayRejectRow, other.long.keys...):
-			return 0 // that look-up may keep rows of the short side away from a cast
+			// That lookup may keep rows of the short side away from a cast, so do not thin before it.
+			return 0
 		case other.scan != short && other.scan != target:
 			most = max(most, least+perEntry*other.scan.candidates())
 		}

@@ -10,8 +10,9 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// keyTable numbers distinct keys from 0, in the order in which they are added. Unlike a map, it hashes a new key once,
-// grows without hashing again, and allocates nothing for each key. The zero value is empty.
+// keyTable assigns the numbers 0, 1, 2 … to distinct keys, in the order in which they are added. Unlike a Go map, it
+// hashes a new key only once, grows without hashing the keys again, and needs no allocation for each key. The zero
+// value is empty.
 type keyTable struct {
 	slots []keySlot // open addressing; the length is a power of two, and at most half are in use
 	keys  [][]byte
@@ -23,13 +24,14 @@ type keySlot struct {
 	next uint32 // the key's number plus 1; 0 in a free slot
 }
 
-// keySize is about what a key takes beside its bytes.
+// keySize is the approximate overhead of a key, in bytes.
 const keySize = 64
 
 var keySeed = maphash.MakeSeed()
 
-// hashOfKey gives a few consecutive integers consecutive hashes. Ids mostly come in their order, and then share the
-// processor's cache line: in a large table, a miss takes longer than all else that is done with a key.
+// hashOfKey hashes a key so that small groups of consecutive integers get consecutive hashes. Ids usually arrive in
+// order, and their slots then share a cache line. In a large table, a cache miss takes longer than everything else
+// that is done with a key.
 func hashOfKey(key []byte) uint32 {
 	const integerKey, slotsPerLine = 9, 8 // see datum.AppendKey
 	if len(key) != integerKey {
@@ -60,7 +62,7 @@ func (t *keyTable) add(key []byte, hash uint32) {
 	t.place(keySlot{hash, uint32(len(t.keys))})
 }
 
-// reserve makes room for so many keys in all.
+// reserve makes room for the given total number of keys.
 func (t *keyTable) reserve(keys int) {
 	if 2*keys <= len(t.slots) {
 		return

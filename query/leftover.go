@@ -7,11 +7,13 @@ import (
 	"github.com/walle-log/walle/query/builtins"
 )
 
-// A plan outlives its executions, and its price does not include their values. But some of its expressions hold values
-// while they are evaluated, or from row to row: a parameter of many megabytes, or a text that points into a page of
-// entries. Such an expression either clears them before it returns, or is a leftover of the run.
+// A plan outlives its executions, but the memory that is charged for a cached plan does not include their values. Some
+// expressions hold values during an evaluation, or from row to row, and these can be large: a parameter of many
+// megabytes, or a text that points into a page of entries. Such an expression must either clear its values before it
+// returns, or register as a leftover, which the run clears when it closes.
 
-// leftover is a part of a plan that refers to a run, or to its values, until the run is closed.
+// leftover is a part of a plan that refers to a run, or to the run's values. Closing the run calls forget, which drops
+// those references.
 type leftover interface{ forget() }
 
 // leftoverOf is a leftover that points to a T.
@@ -28,8 +30,8 @@ func (r *run) forgetLeftovers() {
 	r.leftovers = nil
 }
 
-// manyLeftovers is how many leftovers a run keeps in memory. It refers to further ones only weakly, since they may be copies
-// that it has made for a single row or scan, and a tail makes those without end.
+// manyLeftovers is how many leftovers a run refers to directly. It refers to further ones by weak pointers, since they
+// may be copies that were made for a single row or scan, and a tail makes such copies without end.
 const manyLeftovers = 256
 
 func addLeftover[T any, P leftoverOf[T]](r *run, part P) {
@@ -63,7 +65,7 @@ func isCollected(part leftover) bool {
 	return isWeak && w.isCollected()
 }
 
-// in returns the call's description for an evaluation in r.
+// in returns the builtins.Call for evaluating c in the run r.
 func (c *callExpr) in(r *run) *builtins.Call {
 	if c.info.Statement != &r.Statement {
 		c.info.Statement = &r.Statement

@@ -6,31 +6,33 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// lookupDebt tells a step that looks up a few entries again and again when to read all of them into memory instead: once the
-// look-ups have cost as much as that would. So the step takes at most twice as long as the better of both ways.
+// lookupDebt decides when a step should stop looking up entries one by one, and read all of them into memory instead.
+// The step switches once the lookups have cost as much as the full read would. It thus takes at most twice as long as
+// the better of the two strategies.
 type lookupDebt struct {
-	spent int64 // in small entries that are read into memory
+	spent int64 // the cost of the lookups so far, in small entries read
 	limit int64 // 0 until the entries have been counted
 	count int64 // of the entries
 }
 
-// leastDebt is what look-ups have to cost before the entries are counted.
+// leastDebt is the cost that lookups must reach before the relation's entries are counted.
 const leastDebt = 2048
 
-// expectedRows returns for how many rows a scan should make room before it reads them into memory.
+// expectedRows returns how many rows to preallocate before a scan is read into memory.
 func (d *lookupDebt) expectedRows(all *scanNode, r *run) int {
-	const roomPerRow = 1024 // several times what a row takes before it is there, and is counted
+	const roomPerRow = 1024 // several times the memory that is reserved, uncounted, for each row
 	if len(all.filter)+len(all.bounds) > 0 {
 		return 0
 	}
 	return int(min(d.count, r.WorkMem/roomPerRow))
 }
 
-// isDue reports whether the look-ups have cost as much as all entries of a relation. It returns true only once.
+// isDue reports whether the lookups have cost as much as reading the whole relation. It returns true only once.
 func (d *lookupDebt) isDue(rel relation.Relation, r *run) bool {
 	if d.limit == 0 && d.spent >= leastDebt {
 		d.limit = math.MaxInt64
-		if stats, counts := implements[relation.RangeStats](rel); counts { // not of the view, for which a count is a read
+		// Count the relation and not its view: at SERIALIZABLE, a count of the view is recorded as a read.
+		if stats, counts := implements[relation.RangeStats](rel); counts {
 			if kept, err := stats.CountRange(r.Ctx, relation.FullSpan()); err == nil {
 				d.count, d.limit = kept.Count, 1+kept.Count*int64(entryCost(r.view(rel), r))
 			}

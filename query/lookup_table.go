@@ -22,16 +22,17 @@ type lookupTable interface {
 // memoryTable is a lookupTable within work_mem.
 type memoryTable struct {
 	rowIndex
-	encoded [][]byte // as in a file, which takes a fraction of what values do
+	encoded [][]byte // the rows in their file encoding, which is much smaller than Values
 }
 
-// encodedRowSize is about what a row of a memoryTable takes beside its bytes.
+// encodedRowSize is the approximate overhead of a row of a memoryTable, in bytes.
 const encodedRowSize = 40
 
 // errTableFull never reaches a client.
 var errTableFull = errors.New("the rows of a subquery exceed work_mem")
 
-// readIntoMemory takes over the memory of the previous table of the same step. It begins with room for so many rows.
+// readIntoMemory reads all rows into a memoryTable, with room preallocated for rows of them. The table's memory count
+// replaces that of the step's previous table.
 func (n *lookupNode) readIntoMemory(r *run, outer *frame, of planNode, rows int) (*memoryTable, error) {
 	t, kept, arena := &memoryTable{}, r.NewBudget("subquery").At(of), rowArena{size: maxArena / 4}
 	t.reserve(rows)
@@ -59,7 +60,7 @@ func (t *memoryTable) drop() {}
 type chainedRows struct {
 	of      *memoryTable
 	next    int32
-	encoded []byte // the present row until Row has decoded it, which EXISTS never asks for
+	encoded []byte // the current row until Row decodes it; EXISTS never calls Row
 	row     []Value
 }
 
@@ -81,20 +82,20 @@ func (it *chainedRows) Row() []Value {
 func (it *chainedRows) Err() error   { return nil }
 func (it *chainedRows) Close() error { return nil }
 
-// fileTable is a lookupTable in the statement's temporary file, sorted by the hashes of the keys. Memory holds only the
-// first hash of each page, so a look-up costs one short read. A row of the file is
+// fileTable is a lookupTable in the statement's temporary file, sorted by the hashes of the keys. Only the first hash
+// of each page is in memory, so a lookup costs one short read. A row of the file is
 //
 //	hash | key | packed columns
 //
-// A join would divide the outer rows into files too. That changes their order, and evaluates the subquery for rows that
-// CASE, OR or LIMIT would have spared.
+// Partitioning the outer rows into files too, as a join does, is not an option. That would change their order, and
+// would evaluate the subquery for rows that CASE, OR or LIMIT would have skipped.
 type fileTable struct {
 	space *tempfile.Space
 	file  *tempfile.RowFile
 	pages []filePage
 }
 
-// filePage has all rows of some hashes.
+// filePage is a range of the file. All rows with the same hash are in one page.
 type filePage struct{ firstHash, at int64 }
 
 const (
@@ -103,7 +104,7 @@ const (
 	packedFields
 )
 
-// filePageSize is the least size of a filePage in a file that is small beside work_mem.
+// filePageSize is the minimum size of a filePage. Pages are larger if the file is large compared with work_mem.
 const filePageSize = 512
 
 func (n *lookupNode) readIntoFile(r *run, outer *frame) (lookupTable, error) {
@@ -133,7 +134,8 @@ func (t *fileTable) hash(key []byte) int64 { return int64(t.space.Hash(key)) }
 
 // write fills the file with count rows.
 func (t *fileTable) write(r *run, sorted Rows, count int64) error {
-	leastRows := int(count * 16 / r.WorkMem) // of a page, so that the list of pages stays within work_mem
+	// The minimum rows of a page, so that the list of pages fits into work_mem.
+	leastRows := int(count * 16 / r.WorkMem)
 	var previous, fullAt int64
 	for fullCount := 0; sorted.Next(r.Ctx); {
 		hash, at := sorted.Row()[hashField].Int(), t.file.Size()
@@ -161,7 +163,7 @@ func (t *fileTable) rows(key []byte) Rows {
 	return &pageRows{Rows: t.file.RowsBetween(t.pages[next-1].at, end), hash: hash, key: string(key)}
 }
 
-// pageRows are those of a filePage that have a key.
+// pageRows returns the rows of a filePage that have a given key.
 type pageRows struct {
 	Rows
 	hash int64

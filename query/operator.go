@@ -16,8 +16,8 @@ func (a *analyzer) binary(name string, left, right expr, at int32) (expr, error)
 	return a.binaryOfValues(name, left, right, at)
 }
 
-// binaryOfValues is like binary, but takes ROW(…) for one value, in which nulls are equal and sort last. That is what a
-// row is as a field of another, and as the operand of CASE.
+// binaryOfValues is like binary, but treats ROW(…) as a single value, in which nulls are equal and sort last. SQL
+// compares a row in this way when it is a field of another row, or the operand of CASE.
 func (a *analyzer) binaryOfValues(name string, left, right expr, at int32) (expr, error) {
 	if areUnlikeRows(left, right) {
 		return a.rowOperator(name, left.(*rowExpr), right.(*rowExpr), at)

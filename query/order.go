@@ -2,20 +2,22 @@ package query
 
 import "slices"
 
-// ordering is an order of rows that a step asks for, on its way down the plan to the scans that know it. It has two
-// strengths.
+// ordering is a requested order of rows. It is pushed down the plan to the scans that can serve it. There are two
+// kinds.
 //
-// An exact ordering replaces a sort. It passes only the steps that keep the order of their input, and reaches a scan that
-// is read in that order.
+// An exact ordering replaces a sort. It passes only steps that preserve the order of their input, and must reach a
+// scan that can be read in that order.
 //
-// Otherwise the sort stays, and needs only its first rows. The ordering then has one key, and passes each step that makes
-// its rows up to any value of the key from the rows of its inputs up to that value. So do joins, UNION ALL, groups with
-// that key, and windows that look at most a few rows ahead. The scans leave out what lies beyond: see horizon.
+// An inexact ordering belongs to a sort that stays in the plan, but needs only its first rows. It has a single key. It
+// passes a step if, for any value of the key, the step's output up to that value depends only on its input up to that
+// value. This holds for joins, UNION ALL, groupings by the key, and windows that look only a few rows ahead. The scans
+// then skip the rows beyond the value that the sort needs: see horizon.
 type ordering struct {
-	keys  []sortKey // over the rows of the step that it has reached
+	keys  []sortKey // in terms of the rows of the step that the ordering has reached
 	exact bool
 
-	// entersSubqueries and entersWith let it pass the projection of a subquery in FROM, and the reader of a WITH query.
+	// entersSubqueries lets the ordering pass the projection of a subquery in FROM. entersWith lets it enter a WITH
+	// query.
 	entersSubqueries, entersWith bool
 
 	path orderPath
@@ -26,14 +28,14 @@ type ordering struct {
 
 // orderPath describes the steps between a scan and the step that has asked for its order.
 type orderPath struct {
-	isNested    bool // one of them is a projection
-	changesRows bool // they may have more or fewer rows than the scan
-	readsAhead  bool // one of them reads many rows before it returns the first
-	mayFail     bool // for a row that the scan could leave out
-	margin      int  // so many further rows of the scan may affect a row, as through lead()
+	isNested    bool // a step is a projection
+	changesRows bool // the steps may return more or fewer rows than the scan
+	readsAhead  bool // a step reads many rows before it returns the first
+	mayFail     bool // a step may fail for a row that the scan could skip
+	margin      int  // how many later rows of the scan may affect a row, as with lead()
 
-	// combinesRows says that one of them makes a value from several rows, as a group does. The value may depend on the
-	// direction of the scan, and it may be wrong, or fail, if a moving horizon takes some of those rows away.
+	// combinesRows says that a step computes a value from several rows, as a grouping does. The value may depend on
+	// the direction of the scan. It may also be wrong, or fail, if a moving horizon removes some of those rows.
 	combinesRows bool
 }
 
@@ -70,7 +72,8 @@ func (o ordering) push(p planNode) (_ planNode, ok bool) {
 	return p, false
 }
 
-// intoLookup leaves the rows of the hash table complete, since they serve all enclosing rows.
+// intoLookup pushes the ordering into a lookupNode. It never lets the input of the hash table skip rows, since that
+// table serves all enclosing rows.
 func (o ordering) intoLookup(n *lookupNode) (_ planNode, ok bool) {
 	out := *n
 	o.path.changesRows = true
@@ -86,7 +89,8 @@ func (o ordering) intoLookup(n *lookupNode) (_ planNode, ok bool) {
 	return &out, true
 }
 
-// intoJoin passes to the side that has the key, unless an outer join would put nulls in the place of its missing rows.
+// intoJoin pushes the ordering into the side of a join that has the key. It does not enter the nullable side of an
+// outer join, where skipped rows would be replaced with nulls.
 func (o ordering) intoJoin(n *joinNode) (_ planNode, ok bool) {
 	if o.exact || o.path.margin > 0 {
 		return n, false
@@ -114,7 +118,7 @@ func (o ordering) below(p step) (_ ordering, ok bool) {
 	_, isRowStep := p.(rowStep)
 	_, unites := p.(*appendNode)
 	exprs := expressionsOf(p)
-	// In the query's own WHERE, a volatile condition does not keep ORDER BY from choosing the direction of the scan.
+	// A volatile condition in the query's own WHERE does not prevent ORDER BY from choosing the direction of the scan.
 	isOwn := o.exact && !o.path.isNested && !projects
 	if o.exact && !isRowStep || projects && !o.entersSubqueries || !isOwn && slices.ContainsFunc(exprs, isVolatile) {
 		return o, false
@@ -148,7 +152,8 @@ func (o ordering) below(p step) (_ ordering, ok bool) {
 	return o, true
 }
 
-// keyBelow returns a key over the inputs of a step. A limit on a key may pass wherever a hint on it may.
+// keyBelow rewrites a sort key in terms of the inputs of a step. ok is false if the key cannot pass the step. The
+// rules are those for a hint on the key.
 func keyBelow(p step, key sortKey, exact bool) (_ expr, ok bool) {
 	h := hint{cond: slotsAsColumns(key.e)}
 	if _, _, reads := columnRange(h.cond); !reads || contains(h.cond, isOuterColumn) || mayHaveEffects(h.cond) {
@@ -173,9 +178,12 @@ func inScanOrder(n *scanNode, o ordering) *scanNode {
 	return out
 }
 
-// hasOrder reports whether the scan's rows have the order of keys if it is read in the direction of the first one.
-// entry_id is unique, so whatever comes behind it does not matter. The same holds for the version of a single key, and for
-// the name in a relation that is ByName. appended_at goes the same way as entry_id, but several rows may have one.
+// hasOrder reports whether the scan returns its rows in the order of keys, when it is read in the direction of the
+// first key.
+//
+// entry_id is unique, so any keys after it do not matter. The same holds for the version of a single key, and for the
+// name in a relation that is ByName. appended_at rises with entry_id but is not unique, so the keys after it must be
+// checked too.
 func (n *scanNode) hasOrder(keys []sortKey) bool {
 	if !n.follow && slices.ContainsFunc(keys, func(k sortKey) bool { return isVolatile(k.e) }) {
 		return false // the sort must evaluate it

@@ -7,10 +7,11 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// Analysis tells a sort about the LIMIT of its own query. This file finds the other sorts of which only the first rows count.
+// The analyzer tells a sort about the LIMIT of its own query. This file finds other sorts whose first rows are all
+// that is needed.
 
-// limitSort tells a sort about the limit n, if the steps between them have one row for each of the sort's. So it serves
-// WITH TIES, and a LIMIT outside the subquery that has the ORDER BY.
+// limitSort passes the limit n to a sort below it, if each step between them returns one row for each input row. This
+// handles WITH TIES, and a LIMIT outside the subquery that has the ORDER BY.
 func (s *simplifier) limitSort(n *limitNode, p planNode) planNode {
 	switch below := p.(type) {
 	case *projectNode, *frameNode, *dropColumnsNode:
@@ -28,8 +29,8 @@ func (s *simplifier) limitSort(n *limitNode, p planNode) planNode {
 	return p
 }
 
-// firstRanks returns a window that gets only its first rows and their peers, if a hint such as row_number() <= 10 drops
-// all later ones.
+// firstRanks optimizes a window below a hint such as row_number() <= 10. It returns a window whose input is limited to
+// the first rows and their peers. Without such a hint, it returns n.
 func (n *windowNode) firstRanks(hints []hint) step {
 	first := n.calls[0]
 	if len(n.passes) > 1 || len(first.partition) > 0 || len(first.order) == 0 || slices.ContainsFunc(keyExprs(first.order), mayHaveEffects) {
@@ -56,7 +57,8 @@ func (n *windowNode) isRank(e expr) bool {
 	})
 }
 
-// rowCount is a bound of a rank as a LIMIT. It never fails: the condition itself has the error if a row reaches it.
+// rowCount converts the bound of a rank to a LIMIT. It never fails: the original condition raises the error if a row
+// reaches it.
 type rowCount struct{ expr }
 
 func (c *rowCount) inputs() []expr      { return []expr{c.expr} }

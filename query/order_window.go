@@ -5,14 +5,14 @@ import (
 	"strings"
 )
 
-// maxMargin bounds how many rows a window may look ahead, and still pass an ordering.
+// maxMargin is the most rows that a window may look ahead if an ordering is to pass it.
 const maxMargin = 1000
 
-// marginAfter returns how many of the rows that a key sorts after a row and its peers may affect the row's results. ok is
-// false if there is no such limit.
+// marginAfter returns how many later rows, in the order of key, may affect the window results of a row. The row's
+// peers are not counted. ok is false if there is no such limit.
 func (n *windowNode) marginAfter(key sortKey) (margin int, ok bool) {
 	key.e = slotsAsColumns(key.e)
-	for _, calls := range n.passes { // one may use the results of another
+	for _, calls := range n.passes { // a pass may use the results of an earlier one
 		most := 0
 		for _, c := range calls {
 			ahead, ok := c.marginAfter(key)
@@ -69,8 +69,8 @@ func (c *windowCall) rowsAhead() (rows int, ok bool) {
 	return 0, false
 }
 
-// impliedOrder returns the order in which a plan has its rows, if that is the order of a window. Under a LIMIT, it is worth
-// stating, so that the scans learn of it.
+// impliedOrder returns the order in which a window step returns its rows, or nil. Under a LIMIT, the planner adds that
+// order as an ORDER BY, so that the scans can stop early.
 func impliedOrder(p planNode) []sortKey {
 	n, ok := p.(*windowNode)
 	if !ok {

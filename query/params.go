@@ -14,13 +14,13 @@ import (
 // maxParams is the most that Bind can carry.
 const maxParams = 65535
 
-// A parameter without a given type takes it from the first use that wants one. If it has several uses, the order in
-// which they are analyzed therefore decides about its value: $1::date before $1::timestamptz loses the time of day.
+// A parameter without a declared type takes its type from the first use that needs one. With several uses, the order
+// of analysis can therefore change the value: if $1::date is analyzed before $1::timestamptz, the time of day is lost.
 //
-// WALLE accepts more statements than PostgreSQL does, which refuses uses that want different types (42P08). So a
-// statement that repeats such a parameter is analyzed twice. If it is valid in PostgreSQL's order, that plan counts,
-// unless it takesFewerNumbers. Otherwise the lenient one does, provided that no use suffers from the type of another: see
-// keepsValue.
+// PostgreSQL refuses uses that need different types (42P08), but WALLE accepts many of them. A statement that repeats
+// such a parameter is therefore analyzed twice, with strictTyping and with lenientTyping. The strict plan is used if
+// it is valid, unless it gives a parameter too narrow an integer type (see takesFewerNumbers). Otherwise the lenient
+// plan is used, provided that the chosen type loses nothing that another use needs (see keepsValue).
 
 // typing is a way to give parameters their types.
 type typing uint8
@@ -30,7 +30,8 @@ const (
 	plainTyping typing = iota
 	// lenientTyping takes WHERE before the select list, and each value of VALUES together with its column.
 	lenientTyping
-	// strictTyping is PostgreSQL's. A use that is analyzed before the type is known must come to want that very type.
+	// strictTyping follows PostgreSQL. A use that is analyzed before the parameter has a type must later need exactly
+	// that type.
 	strictTyping
 )
 
@@ -40,8 +41,8 @@ type params struct {
 	cast  bool // see Prepared.CastsParams
 
 	typing   typing
-	inferred map[int]bool // the numbers of those that had no type at their first use
-	repeated bool         // one of them has a second use
+	inferred map[int]bool // the parameters that had no type at their first use, by number
+	repeated bool         // an inferred parameter has been used more than once
 	open     int          // counts the uses that are open: see paramRef
 }
 
@@ -49,7 +50,8 @@ func newParams(env Env) *params {
 	return &params{types: slices.Clone(env.ParamTypes)}
 }
 
-// inBestTyping analyzes a part of a statement.
+// inBestTyping analyzes a part of a statement. For the first part, it chooses between the strict and the lenient
+// typing.
 func inBestTyping[T any](p *Planner, analyze func(*analyzer) (T, error)) (T, error) {
 	if p.begun {
 		return analyze(p.a)
@@ -70,8 +72,8 @@ func inBestTyping[T any](p *Planner, analyze func(*analyzer) (T, error)) (T, err
 	return lenient, err
 }
 
-// takesFewerNumbers reports whether a parameter is an integer that cannot hold all numbers of its other type. In
-// SELECT $1 + 1 … WHERE entry_id > $1, PostgreSQL makes it an int4, and so refuses the ids from 2^31 on.
+// takesFewerNumbers reports whether some parameter has an integer type in p, and a wider numeric type in other. For
+// example, in SELECT $1 + 1 … WHERE entry_id > $1, PostgreSQL makes $1 an int4, and so refuses ids from 2^31 on.
 func (p *params) takesFewerNumbers(other *params) bool {
 	widths := []OID{datum.Int2OID, datum.Int4OID, datum.Int8OID, datum.NumericOID, datum.Float4OID, datum.Float8OID}
 	for i, t := range p.types[:min(len(p.types), len(other.types))] {
@@ -113,7 +115,8 @@ func (p *params) use(n int) (*paramRef, error) {
 	return ref, nil
 }
 
-// anyType is unknownToText for a place that takes any type. PostgreSQL gives a parameter no type there.
+// anyType is like unknownToText for an argument that accepts any type. With strictTyping, a parameter without a type
+// is an error there, as in PostgreSQL.
 func (a *analyzer) anyType(e expr) (expr, error) {
 	if a.params.isStrict() && isOpenParam(e) {
 		return nil, pgerror.Newf(pgerrcode.IndeterminateDatatype, "could not determine data type of parameter %s", e)
@@ -139,7 +142,8 @@ func (a *analyzer) coerceOpen(ref *paramRef, t OID, typmod int32, ctx overload.C
 	return cast, nil
 }
 
-// widthOrders are series of types in which each holds all that those before it would read from the same text.
+// widthOrders lists types from narrow to wide. Parsing a text as a later type keeps all the information that an
+// earlier type would keep.
 var widthOrders = [][]OID{
 	{datum.Int2OID, datum.Int4OID, datum.Int8OID, datum.Float8OID, datum.NumericOID},
 	{datum.Float4OID, datum.Float8OID, datum.NumericOID},
@@ -147,8 +151,9 @@ var widthOrders = [][]OID{
 	{datum.JSONBOID, datum.JSONOID},
 }
 
-// keepsValue reports whether a parameter of one type still has all that a use as another type wants. A driver converts
-// the program's value to the parameter's type, so a date has lost its time of day, and an integer the zeros of '007'.
+// keepsValue reports whether a parameter of type source keeps all the information that a use as type target needs. A
+// driver converts the program's value to the parameter's type, so a date loses the time of day, and an integer loses
+// the zeros of '007'.
 func keepsValue(source, target OID) bool {
 	from, to := cmp.Or(datum.ElemType(source), source), cmp.Or(datum.ElemType(target), target)
 	if from == to || from == datum.TextOID || from == datum.VarcharOID || (datum.IsInteger(from) && datum.IsInteger(to)) {
@@ -175,7 +180,7 @@ func (p *params) finish() ([]OID, error) {
 	return p.types, nil
 }
 
-// IsParam reports whether expression i is a parameter as it was sent, but for the modifier of its target.
+// IsParam reports whether expression i is a bare parameter, apart from the type modifier of its target.
 func (e *Exprs) IsParam(i int) bool {
 	arg := e.exprs[i]
 	if m, ok := arg.(*modifier); ok && !m.explicit {

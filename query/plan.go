@@ -6,9 +6,13 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// planNode is a node of a plan. It holds no state of an execution: open may be called many
-// times, also while rows of an earlier open are still read. outer is the frame of the
-// enclosing query's row, nil at the top.
+// planNode is a node of a plan, which is a tree of operators as in the Volcano model. open starts the node, and
+// returns an iterator over its rows. For example, a filterNode opens its input, and returns an iterator that skips the
+// rows which fail its condition.
+//
+// The node holds no state of an execution, because a correlated subquery or a cached plan opens it many times, even
+// while the rows of an earlier open are still being read. outer is the frame of the enclosing query's row, and is nil
+// at the top.
 type planNode interface {
 	open(r *run, outer *frame) (Rows, error)
 	// children are the inputs, for walking.
@@ -20,15 +24,16 @@ type planNode interface {
 	explain(x *explainer) *ExplainNode
 }
 
-// step is a node that demands the same of all its inputs. The simplifier works its way through steps, and has rules of
-// its own for scans, joins, lookups and WITH queries. It leaves any other node as it is, with all below it.
+// step is a plan node that the simplifier can pass through in a generic way, because the node needs the same columns
+// and hints from all its inputs. The simplifier has special rules for scans, joins, lookups and WITH queries. It
+// leaves any other node unchanged, along with everything below it.
 type step interface {
 	planNode
 	// with returns a copy that has other inputs.
 	with(inputs []planNode) planNode
-	// needs returns the columns that the inputs must have, so that the step has some columns of its own.
+	// needs returns the input columns that the step needs to produce the given output columns.
 	needs(columnSet) columnSet
-	// pass returns a hint on the step's rows as one on the rows of its inputs; ok is false if it must not go there.
+	// pass rewrites a hint on the step's output as a hint on its inputs. ok is false if the hint must not pass.
 	pass(hint) (_ hint, ok bool)
 }
 
@@ -76,7 +81,7 @@ func hasRow(p planNode, r *run, outer *frame) (found bool, err error) {
 	return false, rows.Err()
 }
 
-// base is what most iterators are made of: a row and an error.
+// base holds the current row and the error. Most iterators embed it.
 type base struct {
 	row []Value
 	err error
@@ -85,7 +90,7 @@ type base struct {
 func (b *base) Row() []Value { return b.row }
 func (b *base) Err() error   { return b.err }
 
-// resume lets rows go on that have paused.
+// resume clears ErrPaused, so that the iterator can continue.
 func (b *base) resume() {
 	if b.err == relation.ErrPaused {
 		b.err = nil

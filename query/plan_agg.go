@@ -15,8 +15,8 @@ import (
 //
 //	a row of the group (width columns, only those of keep) | aggregates | keys | groupings
 //
-// so that expressions over the input, and subqueries that refer to its columns, still find
-// what they read, as long as it is among the keys.
+// The input's columns keep their positions. So expressions and subqueries that were analyzed over the input can still
+// read a column, as long as it is among the keys.
 type aggNode struct {
 	input planNode
 	width int
@@ -25,7 +25,7 @@ type aggNode struct {
 	keep  []bool
 	// sets are the grouping sets, as indices into keys; one set of all keys for GROUP BY.
 	sets [][]int
-	// groupings are the keys that each GROUPING is about.
+	// groupings lists the keys of each GROUPING call.
 	groupings [][]int
 	// grouped says that there is a GROUP BY.
 	grouped bool
@@ -102,7 +102,7 @@ func (n *aggNode) open(r *run, outer *frame) (Rows, error) {
 	return &hashedGroups{Backlog: w.finished(), node: n, f: &f, todo: w.parts()}, nil
 }
 
-// hashedGroups are the rows of the groups that are in memory, and then of those in one file after the other.
+// hashedGroups returns the groups of a hash aggregation: first those in memory, then those of each spilled partition.
 type hashedGroups struct {
 	*tempfile.Backlog
 	node *aggNode
@@ -123,7 +123,7 @@ func (it *hashedGroups) Next(ctx context.Context) bool {
 
 func (it *hashedGroups) Err() error { return cmp.Or(it.err, it.Backlog.Err()) }
 
-// turn makes groups of the rows in the next file.
+// turn aggregates the rows of the next partition file.
 func (it *hashedGroups) turn() error {
 	part := it.todo[0]
 	w := newGroupWork(it.node, it.f, part.set, 1)
@@ -140,7 +140,8 @@ func (it *hashedGroups) Close() error {
 	return it.Backlog.Close()
 }
 
-// finished returns the rows of the groups. They can spill later, unless an aggregate has yet to sort and add its input.
+// finished returns the rows of the groups. The node may spill them while the statement is idle, unless an aggregate
+// still has to sort its input.
 func (w *groupWork) finished() *tempfile.Backlog {
 	ready := tempfile.NewBacklog(len(w.groups), func(i int) ([]Value, error) { return w.finish(w.groups[i], w.f) })
 	if w.node.grouped && w.budget.IsCounted() && !slices.ContainsFunc(w.node.calls, func(c *aggCall) bool { return c.order != nil }) {
@@ -192,7 +193,7 @@ func (w *groupWork) addAll(rows [][]Value) error {
 	return nil
 }
 
-// addToOne does what addAll does, if all rows are of one group.
+// addToOne is a faster addAll for an aggregation with a single group.
 func (w *groupWork) addToOne(rows [][]Value) error {
 	f, aggs := w.f, w.groups[0].aggs
 	if len(aggs) == 1 && aggs[0].column != nil {
@@ -210,7 +211,7 @@ func (w *groupWork) addToOne(rows [][]Value) error {
 	return nil
 }
 
-// countsRows tells whether nothing but count(*) is asked of the input as a whole.
+// countsRows reports whether the aggregation has no keys, and computes only count(*).
 func (n *aggNode) countsRows() bool {
 	return len(n.keys) == 0 && len(n.sets) == 1 && !slices.ContainsFunc(n.calls, func(c *aggCall) bool {
 		_, counts := c.make().(builtins.RowCounter)
@@ -218,7 +219,7 @@ func (n *aggNode) countsRows() bool {
 	})
 }
 
-// count does what addAll does, and looks at no row.
+// count is a faster addAll for count(*), which only adds the number of rows.
 func (w *groupWork) count(rows [][]Value) error {
 	for _, a := range w.groups[0].aggs {
 		a.agg.(builtins.RowCounter).AddRows(int64(len(rows)))
@@ -226,7 +227,7 @@ func (w *groupWork) count(rows [][]Value) error {
 	return nil
 }
 
-// parts are the rows that have no group yet.
+// parts returns the partition files with the rows that did not fit into memory.
 func (w *groupWork) parts() (list []hashedPart) {
 	for _, s := range w.sets {
 		list = append(list, s.later.parts(s.number)...)
@@ -234,27 +235,29 @@ func (w *groupWork) parts() (list []hashedPart) {
 	return list
 }
 
-// groupWork makes groups of rows, as long as there is room for more of them. Rows of other groups come later.
+// groupWork builds groups in a hash table for as long as they fit into memory. After that, rows of new groups go to
+// partition files, which are aggregated later.
 type groupWork struct {
 	groupLayout
 	f      *frame
 	sets   []setGroups
 	budget memory.Budget
 	full   bool
-	groups []*group          // of all sets
-	recent [61]numberedGroup // a prime, so that all bytes of a key count
+	groups []*group // the groups of all sets
+	// A cache for groupOf. Its length is a prime, so that all bytes of a key affect the slot.
+	recent [61]numberedGroup
 	keys   []Value
 	buf    []byte
-	depth  int // greater than 0: the input is rows that were postponed
+	depth  int // greater than 0 if the input is a partition file
 }
 
 // setGroups are the groups of one grouping set.
 type setGroups struct {
-	number int   // among the node's sets
-	keys   []int // among the node's keys
+	number int   // the index in aggNode.sets
+	keys   []int // indexes into aggNode.keys
 	index  keyTable
 	groups []*group     // by their numbers in index
-	later  *hashedFiles // packed rows
+	later  *hashedFiles // the packed rows whose groups did not fit into memory
 }
 
 // add puts the frame's row into its group of each set.
@@ -304,7 +307,8 @@ type numberedGroup struct {
 	group *group
 }
 
-// keyNumber returns a number that no other value of v's type has, for a whole number, a time, or a short text.
+// keyNumber maps an integer, a time or a short text to a number that is unique among the values of its type. ok is
+// false for other values.
 func keyNumber(v Value) (n int64, ok bool) {
 	if v.Kind() != datum.KindString {
 		return v.Int(), v.Kind() == datum.KindInt || v.Kind() == datum.KindTime
@@ -320,7 +324,8 @@ func keyNumber(v Value) (n int64, ok bool) {
 	return n, true
 }
 
-// groupOf is find with a cache for a single key that has a number, which saves encoding and hashing it.
+// groupOf is like find, but first tries a small cache if the only key has a keyNumber. A hit saves encoding and
+// hashing the key.
 func (w *groupWork) groupOf(set *setGroups) (g *group, err error) {
 	if len(w.sets) != 1 || len(w.keys) != 1 {
 		return w.find(set)
@@ -337,7 +342,8 @@ func (w *groupWork) groupOf(set *setGroups) (g *group, err error) {
 	return slot.group, err
 }
 
-// find returns the group of a set for the row's keys; nil if its rows come later.
+// find returns the group of a set for the row's keys, and creates it if necessary. If memory is full, it writes the
+// row to a file instead, and returns nil.
 func (w *groupWork) find(s *setGroups) (*group, error) {
 	if len(s.keys) == 0 {
 		return s.groups[0], nil
@@ -376,8 +382,8 @@ func (w *groupWork) postpone(s *setGroups) error {
 	return s.later.add(w.buf, w.packer().pack(w.f.row, w.keys))
 }
 
-// grows tells whether a group takes more memory with each of its rows. Then the groups are made one after the other
-// if there is no room: see sortedGroups.
+// grows reports whether a group takes more memory with each row, as with array_agg. If such groups do not fit into
+// memory, they are built one at a time: see sortedGroups.
 func (n *aggNode) grows() bool {
 	return slices.ContainsFunc(n.calls, func(c *aggCall) bool {
 		return builtins.Collects(c.make()) || c.distinct || c.order != nil

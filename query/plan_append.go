@@ -9,7 +9,7 @@ import (
 // appendNode is UNION ALL.
 type appendNode struct {
 	inputs []planNode
-	tails  []tailUse // of each input; nil if none reads a tail
+	tails  []tailUse // one for each input; nil if no input reads a tail
 }
 
 // newAppend makes one node of a chain of UNION ALL.
@@ -23,8 +23,7 @@ func newAppend(left, right planNode) planNode {
 	return &appendNode{inputs: slices.Concat(inputs(left), inputs(right))}
 }
 
-// withDuplicates returns what a UNION removes duplicates from, for the UNION around it, which removes
-// them anyway.
+// withDuplicates strips the step that removes duplicates from an inner UNION. The enclosing UNION removes them anyway.
 func withDuplicates(p planNode) planNode {
 	if d, ok := p.(*distinctNode); ok {
 		if union, ok := d.input.(*appendNode); ok {

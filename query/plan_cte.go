@@ -13,15 +13,16 @@ type cte struct {
 	name    string
 	columns []outColumn
 	q       *query
-	depth   int  // of its plan, with the WITH queries that it reads
-	uses    *int // shared with the copies that hints make
+	depth   int  // the depth of its plan, including the WITH queries that it reads
+	uses    *int // the number of readers, shared with the copies that hints make
 	// materialized is AS MATERIALIZED, which keeps hints out. notMaterialized is AS NOT MATERIALIZED.
 	materialized, notMaterialized bool
-	// volatile says that each reading has other rows, so there must be one only.
+	// volatile says that each execution may return different rows, so the query must run only once.
 	volatile bool
-	// steps are the recursions around it in whose each step the rows are others.
+	// steps lists the enclosing recursive queries whose work tables this query reads. Its rows differ in each of their
+	// iterations.
 	steps []*recursion
-	// recursive is set for a reference to itself while it is analyzed.
+	// recursive is set while a recursive query's references to itself are analyzed.
 	recursive *recursion
 }
 
@@ -37,7 +38,8 @@ type cteNode struct {
 	levels int
 }
 
-// reading returns a reader with a WITH query of its own, since other readers may need other rows.
+// reading returns a copy of the reader with a private WITH query that has the given plan. Other readers keep the
+// original, since they may need other rows.
 func (n *cteNode) reading(plan planNode) *cteNode {
 	own, q := *n.cte, *n.cte.q
 	own.q, q.plan = &q, plan
@@ -58,7 +60,8 @@ func (n *cteNode) open(r *run, outer *frame) (Rows, error) {
 	if err := r.noteOpenedCTE(); err != nil {
 		return nil, err
 	}
-	// A hint may have taken an uncorrelated subquery further out than it was written, and that needs no frames.
+	// outer may end early. A hint can move an uncorrelated subquery further out than it was written, and such a
+	// subquery needs no frames.
 	for i := 0; i < n.levels && outer != nil; i++ {
 		outer = outer.outer
 	}
@@ -75,8 +78,8 @@ func (n *cteNode) open(r *run, outer *frame) (Rows, error) {
 	return &cteRows{of: shared}, nil
 }
 
-// noteOpenedCTE lets a statement be stopped before it has read any row. WITH queries that are opened for each reader,
-// and read each other twice, double the iterators at each level.
+// noteOpenedCTE checks for a cancellation and for memory while a plan is being opened. That can take long, because
+// WITH queries that each read the previous one twice double the iterators at each level.
 func (r *run) noteOpenedCTE() error {
 	r.openedCTEs++
 	if r.openedCTEs%stepsPerLook != 0 {
@@ -86,15 +89,15 @@ func (r *run) noteOpenedCTE() error {
 	return cmp.Or(r.Ctx.Err(), r.env.Memory.CheckHeadroom())
 }
 
-// sharedRows are the rows of a WITH query that is read in several places. They are kept as far
-// as any of its readers has come, so that one without an end can be read under LIMIT.
+// sharedRows buffers the rows of a WITH query that has several readers. It reads only as far as the furthest reader,
+// so an endless query can be read under a LIMIT.
 type sharedRows struct {
 	in   Rows
 	kept *buffer
 	err  error
 }
 
-// row returns row i; ok is false if there are not so many, or at an error.
+// row returns row i. ok is false if there are fewer rows, or after an error.
 func (s *sharedRows) row(ctx context.Context, i int) (row []Value, ok bool) {
 	if s.err == relation.ErrPaused {
 		s.err = nil
@@ -130,4 +133,4 @@ func (it *cteRows) Next(ctx context.Context) (ok bool) {
 
 func (it *cteRows) Row() []Value { return it.row }
 func (it *cteRows) Err() error   { return it.of.err }
-func (it *cteRows) Close() error { return nil } // it is the run's
+func (it *cteRows) Close() error { return nil } // the run closes the shared rows

@@ -12,9 +12,9 @@ import (
 // distinctNode drops rows whose keys have been seen. With on, only these expressions count.
 type distinctNode struct {
 	input   planNode
-	types   []OID             // of the row's first columns, which are compared; nil with on
+	types   []OID             // the types of the leading columns, which are compared; nil with on
 	on      []expr            // DISTINCT ON
-	sorted  bool              // the input is, by on
+	sorted  bool              // the input is sorted by on
 	endless bool              // the input has no end, so rows that went to files would never be returned
 	spilled *tempfile.Spilled // for EXPLAIN ANALYZE; or nil
 }
@@ -57,19 +57,19 @@ func (n *distinctNode) rows(in Rows, r *run, outer *frame) Rows {
 	return &distinctRows{Rows: in, node: n, f: frame{outer: outer, run: r}, sorted: n.sorted, seen: map[string]struct{}{}, budget: budget}
 }
 
-// distinctRows returns a row as soon as it comes, as long as there is room to remember its key. Rows with
-// other keys go to files, which are read at the end, one after the other.
+// distinctRows returns each row with a new key immediately, while there is memory to remember the keys. After that,
+// rows with unknown keys go to partition files, which are processed at the end.
 type distinctRows struct {
 	Rows
 	node   *distinctNode
 	f      frame
-	sorted bool // by the key: only the last one has to be known
+	sorted bool // the input is sorted by the key, so only the last key is remembered
 	last   []byte
 	seen   map[string]struct{}
 	budget memory.Budget
 	later  *hashedFiles
 	todo   []hashedPart
-	depth  int // of the part that is read
+	depth  int // the partitioning depth of the current file
 	key    []byte
 	err    error
 }
@@ -97,7 +97,7 @@ func (it *distinctRows) Next(ctx context.Context) bool {
 	return false
 }
 
-// fresh tells whether the row is the first of its key, as far as that is known.
+// fresh reports whether the row is the first with its key. It returns false for a row that it postpones to a file.
 func (it *distinctRows) fresh() (bool, error) {
 	if it.sorted {
 		again := it.last != nil && string(it.key) == string(it.last)
@@ -120,7 +120,7 @@ func (it *distinctRows) fresh() (bool, error) {
 	return true, nil
 }
 
-// turn goes on with the next file.
+// turn continues with the next partition file.
 func (it *distinctRows) turn() error {
 	if err := it.Rows.Close(); err != nil {
 		return err

@@ -9,8 +9,9 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// onlyEnds returns a cheaper input for aggregates that are all min or max of columns that rise along a scan, or have an
-// index: they need only the first or the last row that passes its filter. For other aggregates, it returns input itself.
+// onlyEnds optimizes aggregates that are all min or max, over columns that rise along a scan or have an index. It
+// returns an input with only the first or last row that passes the filter. For other aggregates, it returns input
+// unchanged.
 func onlyEnds(input planNode, calls []*aggCall) planNode {
 	if len(calls) == 0 {
 		return input
@@ -31,7 +32,8 @@ func onlyEnds(input planNode, calls []*aggCall) planNode {
 		return &endsNode{first: endOf(rows, all, false), last: endOf(rows, all, true)}
 	}
 	switch first, last := indexedEnd(rows, calls[0]), indexedEnd(rows, calls[len(calls)-1]); {
-	case first == nil || last == nil || len(calls) > 2: // each reads all entries if its values are scattered
+	case first == nil || last == nil || len(calls) > 2:
+		// Each such search reads all entries if the values are scattered.
 		return input
 	case len(calls) == 1:
 		return first
@@ -45,7 +47,8 @@ func byArgument(input planNode, arg expr, atScan func(*scanNode, ordering) *scan
 	return ordering{keys: []sortKey{{e: arg}}, exact: true, entersSubqueries: true, entersWith: true, atScan: atScan}.push(input)
 }
 
-// hasOrderOf reports whether the scan of an aggregate's input passes a test for an argument, which is over the scan's rows.
+// hasOrderOf pushes an aggregate's argument down to the scan of input, and returns the result of test for that scan
+// and the rewritten argument. It returns false if no scan is reached.
 func hasOrderOf(input planNode, arg expr, test func(*scanNode, expr) bool) (ok bool) {
 	byArgument(input, arg, func(n *scanNode, o ordering) *scanNode { ok = test(n, o.keys[0].e); return nil })
 	return ok
@@ -63,7 +66,8 @@ func indexedEnd(input planNode, call *aggCall) planNode {
 	return &sortNode{input: own, keys: []sortKey{{e: call.args[0], desc: isMax}}, limit: []expr{one, nil}}
 }
 
-// commonFilter returns the conditions of FILTER. ok is false unless all calls have the same, and these may be evaluated twice.
+// commonFilter returns the conditions of the calls' FILTER clause. ok is false unless all calls have the same clause,
+// and evaluating it twice is harmless.
 func commonFilter(calls []*aggCall) (conds []expr, ok bool) {
 	first := calls[0].filter
 	if first == nil {
@@ -73,7 +77,7 @@ func commonFilter(calls []*aggCall) (conds []expr, ok bool) {
 	return conjuncts(first), !mayHaveEffects(first) && !slices.ContainsFunc(calls, differs)
 }
 
-// risingArguments returns those arguments of an aggregate's calls that are columns which rise along the scan.
+// risingArguments returns the arguments of the calls of one aggregate that are columns which increase along the scan.
 func risingArguments(aggregate string, calls []*aggCall, input planNode) (args []expr) {
 	rises := func(n *scanNode, e expr) bool {
 		if key := n.rel.Desc().Key; key != nil && key.Version > 0 && input != planNode(n) { // a hint may name a single key
@@ -91,7 +95,7 @@ func risingArguments(aggregate string, calls []*aggCall, input planNode) (args [
 	return args
 }
 
-// endOf returns the plan for the first or the last values of some rising columns.
+// endOf returns a plan for the first or the last values of columns that increase along the scan.
 func endOf(input planNode, columns []expr, last bool) planNode {
 	turned, _ := byArgument(input, columns[0], func(n *scanNode, _ ordering) *scanNode {
 		scan := n.clone()
@@ -104,7 +108,7 @@ func endOf(input planNode, columns []expr, last bool) planNode {
 	return &endNode{input: turned, columns: columns}
 }
 
-// endNode has the first row of its input, which is the minimum or the maximum of some columns.
+// endNode returns the first row of its input, which has the minimum or the maximum of the columns.
 type endNode struct {
 	input   planNode
 	columns []expr
@@ -142,7 +146,7 @@ func (it *endRows) Next(ctx context.Context) bool {
 	return it.Rows.Next(ctx)
 }
 
-// endsNode has the first and the last row of a scan. If there is no first row, it does not search the entries again.
+// endsNode returns the first and the last row of a scan. If there is no first row, it skips the search for the last.
 type endsNode struct{ first, last planNode }
 
 func (n *endsNode) children() []planNode              { return []planNode{n.first, n.last} }

@@ -26,7 +26,8 @@ func (n *filterNode) estimate(x *explainer) Estimate { return n.input.estimate(x
 
 func (n *filterNode) explain(x *explainer) *ExplainNode {
 	out := x.describe(n.input)
-	if filter := (ExplainDetail{"Filter", x.text(n.cond)}); !slices.Contains(out.Details, filter) { // as a hint
+	// A hint may already have added the same filter.
+	if filter := (ExplainDetail{"Filter", x.text(n.cond)}); !slices.Contains(out.Details, filter) {
 		out.Details = append(out.Details, filter)
 	}
 	x.subqueries(out, n.cond)
@@ -75,8 +76,8 @@ func (it *filterRows) Row() []Value { return it.f.row }
 
 func (it *filterRows) Err() error { return cmp.Or(it.err, it.Rows.Err()) }
 
-// oneTimeFilterNode has the rows of its input if cond, which reads none of them, is true; else the
-// input is not opened.
+// oneTimeFilterNode evaluates cond once, before any row. If cond is true, the node returns the rows of its input.
+// Otherwise it does not open the input.
 type oneTimeFilterNode struct {
 	input planNode
 	cond  expr
@@ -108,7 +109,7 @@ func (n *oneTimeFilterNode) open(r *run, outer *frame) (Rows, error) {
 	return relation.RowsOf(), nil
 }
 
-// emptyNode has no rows: a condition is never true, and nothing else is evaluated.
+// emptyNode returns no rows, and evaluates nothing. It replaces a plan whose condition is never true.
 type emptyNode struct{ input planNode }
 
 func (n *emptyNode) children() []planNode { return []planNode{n.input} }

@@ -7,15 +7,16 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// functionNode is a set of functions in FROM, in step as ROWS FROM has them.
+// functionNode runs the functions of one FROM item. With ROWS FROM, the n-th row combines the n-th row of each
+// function.
 type functionNode struct {
 	calls      []*setCall
-	width      int // of all calls, and the ordinality
+	width      int // the columns of all calls, plus the ordinality
 	ordinality bool
-	// acts says that a call may have an effect. The calls then wait until their first row is needed.
+	// acts says that a call may have a side effect. The calls are then deferred until their first row is needed.
 	acts bool
-	// shared says that such a node may be opened again with the same arguments. As in PostgreSQL, it then returns the
-	// same rows, without another call.
+	// shared says that a node with side effects may be opened again with the same arguments. As in PostgreSQL, it then
+	// returns the same rows without calling the functions again.
 	shared bool
 }
 
@@ -48,7 +49,7 @@ func (n *functionNode) open(r *run, outer *frame) (Rows, error) {
 
 func (n *functionNode) openLazily(r *run, outer *frame) (Rows, error) {
 	eager := &functionNode{calls: n.calls, width: n.width, ordinality: n.ordinality}
-	lazy := &appendRows{inputs: []planNode{eager}, run: r, outer: outer} // which opens its inputs in Next
+	lazy := &appendRows{inputs: []planNode{eager}, run: r, outer: outer} // appendRows opens its input only in Next
 	if !n.shared {
 		return lazy, nil
 	}

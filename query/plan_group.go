@@ -5,17 +5,19 @@ import (
 	"context"
 )
 
-// sortedGroups are the groups of an aggregation that does not fit into work_mem, and whose groups take more memory with
-// each row. The input is read again and sorted by the keys, so that only one group at a time is in memory. An input
-// that must be read only once is sorted from the start.
+// sortedGroups returns the groups of an aggregation by sorting. It is used if the groups grow with each row, and do
+// not fit into work_mem. The input is read again and sorted by the keys, so that only one group at a time is in
+// memory. An input that must be read only once is sorted from the start.
 type sortedGroups struct {
 	base
 	groupLayout
 	f    frame
-	next int     // of the node's sets
-	set  []int   // the present one
-	all  *buffer // the packed rows, if there are several sets: a volatile input would give each of them other rows
-	in   Rows    // the packed rows in the order of the set; nil between two sets
+	next int   // the index of the next grouping set
+	set  []int // the current grouping set
+	// all holds the packed input if there are several sets. A volatile input would otherwise give each set different
+	// rows.
+	all  *buffer
+	in   Rows // the packed rows in the order of the set; nil between two sets
 	keys []Value
 	more bool   // in is on a row that belongs to the next group
 	last []byte // the key of the present group
@@ -36,7 +38,7 @@ func (it *sortedGroups) Next(ctx context.Context) bool {
 			if it.more = it.in.Next(ctx); it.more || len(it.set) > 0 {
 				continue
 			}
-			return it.group(ctx) // of no rows
+			return it.group(ctx) // a set without keys has a group even without rows
 		case it.more:
 			return it.group(ctx)
 		default:

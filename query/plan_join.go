@@ -14,8 +14,8 @@ const (
 	fullJoin
 )
 
-// joinNode joins two inputs: by a table of the rows of one of them where there are equalities between
-// them, else every row with every other. A lateral right input is opened for each left row.
+// joinNode joins two inputs. If there are equalities between them, it builds a hash table of one input. Otherwise any
+// row may match any other. A lateral right input is opened again for each left row. See join.go for the execution.
 type joinNode struct {
 	kind        joinKind
 	left, right planNode
@@ -26,11 +26,11 @@ type joinNode struct {
 	lateralReads []expr
 	// leftColumns and rightColumns are those that the join or a step above reads. It keeps no others.
 	leftColumns, rightColumns columnSet
-	ordered                   bool // a joinChain has made it
-	inferred                  bool // it has other keys than the statement has written for it
-	narrows                   bool // a short side tells the other one where to read
+	ordered                   bool // a joinChain has already ordered it
+	inferred                  bool // it has keys that the statement has not written for this join
+	narrows                   bool // a short side may narrow the scans of the other side
 	gate                      joinGate
-	// leftFollows and rightFollows tell of a side whether it reads a tail.
+	// leftFollows and rightFollows say which sides read a tail.
 	leftFollows, rightFollows bool
 	// tails is set for a lateral right side that has no end.
 	tails tailUse
@@ -45,7 +45,7 @@ type joinNode struct {
 	spilled *tempfile.Spilled
 }
 
-// joinKey is an equality; right is over the right row alone.
+// joinKey is an equality between the two sides. right reads the right side's own row, and not the joined row.
 type joinKey struct {
 	left, right expr
 }
@@ -65,7 +65,7 @@ func (n *joinNode) preserves(side int) bool {
 	return n.kind == fullJoin || (side == leftSide && n.kind == leftJoin) || (side == rightSide && n.kind == rightJoin)
 }
 
-// estimate takes an equality for that of a key with references to it.
+// estimate assumes that an equality joins a unique key with a foreign key.
 func (n *joinNode) estimate(x *explainer) Estimate {
 	left, right := n.left.estimate(x), n.right.estimate(x)
 	e := Estimate{Startup: left.Startup + right.Total, Total: left.Total + right.Total, Width: left.Width + right.Width}
@@ -136,7 +136,7 @@ func (n *joinNode) onRight(e expr) bool {
 	return ok && low >= n.leftWidth
 }
 
-// hashes says whether c is an equality whose sides can be looked up by their keys.
+// hashes reports whether c is an equality that a hash table can evaluate.
 func (c *call2) hashes() bool {
 	return c.op != nil && c.name == "=" && datum.HashCompatible(c.left.typ(), c.right.typ())
 }
@@ -156,8 +156,8 @@ func (a *analyzer) pushIntoJoin(n *joinNode, conds []expr) planNode {
 			above = append(above, c)
 		}
 	}
-	// Bounds that are checked above keep rows out of the sides all the same: a row that
-	// loses its match by them is filled up with nulls, which do not satisfy them.
+	// A bound that is checked above the join can be pushed into its side as well. A row that loses its match through
+	// the bound is padded with nulls, and those fail the check above.
 	more := a.impliedByWhere(n, conds)
 	for _, c := range above {
 		if _, ok := boundedColumn(c); ok {

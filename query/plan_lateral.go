@@ -13,8 +13,8 @@ type lateralRows struct {
 	base
 	node  *joinNode
 	left  Rows
-	right Rows // of the present left row, nil between two
-	hit   bool // one of them has matched
+	right Rows // the rows for the current left row; nil between two left rows
+	hit   bool // a right row has matched the current left row
 	cond  expr
 	f     frame
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// limitNode is LIMIT and OFFSET; either may be nil. With ties, rows equal to the last one
-// under keys follow it.
+// limitNode is LIMIT and OFFSET, either of which may be nil. For WITH TIES, ties holds the sort keys, and the node
+// also returns the rows that tie with the last one.
 type limitNode struct {
 	input         planNode
 	limit, offset expr
@@ -26,7 +26,7 @@ func (n limitNode) with(in []planNode) planNode        { n.input = in[0]; return
 func (n *limitNode) needs(columns columnSet) columnSet { return columns.with(keyExprs(n.ties)...) }
 func (n *limitNode) pass(h hint) (hint, bool)          { return h, false }
 
-// estimate takes as much of its input's cost as it takes of the rows.
+// estimate scales the cost of the input by the fraction of its rows that the limit reads.
 func (n *limitNode) estimate(x *explainer) Estimate {
 	e := n.input.estimate(x)
 	count := func(n expr, unknown float64) float64 {
@@ -87,7 +87,7 @@ func firstCounts(counts []expr, f *frame) (sum, offset int64, err error) {
 			return 0, 0, err
 		}
 		if v.Int() < 0 || v.Int() > math.MaxInt64-sum {
-			return 0, 0, nil // refused, or endless, by the limit itself
+			return 0, 0, nil // the limit node itself rejects the value, or treats it as no limit
 		}
 		sum += v.Int()
 		if i > 0 {
@@ -127,7 +127,7 @@ func (it *limitRows) Next(ctx context.Context) bool {
 			return false
 		}
 		it.passed++
-		if bits.OnesCount64(it.passed) == 1 { // rows that cannot skip are asked less and less often
+		if bits.OnesCount64(it.passed) == 1 { // try to skip at powers of two only, since the input may not support it
 			it.skip -= relation.Skip(it.Rows, it.skip-1)
 		}
 	}

@@ -12,14 +12,17 @@ import (
 	"github.com/walle-log/walle/query/tempfile"
 )
 
-// lookupNode has the rows of a FROM clause that belong to a row of an enclosing query, by equalities
-// between the two. A few are looked for one by one. Where it is asked for more, it reads all rows
-// that may belong to any, and hashes them.
+// lookupNode runs the FROM and WHERE of a correlated subquery, where equalities connect the subquery with the
+// enclosing row.
+//
+// An example is EXISTS (SELECT FROM b WHERE b.x = a.x). For the first rows of a, the node searches b each time, with
+// the plan each. When those searches have cost enough, it reads b once with the plan all, and builds a hash table. The
+// choice is made at run time, since the number of enclosing rows is not known before.
 type lookupNode struct {
-	each planNode  // reads what belongs to one row
-	all  planNode  // reads what may belong to any
-	keys []joinKey // left is over the enclosing rows, right over a row of all
-	rest []expr    // what a row of all has to satisfy beside the keys
+	each planNode  // finds the rows for one enclosing row
+	all  planNode  // reads the rows for all enclosing rows
+	keys []joinKey // left reads the enclosing rows, and right reads a row of all
+	rest []expr    // the other conditions that a row of all must satisfy
 
 	layout  rowLayout
 	key     []byte            // scratch space
@@ -30,7 +33,7 @@ func (n *lookupNode) children() []planNode { return []planNode{n.each, n.all} }
 
 func (n *lookupNode) estimate(x *explainer) Estimate { return n.each.estimate(x) }
 
-// explain describes both ways to the rows.
+// explain describes both inputs, the one for single lookups and the one for the hash table.
 func (n *lookupNode) explain(x *explainer) *ExplainNode {
 	out := x.over("Hash Lookup", &n.each, &n.all)
 	x.files(out, &n.spilled)
@@ -41,7 +44,7 @@ func (n *lookupNode) explain(x *explainer) *ExplainNode {
 	return out
 }
 
-// newLookup plans WHERE over from, which reads no enclosing query itself.
+// newLookup plans the WHERE of a correlated subquery. from must not read an enclosing query itself.
 func (a *analyzer) newLookup(from planNode, width int, conds []expr) planNode {
 	n := &lookupNode{each: a.push(from, conds), layout: wholeRows(width)}
 	var own []expr
@@ -68,7 +71,7 @@ func (a *analyzer) newLookup(from planNode, width int, conds []expr) planNode {
 	return n
 }
 
-// outerKey reads a condition as an equality between the enclosing rows and the own one.
+// outerKey recognizes an equality between an expression over the enclosing rows and one over the subquery's own row.
 func outerKey(e expr) (joinKey, bool) {
 	c, ok := e.(*call2)
 	if !ok || !c.hashes() || hasSubquery(e) || isVolatile(e) {
@@ -84,7 +87,8 @@ func outerKey(e expr) (joinKey, bool) {
 
 func isOuterColumn(e expr) bool { _, is := e.(*outerColumn); return is }
 
-// isPoint says whether p finds by entry_id or by key what belongs to an enclosing row: nothing is quicker.
+// isPoint reports whether p finds the rows for an enclosing row by entry_id or by key, which is the fastest kind of
+// lookup.
 func isPoint(p planNode) bool {
 	return hasScan(p, func(s *scanNode) bool {
 		if key := s.keyTerm(); key != nil && contains(key.written, isOuterColumn) {
@@ -97,7 +101,7 @@ func isPoint(p planNode) bool {
 }
 
 const (
-	// manyLooked is how many rows may be looked at for single rows before all are hashed.
+	// manyLooked is how many rows the single lookups may examine before all rows are hashed.
 	manyLooked = 1000
 	// lookCost is what it costs to open a plan, in rows.
 	lookCost = 10
@@ -105,14 +109,15 @@ const (
 
 // lookup is the state of a lookupNode in a run.
 type lookup struct {
-	looked  int  // at so many rows for single ones
+	looked  int  // how many rows the single lookups have examined
 	buildAt int  // the table is built when looked reaches this
 	large   bool // the rows exceed work_mem
 	table   lookupTable
-	watch   *streamWatch // tells when the table is stale, beside a tail
+	watch   *streamWatch // detects that the table is stale, in a statement with a tail
 }
 
-// state returns the state of the node in a run. Beside a tail, it first drops a table that has become stale.
+// state returns the state of the node in a run. In a statement with a tail, it first drops a table that has become
+// stale.
 func (n *lookupNode) state(r *run) (*lookup, error) {
 	l, ok := r.shared[n].(*lookup)
 	if !ok {
@@ -148,8 +153,8 @@ func (n *lookupNode) open(r *run, outer *frame) (Rows, error) {
 	return &lookedRows{Rows: in, lookup: l, run: r, began: began}, nil
 }
 
-// maybeFind returns the rows of a table, which may be nil, for an enclosing row. ok is false if its key fails, which is
-// an error only if there is a row to compare with.
+// maybeFind returns the rows of a table that match an enclosing row. ok is false if the table is nil, or if evaluating
+// the key fails. That failure is not reported here, because it is an error only if there is a row to compare with.
 func (n *lookupNode) maybeFind(table lookupTable, r *run, outer *frame) (_ Rows, ok bool) {
 	if table == nil {
 		return nil, false
@@ -160,15 +165,15 @@ func (n *lookupNode) maybeFind(table lookupTable, r *run, outer *frame) (_ Rows,
 		return relation.RowsOf(), err == nil
 	}
 	it.packed = table.rows(key)
-	if cap(key) <= minArena { // the plan outlives the run
+	if cap(key) <= minArena { // keep only a small buffer, since the plan outlives the run
 		n.key = key
 	}
 	return it, true
 }
 
-// build reads all rows into a table. If they exceed work_mem, they go to a file, but only once single look-ups have cost
-// as much as reading them all. After any other error, which may be about a row that belongs to no enclosing one, the rows
-// are looked for one by one as before.
+// build reads all rows into a hash table. If they exceed work_mem, it builds a table in a file instead, but only after
+// single lookups have cost as much as a full read. After any other error, single lookups continue, because the failing
+// row may match no enclosing row.
 func (n *lookupNode) build(l *lookup, r *run, outer *frame) (err error) {
 	var table lookupTable
 	l.buildAt = math.MaxInt
@@ -218,7 +223,7 @@ type foundRows struct {
 	layout   rowLayout
 	cond     expr // may be nil
 	f        frame
-	unpacked bool // row is the present one
+	unpacked bool // row holds the current row
 }
 
 // Row unpacks the row only on demand, since EXISTS needs none.
@@ -253,12 +258,12 @@ func (it *foundRows) Next(ctx context.Context) bool {
 
 func (it *foundRows) Close() error { return it.packed.Close() }
 
-// lookedRows are the rows that belong to one enclosing row; it counts what is looked at for them.
+// lookedRows returns the rows for one enclosing row, and adds the rows that it examines to lookup.looked.
 type lookedRows struct {
 	Rows
 	lookup *lookup
 	run    *run
-	began  int // ticks
+	began  int // run.Ticks when it was opened
 }
 
 func (it *lookedRows) Close() error {

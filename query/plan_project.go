@@ -80,8 +80,8 @@ type projectRows struct {
 
 	batched bool // see batch.go
 	buffer  relation.BatchBuffer
-	batch   [][]Value // of in, from which the rows in buffer were made
-	failed  error     // in a batch
+	batch   [][]Value // the batch of in from which the rows in buffer were made
+	failed  error     // an error in a batch, for Next to report
 }
 
 func (it *projectRows) Next(ctx context.Context) bool {
@@ -89,7 +89,7 @@ func (it *projectRows) Next(ctx context.Context) bool {
 	if it.failed != nil {
 		return it.fail(it.failed)
 	}
-	clear(it.row) // or a large entry would stay in memory while the scan waits
+	clear(it.row) // a large entry would otherwise stay in memory while the scan waits
 	if !it.in.Next(ctx) {
 		return it.fail(it.in.Err())
 	}
@@ -102,7 +102,7 @@ func (it *projectRows) Next(ctx context.Context) bool {
 
 func (it *projectRows) Close() error { return it.in.Close() }
 
-// dropColumnsNode drops the columns behind the first width ones: sort keys that were not selected.
+// dropColumnsNode keeps only the first width columns. It drops the sort keys that are not in the select list.
 type dropColumnsNode struct {
 	input planNode
 	width int

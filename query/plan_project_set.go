@@ -7,8 +7,8 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// projectSetNode runs the set-returning functions of a select list in step: a row for each of
-// their rows, null for those that have ended, until all have.
+// projectSetNode runs the set-returning functions of a select list side by side. It returns rows until all functions
+// have ended, with null for those that end earlier.
 type projectSetNode struct {
 	input planNode
 	width int

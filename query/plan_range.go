@@ -9,8 +9,8 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// rangeNode answers count(*), min and max of entry_id and appended_at over a bare range of a
-// relation that can count without reading.
+// rangeNode computes count(*), and min and max of entry_id and appended_at, without a scan. It needs a relation that
+// can count its entries, and a scan that has bounds but no filter.
 type rangeNode struct {
 	scan  *scanNode
 	width int
@@ -62,7 +62,7 @@ func (n *rangeNode) open(r *run, outer *frame) (Rows, error) {
 		return nil, err
 	}
 	if !appended.Full() {
-		spans = nil // only an empty span of time gets here: its conditions are filters
+		spans = nil // only an empty time range gets here; other conditions on the time are filters
 	}
 	rel := r.view(n.scan.rel)
 	r.Catalog.CountSeek(rel.Desc(), false)

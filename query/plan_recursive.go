@@ -61,10 +61,10 @@ type recursiveRows struct {
 	outer *frame
 	seen  map[string]struct{}
 	key   []byte
-	kept  memory.Budget // of seen
-	work  *buffer       // made by the last step
-	made  *buffer       // by the present one
-	rows  *bufferRows   // of work, as far as they are read
+	kept  memory.Budget // counts the memory of seen
+	work  *buffer       // the rows of the previous step
+	made  *buffer       // the rows of the current step
+	rows  *bufferRows   // the reader of work
 	err   error
 }
 
@@ -88,8 +88,8 @@ func (it *recursiveRows) readStep(step planNode) error {
 	return err
 }
 
-// fresh tells whether there was no such row before. With ALL that does not matter. The keys stay in memory,
-// since each step may ask for any of them.
+// fresh reports whether the row is new. With ALL, it always returns true. The keys cannot spill, since any step may
+// look up any of them.
 func (it *recursiveRows) fresh(row []Value) (bool, error) {
 	if it.node.all {
 		return true, nil

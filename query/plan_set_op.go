@@ -9,8 +9,8 @@ import (
 	"github.com/walle-log/walle/query/tempfile"
 )
 
-// setOpNode is INTERSECT or EXCEPT, ALL or not: the right input is counted by row. If there are too
-// many for that, both inputs are sorted.
+// setOpNode is INTERSECT or EXCEPT, with or without ALL. It counts the occurrences of each right row in a hash table.
+// If the table does not fit into memory, it sorts both inputs instead.
 type setOpNode struct {
 	left, right planNode
 	except, all bool
@@ -19,7 +19,7 @@ type setOpNode struct {
 	spilled     *tempfile.Spilled // for EXPLAIN ANALYZE; or nil
 }
 
-// newSetOp makes one node of a chain of EXCEPT: all its right sides can be removed at once.
+// newSetOp merges a chain of EXCEPT into one node, which subtracts all right sides at once.
 func newSetOp(n *setOpNode) *setOpNode {
 	if in, ok := n.left.(*setOpNode); ok && in.except && n.except && in.all == n.all {
 		n.left, n.right = in.left, newAppend(in.right, n.right)
@@ -76,15 +76,15 @@ func (n *setOpNode) count(r *run, outer *frame, b *memory.Budget) (map[string]in
 	})
 }
 
-// takes tells whether a left row is returned, where there are count right ones that equal it, and how
-// many are left for the next such row.
+// takes decides about a left row that equals count unused right rows. It reports whether the row is returned, and how
+// many of those right rows remain for the next equal left row.
 func (n *setOpNode) takes(count int) (taken bool, left int) {
 	there := count > 0
 	switch {
 	case there && n.all:
 		count--
 	case there && !n.except:
-		count = 0 // it comes once
+		count = 0 // INTERSECT without ALL returns the row only once
 	}
 	return there != n.except, count
 }
@@ -120,7 +120,7 @@ func (it *setOpRows) Err() error { return cmp.Or(it.err, it.Rows.Err()) }
 
 const rightSide, leftSide = 0, 1
 
-// sort reads both inputs, and has equal rows follow each other: those of the right input first.
+// sort reads both inputs and sorts them together. Equal rows become adjacent, with those of the right input first.
 func (n *setOpNode) sort(r *run, outer *frame) (Rows, error) {
 	b, width := r.NewBudget("set operation").At(n), len(n.types)
 	s := &rowSorter{run: r, kept: &b, spilled: n.spilled}
@@ -140,13 +140,14 @@ func (n *setOpNode) sort(r *run, outer *frame) (Rows, error) {
 	return &sortedCombination{Rows: rows, node: n}, err
 }
 
-// sortedCombination reads rows that have their side behind them.
+// sortedCombination computes a set operation from the sorted rows of both inputs. The last column of each row says
+// which input it came from.
 type sortedCombination struct {
 	Rows
 	node  *setOpNode
 	last  []byte // the key of the last row
 	key   []byte
-	count int  // of the right rows with this key, as far as they are not used up
+	count int  // the right rows with this key that no left row has used up
 	came  bool // a row with this key has been returned
 }
 

@@ -112,8 +112,8 @@ func (k *sortKey) compare(a, b Value) int {
 	return c
 }
 
-// lead returns a number that never contradicts compare. exact says that no other value of the key has the same number and
-// is exact too.
+// lead returns an abbreviated key: a number whose order never contradicts compare. If two values have the same number
+// and both are exact, the values are equal.
 func (k *sortKey) lead(v Value) (lead uint64, exact bool) {
 	switch {
 	case v.IsNull() && k.nullsFirst:
@@ -144,7 +144,7 @@ type sortNode struct {
 	keys    []sortKey
 	limit   []expr            // LIMIT and OFFSET, nil if there is none
 	on      []expr            // the columns of a DISTINCT ON right above, which needs only the first row of each key; or nil
-	site    *horizonSite      // nil unless scans heed its horizon
+	site    *horizonSite      // nil unless scans use the sort's horizon
 	spilled *tempfile.Spilled // for EXPLAIN ANALYZE; or nil
 
 	showsOffset bool // a step looks at the rows that OFFSET drops
@@ -209,7 +209,8 @@ func (n *sortNode) open(r *run, outer *frame) (Rows, error) {
 	}
 }
 
-// read reads the input once. It returns either the result, or the horizon for another reading.
+// read reads the input once. It returns either the sorted rows, or a wider horizon with which the input must be read
+// again.
 func (n *sortNode) read(f *frame, h *horizon) (rows Rows, next *horizon, err error) {
 	if n.site != nil && h.needed > 0 {
 		f.run.keep(n.site, h)
@@ -223,7 +224,7 @@ func (n *sortNode) read(f *frame, h *horizon) (rows Rows, next *horizon, err err
 	}
 	switch next = h.wider(err); {
 	case next != nil && err == nil:
-		_ = rows.Close() // nobody reads them
+		_ = rows.Close() // the rows are discarded, so an error does not matter
 	case err == nil && h.skipped > 0:
 		rows = &paddedRows{Rows: rows, left: h.skipped}
 	}
@@ -253,7 +254,8 @@ func (n *sortNode) sorted(in Rows, f *frame, h *horizon) (Rows, error) {
 	return &dropColumnsRows{Rows: rows, width: width}, err
 }
 
-// paddedRows begin with stand-ins for rows that OFFSET is going to drop unseen.
+// paddedRows returns placeholder rows first. They stand in for the skipped rows of an OFFSET, which the limit drops
+// without looking at them.
 type paddedRows struct {
 	Rows
 	left int
@@ -264,10 +266,11 @@ func (it *paddedRows) Next(ctx context.Context) bool {
 	return it.left >= 0 || it.Rows.Next(ctx)
 }
 
-// collect hands the rows over to the horizon's sort, and behind each the keys that are no columns of it.
+// collect feeds the rows of in to the horizon's sorter. It appends the computed sort keys to each row, and returns the
+// width of the rows without them.
 func (n *sortNode) collect(in Rows, f *frame, h *horizon) (width int, err error) {
 	var computed []expr
-	var wide []Value // a row with computed behind it
+	var wide []Value // a row with the computed keys appended
 	s := h.sort
 	offer := s.offer
 	if n.on != nil {
@@ -304,7 +307,8 @@ func (n *sortNode) collect(in Rows, f *frame, h *horizon) (width int, err error)
 	return width, cmp.Or(err, in.Err())
 }
 
-// keyColumns returns the column of each key, and the keys that have to be computed behind a row of some width.
+// keyColumns returns the column of each sort key. Keys that are not plain columns are returned in computed, and get
+// the columns from width on.
 func (n *sortNode) keyColumns(width int) (at []int, computed []expr) {
 	for _, k := range n.keys {
 		if c, ok := k.e.(*column); ok {
@@ -316,19 +320,20 @@ func (n *sortNode) keyColumns(width int) (at []int, computed []expr) {
 	return at, computed
 }
 
-// firstRows is a sorter that keeps only as many rows as will be read, in a heap with the last one
-// on top. If not even those fit into memory, it sorts all that come.
+// firstRows is a sorter for ORDER BY … LIMIT. It keeps only the rows that will be read, in a heap whose top is the
+// last of them. If even those do not fit into memory, it falls back to a full sort.
 type firstRows struct {
 	rowSorter
 	most    int      // 0 for all
-	first   *Value   // it drops the rows whose first key comes before this one; or nil
+	first   *Value   // if set, rows whose first key sorts before this value are dropped
 	carrier *carrier // or nil
 }
 
-// manyFirstRows is the limit from which the memory of the rows matters.
+// manyFirstRows is the LIMIT from which the memory of the kept rows matters.
 const manyFirstRows = 100
 
-// startAt drops so many rows, whose first key comes before a value. The sorter has no rows yet.
+// startAt makes the sorter drop the rows whose first key sorts before first. dropped is the number of such rows. The
+// sorter must be empty.
 func (s *firstRows) startAt(first *Value, dropped int) { s.first, s.most = first, s.most-dropped }
 
 func (s *firstRows) Len() int           { return len(s.rows) }
@@ -356,7 +361,7 @@ func (s *firstRows) offer(row []Value) error {
 		return s.add(row)
 	case len(s.rows) < s.most:
 		err := s.add(row)
-		if len(s.rows) == s.most { // they often come in order, and then no later row displaces one
+		if len(s.rows) == s.most { // sort now: rows often arrive in order, and then no later row displaces one
 			s.sort()
 			s.isSorted = true
 		}
@@ -371,7 +376,8 @@ func (s *firstRows) offer(row []Value) error {
 		s.isSorted = false
 	}
 	s.forget(datum.RowSize(last))
-	s.rows[0] = sorted{row: datum.CloneRow(row), seq: s.added} // not in the arena, since it may be dropped alone
+	// Not in the arena, since a later row may displace this one alone.
+	s.rows[0] = sorted{row: datum.CloneRow(row), seq: s.added}
 	s.added++
 	heap.Fix(s, 0)
 	return s.grow(datum.RowSize(row))

@@ -2,10 +2,10 @@ package query
 
 import "slices"
 
-// walkPlan visits the steps of a plan, and looks into those for which visit is true.
+// walkPlan calls visit for the steps of a plan, and descends into a step if visit returns true.
 //
-// A plan is no tree: all readers of a WITH query share its plan, and both ways of a lookup share their inputs. Each such
-// level may double the paths, so the walk looks into those steps only once.
+// A plan is not a tree. All readers of a WITH query share its plan, and the two inputs of a lookupNode share steps.
+// Each such level could double the number of paths, so the walk descends into a shared part only once.
 func walkPlan(p planNode, visit func(planNode) bool) {
 	(&planWalk{visit: visit}).walk(p)
 }
@@ -43,7 +43,8 @@ func walkWithSubqueries(p planNode, visitStep func(planNode)) {
 		for _, e := range expressionsOf(p) {
 			walk(e, func(e expr) bool {
 				q := queryOf(e)
-				if h, ok := e.(*existsHint); ok { // its EXISTS may be outside the plan, and yet decides which rows are read
+				// The hint's EXISTS may be outside this plan, but still decides which rows are read.
+				if h, ok := e.(*existsHint); ok {
 					q = h.values.of
 				}
 				if q != nil && !seen[q] {
@@ -92,7 +93,8 @@ func expressionsOf(p planNode) []expr {
 	return nil
 }
 
-// rowExpressionsOf leaves out those that a step evaluates before its first row, such as all that says where a scan begins.
+// rowExpressionsOf is like expressionsOf, but omits the expressions that a step evaluates before its first row, such
+// as the bounds of a scan.
 func rowExpressionsOf(p planNode) []expr {
 	switch n := p.(type) {
 	case *limitNode, *oneTimeFilterNode, *readNode:
@@ -114,7 +116,8 @@ func argumentsOf(calls []*setCall) (args []expr) {
 	return args
 }
 
-// sharedPart identifies the inputs of a step, if the paths to them can multiply. Otherwise it returns nil.
+// sharedPart returns a key for the inputs of a step if several paths of the plan can reach them. Otherwise it returns
+// nil.
 func sharedPart(p planNode) any {
 	switch n := p.(type) {
 	case *cteNode:

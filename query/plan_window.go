@@ -91,7 +91,7 @@ func windowPasses(calls []*windowCall) (passes [][]*windowCall) {
 	return passes
 }
 
-// widerRows have room for the results behind them.
+// widerRows extends each row with empty columns for the results of the window functions.
 type widerRows struct {
 	Rows
 	carrier *carrier
@@ -104,13 +104,13 @@ func (it *widerRows) Row() []Value {
 	return it.row
 }
 
-// keys are what the rows are sorted by.
+// keys returns the sort keys of the window: PARTITION BY, then ORDER BY.
 func (c *windowCall) keys() []sortKey {
 	return append(mapped(c.partition, func(e expr) sortKey { return sortKey{e: e} }), c.order...)
 }
 
-// offsets evaluates the distances of the frame's edges: they are the same for all rows, and an
-// error where there are none.
+// offsets evaluates the offsets of the window frame. They are the same for all rows, and an invalid offset is an error
+// even if there are no rows.
 func (c *windowCall) offsets(f frame) (o frameOffsets, err error) {
 	if o.start, err = c.frame.start.distanceFrom(f, "starting"); err == nil {
 		o.end, err = c.frame.end.distanceFrom(f, "ending")
@@ -134,7 +134,7 @@ func (b frameBound) distanceFrom(f frame, word string) (Value, error) {
 	return v, nil
 }
 
-// window sorts the rows by one window, and has its calls computed.
+// window sorts the rows for one window, and returns an iterator that computes the window's calls.
 func (n *windowNode) window(in Rows, f frame, calls []*windowCall, offsets []frameOffsets) (Rows, error) {
 	b, keys := f.run.rowBudget("window", calls[0]), calls[0].keys()
 	s := &firstRows{rowSorter: rowSorter{by: keys, run: f.run, kept: &b, spilled: n.spilled}}

@@ -2,14 +2,16 @@ package query
 
 import pg_query "github.com/pganalyze/pg_query_go/v5"
 
-// withNode is a query with a volatile WITH query that varies. All readers of that WITH query share its rows, but only
-// until the query is opened again, for the next outer row or the next step of a recursion.
+// withNode wraps a query that has a volatile WITH query whose rows depend on an outer row or a recursion. All readers
+// of that WITH query share its rows. The rows are discarded when the query is opened again, for the next outer row or
+// the next step of the recursion.
 type withNode struct {
 	input planNode
 	cte   *cte
 }
 
-// withRedrawn completes the plan of a query whose WITH clause, which may be nil, was analyzed into s.
+// withRedrawn wraps p in a withNode for each WITH query of w that needs one. w may be nil, and has been analyzed into
+// s.
 func withRedrawn(p planNode, w *pg_query.WithClause, s *scope) planNode {
 	for _, n := range w.GetCtes() {
 		if c := s.ctes[n.GetCommonTableExpr().Ctename]; c.volatile && c.varies() {

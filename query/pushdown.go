@@ -1,7 +1,7 @@
 package query
 
-// push applies conditions to the rows of p, as far down as they keep their meaning: into
-// the bounds of scans and the keys of joins.
+// push applies conditions to the rows of p. It pushes each as far down as it can without changing its meaning, ideally
+// into the bounds of a scan or the keys of a join.
 func (a *analyzer) push(p planNode, conds []expr) planNode {
 	if len(conds) == 0 {
 		return p
@@ -49,7 +49,7 @@ func (a *analyzer) pushSimple(p planNode, conds []expr) planNode {
 	return filtered(p, conds)
 }
 
-// pushIntoProjection pushes conditions on columns that are only handed through.
+// pushIntoProjection pushes down the conditions that read only columns which the projection passes through unchanged.
 func (a *analyzer) pushIntoProjection(n *projectNode, conds []expr) planNode {
 	var down, above []expr
 	for _, c := range conds {
@@ -62,7 +62,7 @@ func (a *analyzer) pushIntoProjection(n *projectNode, conds []expr) planNode {
 	return filtered(&projectNode{input: a.push(n.input, down), exprs: n.exprs}, above)
 }
 
-// deepen makes an expression for some frames further in.
+// deepen adjusts the outer references of e for evaluation that many frames further in.
 func deepen(e expr, frames int) expr {
 	return rewrite(e, func(e expr) expr {
 		if c, ok := e.(*outerColumn); ok {

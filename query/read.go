@@ -115,19 +115,22 @@ func (a *analyzer) readArguments(node *readNode, c *pg_query.FuncCall, s *scope)
 	return nil
 }
 
-// readNode is a call of walle.read(). No condition narrows it: the rows that it returns decide where the page ends.
+// readNode is a call of walle.read(). Conditions are never pushed into it, because the rows that it returns determine
+// where the page ends.
 type readNode struct {
 	pages relation.Pages
 	args  [len(readParameters)]expr // nil if omitted
 	used  []bool
-	leads bool // the statement reads other streams for its entries, so even a page counts as a tail: see tail_rule.go
+	// leads says that the statement reads other streams on behalf of this call's entries. Even a single page then
+	// counts as a tail: see tail_rule.go.
+	leads bool
 }
 
 func (n *readNode) follows() bool { return n.leads || n.isContinuous() }
 
 func (n *readNode) mayWait() bool { return n.args[readWait] != nil }
 
-// isContinuous is also true if only the statement's run can tell.
+// isContinuous reports whether the call may be continuous. It returns true if the argument is known only at run time.
 func (n *readNode) isContinuous() bool {
 	if c, ok := n.args[readContinuous].(*constant); ok {
 		return !c.value.IsNull() && c.value.Bool()
@@ -143,7 +146,7 @@ func (n *readNode) estimate(*explainer) Estimate {
 
 func (n *readNode) explain(*explainer) *ExplainNode { return &ExplainNode{Type: "Function Scan"} }
 
-// spec evaluates the arguments. They are like the bounds of a tail.
+// spec evaluates the arguments. Like the bounds of a tail, they read the statement's snapshot.
 func (n *readNode) spec(r *run, outer *frame) (none relation.PageSpec, _ error) {
 	defer r.leaveSnapshot(r.enterSnapshot())
 	var args [len(readParameters)]Value
@@ -156,7 +159,8 @@ func (n *readNode) spec(r *run, outer *frame) (none relation.PageSpec, _ error) 
 		if err != nil {
 			return none, err
 		}
-		// A customer's key that is missing by mistake must not show the entries of all customers.
+		// Refuse nulls. For example, a customer's key that is null by mistake must not return the entries of all
+		// customers.
 		if (v.IsNull() && i != readAfter) || (i == readKeys && slices.ContainsFunc(v.Array().Elems, Value.IsNull)) {
 			return none, pgerror.Newf(pgerrcode.NullValueNotAllowedDataException, "%s of walle.read() must not be null", p.name).
 				WithHint("Leave the argument out to get its default.")

@@ -9,8 +9,9 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// A RETURNING that waits for its append is completed after other statements have run. By then it may use only the row and
-// the parameters. So the targets that need more are evaluated at the INSERT, and cannot show what the append assigns.
+// A RETURNING list that waits for its append is completed after later statements have run. At that point it may use
+// only the row and the parameters. Targets that need anything else are "early": they are evaluated at the INSERT, and
+// so cannot show values that the append assigns.
 
 // isEarly reports whether a target needs a subquery or the session's state. The time zone and now() do not count, since
 // Deferred keeps them.
@@ -22,7 +23,7 @@ func isEarly(target expr) bool {
 // HasEarly reports whether RETURNING has a target that must be evaluated at the INSERT.
 func (e *Exprs) HasEarly() bool { return slices.ContainsFunc(e.exprs, isEarly) }
 
-// EarlyReads reports whether such a target reads one of some columns of the row.
+// EarlyReads reports whether an early target reads one of the given columns.
 func (e *Exprs) EarlyReads(columns ...int) bool {
 	isOne := func(e expr) bool { c, ok := e.(*column); return ok && slices.Contains(columns, c.index) }
 	return slices.ContainsFunc(e.exprs, func(target expr) bool { return isEarly(target) && reads(target, isOne) })
@@ -43,10 +44,11 @@ func evalSome(list []expr, early bool, f *frame, out []Value) error {
 	return evalAll(some, f, out)
 }
 
-// Deferred evaluates the other targets for an appended row. early is the result of EvalEarly or Eval, or nil without HasEarly.
+// Deferred evaluates the targets that are not early, for an appended row. early is the result of EvalEarly or Eval. It
+// is nil if HasEarly is false.
 type Deferred func(ctx context.Context, row, early []Value) ([]Value, error)
 
-// Defer is called at the INSERT, and keeps its parameters, its time and its formats.
+// Defer is called at the INSERT. The result captures the INSERT's parameters, its time and its settings for formats.
 func (e *Exprs) Defer(args []Value) Deferred {
 	codec, now := NewCodec(e.env), e.env.Session.TransactionTime()
 	return func(ctx context.Context, row, early []Value) (out []Value, err error) {

@@ -11,7 +11,7 @@ type rowIndex struct {
 
 type rowChain struct{ first, last int32 }
 
-// reserve makes room for so many more rows with distinct keys. A table that grows moves all its keys again and again.
+// reserve makes room for rows more rows with distinct keys. That avoids moving all keys each time the table grows.
 func (x *rowIndex) reserve(rows int) {
 	x.keys.reserve(len(x.chains) + rows)
 	x.chains, x.next = slices.Grow(x.chains, rows), slices.Grow(x.next, rows)

@@ -14,8 +14,8 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// The name of a relation is also the type of its rows, as in jsonb_populate_recordset(NULL::logs, $1). Only the analyzer
-// knows that type: the value is a record.
+// The name of a relation is also the type of its rows, as in jsonb_populate_recordset(NULL::logs, $1). Only the
+// analyzer knows such a type. At run time, the value is a plain record.
 
 // typedRow is a record, or null, whose fields are known before it is evaluated.
 type typedRow struct {
@@ -85,7 +85,7 @@ func populatedShape(f *overload.Function, args []expr) []outColumn {
 	return recordShape(args[0])
 }
 
-// populateRow is such a call outside of FROM that returns one row.
+// populateRow analyzes a call of json_populate_record, or a similar function that returns one row, outside of FROM.
 func (a *analyzer) populateRow(f *overload.Function, args []expr, shape []outColumn, at int32) (expr, error) {
 	set, err := a.recordCall(f, args, shape, at)
 	if err != nil {

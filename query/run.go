@@ -19,27 +19,31 @@ import (
 // defaultWorkMem is used when Env.WorkMem is 0.
 const defaultWorkMem = 64 << 20
 
-// run is one execution of a plan: what is fixed while it lasts.
+// run is the state of one execution of a plan: its arguments, snapshot, memory and temporary file. A plan can be
+// executed many times, so anything that must last for exactly one execution belongs here. For example, the result of
+// an uncorrelated subquery is stored in shared.
 type run struct {
-	builtins.Statement // what functions see of it
+	builtins.Statement // the part that functions can see
 	args               []Value
 	env                Env
-	shared             map[any]any       // materialized CTEs and uncorrelated subqueries, by their plan node
-	temp               *tempfile.File    // what work_mem does not hold; nil before there is any
-	spillPanic         error             // fails this statement, and not the one that has made it spill
-	hashWidth          int               // see hashedBits; 0 before the first call
-	snapshot           relation.Snapshot // nil: relations are read as they are
-	follows            bool              // the statement reads a tail
-	atSnapshot         bool              // the part of the plan that is running reads the snapshot: see tail_snapshot.go
-	keepsRows          bool              // it has begun a step that does: see rowBudget
-	openedCTEs         int
-	leftovers          []leftover
-	fewLeftovers       [4]leftover // the first array of leftovers
+	shared             map[any]any    // materialized CTEs and uncorrelated subqueries, by their plan node
+	temp               *tempfile.File // holds what exceeds work_mem; nil until it is needed
+	// spillPanic is a panic that occurred while the node spilled this statement. It fails this statement, and not the
+	// one that needed the memory.
+	spillPanic   error
+	hashWidth    int               // see hashedBits; 0 before the first call
+	snapshot     relation.Snapshot // if nil, scans read the current state of each relation
+	follows      bool              // the statement reads a tail
+	atSnapshot   bool              // the part of the plan that is running reads the snapshot: see tail_snapshot.go
+	keepsRows    bool              // a step that keeps rows has begun: see rowBudget
+	openedCTEs   int
+	leftovers    []leftover
+	fewLeftovers [4]leftover // the initial backing array of leftovers
 
 	// See run_spare.go.
 	spare           *spareRun // gets the run when it is closed; or nil
 	hasDetached     bool
-	codec           *Codec // the first Codec of the statement, which may replace it
+	codec           *Codec // the statement's original Codec; Statement.Codec may be replaced
 	firstScan       firstOf[scanRows]
 	firstProjection firstOf[projectRows]
 }
@@ -78,8 +82,9 @@ func (r *run) view(rel relation.Relation) relation.Relation {
 	return r.snapshot.View(rel)
 }
 
-// share returns what was stored under key, or stores what build returns. It stores an error too: a hint ignores
-// the error of its subquery, which must neither run again for each row nor succeed for the condition itself.
+// share returns the value that the run has stored under key, or calls build and stores its result. Errors are stored
+// too, because a hint ignores the error of its subquery. Otherwise the subquery would run again for each row, and
+// might even succeed for the original condition.
 func share[T any](r *run, key any, build func() (T, error)) (none T, _ error) {
 	switch stored := r.shared[key].(type) {
 	case T:
@@ -106,7 +111,8 @@ func (r *run) keep(key, v any) {
 	r.shared[key] = v
 }
 
-// close ends what the statement's shared parts still read from. The run must not be used afterwards.
+// close releases everything that the run holds, including the iterators in shared. The run must not be used
+// afterwards.
 func (r *run) close() error {
 	if r.spare != nil && r.isAlone() {
 		defer r.spare.keep(r)
@@ -128,7 +134,8 @@ func (r *run) close() error {
 	return err
 }
 
-// rowBudget returns the budget of a step that keeps the rows of its input. From now on a long scan needs a workspace.
+// rowBudget returns the budget of a step that keeps the rows of its input. After this call, a long scan of the run
+// must borrow a memory.Workspace first.
 func (r *run) rowBudget(what string, site any) memory.Budget {
 	r.keepsRows = true
 	return r.yieldingBudget(what, site)
@@ -141,7 +148,8 @@ func (r *run) yieldingBudget(what string, site any) memory.Budget {
 	return b
 }
 
-// maySpill reports whether rows that fit into work_mem could go to a file instead, without a risk of an error.
+// maySpill reports whether a step can safely spill rows that would fit into work_mem. Spilling early must not cause an
+// error.
 func (r *run) maySpill() bool {
 	ample := 4 * r.WorkMem // for several steps, and for the runs that a sort merges
 	return !r.follows && r.tempFile().HasRoom(ample)
@@ -162,7 +170,8 @@ func (r *run) tempFile() *tempfile.File {
 // rowFile makes a list of rows in the statement's temporary file. What is written is counted in s.
 func (r *run) rowFile(s *tempfile.Spilled) *tempfile.RowFile { return r.tempFile().NewRowFile(s) }
 
-// offerToSpill lets the node free what b counts while the statement waits for its client: see memory.Budget.Offer.
+// offerToSpill lets the node call spill to free the memory of b while the statement waits for its client: see
+// memory.Budget.Offer.
 func (r *run) offerToSpill(b memory.Budget, spill func(*tempfile.File) error) {
 	file := r.tempFile()
 	b.Offer(func(bytes int64) bool {
@@ -178,8 +187,8 @@ const maxRow = datum.MaxText
 // smallValue is the size up to which a text does not count for maxRow.
 const smallValue = 1 << 16
 
-// evalRow evaluates a row into out. Every value is bounded (datum.MaxText), a row of 1664 of them
-// would not be.
+// evalRow evaluates a row into out, and limits its total size. Each value is limited by datum.MaxText, but a row can
+// have 1664 of them.
 func evalRow(list []expr, f *frame, out []Value) error {
 	total := int64(0)
 	var others memory.Tally
@@ -203,8 +212,8 @@ func evalRow(list []expr, f *frame, out []Value) error {
 	return nil
 }
 
-// Execute runs the statement. The rows hold what they read from until Close. ctx bounds
-// the opening; the rows are bounded by the contexts given to Next.
+// Execute runs the statement. The caller must close the rows, which hold resources until then. ctx applies only to
+// opening the plan. Each call of Next has its own context.
 func (p *Prepared) Execute(ctx context.Context, args []Value) (rows Rows, err error) {
 	defer pgerror.Recover(&err)
 	if err := p.MayRun(); err != nil {
@@ -231,7 +240,7 @@ func (r *run) open(root planNode) (rows Rows, err error) {
 	return root.open(r, nil)
 }
 
-// result hands the context of each call down to the plan.
+// result is the iterator that Execute returns. It passes the context of each call down to the plan.
 type result struct {
 	run *run // nil after Close
 	it  Rows
@@ -273,7 +282,8 @@ func (r *result) Close() (err error) {
 	}
 	r.run.Ledger.Resume()
 	run, it := r.run, r.it
-	*r = result{it: endedRows{}, err: r.Err()} // the plan's next execution may get the memory of both
+	// The plan's next execution may reuse the memory of the run and the iterator.
+	*r = result{it: endedRows{}, err: r.Err()}
 	return cmp.Or(it.Close(), run.close())
 }
 
@@ -289,7 +299,8 @@ func (e *Exprs) Eval(ctx context.Context, args []Value, row []Value) ([]Value, e
 	return e.eval(ctx, args, row, evalAll)
 }
 
-// EvalInOrder evaluates the expressions with some indexes, each as soon as order yields it. The others are null.
+// EvalInOrder evaluates the expressions whose indexes order yields, each as soon as it is yielded. The other results
+// are null.
 func (e *Exprs) EvalInOrder(ctx context.Context, args []Value, order iter.Seq[int]) ([]Value, error) {
 	return e.eval(ctx, args, nil, func(list []expr, f *frame, out []Value) (err error) {
 		tally := memory.Tally{Room: f.run.Room()}

@@ -2,11 +2,11 @@ package query
 
 import "context"
 
-// spareRun keeps the memory of a plan's last run for its next one. A look-up or a row of RETURNING would otherwise spend
-// much of its time on allocating that. The zero value has none yet.
+// spareRun keeps the memory of a plan's last run for reuse in its next run. A lookup, or a row of RETURNING, would
+// otherwise spend much of its time on allocation. The zero value is empty.
 type spareRun struct{ run *run }
 
-// begin is newRun. env must be the same in each call.
+// begin is like newRun, but reuses the spare run if there is one. env must be the same in each call.
 func (s *spareRun) begin(ctx context.Context, env *Env, args []Value) *run {
 	r := s.run
 	if r == nil {
@@ -28,13 +28,13 @@ func (s *spareRun) keep(r *run) {
 	s.run = r
 }
 
-// isAlone reports whether nothing can refer to the run once it is closed. Workers and a computation that was left behind
-// may, and so may the node while it spills the statement.
+// isAlone reports whether nothing can refer to the run after it is closed, so that it can be reused. Parallel workers,
+// an abandoned computation, and the node while it spills the statement could all refer to it.
 func (r *run) isAlone() bool {
 	return r.shared == nil && r.temp == nil && !r.hasDetached && !r.keepsRows && !r.follows
 }
 
-// firstOf has the memory for the first T that a run makes.
+// firstOf holds reusable memory for the first T that a run allocates.
 type firstOf[T any] struct {
 	memory *T
 	taken  bool

@@ -6,8 +6,9 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// existsHint follows from EXISTS (SELECT … WHERE inner = operand): the operand is one of the subquery's values of inner.
-// It only tells a scan what to look up. As a filter it passes all rows, since EXISTS checks them anyway.
+// existsHint is derived from EXISTS (SELECT … WHERE inner = operand). It says that operand is among the subquery's
+// values of inner, which tells a scan what to look up. As a filter it passes all rows, since the EXISTS checks them
+// anyway.
 type existsHint struct {
 	boolean
 	operand expr

@@ -9,8 +9,7 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// estimate counts the rows between the bounds where they are known, and guesses at what
-// the filter lets through.
+// estimate counts the rows within the bounds if those are known, and guesses the share that passes the filter.
 func (n *scanNode) estimate(x *explainer) Estimate {
 	e := Estimate{Rows: n.rowsWithin(x)}
 	key := n.keyTerm()
@@ -45,7 +44,7 @@ func (n *scanNode) rowsWithin(x *explainer) float64 {
 	if !n.readsOuter() {
 		return rows
 	}
-	for _, b := range n.bounds { // on what is known only with another row
+	for _, b := range n.bounds { // bounds that depend on the row of another relation
 		switch {
 		case b.op == "=" && !b.isList && !b.onTime:
 			rows = min(rows, 1)
@@ -56,8 +55,8 @@ func (n *scanNode) rowsWithin(x *explainer) float64 {
 	return rows
 }
 
-// explain describes the reading of a relation: what of it is read is told by
-// conditions, and in numbers where they do not depend on another row.
+// explain describes a scan. It shows the conditions that choose the entries, and also their ranges unless those depend
+// on another row.
 func (n *scanNode) explain(x *explainer) *ExplainNode {
 	desc := n.rel.Desc()
 	out := &ExplainNode{Type: "Relation Scan", Relation: desc.Name}
@@ -106,8 +105,8 @@ func (n *scanNode) explain(x *explainer) *ExplainNode {
 	return out
 }
 
-// counted returns the ranges that the bounds ask for, the parts of them that exist, and how many rows those have. It
-// ignores bounds that depend on another row. The relation must be able to count.
+// counted returns the ranges that the bounds ask for, the parts of those ranges that exist, and the number of rows in
+// them. It ignores bounds that depend on another row. The relation must implement RangeStats.
 func (n *scanNode) counted(x *explainer) (asked, existing []relation.Span, rows float64) {
 	stats, _ := implements[relation.RangeStats](n.rel)
 	asked = []relation.Span{relation.FullSpan()}

@@ -12,7 +12,7 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// scanOrder is what a scan knows of a sort above it, which needs only its first rows.
+// scanOrder describes to a scan the ORDER BY … LIMIT above it.
 type scanOrder struct {
 	site *horizonSite
 	key  sortKey // over the scan's rows
@@ -24,7 +24,7 @@ type scanHorizon struct {
 	scanOrder
 	of    *horizon
 	node  *scanNode
-	fixed atomic.Pointer[keyRange] // nil until the scan has fixed it
+	fixed atomic.Pointer[keyRange] // nil until the scan has fixed its horizon
 	// isSought says that a join could narrow the scan instead, so the search for its first rows must be short.
 	isSought bool
 }
@@ -33,7 +33,8 @@ type scanHorizon struct {
 type keyRange struct{ first, last *Value }
 
 const (
-	// worthFixing is how many candidates a scan needs for each row within a fixed horizon.
+	// worthFixing is the least ratio of a scan's candidates to the rows within a fixed horizon at which fixing the
+	// horizon pays.
 	worthFixing = 4
 	// longOffset is the OFFSET from which it pays to read the keys first.
 	longOffset = 64
@@ -42,7 +43,7 @@ const (
 // errNoHorizon never reaches a client: the sort reads its input again, without a fixed horizon.
 var errNoHorizon = errors.New("the scan does not find its first rows quickly")
 
-// heedSort lets a scan that has just been opened heed the horizon of its sort, if there is one.
+// heedSort makes a newly opened scan use the horizon of its sort, if there is one.
 func (n *scanNode) heedSort(it *scanRows) {
 	if n.sorted != nil {
 		if h, ok := it.f.run.shared[n.sorted.site].(*horizon); ok {
@@ -97,11 +98,13 @@ func (h *scanHorizon) skipsOffset() bool { return !h.path.changesRows && h.of.of
 
 func isSample(e expr) bool { _, is := e.(*inSample); return is }
 
-// comparedByWorkers are types whose values several goroutines may compare at once. A jsonb would build its tree.
+// comparedByWorkers lists the types whose values several goroutines may compare at once. jsonb is not among them,
+// since a comparison builds its tree.
 var comparedByWorkers = []OID{datum.Int2OID, datum.Int4OID, datum.Int8OID, datum.NumericOID, datum.Float4OID, datum.Float8OID,
 	datum.TextOID, datum.VarcharOID, datum.UUIDOID, datum.DateOID, datum.TimestampOID, datum.TimestamptzOID, datum.IntervalOID}
 
-// admits spares the scan decoding the other columns of a row that is not needed.
+// admits reports whether a sort key is within the horizon. It is used as a prefilter, so that the scan need not decode
+// the other columns of a row beyond the horizon.
 func (h *scanHorizon) admits(v Value, moves bool) bool {
 	if last := h.of.last.Load(); moves && last != nil && h.key.compare(v, *last) > 0 {
 		return false
@@ -188,7 +191,7 @@ func (it *scanRows) fixHorizon() error {
 		reach = &keys.beforeMark
 	}
 	lacksMargin := h.path.margin > 0 && keys.count == keys.wanted && keys.countBefore == 0
-	if err != nil || lacksMargin { // the next reading has the same error if it needs that row
+	if err != nil || lacksMargin { // the next reading reports the same error, if it needs that row
 		h.of.gaveUp = true
 		return errNoHorizon
 	}
@@ -220,11 +223,11 @@ func (it *scanRows) fixHorizon() error {
 type firstKeys struct {
 	wanted, count int
 	last          Value
-	entries       []relation.Span // of up to maxAlternatives of them
+	entries       []relation.Span // the ids of those rows, up to maxAlternatives
 
 	mark        int   // the position at which the offset ends, or the margin begins
-	atMark      Value // the key there
-	beforeMark  Value // the last key that comes before that one
+	atMark      Value // the key at mark
+	beforeMark  Value // the last key that sorts before atMark
 	countBefore int   // the rows up to that key
 }
 

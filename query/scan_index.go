@@ -7,8 +7,8 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// lookupsBeforeHashing returns for how many rows a correlated subquery may look before it hashes all rows. With an
-// index, that pays only once the look-ups have taken about as long as a scan.
+// lookupsBeforeHashing returns how many rows the single lookups of a correlated subquery may examine before the
+// subquery is hashed. With an index, hashing pays only after the lookups have taken about as long as a scan.
 func lookupsBeforeHashing(p planNode, f *frame) (rows int) {
 	walkPlan(p, func(p planNode) bool {
 		rows = max(rows, lookupsOfStep(p, f))
@@ -29,7 +29,8 @@ func lookupsOfStep(p planNode, f *frame) int {
 	correlated := func(c comparison) bool {
 		return c.op == "=" && contains(c.value, isOuterColumn) && set.answering(c) != nil
 	}
-	stats, counts := implements[relation.RangeStats](n.rel) // not of the view, for which a count is a read of all rows
+	// Count the relation and not its view: a count of the view is recorded as a read of all rows.
+	stats, counts := implements[relation.RangeStats](n.rel)
 	if counts && slices.ContainsFunc(n.terms, func(t scanTerm) bool { return t.limits(correlated) }) {
 		kept, _ := stats.CountRange(f.run.Ctx, relation.FullSpan()) // the scan reports an error
 		rows = max(rows, int(kept.Count/scannedPerLooked))
@@ -37,7 +38,8 @@ func lookupsOfStep(p planNode, f *frame) int {
 	return rows
 }
 
-// useIndexesOf names the indexes of look-ups. Those of a join are known only once the statement runs.
+// useIndexesOf adds the indexes of the lookups to the node's description. The lookups of a join are known only when
+// the statement runs.
 func (n *ExplainNode) useIndexesOf(lookups []relation.Lookup) {
 	for _, l := range lookups {
 		if l.Index != nil && !slices.Contains(n.Indexes, l.Index.Name) {

@@ -25,7 +25,7 @@ func (n *scanNode) nameCondition() *call2 {
 	return nil
 }
 
-// firstName is relation.ScanSpec.FirstName.
+// firstName returns the value for relation.ScanSpec.FirstName.
 func (n *scanNode) firstName(f *frame) string {
 	c := n.nameCondition()
 	if c == nil {
@@ -33,7 +33,7 @@ func (n *scanNode) firstName(f *frame) string {
 	}
 	v, err := c.right.eval(f)
 	switch {
-	case err != nil || v.IsNull(): // the filter has the same error, if it comes to that
+	case err != nil || v.IsNull(): // the filter reports the same error if it sees a row
 		return ""
 	case c.name == ">":
 		return v.Str() + "\x00" // the next greater text

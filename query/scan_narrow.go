@@ -7,16 +7,18 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// A scan's bounds say which entries the statement asks for, and it is an error if those were trimmed. Before the scan
-// begins, other conditions and joins may narrow it further. That only saves time: it neither adds nor hides such an error.
+// A scan's bounds say which entries the statement asks for, and it is an error if those have been trimmed. Before the
+// scan begins, other conditions and joins may narrow it further. Narrowing only saves time. It must neither cause nor
+// hide an error about trimmed entries.
 
-// worthSeeking is how many entries a stream has to have for each that is looked up.
+// worthSeeking is the least ratio of a stream's entries to the entries looked up at which lookups beat a scan.
 const worthSeeking = 16
 
-// fewSpans are looked up even in a short stream.
+// fewSpans is the number of spans that are looked up even in a short stream.
 const fewSpans = 4
 
-// mayNarrow reports whether the scan has not begun, and is not a mere list of entries.
+// mayNarrow reports whether the scan can still be narrowed. It cannot if it has begun, follows a stream, or reads an
+// explicit list of entries.
 func (it *scanRows) mayNarrow() bool {
 	return it.in == nil && it.err == nil && !it.spec.Follow && len(it.spans) > 0 && !it.listed
 }
@@ -33,7 +35,7 @@ func (it *scanRows) candidates() float64 {
 	return min(float64(*it.estimate), it.unfixed.mostCandidates())
 }
 
-// entryCost returns how many small entries are read in the time that one of a view's takes.
+// entryCost returns the cost of reading one entry of a view, measured in small entries.
 func entryCost(view relation.Relation, r *run) int {
 	const smallEntry = 256 // bytes
 	if log, ok := implements[relation.Log](view); ok {
@@ -71,7 +73,7 @@ func (it *scanRows) narrow(s selection) {
 func (it *scanRows) narrowInferred(s selection) {
 	first, last := it.spans[0], it.spans[len(it.spans)-1]
 	entries := max(first.To, last.To) - max(min(first.From, last.From), 0)
-	if !it.mayReject { // else even a slow look-up may spare a row that fails
+	if !it.mayReject { // if the filter may fail, even a slow lookup is worth it, since it may skip a failing row
 		s.keys = slices.DeleteFunc(s.keys, func(key relation.IndexKey) bool { return entries < worthSeeking*int64(len(key.Values)) })
 	}
 	for i := range s.keys {
@@ -99,7 +101,8 @@ func (it *scanRows) entriesWithin(asked relation.Spans, s selection) (relation.S
 		return asked, nil
 	}
 	kept, err := stats.CountRange(ctx, spec.Entries)
-	if spec.Entries.From > 0 && (err != nil || spec.Entries.From < kept.Min) { // the scan fails if it needs those entries
+	// Do not narrow, so that the scan reports the trimmed entries.
+	if spec.Entries.From > 0 && (err != nil || spec.Entries.From < kept.Min) {
 		return asked, nil
 	}
 	if err != nil || kept.Count == 0 {
@@ -107,7 +110,7 @@ func (it *scanRows) entriesWithin(asked relation.Spans, s selection) (relation.S
 	}
 	spans := s.along(byEntry)
 	if times := s.spans[byTime]; times != nil && isLog {
-		if len(times) >= manySpans { // each takes two searches
+		if len(times) >= manySpans { // each time range takes two searches
 			times = relation.Spans{times.Hull()}
 		}
 		during, err := log.EntriesDuring(ctx, spec.Entries, times)
@@ -126,14 +129,15 @@ func (it *scanRows) entriesWithin(asked relation.Spans, s selection) (relation.S
 	return spans, nil
 }
 
-// fromKept leaves trimmed entries out of spans.
+// fromKept removes the trimmed entries from spans. kept describes the entries that remain.
 func fromKept(spans relation.Spans, kept relation.RangeCount) relation.Spans {
 	if kept.Count == 0 {
 		return spans
 	}
 	spans = slices.DeleteFunc(spans, func(s relation.Span) bool { return s.To < kept.Min })
 	if len(spans) > 0 && spans[0].From < kept.Min {
-		spans[0].From = relation.FullSpan().From // more may be trimmed before it is read
+		// Leave the start open, since more may be trimmed before the scan begins.
+		spans[0].From = relation.FullSpan().From
 	}
 	return spans
 }

@@ -16,15 +16,16 @@ import (
 // longScan is the number of entries from which it pays to prepare a scan.
 const longScan = 1000
 
-// prepareLong is called when a scan begins. If the scan is long, its filter computes fixed values only once, and workers
-// may read ahead. A scan that sends every row to the client gets none, since sending is its limit.
+// prepareLong optimizes a long scan when it begins. The scan's filter then computes fixed values only once, and
+// parallel workers may read ahead. A scan that sends every row to the client gets no workers, since sending is its
+// bottleneck.
 func (it *scanRows) prepareLong() error {
 	r := it.f.run
 	source, ok := it.in.(relation.Divisible)
 	if !ok || it.many || it.spec.Returned && it.filter == nil || min(source.Unread(), cmp.Or(it.spec.Limit, longScan)) < longScan {
 		return nil
 	}
-	if r.keepsRows && !r.follows { // a follower would keep the workspace for ever
+	if r.keepsRows && !r.follows { // a statement with a tail would keep the workspace forever
 		if err := r.Workspace.Await(r.Ctx); err != nil {
 			return err
 		}
@@ -42,7 +43,7 @@ func (it *scanRows) prepareLong() error {
 		c.Columns[it.rel.Desc().EntryID] = true // for atEntry
 		it.parts = parallel.NewScan(source, c)
 		it.in = it.parts
-		r.keep(it.parts, it.parts) // a step that fails may not close its input, and the workers must end
+		r.keep(it.parts, it.parts) // let the run close the workers, since a step that fails may not close its input
 	}
 	return nil
 }
@@ -84,7 +85,8 @@ func (w *workerFilter) Passing(ctx context.Context, rows [][]Value) ([][]Value, 
 	if err != nil { // a detached computation may still use the rows
 		return nil, err
 	}
-	for _, column := range w.documents { // a part has no room for trees, which are many times larger than their texts
+	// Drop the parsed trees, which are many times larger than the texts that a part has room for.
+	for _, column := range w.documents {
 		for _, row := range rows {
 			row[column].DropTree()
 		}

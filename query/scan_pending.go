@@ -1,11 +1,11 @@
 package query
 
-// The rows that a transaction has inserted lack some values until it commits, such as the entry_id in a shared stream. A
-// query may list those as null, since ORMs select all columns. But a result that depends on one would be wrong, so the
-// relation refuses such a scan: see relation.ScanSpec.Needed.
+// The rows that a transaction has inserted lack some values until it commits, such as the entry_id in a shared stream.
+// A query may list those columns, and gets null, because ORMs select all columns. But a result that depends on such a
+// value would be wrong, so the relation refuses that scan: see relation.ScanSpec.Needed.
 
-// markNeeded tells the scans of a statement on which of their columns its result depends. root may be nil. It runs before
-// the plans are simplified, and the copies of a scan share what it marks.
+// markNeeded tells the scans of a statement which of their columns affect the result. root may be nil. It runs before
+// the plans are simplified, and the copies of a scan share the marks.
 func (a *analyzer) markNeeded(root planNode) {
 	seen := map[*cte]bool{}
 	if root != nil && a.targets != nil { // INSERT would store the null
@@ -22,7 +22,7 @@ func (a *analyzer) markNeeded(root planNode) {
 	}
 }
 
-// markNeeded marks the scans below p, of whose own columns some are needed.
+// markNeeded marks the needed columns in the scans below p. columns are the needed columns of p itself.
 func markNeeded(p planNode, columns columnSet, seen map[*cte]bool) {
 	switch n := p.(type) {
 	case *scanNode:
@@ -36,7 +36,7 @@ func markNeeded(p planNode, columns columnSet, seen map[*cte]bool) {
 		markNeeded(n.left, left, seen)
 		markNeeded(n.right, right, seen)
 		return
-	case *lookupNode: // its other way has copies of the same scans
+	case *lookupNode: // the input all has copies of the same scans
 		markNeeded(n.each, columns, seen)
 		return
 	case *cteNode:

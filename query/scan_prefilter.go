@@ -8,8 +8,8 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// prefiltersOf are the conditions at the beginning of a filter that are as simple as a Prefilter. One
-// behind another condition must not hide the error of that.
+// prefiltersOf converts the leading conditions of a filter to Prefilters. It stops at the first condition that cannot
+// be converted, because filtering ahead of that condition could hide its error.
 func prefiltersOf(filter []expr, f *frame) []relation.Prefilter {
 	var list []relation.Prefilter
 	for _, e := range filter {
@@ -70,7 +70,8 @@ func prefilterOf(e expr, f *frame) (p relation.Prefilter, ok bool) {
 	return p, false
 }
 
-// textTestOf reads column <> text and column LIKE text. It returns a test that each matching value passes, or nil.
+// textTestOf recognizes column <> text and column LIKE text. It returns a test that every matching value passes, or
+// nil.
 func textTestOf(c *call2, text string) (*column, func(Value) bool) {
 	col := bareColumn(c.left)
 	switch {
@@ -89,8 +90,8 @@ func textTestOf(c *call2, text string) (*column, func(Value) bool) {
 	return nil, nil
 }
 
-// excerptOf reads doc @> value and doc ->> key = value. It returns the column of the document, and a text without which
-// the document cannot satisfy the condition. For any other condition, the column is nil.
+// excerptOf recognizes doc @> value and doc ->> key = value. It returns the document's column, and a text that a
+// matching document must contain. For any other condition, the column is nil.
 func excerptOf(c *call2, value Value) (*column, string) {
 	doc := documentOf(c.left)
 	switch {
@@ -105,7 +106,8 @@ func excerptOf(c *call2, value Value) (*column, string) {
 	return nil, ""
 }
 
-// documentOf returns the jsonb column of which e selects a part, in a way that cannot fail; else nil.
+// documentOf returns the jsonb column from which e selects a part, if that selection cannot fail. Otherwise it returns
+// nil.
 func documentOf(e expr) *column {
 	switch e := e.(type) {
 	case *column:
@@ -120,12 +122,12 @@ func documentOf(e expr) *column {
 	return nil
 }
 
-// equalByBytes reports whether values of two types are equal just if their bytes are.
+// equalByBytes reports whether values of the two types are equal exactly if their bytes are equal.
 func equalByBytes(left, right OID) bool {
 	return left == right && (left == datum.ByteaOID || left == datum.TextOID || left == datum.UUIDOID)
 }
 
-// ofPair reads column % n and get_byte(column, n).
+// ofPair fills in p for column % n or get_byte(column, n). It returns false for any other call.
 func ofPair(p *relation.Prefilter, c *call2, f *frame) bool {
 	col, isColumn := c.left.(*column)
 	n, isFixed := fixedValue(c.right, f)

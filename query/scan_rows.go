@@ -10,11 +10,11 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// scanRows reads span after span of a relation. The first scan begins with the first Next.
+// scanRows reads the spans of a relation one after the other. It starts the first scan at the first Next.
 //
-// Of many spans, those that lie close together are read as one scan, which skips the entries between
-// them: to begin a scan takes as long as to read some KiB. The first spans are read one by one, to
-// measure how many entries that is.
+// Starting a scan takes as long as reading several KiB. So if there are many spans, those that lie close together are
+// read in one scan, and the entries between them are discarded. The first spans are read separately to measure the
+// size of an entry, which determines what counts as close.
 type scanRows struct {
 	scanFilter
 	rel   relation.Relation
@@ -22,29 +22,29 @@ type scanRows struct {
 	spans []relation.Span // still to be read
 	f     frame
 	in    Rows
-	parts *parallel.Scan // the same as in, or nil
+	parts *parallel.Scan // the same as in if the scan is parallel; otherwise nil
 	err   error
 
 	indexes  indexSet
-	ordering *relation.Index // of spec.Cutoff
-	unfixed  *scanHorizon    // that the scan fixes when it begins, or nil
+	ordering *relation.Index // the index that spec.Cutoff uses
+	unfixed  *scanHorizon    // the horizon that the scan must fix when it begins, or nil
 	guard    *link           // see join_guard.go; or nil
-	estimate *int64          // of its candidates; nil until it is needed
+	estimate *int64          // caches candidates; nil until it is needed
 	batched  bool            // see batch.go
-	dense    bool            // the rows that pass the filter follow each other: see skip.go
-	sample   *sample         // whose gaps are skipped, or nil
+	dense    bool            // the rows that pass the filter are consecutive: see skip.go
+	sample   *sample         // the TABLESAMPLE whose gaps the scan skips, or nil
 
 	listed bool // its bounds name single entries
 	many   bool
-	joined []relation.Span // of the present scan, if it is for more than one
-	rows   int64           // that other scans have read
-	bytes  int64           // in these rows
+	joined []relation.Span // the spans of the current scan, if it covers several
+	rows   int64           // the rows read from separate spans, for measuring
+	bytes  int64           // the size of those rows
 }
 
 const (
-	// manySpans is the number of spans from which that is worth it.
+	// manySpans is the number of spans from which nearby spans are read in one scan.
 	manySpans = 32
-	// singleRows is how many rows of these are read one by one.
+	// singleRows is how many rows are read from separate spans first, to measure their size.
 	singleRows = 16
 	// scanCost is how many bytes are read in the time that it takes to begin a scan.
 	scanCost = 16 << 10
@@ -78,7 +78,7 @@ func (it *scanRows) begin(ctx context.Context) {
 	switch {
 	case !it.many:
 	case it.rows < singleRows:
-		spec.Columns, spec.Prefilters = nil, nil // all rows count, with their size
+		spec.Columns, spec.Prefilters = nil, nil // fetch whole rows, in order to measure their size
 	default:
 		n = it.closeTogether()
 	}
@@ -110,7 +110,8 @@ func (it *scanRows) end(ctx context.Context) {
 	it.separate(ctx)
 }
 
-// separate goes on with single spans after an error that may be about an entry between them.
+// separate recovers from an error in a scan that covers several spans. The error may be about an entry between the
+// spans, so it reads the remaining spans one by one.
 func (it *scanRows) separate(ctx context.Context) {
 	if it.err == nil || it.joined == nil || ctx.Err() != nil {
 		return
@@ -119,7 +120,7 @@ func (it *scanRows) separate(ctx context.Context) {
 	it.err, it.joined, it.many = nil, nil, false
 }
 
-// closeTogether counts the next spans that are cheaper to read as one.
+// closeTogether returns how many of the next spans are close enough to be read in one scan.
 func (it *scanRows) closeTogether() int {
 	const overhead = 64 // of an entry, in bytes
 	most := scanCost * it.rows / (it.bytes + overhead*it.rows + 1)
@@ -168,8 +169,9 @@ func (it *scanRows) nextRow(ctx context.Context) bool {
 	return false
 }
 
-// failsPrefilter reports whether the row fails a prefilter whose condition may be null for it. A relation leaves out most
-// such rows, but not the first of a page. AND goes on after a null, and its error must not depend on where pages begin.
+// failsPrefilter reports whether the row fails a prefilter whose condition may be null for it. A relation drops most
+// such rows, but not the first row of a page. AND continues after a null, so a later condition may then fail. That
+// error is ignored, because it must not depend on where pages begin.
 func (it *scanRows) failsPrefilter() bool {
 	return slices.ContainsFunc(it.spec.Prefilters, func(p relation.Prefilter) bool {
 		v := it.f.row[p.Column]
@@ -177,8 +179,8 @@ func (it *scanRows) failsPrefilter() bool {
 	})
 }
 
-// wanted tells whether the row is of a span and not from between two. It takes the row out of its
-// span, and measures it if that is read alone.
+// wanted reports whether the current row lies in a requested span, and not in a gap between two. It removes the row
+// from its span. If the span is read separately, it records the row's size.
 func (it *scanRows) wanted() bool {
 	if it.joined == nil {
 		it.rows++

@@ -117,7 +117,8 @@ func (s *sample) has(id int64) bool {
 	return xxhash.Sum64(key[:])>>1 < s.cutoff
 }
 
-// gapAfter counts entries that follow id and are not in the sample, if id is not. It may stop early.
+// gapAfter returns how many entries after id can be skipped because they are not in the sample. It returns 0 if id is
+// in the sample, and may undercount a long gap.
 func (s *sample) gapAfter(id int64) int64 {
 	const mostBlocks = 4096
 	next := id
@@ -163,7 +164,8 @@ func (it *scanRows) beginSample() error {
 	return nil
 }
 
-// skipGap is called on a row that has failed the filter. It stops trying where the relation cannot skip.
+// skipGap skips the entries up to the next one in the sample, after a row has failed the filter. If the relation
+// cannot skip, it is not tried again.
 func (it *scanRows) skipGap() {
 	id := it.f.row[it.rel.Desc().EntryID]
 	if gap := it.sample.gapAfter(id.Int()); gap > 0 && !id.IsNull() && relation.Skip(it.in, gap) == 0 {

@@ -36,7 +36,7 @@ func (v *subqueryValues) eval(f *frame) (Value, error) {
 	return datum.ArrayValue(datum.NewArray(v.in.keys[v.key].right.typ(), values)), nil
 }
 
-// list keeps the values of the subquery's current row, if the row has added a key.
+// list records the values of the subquery's current row, if that row has added a new key to the hash table.
 func (h *hashedRows) list(keys []joinKey, f *frame) error {
 	if len(h.keys) == len(h.listed) || len(h.keys) > maxListed {
 		return nil
@@ -49,9 +49,10 @@ func (h *hashedRows) list(keys []joinKey, f *frame) error {
 	return err
 }
 
-// comparisons returns what (x, y) IN (SELECT …) says about x and y, each by itself.
+// comparisons returns what (x, y) IN (SELECT …) implies about x and about y, as separate comparisons.
 func (x *quantifiedQuery) comparisons() (list []comparison) {
-	if x.q.volatile && acts(x.q.plan) { // a look-up would run the subquery without any row
+	// A lookup would run the subquery, and its side effects, even if the scan has no row.
+	if x.q.volatile && acts(x.q.plan) {
 		return nil
 	}
 	for i, key := range x.keys {

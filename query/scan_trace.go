@@ -2,14 +2,16 @@ package query
 
 import "slices"
 
-// A join or a sort tells the scans below it which rows it does not need. These functions find those scans among the
-// open iterators. They pass no step that evaluates an expression for which stops is true. stops may be nil.
+// A join or a sort tells the scans below it which rows it does not need. The functions of this file find those scans
+// among the open iterators. They do not descend through a step that evaluates an expression for which stops returns
+// true. stops may be nil.
 
 func isStopped(stops func(expr) bool, exprs ...expr) bool {
 	return stops != nil && slices.ContainsFunc(exprs, stops)
 }
 
-// noticesNull reports whether e may have effects, or fail for an outer join's nulls. A cast just passes those on.
+// noticesNull reports whether e may have side effects, or may fail on the nulls with which an outer join pads a row. A
+// cast is safe, since it returns null for null.
 func noticesNull(e expr) bool {
 	if and, ok := e.(*junction); ok && !and.or {
 		return slices.ContainsFunc(and.args, noticesNull)
@@ -23,8 +25,9 @@ func noticesNull(e expr) bool {
 	})
 }
 
-// below follows an expression, which may be nil, down through filters and projections. It returns the rows at which that
-// ends, and the expression over those. forgetErrors must know each of these steps that keeps an error.
+// below descends through filters and projections, and rewrites e, which may be nil, on the way. It returns the
+// iterator at which it stops, and e in terms of that iterator's rows. If one of these steps stores an error,
+// forgetErrors must handle that step too.
 func below(rows Rows, e expr, stops func(expr) bool) (Rows, expr) {
 	switch r := rows.(type) {
 	case *instrumentedRows:
@@ -45,12 +48,12 @@ func below(rows Rows, e expr, stops func(expr) bool) (Rows, expr) {
 	return rows, e
 }
 
-// scanOf returns the scan from whose rows an expression follows, also through joins, and the expression over those rows.
-// It returns nil unless there is one such scan, and that can still be narrowed.
+// scanOf returns the scan from whose rows e is computed, and e in terms of those rows. It descends through joins too.
+// It returns nil unless there is exactly one such scan, and that scan can still be narrowed.
 //
-// Without stops, it also follows a column into the side that an outer join fills up. A row may be left out there by an
-// equality on the column, because the null in its place does not satisfy that either. No step on the way may fail
-// for that null, though.
+// If stops is nil, scanOf also follows a column into the nullable side of an outer join. An equality on the column may
+// drop a row there, because the null that replaces the row fails the equality too. This requires that no step on the
+// way raises an error for that null.
 func scanOf(rows Rows, e expr, stops func(expr) bool) (*scanRows, expr) {
 	safe, _ := below(rows, nil, noticesNull)
 	rows, e = below(rows, e, stops)

@@ -9,7 +9,8 @@ type wrappedScan struct {
 	steps []planNode // the outermost first
 }
 
-// maybeWrappedScan returns the scan whose rows p has. ok is false for a tail, and if it matters how many rows a step sees.
+// maybeWrappedScan returns the scan from which the rows of p come. ok is false for a tail, and if a step's result
+// depends on which other rows it sees.
 func maybeWrappedScan(p planNode) (w wrappedScan, ok bool) {
 	for ; treatsRowsAlone(p); p = p.children()[0] {
 		w.steps = append(w.steps, p)
@@ -18,7 +19,8 @@ func maybeWrappedScan(p planNode) (w wrappedScan, ok bool) {
 	return w, ok && !w.follow && w.rel.Desc().EntryID >= 0
 }
 
-// treatsRowsAlone reports whether a step makes at most one row of each row of its input, whatever the other rows are.
+// treatsRowsAlone reports whether a step maps each input row to at most one output row, independently of the other
+// rows.
 func treatsRowsAlone(p planNode) bool {
 	if n, ok := p.(*cteNode); ok {
 		return !n.cte.volatile && !n.cte.materialized

@@ -12,13 +12,16 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// scope is what names mean within one query level. Expressions of the level are over rows
-// of width columns, in the order in which FROM brought them in.
+// scope holds what names mean within one query level. Looking up a name starts in the innermost scope, and continues
+// through outer, which is how a subquery sees the columns of its enclosing queries.
+//
+// The expressions of a level read rows of width columns, in the order in which FROM has brought them in. In FROM a, b,
+// the columns of b follow those of a.
 type scope struct {
 	outer *scope
 	names namespace
-	// beyond is what there is in FROM that this part of the query cannot refer to, or, with lenient,
-	// refers to only by names that nothing else has.
+	// beyond holds the names in FROM that this part of the query cannot refer to. If lenient is set, it can refer to
+	// them, but only when a name is found nowhere else.
 	beyond  namespace
 	lenient bool
 	width   int
@@ -27,22 +30,24 @@ type scope struct {
 	// usesOuter says that something below refers to an enclosing query, so that the plan
 	// must be opened anew for each row of that query.
 	usesOuter bool
-	// innerReads are the columns of this level that subqueries and LATERAL items read. Copies of a scope have none.
+	// innerReads lists the columns of this level that subqueries and LATERAL items read. It is empty in a copy of a
+	// scope.
 	innerReads []expr
-	// copyOf is the scope of which this is one for a part of its expressions.
+	// copyOf is the scope from which this one was copied, to analyze a part of its expressions under other rules.
 	copyOf *scope
-	// nearest, if set, is how many queries out the nearest is to which a name has referred.
+	// nearest, if set, records the distance in query levels to the nearest query that a name has referred to.
 	nearest *int
 	clause  clause
 	// lateral marks the scope that shows the left siblings to a LATERAL item; referenced
 	// says that the item made use of it.
 	lateral    bool
 	referenced bool
-	// joined says that outer is of the same FROM: this is the scope of a side of a JOIN.
+	// joined says that this is the scope of one side of a JOIN, so outer belongs to the same FROM clause.
 	joined bool
-	// padded says that the join may fill up names with nulls: a LATERAL item cannot have them.
+	// padded says that an outer join may replace the columns of names with nulls. A LATERAL item must not refer to
+	// them.
 	padded bool
-	// partOf is set in the scope of a query, and in that around an item of its FROM.
+	// partOf is the enclosing SELECT. It is set in the scope of a query, and in the scope around an item of its FROM.
 	partOf *pg_query.SelectStmt
 }
 
@@ -67,7 +72,8 @@ const (
 	clauseWindow  clause = "window definitions"
 )
 
-// clauseName is the clause in messages: a scope of siblings in FROM has none.
+// clauseName returns the name of the clause for error messages. The scope of a FROM item's siblings has no clause of
+// its own.
 func (s *scope) clauseName() clause {
 	if s.lateral {
 		return "FROM clause of their own query level"
@@ -121,10 +127,10 @@ type rangeEntry struct {
 	schema  string
 	alias   string
 	columns []nameColumn
-	// desc and first are set for a relation: where its columns start in the row.
+	// desc and first are set for a relation. first is the position of its first column in the row.
 	desc  *relation.Desc
 	first int
-	// scalar functions and whole rows: alias alone may stand for the row.
+	// scalar is set for a function that returns single values. Its alias then stands for the value, and not for a row.
 	scalar bool
 	// padded says that an outer join may fill the row up with nulls.
 	padded  bool
@@ -136,7 +142,8 @@ func (n *namespace) add(o namespace) {
 	n.entries = append(n.entries, o.entries...)
 }
 
-// pad marks the entries of the sides that an outer join fills up. left and right count the entries of each side.
+// pad marks the entries on the nullable sides of an outer join. left and right are the numbers of entries on each
+// side.
 func (n *namespace) pad(left, right int, kind joinKind) {
 	for i, e := range n.entries[:left+right] {
 		if kind == fullJoin || kind == leftJoin && i >= left || kind == rightJoin && i < left {
@@ -193,7 +200,7 @@ func findColumn(list []nameColumn, name string, at int32) (expr, error) {
 	return found, nil
 }
 
-// within is the scope for a part of an expression in which other rules apply.
+// within returns a copy of s for a part of an expression in which the rules of another clause apply.
 func (s *scope) within(part clause) *scope {
 	inner := *s
 	inner.copyOf, inner.clause = s, part
@@ -218,7 +225,7 @@ func (s *scope) useOuter() {
 	}
 }
 
-// outward turns an expression of the scope level levels out into one seen from here.
+// outward converts an expression of the scope that is level levels further out, so that it can be evaluated in s.
 func (s *scope) outward(e expr, level int) expr {
 	for at, n := s, level; n >= 0; at, n = at.outer, n-1 {
 		if at.nearest != nil {
@@ -249,7 +256,7 @@ func (s *scope) outward(e expr, level int) expr {
 	})
 }
 
-// column resolves a reference of one to three parts. outermost is the analyzer's.
+// column resolves a column reference of one to three parts. outermost is analyzer.outermost.
 func (s *scope) column(parts []string, at int32, outermost *pg_query.SelectStmt) (expr, error) {
 	if len(parts) == 1 {
 		return s.unqualified(parts[0], at, outermost)
@@ -274,8 +281,8 @@ func (s *scope) column(parts []string, at int32, outermost *pg_query.SelectStmt)
 	return s.variable(e, level, at)
 }
 
-// variable is outward for the name of a column. LIMIT is not computed for each row, and
-// has none of its own query.
+// variable is like outward for a column reference, but first checks that the reference is allowed. For example, LIMIT
+// cannot refer to a column of its own query.
 func (s *scope) variable(e expr, level int, at int32) (expr, error) {
 	found := s
 	for range level {
@@ -320,8 +327,9 @@ func (s *scope) noTable(name string, at int32) error {
 	return pgerror.Newf(pgerrcode.UndefinedTable, "missing FROM-clause entry for table \"%s\"", name).At(at)
 }
 
-// apart is s for what cannot refer to the items of FROM beside it: an item without LATERAL. PostgreSQL
-// refuses that in a condition of JOIN too; such a condition is lenient here.
+// apart returns a copy of s for an item without LATERAL, which cannot refer to the other items of FROM. PostgreSQL
+// applies the same rule to a condition of JOIN. WALLE passes lenient for such a condition, and so allows the
+// reference.
 func (s *scope) apart(lenient bool) *scope {
 	out := *s
 	out.copyOf, out.names, out.beyond, out.lenient = s, namespace{}, s.names, lenient
@@ -331,8 +339,8 @@ func (s *scope) apart(lenient bool) *scope {
 	return &out
 }
 
-// search calls find with the names of each level, from the inside out, until one has what is looked
-// for. It returns how many levels out that is.
+// search calls find with the names of each level, from the inside out, until find succeeds. It returns how many levels
+// out that was.
 func (s *scope) search(find func(*namespace) (found bool, err error)) (level int, err error) {
 	for _, beyond := range []bool{false, true} {
 		level = 0
@@ -417,7 +425,7 @@ func (s *scope) noColumn(name string, at int32) error {
 	return err.At(at)
 }
 
-// systemColumn finds a system column by its bare name, which may stand for that of one relation only.
+// systemColumn finds a system column by its bare name. The name is ambiguous if several relations have the column.
 func (n *namespace) systemColumn(name string, at int32) (expr, error) {
 	var found []nameColumn
 	for _, entry := range n.entries {
@@ -432,9 +440,9 @@ func (n *namespace) systemColumn(name string, at int32) (expr, error) {
 	return findColumn(found, name, at)
 }
 
-// systemColumn is a column that tables have beside those that * lists; nil if there is none of
-// that name. Since no row ever changes, each is the same for all rows of a table, but null
-// where an outer join has filled in the row. There is no ctid: rows have no place.
+// systemColumn returns one of PostgreSQL's system columns, such as tableoid, or nil if there is none of that name.
+// Rows never change, so each system column is constant for a table, except that it is null in a row that an outer join
+// has padded. There is no ctid, because rows have no physical location.
 func (e *rangeEntry) systemColumn(name string, at int32) (expr, error) {
 	if e.desc == nil || e.desc.Kind != relation.KindTable {
 		return nil, nil
@@ -466,7 +474,8 @@ func (e *rangeEntry) systemColumn(name string, at int32) (expr, error) {
 	return value, nil
 }
 
-// levelState collects what the expressions of one query level need computed before them.
+// levelState collects the aggregates, window functions and set-returning functions of one query level. The plan
+// computes them before the expressions that use them.
 type levelState struct {
 	aggs    []*aggCall
 	windows []*windowCall
@@ -474,8 +483,8 @@ type levelState struct {
 	// namedWindows are those of the WINDOW clause.
 	namedWindows map[string]*pg_query.WindowDef
 	windowKeys   map[*pg_query.Node]expr
-	// after says that expressions are evaluated after aggregation; outerUses are the columns
-	// that subqueries refer to from there.
+	// after says that the expressions being analyzed are evaluated after aggregation. outerUses lists the columns of
+	// this level that subqueries in such expressions refer to.
 	after     bool
 	outerUses []expr
 	grouping  bool // there is a call of GROUPING
@@ -496,7 +505,8 @@ func (l *levelState) countOuterUses() int {
 	return len(l.outerUses)
 }
 
-// keepOuterUses returns a function that forgets what has been noted of enclosing queries since.
+// keepOuterUses returns a function that clears all outerUses that have been added to the enclosing levels since this
+// call.
 func (s *scope) keepOuterUses() func() {
 	uses := map[*levelState]int{}
 	for at := s; at != nil; at = at.outer {
@@ -506,7 +516,7 @@ func (s *scope) keepOuterUses() func() {
 	}
 	return func() {
 		for level, n := range uses {
-			clear(level.outerUses[n:]) // subqueries keep their places in the list
+			clear(level.outerUses[n:]) // clear instead of truncating, since subqueries refer to positions in the list
 		}
 	}
 }
@@ -515,10 +525,10 @@ func (s *scope) keepOuterUses() func() {
 // a column that is appended to the row before the expression is evaluated.
 type computed struct {
 	leaf
-	slot  *int // where, known when the plan is built
+	slot  *int // the column's index, which is known only when the plan is built
 	t     OID
 	text  string
-	shape []outColumn // of a record, nil if unknown
+	shape []outColumn // the fields, if it is a record; nil if unknown
 	// volatile says that another call with the same text may have another result.
 	volatile bool
 }

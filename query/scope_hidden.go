@@ -23,7 +23,7 @@ import (
 // isUndeclared reports whether PostgreSQL would not have the column.
 func (c nameColumn) isUndeclared() bool { return c.hidden || c.exposed }
 
-// has reports whether a name stands for something here that PostgreSQL would find too.
+// has reports whether the namespace has a column or alias of this name that PostgreSQL would have too.
 func (n *namespace) has(name string) bool {
 	return slices.ContainsFunc(n.columns, func(c nameColumn) bool { return c.name == name && !c.isUndeclared() }) ||
 		slices.ContainsFunc(n.entries, func(e *rangeEntry) bool { return e.alias == name })
@@ -51,8 +51,8 @@ func preferDeclared(list []nameColumn, name string) []nameColumn {
 	return slices.DeleteFunc(slices.Clone(list), isHidden)
 }
 
-// coveredColumn returns what a bare name stands for if a hidden column has to yield to that. It returns nil if the usual
-// rules apply.
+// coveredColumn resolves a bare name that matches both a hidden column and something that the user has declared. It
+// returns the declared column if that takes precedence, and nil if the usual rules apply.
 func (a *analyzer) coveredColumn(name string, s *scope, at int32) (expr, error) {
 	isNamed := func(c nameColumn) bool { return c.name == name }
 	inner := s
@@ -71,7 +71,7 @@ func (a *analyzer) coveredColumn(name string, s *scope, at int32) (expr, error) 
 	case name == "version" && inner.names.columns[i].uniqueIn != 0: // it is always 1, and other clients do not have it
 		return s.declaredColumn(name, at)
 	case !a.isUsersName(name):
-	case !inner.names.findsHidden(name): // both are in one FROM, so it has never meant the hidden one
+	case !inner.names.findsHidden(name): // both are in the same FROM, so the name cannot mean the hidden column
 		return s.declaredColumn(name, at)
 	case !syntax.MeansInnerColumn(inner.statement(), name):
 		return nil, errCovered(name, at)
@@ -97,9 +97,9 @@ func errCovered(name string, at int32) error {
 		WithHint("Qualify it with the alias of its table or function, or choose another name.")
 }
 
-// isUsersName reports whether the statement has given a name to something, or reads a relation of that name. Otherwise the
-// innermost column is meant as usual: the outer one is the id of a stream, or the inner one is the version of a table with
-// the option key, which no program for PostgreSQL has.
+// isUsersName reports whether the statement itself introduces the name, or reads a relation of that name. If not, the
+// name means the innermost column, as usual. In that case either the outer column is the id of a stream, or the inner
+// one is the version of a table with the option key. A program written for PostgreSQL has neither.
 func (a *analyzer) isUsersName(name string) bool {
 	isNamed := func(rel relation.Relation) bool { return rel.Desc().Name == name }
 	return slices.ContainsFunc(a.reads, isNamed) || syntax.Introduces(a.outermost, name)

@@ -23,7 +23,7 @@ func (e *rangeEntry) wholeRow(outermost *pg_query.SelectStmt, at int32) expr {
 		}
 		c.mark()
 		name := c.name
-		if e.desc != nil { // the row is of the relation's type, whatever its columns are called here
+		if e.desc != nil { // the row has the relation's type, so it ignores the columns' aliases
 			name = e.desc.Columns[i].Name
 		}
 		row.args, row.names, row.aliases = append(row.args, c.e), append(row.names, name), append(row.aliases, c.name)
@@ -31,8 +31,8 @@ func (e *rangeEntry) wholeRow(outermost *pg_query.SelectStmt, at int32) expr {
 	return row
 }
 
-// addWitness gives a side of an outer join one more column, which is null only where the join has filled the side up.
-// Otherwise a row of nulls could not be told from a missing row.
+// addWitness adds a witness column to the nullable side of an outer join. The witness is null only in the rows that
+// the join has padded. Without it, a row whose fields are all null could not be told from a missing row.
 func (src *source) addWitness(stmt *pg_query.SelectStmt) {
 	needs := func(e *rangeEntry) bool {
 		return e.mayBeAllNull() && e.witness == nil && syntax.MayReadWholeRow(stmt, e.alias)
@@ -59,7 +59,7 @@ func (e *rangeEntry) mayBeAllNull() bool {
 	return true
 }
 
-// reachable returns the columns of the source's rows, with null for those that no name stands for.
+// reachable returns the columns of the source's rows. It replaces each column that no name refers to with null.
 func (src *source) reachable() []expr {
 	row := slices.Repeat([]expr{newConstant(Value{}, datum.BoolOID)}, src.width)
 	keep := func(e expr) bool {

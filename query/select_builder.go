@@ -12,14 +12,13 @@ import (
 	"github.com/walle-log/walle/query/syntax"
 )
 
-// selectBuilder turns the clauses of one SELECT, whose FROM, WHERE and list are analyzed,
-// into a plan:
+// selectBuilder builds the plan of one SELECT, after its FROM, WHERE and select list have been analyzed:
 //
 //	from+where -> group -> having -> windows -> set-returning functions -> project
 //	  -> distinct -> sort -> limit
 //
-// Each step up to the projection appends columns to the row and leaves those before in
-// their places, so that expressions need not be rewritten between them.
+// Each step before the projection appends its columns to the row, and leaves the existing columns in their positions.
+// So expressions need not be rewritten between the steps.
 type selectBuilder struct {
 	a          *analyzer
 	s          *scope
@@ -28,13 +27,13 @@ type selectBuilder struct {
 	targets    []target
 	having     expr
 	groupBy    []expr
-	groupIndex exprIndex // of groupBy
+	groupIndex exprIndex // an index of groupBy
 	sets       [][]int
 	order      []sortKey
 	on         []expr // DISTINCT ON
-	chosen     bool   // it is in the plan
-	keySlot    int    // where the first group key is
-	// groupings are the keys that each GROUPING is about; from groupingSlot on are their values.
+	chosen     bool   // DISTINCT ON is already in the plan
+	keySlot    int    // the column of the first group key
+	// groupings lists the keys of each GROUPING call. The calls' values are in the columns from groupingSlot on.
 	groupings    [][]int
 	groupingSlot int
 	keyCalls     []*setCall // the set-returning calls that the keys need, which come before the grouping
@@ -57,8 +56,8 @@ func (b *selectBuilder) build() (*query, error) {
 	return b.finish()
 }
 
-// listReference analyzes an expression of GROUP BY, ORDER BY or DISTINCT ON that may name a
-// column of the select list. inputFirst says that a column of FROM wins (GROUP BY).
+// listReference analyzes an expression of GROUP BY, ORDER BY or DISTINCT ON, which may name a column of the select
+// list. With inputFirst, as in GROUP BY, a column of FROM takes precedence.
 func (b *selectBuilder) listReference(n *pg_query.Node, clause string, inputFirst bool) (expr, error) {
 	b.a.work.step(1)
 	i, ok, err := position(n, len(b.targets), clause)
@@ -114,7 +113,7 @@ func (b *selectBuilder) target(i int, clause string, grouping bool, at int32) (e
 	settled, err := b.a.unknownToText(e)
 	if err == nil {
 		b.targets[i].e = settled
-		if grouping { // what its subqueries refer to is read before the grouping
+		if grouping { // the item's subqueries run before the grouping, so they may read any column
 			clear(b.s.level.outerUses[b.targets[i].firstUse:b.targets[i].lastUse])
 			b.targets[i].isKey = true
 		}
@@ -135,8 +134,8 @@ func (b *selectBuilder) analyzeHaving() (err error) {
 	return err
 }
 
-// settleTargets leaves literals of unknown type to what uses the query, but gives them a
-// type for the plan.
+// settleTargets gives the type text to the items of the select list whose type is still unknown. It skips literals,
+// whose type may yet be decided by whatever uses the query.
 func (b *selectBuilder) settleTargets() error {
 	for i := range b.targets {
 		if _, isLiteral := b.targets[i].e.(*constant); isLiteral {
@@ -158,7 +157,7 @@ func (b *selectBuilder) orderBy() error {
 	return err
 }
 
-// settleKeys follows GROUP BY and ORDER BY, which are analyzed in either order.
+// settleKeys finishes the keys. It runs after both GROUP BY and ORDER BY, which may be analyzed in either order.
 func (b *selectBuilder) settleKeys() error {
 	if len(b.sets) > 1 {
 		b.separateConstants()
@@ -215,8 +214,8 @@ func (b *selectBuilder) windows() error {
 	return nil
 }
 
-// expand puts the set-returning functions of the list into the plan. As in PostgreSQL, DISTINCT ON
-// with an ORDER BY that needs none of them chooses among the rows before.
+// expand adds the set-returning functions of the select list to the plan. As in PostgreSQL, DISTINCT ON is applied
+// before them if it has an ORDER BY, and neither clause uses their results.
 func (b *selectBuilder) expand() error {
 	calls, keys := b.s.level.sets, append(keyExprs(b.order), b.on...)
 	if len(calls) > 0 && b.on != nil && len(b.order) > 0 && !slices.ContainsFunc(keys, readsSet(calls)) {
@@ -236,8 +235,8 @@ func readsSet(calls []*setCall) func(expr) bool {
 	return func(e expr) bool { return contains(e, isResult) }
 }
 
-// expandFor puts the set-returning calls that list reads into the plan now, for the step that comes next, and returns
-// them. Calls that are written alike go with them, so that they make their rows in step.
+// expandFor adds to the plan the set-returning calls that list reads, because the next step needs them, and returns
+// those calls. Identical calls are added with them, so that their rows stay in step.
 func (b *selectBuilder) expandFor(list []expr) (now []*setCall) {
 	if len(b.s.level.sets) == 0 {
 		return nil
@@ -327,7 +326,8 @@ func (b *selectBuilder) finish() (*query, error) {
 	return q, nil
 }
 
-// alsoBy sorts by all of on, so that rows which are equal in them follow each other.
+// alsoBy appends the expressions of on to the sort keys, unless they are among them. Rows that are equal in on then
+// become adjacent.
 func alsoBy(keys []sortKey, on []expr) []sortKey {
 	by, have := slices.Clone(keys), indexExprs(keyExprs(keys))
 	for _, e := range on {
@@ -360,8 +360,8 @@ func (b *selectBuilder) checkDistinct(q *query) error {
 	return nil
 }
 
-// useScanOrder reports whether the scan delivers the order of ORDER BY, which may be empty. A limit may then stop the scan
-// itself.
+// useScanOrder tries to let the scan produce the order of ORDER BY, and reports whether it does. An empty ORDER BY
+// always succeeds. A limit can then stop the scan itself.
 func (b *selectBuilder) useScanOrder() (ok bool) {
 	if len(b.order) > 0 {
 		isPure := !slices.ContainsFunc(b.targets, func(t target) bool { return isVolatile(t.e) })
@@ -370,7 +370,7 @@ func (b *selectBuilder) useScanOrder() (ok bool) {
 			return false
 		}
 	}
-	if b.stmt.LimitOption != pg_query.LimitOption_LIMIT_OPTION_WITH_TIES { // which needs the keys again
+	if b.stmt.LimitOption != pg_query.LimitOption_LIMIT_OPTION_WITH_TIES { // WITH TIES needs the keys again
 		b.order = nil
 	}
 	if scan, isScan := b.plan.(*scanNode); isScan && (ok || scan.rel.Desc().EntryID >= 0) {
@@ -379,7 +379,7 @@ func (b *selectBuilder) useScanOrder() (ok bool) {
 	return true
 }
 
-// projection is a list of projected expressions, each of which is found by what it is.
+// projection is a list of projected expressions, with an index that finds the column of an expression.
 type projection struct {
 	exprs []expr
 	index *exprIndex

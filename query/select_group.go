@@ -59,7 +59,7 @@ func (b *selectBuilder) unionOf(sets ...[]int) []int {
 	return keys
 }
 
-// distinctSets drops the sets that have the keys of one before.
+// distinctSets drops each grouping set that has the same keys as an earlier one.
 func (b *selectBuilder) distinctSets(sets [][]int) [][]int {
 	var out [][]int
 	for _, set := range sets {
@@ -137,7 +137,7 @@ func (b *selectBuilder) groupKey(n *pg_query.Node) ([]int, error) {
 	return []int{len(b.groupBy) - 1}, nil
 }
 
-// aggregate puts the grouping into the plan, and makes what comes after it refer to keys.
+// aggregate adds the grouping to the plan, and rewrites the later expressions to read the group keys.
 func (b *selectBuilder) aggregate() error {
 	level := b.s.level
 	if len(level.aggs) == 0 && b.sets == nil && b.having == nil && !level.grouping {

@@ -9,9 +9,10 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// What a SELECT evaluates after its grouping has been analyzed over the rows of the input. This file makes it read the
-// keys of the groups instead. A part of an expression is a key if it is written like one. That matters with grouping
-// sets, in which a key may be null although the columns that it is computed from are not.
+// The expressions that a SELECT evaluates after grouping are first analyzed over the input rows. This file rewrites
+// them to read the keys of the groups instead. A part of an expression matches a key if it is written in the same way.
+// The rewrite matters with grouping sets, where a key may be null although the columns that it is computed from are
+// not.
 
 // regroup rewrites everything that is evaluated after grouping.
 func (b *selectBuilder) regroup() (err error) {
@@ -89,8 +90,8 @@ func (b *selectBuilder) partOverGroups(e expr) (expr, error) {
 	return nil, nil
 }
 
-// meansKey reports whether a part of an expression that is written like a key stands for that key. HAVING count(*) > 1
-// does not mean a key 1. CASE x WHEN 1 does not mean a key x = 1, unless the groups have no x.
+// meansKey reports whether a subexpression that looks like a key really refers to that key. The 1 in HAVING count(*) >
+// 1 does not refer to a key 1. CASE x WHEN 1 refers to a key x = 1 only if the groups do not have x itself.
 func (b *selectBuilder) meansKey(e expr) bool {
 	if c, ok := e.(*call2); ok && c.implied {
 		if _, err := b.overGroups(c.left); err == nil {
@@ -105,8 +106,9 @@ func isFoldable(e expr) bool {
 	return isFixedInRun(e) && !containsCall(e, func(c *callExpr) bool { return !c.immutable })
 }
 
-// separateConstants gives a text of its own to a constant in the select list that only looks like a key. In
-// SELECT 0, 0 … GROUP BY ROLLUP (1), the second column is never null. A key that names no item means the first one.
+// separateConstants distinguishes a constant in the select list from a group key that merely looks the same. In SELECT
+// 0, 0 … GROUP BY ROLLUP (1), only the first column is the key, so the second is never null. If the key does not refer
+// to an item of the list, it matches the first item that looks like it.
 func (b *selectBuilder) separateConstants() {
 	taken, separated := map[int]bool{}, map[expr]expr{}
 	for _, t := range b.targets {
@@ -128,8 +130,8 @@ func (b *selectBuilder) separateConstants() {
 	}
 }
 
-// expandedAgain repeats a set-returning call that is only a part of a key, since the groups do not have its results.
-// It returns nil for any other computed value.
+// expandedAgain repeats a set-returning call after the grouping, if the call is only a part of a key. The groups do
+// not keep the results of such a call. It returns nil for any other computed value.
 func (b *selectBuilder) expandedAgain(result *computed) expr {
 	i := slices.IndexFunc(b.keyCalls, func(c *setCall) bool { return result.slot == &c.slot })
 	if i < 0 {
@@ -141,7 +143,8 @@ func (b *selectBuilder) expandedAgain(result *computed) expr {
 	return &out
 }
 
-// rowOverGroups is partOverGroups for a row that is not a key. A group has no witness for it, only its fields.
+// rowOverGroups is partOverGroups for a row that is not a key. A group keeps the row's fields, but not its witness
+// column (see addWitness).
 func (b *selectBuilder) rowOverGroups(row *rowExpr) (expr, error) {
 	for _, field := range row.args {
 		c, ok := field.(*column)
@@ -161,7 +164,7 @@ func (b *selectBuilder) someSetLacks(key int) bool {
 	return key >= 0 && slices.ContainsFunc(b.sets, func(set []int) bool { return !slices.Contains(set, key) })
 }
 
-// checkOuterUse checks a name, which may be nil, by which a subquery refers to the groups.
+// checkOuterUse checks that a subquery may refer to a column of the grouped query. use may be nil.
 func (b *selectBuilder) checkOuterUse(use expr) error {
 	_, err := b.overGroups(use)
 	switch c, isColumn := use.(*column); {
@@ -170,8 +173,8 @@ func (b *selectBuilder) checkOuterUse(use expr) error {
 	case isColumn, use == nil, err != nil:
 		return err
 	}
-	// The subquery computes a whole row, or a column of USING, from the columns of the input. Every group has those,
-	// except for the group of an empty set. There they are null, which still makes a row.
+	// The subquery computes a whole row, or a column of USING, from the input's columns. Every group keeps those
+	// columns, except the group of an empty set. There they are null, but a row of nulls is still not null.
 	key := b.keyIndex(use)
 	_, isRow := use.(*rowExpr)
 	seesValue := func(set []int) bool { return !slices.Contains(set, key) && (isRow || len(set) > 0) }
@@ -182,8 +185,8 @@ func (b *selectBuilder) checkOuterUse(use expr) error {
 	return nil
 }
 
-// isDetermined reports whether c is a column of a stream whose entry_id, or of a table whose primary key, is a key of
-// every grouping set. Each group then has one value of it.
+// isDetermined reports whether c has a single value in each group, although it need not be a key. That holds if every
+// grouping set includes the entry_id of c's stream, or the primary key of c's table.
 func (b *selectBuilder) isDetermined(c *column) bool {
 	for _, entry := range b.s.names.entries {
 		d := entry.desc
@@ -208,8 +211,8 @@ func isComputed(e expr) bool { _, is := e.(*computed); return is }
 // keyIndex finds e among the group keys, -1 if it is none.
 func (b *selectBuilder) keyIndex(e expr) int { return b.groupIndex.find(e) }
 
-// asKey returns what replaces e, which is key i. The subqueries of e are then not evaluated after the grouping, so they
-// may refer to any column.
+// asKey returns the replacement for e, which is key i. The subqueries of e are then evaluated only before the
+// grouping, so they may refer to any column.
 func (b *selectBuilder) asKey(e expr, i int) expr {
 	walk(e, func(part expr) bool {
 		if q := queryOf(part); q != nil {

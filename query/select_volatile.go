@@ -9,8 +9,8 @@ import (
 
 // This file gives a volatile expression of a SELECT one value for each row, however many steps of the plan use it.
 
-// repeatedTarget is a volatile item of a select list that is written like an earlier one. It has a value of its own, and
-// so a text of its own: in SELECT random(), random() ORDER BY 2, the key is not the first column. See also
+// repeatedTarget is a volatile item of a select list that is identical to an earlier item. It has its own value, so
+// its String must differ too: in SELECT random(), random() ORDER BY 2, the sort key is not the first column. See also
 // separateConstants.
 type repeatedTarget struct {
 	expr
@@ -43,7 +43,7 @@ func (b *selectBuilder) separateTargets() error {
 	return nil
 }
 
-// appendColumn adds a step that computes e behind the columns of the row, and returns that column.
+// appendColumn adds a step that computes e into a new last column, and returns that column.
 func (b *selectBuilder) appendColumn(e expr) expr {
 	b.a.work.build(b.s.width)
 	exprs := make([]expr, b.s.width, b.s.width+1)
@@ -55,8 +55,8 @@ func (b *selectBuilder) appendColumn(e expr) expr {
 	return &computed{slot: new(len(exprs)), t: e.typ(), text: e.String(), shape: recordShape(e)}
 }
 
-// drawKeys computes the volatile ones among some keys. Those keys, and the items of the select list, ORDER BY and
-// DISTINCT ON that are written alike, then read the result.
+// drawKeys evaluates each volatile key once, into a new column. The key then reads that column, and so does each item
+// of the select list, ORDER BY and DISTINCT ON that is written in the same way.
 func (b *selectBuilder) drawKeys(keys []*expr) {
 	for _, key := range keys {
 		if !isVolatile(*key) {
@@ -70,8 +70,8 @@ func (b *selectBuilder) drawKeys(keys []*expr) {
 	}
 }
 
-// drawArguments computes the volatile inputs of an aggregate that would otherwise evaluate them again, for its ORDER BY
-// or for each grouping set.
+// drawArguments evaluates the volatile inputs of an aggregate once, into new columns. The aggregate would otherwise
+// evaluate them again for its ORDER BY, or for each grouping set.
 func (b *selectBuilder) drawArguments(c *aggCall) {
 	if c.order == nil && len(b.sets) < 2 {
 		return
@@ -94,9 +94,9 @@ func (b *selectBuilder) drawArguments(c *aggCall) {
 	}
 }
 
-// sortBeforeEffects sorts before the select list is computed, if that is volatile. As in PostgreSQL, its functions are
-// then called in the order of the result, and not at all for the rows behind LIMIT: one may be pg_terminate_backend.
-// It reports whether ORDER BY and DISTINCT ON are in the plan.
+// sortBeforeEffects moves the sort before the select list if that list is volatile. As in PostgreSQL, its functions
+// are then called in the order of the result, and not for the rows beyond LIMIT. That matters for a function such as
+// pg_terminate_backend. It reports whether it has added ORDER BY and DISTINCT ON to the plan.
 func (b *selectBuilder) sortBeforeEffects(distinct bool) bool {
 	if len(b.order) == 0 || (distinct && b.on == nil) || !slices.ContainsFunc(b.targets, func(t target) bool { return isVolatile(t.e) }) {
 		return false

@@ -5,28 +5,28 @@ import (
 	"slices"
 )
 
-// simplifier rewrites a finished plan from the top down. Each step learns what the steps above demand of it, and passes
-// that on to its inputs. On the way, a WITH query with one reader takes that reader's place, columns that nobody reads
-// are no longer computed, and joins are put in order.
+// simplifier optimizes a finished plan from the top down. Each step learns which columns and rows the steps above
+// need, and passes that demand on to its inputs. On the way, the simplifier inlines WITH queries with one reader,
+// removes columns that nobody reads, and orders the joins.
 //
-// The plan that analysis has made is valid as it is, and alone decides which entries the statement asks for. The
-// simplifier changes none of its steps, which several readers may share: it returns copies.
+// The analyzer's plan is already valid, and it alone decides which entries the statement asks for. The simplifier
+// never modifies a step, because several readers may share it. It returns copies instead.
 type simplifier struct {
 	// The settings enable_simplify, enable_narrowing and enable_join_planning.
 	simplifies, narrows, plansJoins bool
 	mayReadAhead                    bool // the statement has no tail and nothing volatile
-	// guardsEffects says that the statement may call a slot's function, and has no tail, whose checks might have to
-	// wait while the plan opens.
+	// guardsEffects says that the statement may call a function of a replication slot: see effects.go. It is false
+	// with a tail, since the added checks might then have to wait while the plan opens.
 	guardsEffects bool
 
 	work    *work
-	effort  int      // that is left
+	effort  int      // what remains of maxEffort
 	pending []*query // subqueries and shared WITH queries, which are simplified on their own
 	seen    map[*query]bool
 }
 
-// maxEffort bounds the steps and hints that are visited for one statement. WITH queries that each read the previous one
-// twice would double them every time.
+// maxEffort bounds the steps and hints that the simplifier visits for one statement. A chain of WITH queries that each
+// read the previous one twice would double the work at each level.
 const maxEffort = 100_000
 
 // demand is what the steps above need of a step's rows.
@@ -66,8 +66,8 @@ func (a *analyzer) simplify(p planNode) planNode {
 
 func (a *analyzer) enabled(setting string) bool { return a.env.setting(setting) != "off" }
 
-// step returns a plan with those rows of p that satisfy the hints, and perhaps others. Columns that are not demanded may
-// be null.
+// step returns a simplified plan for p. The plan returns at least the rows of p that satisfy the hints. Columns that
+// are not demanded may be null.
 func (s *simplifier) step(p planNode, d demand) planNode {
 	p = s.rewrite(p, d)
 	if s.guardsEffects {
@@ -156,7 +156,7 @@ func (s *simplifier) through(p step, d demand) planNode {
 }
 
 func (s *simplifier) scan(n *scanNode, d demand) planNode {
-	if n.follow { // a bound would say where the tail begins
+	if n.follow { // a hint must not become a bound, which would change where the tail begins
 		return checking(n, d.hints)
 	}
 	out := n.clone()
@@ -176,8 +176,8 @@ func (s *simplifier) scan(n *scanNode, d demand) planNode {
 	return out
 }
 
-// cte inlines a WITH query by PostgreSQL's rules. Otherwise its readers share its rows, except for a reader whose hints
-// narrow a scan: that one gets a WITH query of its own.
+// cte inlines a WITH query by PostgreSQL's rules. If it cannot, the readers share the query's rows. As an exception, a
+// reader whose hints can narrow a scan gets a private copy of the query.
 func (s *simplifier) cte(n *cteNode, d demand) planNode {
 	c := n.cte
 	_, recurses := c.q.plan.(*recursiveNode)

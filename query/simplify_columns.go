@@ -57,9 +57,10 @@ func (s columnSet) layout(width int) rowLayout {
 	return l
 }
 
-// rowLayout says how a step keeps rows of which only some columns are read: it packs those columns together.
+// rowLayout describes packed rows. A step that keeps rows packs them, which means that it stores only the columns that
+// are read.
 type rowLayout struct {
-	width   int // of a whole row
+	width   int // the width of an unpacked row
 	columns []int
 }
 
@@ -88,7 +89,8 @@ func callsVolatile(e expr) bool {
 	return isVolatile(e) || contains(e, func(e expr) bool { return queryOf(e) != nil && queryOf(e).volatile })
 }
 
-// computing returns a projection that computes only some of its columns, and the volatile ones.
+// computing returns a copy of the projection that computes only the given columns and the volatile ones. The others
+// become null.
 func (n *projectNode) computing(columns columnSet) *projectNode {
 	if columns == nil {
 		return n
@@ -103,8 +105,9 @@ func (n *projectNode) computing(columns columnSet) *projectNode {
 	return &out
 }
 
-// reading returns the columns that a stream's scan has to decode for its reader and itself. It keeps the entry's own
-// columns and the version if the statement names them, because pending rows depend on that.
+// reading returns the columns that a stream's scan has to decode, for its reader and for its own filter. The entry's
+// own columns and the version are kept whenever the statement names them, because the handling of pending rows depends
+// on that.
 func (n *scanNode) reading(columns columnSet) []bool {
 	desc, used := n.rel.Desc(), slices.Clone(n.used)
 	columns = columns.with(append(keyExprs(n.order), n.filter...)...)

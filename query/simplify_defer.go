@@ -9,11 +9,13 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// A subquery's column may fail for a row whose value is never used, because CASE or FILTER passes over it, or a join or an
-// EXISTS drops the row. PostgreSQL avoids that error by copying the expression to each place that uses it. Here the column
-// is computed once, where it is written, but its error travels in place of the value, and is raised where that is used.
+// A subquery's column may raise an error for a row whose value is never used, because CASE or FILTER skips it, or
+// because a join or an EXISTS drops the row. PostgreSQL avoids that error by copying the expression to each place that
+// uses it. WALLE computes the column once, where it is written, but defers the error. The error is passed along in
+// place of the value, and is raised only where the value is used.
 
-// deferred is an expression whose value, after an error in the data, is a record that describes the error.
+// deferred wraps an expression. If the expression raises a data exception, deferred returns a record that describes
+// the error.
 type deferred struct{ expr }
 
 func (d *deferred) inputs() []expr      { return []expr{d.expr} }
@@ -28,7 +30,7 @@ func (d *deferred) eval(f *frame) (Value, error) {
 	return v, err
 }
 
-// raising reads a deferred column.
+// raising reads a deferred column, and raises its error if it holds one.
 type raising struct{ expr }
 
 func (r *raising) inputs() []expr      { return []expr{r.expr} }
@@ -43,8 +45,8 @@ func (r *raising) eval(f *frame) (Value, error) {
 	return v, err
 }
 
-// deferErrors does that for the columns which a projection or an aggregation uses. p is the simplifier's own copy, and
-// demanded are its columns that the steps above read.
+// deferErrors defers the errors of the input columns that a projection or an aggregation uses. p must be the
+// simplifier's own copy. demanded are the columns of p that the steps above read.
 func (s *simplifier) deferErrors(p planNode, demanded columnSet) {
 	switch n := p.(type) {
 	case *projectNode:
@@ -70,8 +72,8 @@ func (s *simplifier) deferErrors(p planNode, demanded columnSet) {
 	}
 }
 
-// deferFor defers the columns of input that some expressions use, except for those that must stay plain. spares says that
-// the expressions are not evaluated for all rows.
+// deferFor defers the errors of the input columns that uses read, except for the columns in plain. spares says that
+// the expressions are not evaluated for every row.
 func (s *simplifier) deferFor(uses []*expr, input *planNode, plain columnSet, spares bool) {
 	for _, use := range uses {
 		walk(*use, func(e expr) bool {
@@ -118,7 +120,7 @@ func (s *simplifier) deferring(p planNode, index int, spares bool) planNode {
 	case *frameNode, *oneTimeFilterNode:
 	case *filterNode:
 		readers[0] = []expr{n.cond}
-		spares = spares || correlates(n.cond) // else its hint has dropped the row
+		spares = spares || correlates(n.cond) // for an uncorrelated condition, its hint has already dropped the row
 	case *joinNode:
 		return s.deferringJoin(*n, index)
 	case *projectNode:

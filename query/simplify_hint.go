@@ -7,17 +7,19 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// hint is a copy of a condition on its way down the plan, to remove rows before other steps work on them, or before they
-// are read. It passes steps that push does not: computed columns, WITH, set operations, GROUP BY, DISTINCT and windows.
+// hint is a copy of a condition that is pushed down the plan. It removes rows before other steps process them, or
+// before they are read. It can pass steps that push cannot: computed columns, WITH, set operations, GROUP BY, DISTINCT
+// and windows.
 //
-// The condition itself stays where it is. So a hint may be dropped anywhere, and it may pass a step whenever the rows
-// that it removes from the step's input affect only rows that the condition removes from the output. A hint causes no
-// error: it lets a row pass for which it fails, and it does not ask for trimmed entries.
+// The original condition stays in place, so a hint may be dropped anywhere. A hint may pass a step if the input rows
+// that it removes affect only output rows that the condition removes.
+//
+// A hint never causes an error. If it fails for a row, the row passes. Nor does it ask for trimmed entries.
 type hint struct {
 	cond expr
-	// saves says that it has passed a step that works on each row.
+	// saves says that the hint has passed a step that works on each row, so checking it here saves work.
 	saves bool
-	// narrowed is set for a hint that is good only for narrowing scans. It counts them.
+	// narrowed is set if the hint is useful only for narrowing scans. It counts the scans that the hint has narrowed.
 	narrowed *int
 }
 
@@ -54,7 +56,7 @@ func slotsAsColumns(e expr) expr {
 
 func (h hint) isWorthChecking() bool { return h.saves && h.narrowed == nil }
 
-// checking filters the rows of a step that hints cannot pass.
+// checking adds a filter above a step that the hints cannot pass, for the hints that are worth checking.
 func checking(p planNode, hints []hint) planNode {
 	var conds []expr
 	for _, h := range hints {
@@ -72,7 +74,7 @@ func (h hint) readsOnly(allowed func(column int) bool) bool {
 	})
 }
 
-// isAmong reports whether the hint's columns are some of the keys.
+// isAmong reports whether every column that the hint reads is one of the keys.
 func (h hint) isAmong(keys []expr) bool {
 	return h.readsOnly(func(index int) bool {
 		return slices.ContainsFunc(keys, func(e expr) bool {
@@ -82,8 +84,8 @@ func (h hint) isAmong(keys []expr) bool {
 	})
 }
 
-// treatsEqualsAlike reports whether e has one value for all rows of a group. 1.0 and 1.00 are in one group, but a
-// condition on their texts would split it.
+// treatsEqualsAlike reports whether e has the same value for all rows of a group. For example, 1.0 and 1.00 are in one
+// group, but a condition on their texts would tell them apart.
 func treatsEqualsAlike(e expr) bool {
 	if c, ok := e.(*column); ok {
 		return isExact(c.t)
@@ -101,7 +103,7 @@ func isExact(t OID) bool {
 		slices.Contains([]OID{datum.BoolOID, datum.TextOID, datum.VarcharOID, datum.ByteaOID, datum.UUIDOID}, t)
 }
 
-// over replaces the hint's columns, from first on, with the expressions that compute them.
+// over replaces the hint's columns with the expressions that compute them. sources[0] computes the column first.
 func (h hint) over(sources []expr, first int) (_ hint, ok bool) {
 	ok, computes := true, false
 	h.cond = rewrite(h.cond, func(e expr) expr {
@@ -119,7 +121,8 @@ func (h hint) over(sources []expr, first int) (_ hint, ok bool) {
 	return h, ok && (!computes || countNodes(h.cond, maxHintSize) < maxHintSize)
 }
 
-// withoutUnionCast removes a cast to bigint, or between texts, which changes neither the value nor how it is held.
+// withoutUnionCast removes a cast from an integer to bigint, or between text types. Such a cast changes neither the
+// value nor its representation.
 func withoutUnionCast(e expr) expr {
 	switch cast := e.(type) {
 	case *call1:

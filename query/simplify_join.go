@@ -25,10 +25,11 @@ func (s *simplifier) join(n *joinNode, d demand) planNode {
 // joinHints are the hints that have reached a join, by where they go.
 type joinHints struct {
 	left, right, stopped []hint
-	conds                []expr // of the join itself
+	conds                []expr // the hints that become conditions of the join itself
 }
 
-// route leaves a side alone whose missing rows an outer join would replace with nulls.
+// route decides where each hint goes. No hint goes into the nullable side of an outer join, which would replace the
+// dropped rows with nulls.
 func (n *joinNode) route(hints []hint) (to joinHints) {
 	hints = slices.Clip(hints)
 	for _, h := range hints {
@@ -63,7 +64,7 @@ func withNew(conds, more []expr) []expr {
 	return slices.Concat(conds, slices.DeleteFunc(more, func(e expr) bool { return have.find(e) >= 0 }))
 }
 
-// consequences returns what an OR over both sides says about each of them.
+// consequences derives a hint for each side from an OR that reads both sides.
 func (n *joinNode) consequences(h hint) (hints []hint) {
 	cond := h.cond
 	if n.onLeft(cond) || n.onRight(cond) || mayHaveEffects(cond) {
@@ -77,7 +78,8 @@ func (n *joinNode) consequences(h hint) (hints []hint) {
 	return hints
 }
 
-// partOf returns a condition that follows from cond and has only its wanted parts, or nil.
+// partOf returns a weaker condition that follows from cond, and consists only of wanted parts. It returns nil if there
+// is none.
 func partOf(cond expr, wanted func(expr) bool) expr {
 	if wanted(cond) {
 		return cond
@@ -101,7 +103,8 @@ func partOf(cond expr, wanted func(expr) bool) expr {
 	return conjunction(append(common, conjuncts(rest)...))
 }
 
-// factored takes what is common out of some alternatives: (a AND b) OR (a AND c) is a AND (b OR c). rest may be nil.
+// factored factors the common conditions out of the alternatives of an OR: (a AND b) OR (a AND c) becomes a AND (b OR
+// c). rest may be nil.
 func factored(alternatives []expr) (common []expr, rest expr) {
 	common = slices.DeleteFunc(conjuncts(alternatives[0]), isVolatile)
 	for _, alternative := range alternatives[1:] {

@@ -9,8 +9,8 @@ import (
 // This file has the steps of a plan that implement relation.Skipper, for OFFSET. Each has one row for each row of its
 // input.
 
-// Skip allows a filter that only bounds appended_at. The current row has passed that filter, and appended_at never
-// decreases. So if a skipped row would have failed the filter, all later rows fail it too.
+// Skip works only if the scan has no filter other than bounds of appended_at. The current row has passed those, and
+// appended_at never decreases. So if a skipped row would have failed the filter, all later rows fail it too.
 func (it *scanRows) Skip(n int64) int64 {
 	if !it.dense || it.many {
 		return 0

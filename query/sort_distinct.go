@@ -2,14 +2,14 @@ package query
 
 import "github.com/walle-log/walle/query/datum"
 
-// firstOfEachKey feeds the sorter of DISTINCT ON. Of the rows with one key, it keeps only the one that sorts first, so
-// time and memory depend on the number of keys. When the sorter writes a run to a file, the keys are forgotten, and the
+// firstOfEachKey feeds the sorter of DISTINCT ON. For each key, it keeps only the row that sorts first, so time and
+// memory depend on the number of keys. When the sorter spills a sorted run, the keys are forgotten, and the
 // distinctNode above removes the duplicates between runs.
 type firstOfEachKey struct {
 	*rowSorter
 	on      []*column
-	places  map[string]int // of each key's row in rowSorter.rows
-	numbers map[int64]int  // likewise for a key that is one whole number, which saves encoding it
+	places  map[string]int // the position of each key's row in rowSorter.rows
+	numbers map[int64]int  // the same for a single integer key, which saves encoding it
 	key     []byte
 
 	duplicates int // rows whose key was known; the others are in rowSorter.added
@@ -25,7 +25,8 @@ func newFirstOfEachKey(s *rowSorter, on []expr) *firstOfEachKey {
 func (d *firstOfEachKey) offer(row []Value) error {
 	if len(d.rows) == 0 {
 		d.places, d.numbers = nil, nil
-		if d.duplicates >= d.added/4 { // after a run with fewer, looking for them costs more than sorting them
+		// With fewer duplicates in the previous run, detecting them would cost more than sorting them.
+		if d.duplicates >= d.added/4 {
 			d.places, d.numbers = map[string]int{}, map[int64]int{}
 		}
 	}
@@ -34,7 +35,7 @@ func (d *firstOfEachKey) offer(row []Value) error {
 	}
 	place := d.placeOf(row)
 	if place == len(d.rows) {
-		kept := make([]Value, len(row)) // no arena, which would keep replaced values
+		kept := make([]Value, len(row)) // not in the arena, which would keep replaced values alive
 		d.rows = append(d.rows, sorted{row: kept, seq: d.added})
 		d.added++
 		empty := datum.RowSize(kept) + placeSize + int64(len(d.key))

@@ -23,8 +23,8 @@ type horizon struct {
 	// worker that sees an old one merely passes more rows.
 	last atomic.Pointer[Value]
 
-	needed int // the first rows of the sort; 0 for all
-	rows   int // of each scan within a fixed horizon; 0 if none may be fixed
+	needed int // how many rows of the sort are needed; 0 for all
+	rows   int // how many rows each scan supplies within a fixed horizon; 0 forbids fixing one
 	offset int // the rows of the sort that nobody looks at
 	round  int
 
@@ -49,8 +49,8 @@ const (
 	maxFixedRows = 100_000
 )
 
-// orderScans tells the scans below a sort with a limit about its first key. mayRepeat says that nobody can tell if the
-// input is read twice, or only in part.
+// orderScans tells the scans below a sort with a limit about its first key. mayRepeat says that reading the input
+// twice, or only in part, has no visible effect.
 func (n *sortNode) orderScans(entersWith, mayRepeat bool) {
 	site := &horizonSite{}
 	atScan := func(scan *scanNode, o ordering) *scanNode {
@@ -126,7 +126,7 @@ func (h *horizon) wider(err error) *horizon {
 	return next
 }
 
-// follow moves the horizon to the sort's last row, which never changes once it is kept.
+// follow moves the horizon to the key of the sort's last row. Sharing the key is safe, since a kept row never changes.
 func (h *horizon) follow() {
 	if s := h.sort; s.most > 0 && s.runs == nil && len(s.rows) == s.most {
 		h.last.Store(&s.last()[s.at[0]])

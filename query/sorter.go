@@ -12,21 +12,22 @@ import (
 	"github.com/walle-log/walle/query/tempfile"
 )
 
-// rowSorter sorts rows by some of their columns: in memory if they fit into work_mem, else in runs, which
-// are files of sorted rows, and are merged. Equal rows keep their order.
+// rowSorter sorts rows by some of their columns. If the rows exceed work_mem, it writes sorted runs to files, and
+// merges them at the end. The sort is stable.
 type rowSorter struct {
 	by       []sortKey // only their types and directions count
 	at       []int     // the column of each key
 	run      *run
-	kept     *memory.Budget // which others may use, too
-	stays    bool           // in memory, or it is an error
+	kept     *memory.Budget // the budget, which other steps may share
+	stays    bool           // it must not spill, and fails if the rows do not fit
 	arena    rowArena
 	rows     []sorted
-	size     int64 // of rows, in kept
+	size     int64 // the bytes of rows that are counted in kept
 	added    int
-	isSorted bool                  // rows are
-	runs     [][]*tempfile.RowFile // runs of level n are merged from those of level n-1, and are older
-	spilled  *tempfile.Spilled
+	isSorted bool // rows is in order
+	// By level; a run of level n is merged from runs of level n-1, and is older than those that remain there.
+	runs    [][]*tempfile.RowFile
+	spilled *tempfile.Spilled
 }
 
 // byColumns sorts by the first columns of a row, so that rows which are equal in them follow each other.
@@ -39,7 +40,7 @@ func (s *rowSorter) byColumns(types []OID) {
 // mergeWidth is how many runs are merged at a time.
 const mergeWidth = 32
 
-// sorted is a row with its place in the input.
+// sorted is a row together with its position in the input.
 type sorted struct {
 	row  []Value
 	seq  int
@@ -80,17 +81,17 @@ func (s *rowSorter) grow(size int64) error {
 	return s.flush()
 }
 
-// sort sorts the rows in memory, in turns.
+// sort sorts the rows in memory. It yields the processor at intervals (see package turn).
 func (s *rowSorter) sort() {
 	if !s.isSorted {
 		s.sortFrom(0, s.rows, new(turn.Counter))
 	}
 }
 
-// sortFrom sorts rows that are equal in the keys before one. It compares the leads of that key, and looks at the rows
-// themselves only if those leave a doubt: they are seldom in the processor's cache.
+// sortFrom sorts rows that are equal in all keys before the given one. It compares the abbreviated keys (leads) first.
+// It reads the rows themselves only for ties, because rows are seldom in the processor's cache.
 func (s *rowSorter) sortFrom(key int, rows []sorted, steps *turn.Counter) {
-	if key == len(s.at) || len(rows) < 2 { // they are in the order of the input
+	if key == len(s.at) || len(rows) < 2 { // the rows are already in input order
 		return
 	}
 	isExact := true
@@ -132,13 +133,14 @@ func (s *rowSorter) flush() error {
 	return s.keep(file, 0)
 }
 
-// forget counts bytes that are not in memory any more.
+// forget subtracts the bytes of rows that are no longer in memory.
 func (s *rowSorter) forget(size int64) {
 	s.size -= size
 	s.kept.Used -= size
 }
 
-// keep adds a run to those of its level. If they are many, they become one of the next level.
+// keep adds a sorted run to a level. When the level has mergeWidth runs, they are merged into one run of the next
+// level.
 func (s *rowSorter) keep(file *tempfile.RowFile, level int) error {
 	if level == len(s.runs) {
 		s.runs = append(s.runs, nil)
@@ -182,7 +184,8 @@ func (s *rowSorter) finish() (Rows, error) {
 	slices.Reverse(s.runs) // the oldest first
 	runs := slices.Concat(s.runs...)
 	s.rows = nil
-	s.kept.Spilled(int64(len(runs)) * 2 * tempfile.BlockSize) // the end of each run, and the block that is being read
+	// Two blocks for each run: its unwritten end, and the block being read.
+	s.kept.Spilled(int64(len(runs)) * 2 * tempfile.BlockSize)
 	s.run.offerToSpill(*s.kept, (*tempfile.File).FreeBuffers)
 	return s.merge(runs)
 }

@@ -7,34 +7,37 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// A correlated subquery that looks up one key spends most of its time on beginning the look-up. So a filter whose
-// subqueries keep doing that reads some of its rows ahead, and each subquery looks up the keys of all those rows at once.
+// A correlated subquery that looks up one key spends most of its time on starting the lookup. So if the subqueries of
+// a filter keep doing that, the filter reads a batch of its rows ahead, and each subquery looks up the keys of the
+// whole batch at once.
 
 const (
 	// minBatch is the number of single look-ups after which batches begin. They double in size up to maxBatch.
 	minBatch, maxBatch = 64, 1024
-	// batchGain is about how many keys of a batch take as long as a single look-up.
+	// batchGain is about how many keys a batch looks up in the time of a single lookup.
 	batchGain = 4
-	// maxEntriesPerKey ends batches of keys with long or large histories, of which EXISTS may need only the first entry.
+	// maxEntriesPerKey stops the batching if keys have long or large histories. A batch reads all entries of each key,
+	// whereas EXISTS may need only the first.
 	maxEntriesPerKey = 16
 )
 
-// aheadRows are the input of such a filter.
+// aheadRows is the input of a filter whose subqueries look up their keys in batches. It reads the rows of a batch
+// ahead.
 type aheadRows struct {
 	Rows
-	rows    [][]Value // the current one, and those after it; empty unless there is a batch
+	rows    [][]Value // the current row and the rest of its batch; empty without a batch
 	seen    int
 	wanted  bool // a scan has asked for the next batch
-	ended   bool // Rows has
+	ended   bool // Rows has ended
 	batches map[*scanNode]*keyBatch
 }
 
 // keyBatch is the state of one scan within the filter's subqueries.
 type keyBatch struct {
-	lookup *lookupNode // nil if the scan takes no batches
+	lookup *lookupNode // nil if the scan cannot be batched
 	opened int
 	table  *memoryTable
-	until  int // table has the keys of the rows before this one
+	until  int // table has the keys of the rows before this row number
 }
 
 func (it *aheadRows) Next(ctx context.Context) bool {
@@ -62,13 +65,14 @@ func (it *aheadRows) Row() []Value {
 }
 
 func (it *aheadRows) Err() error {
-	if len(it.rows) > 0 { // the reader may never get to the error
+	if len(it.rows) > 0 { // defer the error, since the reader may stop before it
 		return nil
 	}
 	return it.Rows.Err()
 }
 
-// maybeOpen returns the rows of a scan for the current row, which is that of outer, if they are in a batch.
+// maybeOpen returns the rows of a scan for the current row, which is the row of outer. ok is false if no batch has
+// them.
 func (it *aheadRows) maybeOpen(n *scanNode, outer *frame) (_ Rows, ok bool) {
 	b := it.batches[n]
 	if b == nil {
@@ -91,7 +95,8 @@ func (it *aheadRows) maybeOpen(n *scanNode, outer *frame) (_ Rows, ok bool) {
 	return b.lookup.maybeFind(b.table, outer.run, outer)
 }
 
-// asLookup returns nil unless the scan looks up a key of the enclosing row, and nobody can tell if it reads other keys too.
+// asLookup returns a lookupNode that can replace the scan. It returns nil unless the scan looks up a key of the
+// enclosing row, and reading other keys too would have no visible effect.
 func (n *scanNode) asLookup() *lookupNode {
 	t := n.keyTerm()
 	if t == nil || n.limit != nil || n.order != nil || n.readsOuter() || slices.ContainsFunc(n.filter, mayRejectRow) {
@@ -104,13 +109,15 @@ func (n *scanNode) asLookup() *lookupNode {
 	return nil
 }
 
-// read fills the table for some enclosing rows. It leaves errors to the single look-ups.
+// read fills the table for a batch of enclosing rows. On an error it returns false, and leaves the error to the single
+// lookups.
 func (b *keyBatch) read(n *scanNode, outer frame, rows [][]Value) (ok bool) {
 	all, t, keys := n.withoutFilter(), n.keyTerm().term, make([]Value, len(rows))
 	var err error
 	for i := range keys {
 		outer.row = rows[i]
-		keys[i], _ = t.value.eval(&frame{outer: &outer, run: outer.run}) // maybeFind has the same error
+		// Ignore the error, since maybeFind meets it again.
+		keys[i], _ = t.value.eval(&frame{outer: &outer, run: outer.run})
 	}
 	t.isList, t.value = true, newConstant(datum.ArrayValue(datum.NewArray(t.t, keys)), datum.ArrayType(t.t))
 	all.terms = []scanTerm{{term: t}}

@@ -3,12 +3,12 @@ package query
 // keyLookups is the state of a scan that looks up a key of each enclosing row, as NOT EXISTS does. Once the look-ups have
 // cost as much as reading all entries would, it reads them into a hash table.
 type keyLookups struct {
-	lookup *lookupNode // nil if the scan never does
+	lookup *lookupNode // nil if the scan cannot be hashed
 	lookupDebt
 	table *memoryTable
 }
 
-// About so many entries are hashed in the time of one look-up: by itself, and in a batch.
+// The cost of a single lookup, and of a lookup in a batch, as the number of entries that can be hashed in that time.
 const singleLookup, batchedLookup = 64, 8
 
 // maybeOpenHashed returns the rows of a scan for an enclosing row, if they are in a hash table or in a batch.

@@ -5,10 +5,11 @@ import (
 	"github.com/walle-log/walle/query/memory"
 )
 
-// memo has the results of a correlated subquery, by the values that it reads of the enclosing row. So an aggregate over
-// the rows of the same kind is computed once for each kind, and not for each row.
+// memo caches the results of a correlated subquery, keyed by the values that the subquery reads from the enclosing
+// row. For example, an average over all rows of the same category is computed once for each category, and not for each
+// row.
 type memo struct {
-	// frame belongs to one opening of the enclosing query, during which the rows further out stay the same.
+	// frame identifies one opening of the enclosing query. The rows further out are constant during that time.
 	frame   *frame
 	results map[string]Value
 	kept    memory.Budget
@@ -17,10 +18,10 @@ type memo struct {
 	key     []byte
 }
 
-// worthRemembering is how many rows a subquery must have looked at for its result to be kept.
+// worthRemembering is how many rows a subquery must examine before its result is worth caching.
 const worthRemembering = 32
 
-// remembered returns what compute has returned for an equal row, or calls it.
+// remembered returns the cached result for an equal row, or else calls compute.
 func (q *query) remembered(f *frame, compute func() (Value, error)) (Value, error) {
 	m, _ := f.run.shared[q].(*memo)
 	if m != nil && m.frame == f && m.makeKey(q) {
@@ -57,15 +58,16 @@ func (m *memo) makeKey(q *query) (ok bool) {
 	return true
 }
 
-// dependencies returns the expressions over the enclosing row that determine a subquery's result. If it reads that row only
-// in the keys of its lookup, they are those keys: many rows have the same doc ->> 'kind', but few the same doc.
+// dependencies returns the expressions over the enclosing row that determine a subquery's result. If the subquery
+// reads that row only in the keys of its lookup, it returns those keys. They make a better cache key: many rows have
+// the same doc ->> 'kind', but few have the same doc.
 func (q *query) dependencies() []expr {
 	lookup := ownLookup(q.plan)
 	if lookup == nil || contains(conjunction(lookup.rest), isOuterColumn) {
 		return q.outerReads
 	}
 	var keys []expr
-	references := map[*outerColumn]bool{} // each has added one to outerReads
+	references := map[*outerColumn]bool{} // each reference has added one element to outerReads
 	for _, key := range lookup.keys {
 		keys = append(keys, asEnclosing(key.left))
 		walk(key.left, func(e expr) bool {
@@ -92,7 +94,7 @@ func ownLookup(p planNode) *lookupNode {
 	return nil
 }
 
-// asEnclosing returns a subquery's expression over outer rows as the enclosing query would write it.
+// asEnclosing rewrites a subquery's expression over outer rows, so that the enclosing query can evaluate it.
 func asEnclosing(e expr) expr {
 	return rewrite(e, func(e expr) expr {
 		switch c, ok := e.(*outerColumn); {

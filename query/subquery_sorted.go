@@ -11,17 +11,18 @@ import (
 //
 //	(SELECT … FROM b WHERE b.id < a.id ORDER BY b.id DESC LIMIT 1)
 //
-// An index finds only a block of entries for that. So once the look-ups have cost enough, the scan keeps all rows in the
-// order of the key, and searches them.
+// An index narrows such a search only to a block of entries. So once the lookups have cost enough, the scan reads all
+// rows into memory, sorts them by the key, and uses a binary search.
 type neighborLookups struct {
 	lookupDebt
-	bounds []neighborBound // nil if the scan never does
+	bounds []neighborBound // nil if the scan cannot be sorted in memory
 	own    []expr          // the conditions that are the same for all enclosing rows
 	layout rowLayout
-	rows   []sorted // packed, each with its key behind it; nil until they have been read
+	rows   []sorted // packed rows with the key appended; nil until they have been read
 }
 
-// neighborBound is a condition that holds for the rows up to some place in the order, or else from there on.
+// neighborBound is a condition that splits the sorted rows at one point. If isUpper is set, it holds for the rows
+// before that point, and otherwise for the rows after it.
 type neighborBound struct {
 	cond    expr
 	isUpper bool
@@ -53,7 +54,8 @@ func (n *scanNode) maybeOpenSorted(r *run, outer *frame) (_ Rows, ok bool) {
 	}
 	row := make([]Value, s.layout.width)
 	rows, err := s.within(&frame{row: row, outer: outer, run: r})
-	return &neighborRows{base: base{row: row}, rows: rows, layout: s.layout, key: &n.sorted.key, horizon: h}, err == nil // the scan has the same error
+	// After an error, the ordinary scan runs and reports it.
+	return &neighborRows{base: base{row: row}, rows: rows, layout: s.layout, key: &n.sorted.key, horizon: h}, err == nil
 }
 
 func (n *scanNode) newNeighborLookups() *neighborLookups {
@@ -117,7 +119,7 @@ func (s *neighborLookups) within(f *frame) (rows []sorted, err error) {
 	return rows, err
 }
 
-// neighborRows end at the horizon.
+// neighborRows returns sorted rows until they pass the sort's horizon.
 type neighborRows struct {
 	base
 	rows    []sorted

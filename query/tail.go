@@ -37,7 +37,8 @@ func (a *analyzer) tail(c *pg_query.FuncCall, as *pg_query.Alias, defined []*pg_
 	return scanSource(scan, as, s)
 }
 
-// errNullStart is usually the result of max(entry_id) + 1 over no rows, which means the very opposite of the default.
+// errNullStart refuses a null as the first entry. The null usually comes from max(entry_id) + 1 over no rows, where
+// the user means the start of the stream. Treating it as the default would begin at the end instead.
 var errNullStart = pgerror.Newf(pgerrcode.NullValueNotAllowedDataException, "the first entry of tail() must not be null").
 	WithHint("Use coalesce(…, 1) to begin with the first entry, or leave the argument out to begin with the next one.")
 
@@ -49,8 +50,9 @@ func (a *analyzer) argument(n *pg_query.Node, t OID, s *scope) (expr, error) {
 	return a.coerce(e, t, -1, overload.ImplicitCast, syntax.Location(n))
 }
 
-// tailScan returns a scan of the stream that a literal names. Any other name is looked up when the scan begins, but
-// the columns must be known now: they are the defined ones, or else those of a stream of bytes.
+// tailScan returns the scan for a call of tail(). If a literal names the stream, it is looked up now. Any other name
+// is looked up when the scan begins, but the columns must be known now. They come from the column definition list, or
+// else are those of a stream of bytes.
 func (a *analyzer) tailScan(c *pg_query.FuncCall, defined []*pg_query.Node, s *scope) (*scanNode, error) {
 	if c.Args[0].GetAConst().GetSval() != nil && defined == nil {
 		rel, err := a.namedStream(c)
@@ -98,7 +100,8 @@ func (n *scanNode) stream(f *frame) (relation.Relation, error) {
 	return stream, err
 }
 
-// viewedStream is a stream with the columns that a statement was planned for. In the plan it has only desc.
+// viewedStream presents a stream whose name is computed with the columns that the statement was planned for. Until the
+// scan begins, only desc is set.
 type viewedStream struct {
 	desc   *relation.Desc
 	stream relation.Relation
@@ -128,7 +131,7 @@ func viewStream(stream relation.Relation, desc *relation.Desc, used []bool) (rel
 
 func (v *viewedStream) Desc() *relation.Desc { return v.desc }
 
-// HasIndex is relation.Indexed's.
+// HasIndex implements relation.Indexed.
 func (v *viewedStream) HasIndex(column int) bool {
 	indexed, ok := v.stream.(relation.Indexed)
 	return ok && indexed.HasIndex(v.at[column])

@@ -7,7 +7,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Two kinds of conditions keep the rule of tail_rule.go, and yet would silently lose entries:
+// Two kinds of conditions obey the rule of tail_rule.go, but would silently lose entries. This file detects them.
 //
 //	SELECT * FROM tail('s') WHERE appended_at > now() - interval '1 hour'   -- the tail begins after these entries
 //	SELECT * FROM tail('s') WHERE k NOT IN (SELECT k FROM s)                -- each entry finds itself
@@ -15,7 +15,8 @@ import (
 var errFindsItself = pgerror.Unsupported("a search for missing rows in the stream of a tail, in which an entry can find itself,").
 	WithHint("Say which entries count, as in NOT EXISTS (SELECT FROM s WHERE s.k = t.k AND s.entry_id < t.entry_id).")
 
-// checkConditions refuses the second kind. The first kind fails when the tail begins, if its stream has earlier entries.
+// checkConditions refuses a condition under which an entry would find itself. It also marks a tail whose conditions
+// ask for earlier entries. Such a tail fails when it begins, if its stream has earlier entries.
 func (c *tailRule) checkConditions(root planNode, w *work) {
 	t := tracer{work: w, rows: map[planNode][]sources{}, outer: map[any]sources{}, avoided: map[*scanNode]bool{}}
 	t.plan(root, true)
@@ -35,12 +36,12 @@ func (c *tailRule) checkConditions(root planNode, w *work) {
 	}
 }
 
-// mayFollow reports whether a tail may be that of another scan's stream.
+// mayFollow reports whether the tail n may follow the stream that the ordinary scan other reads.
 func (n *scanNode) mayFollow(other *scanNode) bool {
 	return !other.follow && (n.name != nil || n.rel.Desc().OID == other.rel.Desc().OID)
 }
 
-// isContinued reports whether a tail shares a column of some union with its history.
+// isContinued reports whether a union combines a tail with a scan of the same stream's history, in one column.
 func (c *tailRule) isContinued(tail *scanNode, united []sources) bool {
 	return slices.ContainsFunc(united, func(s sources) bool {
 		return slices.ContainsFunc(s, func(h scanColumn) bool {
@@ -59,11 +60,11 @@ func (t *tracer) asksEarlier(x columnTest) bool {
 	case x.other.scan == nil:
 		return x.op != "=" || x.column.name == "entry_id" || x.column.name == "appended_at"
 	}
-	// Beside a key, a time or a version chooses among the matches.
+	// If the scans are also joined by a key, a time or a version only chooses among the matching rows.
 	return x.other.name != x.column.name && (x.column.name == "entry_id" || !slices.ContainsFunc(t.tests, isKey))
 }
 
-// separates reports whether the conditions on a scan keep an entry of a tail from finding itself there.
+// separates reports whether the conditions guarantee that an entry of the tail cannot match itself in the scan other.
 func (t *tracer) separates(tail, other *scanNode) bool {
 	isFixedEnd := func(b bound) bool { return b.isLast() && !variesByOuterRow(b.value) }
 	return slices.ContainsFunc(other.bounds, isFixedEnd) || slices.ContainsFunc(t.tests, func(x columnTest) bool {
@@ -73,7 +74,8 @@ func (t *tracer) separates(tail, other *scanNode) bool {
 	})
 }
 
-// excludesItself recognizes t.parent = o.id, t.entry_id > o.entry_id, t.version - 1 = o.version and the like.
+// excludesItself reports whether the test keeps an entry t from matching itself as o. Examples are t.parent = o.id,
+// t.entry_id > o.entry_id and t.version - 1 = o.version.
 func (x columnTest) excludesItself() bool {
 	calls := func(e expr, name string) bool { c, ok := e.(*call2); return ok && c.name == name }
 	switch {
@@ -87,7 +89,8 @@ func (x columnTest) excludesItself() bool {
 	return x.op == "<" || x.op == ">" || x.op == "<>"
 }
 
-// contradicts recognizes two different filters on one column, of which one leaves a single value, as kind = 'paid' does.
+// contradicts reports whether x and y are different filters on the same column, and one of them allows only a single
+// value, as kind = 'paid' does.
 func (x columnTest) contradicts(y columnTest) bool {
 	areFilters := x.column.name == y.column.name && x.other.scan == nil && y.other.scan == nil
 	isSame := x.op == y.op && (x.right == nil || x.right.String() == y.right.String())

@@ -7,20 +7,23 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// A join, an IN subquery and a hashed look-up keep the rows of a plan in memory. Beside a tail those rows become stale: a
-// new order may name a customer that did not exist when the statement began. So these steps count the entries of the
-// plan's streams again whenever a tail has read a new page, and bring their rows up to date.
+// A join, an IN subquery and a hashed lookup keep the rows of a plan in memory. In a statement with a tail, those rows
+// become stale: a new order may name a customer who did not exist when the statement began. So whenever a tail has
+// read a new page, these steps count the entries of the plan's streams again, and update their rows if a count has
+// changed.
 
-// streamWatch notices that some streams have gained or lost entries. A nil streamWatch never does.
+// streamWatch detects that one of several streams has gained or lost entries. A nil streamWatch never reports a
+// change.
 type streamWatch struct {
 	run     *run
 	streams []relation.Relation
-	counts  []relation.RangeCount // of streams, at the last check; nil before the first
+	counts  []relation.RangeCount // the count of each stream at the last check; nil before the first
 	page    uint64                // Snapshot.TailPages at the last check
 	pinned  bool                  // the last check has read the snapshot
 }
 
-// watch returns a watch on the streams that a plan reads, or nil if there are none, or the statement has no tail.
+// watch returns a watch on the streams that a plan reads. It returns nil if the plan reads no stream, or the statement
+// has no tail.
 func (r *run) watch(p planNode) *streamWatch {
 	if !r.follows || r.snapshot == nil {
 		return nil
@@ -52,20 +55,22 @@ func (w *streamWatch) hasChanged() (bool, error) {
 	return changed, nil
 }
 
-// refresher supplies the rows that a step has to add to those that it keeps of a plan.
+// refresher keeps a step's in-memory copy of a plan's rows up to date. It supplies a plan for the rows that are
+// missing.
 type refresher struct {
 	watch *streamWatch
 	plan  planNode
 	// scan is set if each row of the plan comes from one entry of one stream, so that new entries only add rows.
 	scan *wrappedScan
-	// spent is what look-ups have cost before the first call of next, in entries of a scan.
+	// spent is the cost of the lookups before the first call of next, as a number of scanned entries.
 	spent int64
 }
 
 // lookupCost is about how many entries a scan reads in the time of one look-up.
 const lookupCost = 100
 
-// affordsLookup reports whether the plan reads one stream, and another look-up still costs less than the scan that it puts off.
+// affordsLookup reports whether another lookup is still cheaper than reading all rows of the plan. It returns false
+// unless the plan reads exactly one stream, and has not been read in full yet.
 func (f *refresher) affordsLookup() (bool, error) {
 	w := f.watch
 	if w.counts != nil || len(w.streams) != 1 {
@@ -79,7 +84,7 @@ func (f *refresher) affordsLookup() (bool, error) {
 	return err == nil && f.spent+lookupCost < all.Count, err
 }
 
-// refresher returns nil if the rows of a plan need not be read again.
+// refresher returns a refresher for p, or nil if the rows of p cannot become stale.
 func (r *run) refresher(p planNode) *refresher {
 	w := r.watch(p)
 	if w == nil {
@@ -91,8 +96,9 @@ func (r *run) refresher(p planNode) *refresher {
 	return &refresher{watch: w, plan: p}
 }
 
-// next returns a plan for the rows that are missing, or nil if the kept rows are up to date. With replaces, that plan has
-// all rows, and the step must first drop those that it keeps. The first call returns such a plan.
+// next returns a plan for the missing rows, or nil if the kept rows are up to date. If replaces is true, the plan
+// returns all rows, and the step must first drop the rows that it has kept. On the first call, replaces is always
+// true.
 func (f *refresher) next() (_ planNode, replaces bool, err error) {
 	before := f.watch.counts
 	if changed, err := f.watch.hasChanged(); !changed {

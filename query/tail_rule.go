@@ -7,11 +7,13 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// A tail stands in FROM. Its statement reads any stream either at the snapshot, as the tail's start or history, or anew for
-// each entry. This file refuses all other plans: they would read a stream once, and use its rows for later entries.
+// This file enforces the rule for statements with a tail. The tail must be in FROM. Every other read of a stream must
+// be of one of two kinds. Either it reads the statement's snapshot, to find the tail's start or to return the history
+// before the tail. Or it reads the stream anew for each entry of the tail. Any other plan is refused, because it would
+// read a stream once and use the stale rows for later entries.
 //
-// A page of walle.read() also has entries that are newer than the snapshot. So it counts as a tail that ends, unless it is
-// all that its statement reads.
+// A page of walle.read() also has entries that are newer than the snapshot. It therefore counts as a finite tail,
+// unless the statement reads nothing else.
 
 func errBesideTail(what, hint string) error {
 	return pgerror.Unsupported("%s", what).WithHint("%s", hint).
@@ -43,18 +45,18 @@ var (
 type tailRule struct {
 	uses    tailUses
 	checked map[planNode]bool // several readers may share a WITH query
-	waited  bool              // a part that was checked may wait for entries before the next one begins
+	waited  bool              // a part that has been checked may wait for entries, and so delays the next part
 	err     error
 
 	starts       map[*query]bool    // subqueries that say where a tail begins or ends
-	presentStart bool               // one of them reads a system relation or a page, which have no snapshot
+	presentStart bool               // one of starts reads a system relation or a page, which have no snapshot
 	hasHistory   bool               // a branch of UNION ALL reads streams, and no tail
-	positions    map[*scanNode]bool // on the left of a lateral tail
+	positions    map[*scanNode]bool // the scans on the left side of a lateral tail
 	forEachEntry map[*scanNode]bool
 }
 
-// checkTails refuses a finished plan that breaks the rule, or would wait for the end of a tail. It tells the steps that
-// combine tails how to read them, and reports whether the plan's rows have no end.
+// checkTails refuses a finished plan that breaks the rule for tails, or that would wait for the end of an endless
+// tail. It also configures the steps that combine tails, and reports whether the plan's result is endless.
 func (a *analyzer) checkTails(root planNode) (endless bool, err error) {
 	if !a.hasTail && !a.hasPageBesideStream() {
 		return false, nil
@@ -82,7 +84,8 @@ func (a *analyzer) checkTails(root planNode) (endless bool, err error) {
 	return use.endless, c.err
 }
 
-// hasPageBesideStream reports whether the statement so far has a page of walle.read(), and another read of a stream.
+// hasPageBesideStream reports whether the statement so far reads a page of walle.read(), and also reads a stream in
+// some other place.
 func (a *analyzer) hasPageBesideStream() bool {
 	isOther := func(rel relation.Relation) bool { return rel.Desc().EntryID >= 0 }
 	return a.pages > 1 || (a.pages == 1 && slices.ContainsFunc(a.reads, isOther))
@@ -107,7 +110,9 @@ func (c *tailRule) checkStep(p planNode) {
 		}
 	}
 	switch n := p.(type) {
-	case *scanNode: // without a first entry, a computed name is pinned only when its tail is opened
+	case *scanNode:
+		// A tail with a computed name and no first entry gets its start only when it is opened, so no wait may come
+		// before it.
 		c.refuse(c.waited && n.name != nil && !n.hasFirstEntry(), errAfterWait)
 	case *appendNode:
 		c.checkUnion(n)
@@ -198,7 +203,7 @@ func (c *tailRule) checkAnew(root planNode) {
 			c.refuse(true, errPageInExpression)
 		case *cteNode:
 			if _, onlyFilters := maybeWrappedScan(n); onlyFilters || (n.cte.notMaterialized && !n.cte.volatile) {
-				*n.cte.uses = 1 // each reader reads the stream itself
+				*n.cte.uses = 1 // unshare the WITH query, so that each reader reads the stream itself
 			}
 			c.refuse(n.cte.isShared() && readsOf(n).any(), errWithOnce)
 		}
@@ -209,10 +214,12 @@ func (c *tailRule) checkAnew(root planNode) {
 	})
 }
 
-// checkSubquery checks a subquery that is needed for each entry. Only IN can keep up if it does not depend on a row.
+// checkSubquery checks a subquery that is evaluated for each entry. An uncorrelated subquery that reads a stream must
+// be a hashed IN, since no other kind refreshes its rows.
 func (c *tailRule) checkSubquery(subquery expr) {
 	q := queryOf(subquery)
-	if c.starts[q] { // the planner copies the bounds of a tail to what it is joined with
+	// The planner may have copied a tail's bound, with this subquery, to the other side of a join.
+	if c.starts[q] {
 		return
 	}
 	in, _ := subquery.(*quantifiedQuery)
@@ -243,10 +250,10 @@ func variesByOuterRow(e expr) bool { return contains(e, isOuterColumn) || correl
 
 // streamReads is what a plan and its subqueries read.
 type streamReads struct {
-	tables       []*scanNode // scans of streams that are no tails
+	tables       []*scanNode // the scans of streams, other than tails
 	tails, pages int
-	waits        bool // for entries
-	system       bool // a system relation
+	waits        bool // it may wait for entries
+	system       bool // it reads a system relation
 }
 
 func readsOf(p planNode) (reads streamReads) {

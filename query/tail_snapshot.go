@@ -2,14 +2,15 @@ package query
 
 import "context"
 
-// Beside a tail, a stream shows the present, since an entry may refer to rows that are newer than any snapshot. But a
-// history and the tail that continues it must meet:
+// In a statement with a tail, a scan normally reads the current state of its stream, because a new entry may refer to
+// rows that are newer than any snapshot. But a history must end exactly where the tail that continues it begins:
 //
 //	SELECT * FROM s UNION ALL SELECT * FROM tail('s')
 //
-// So a history reads the statement's snapshot, and so does all that says where a tail begins or ends.
+// So a history reads the statement's snapshot, and so does every expression that says where a tail begins or ends.
 
-// enterSnapshot begins such a part of the statement, which lasts until leaveSnapshot gets the result.
+// enterSnapshot makes the following scans read the statement's snapshot. To undo that, pass its result to
+// leaveSnapshot.
 func (r *run) enterSnapshot() (former bool) {
 	former, r.atSnapshot = r.atSnapshot, true
 	return former
@@ -17,7 +18,7 @@ func (r *run) enterSnapshot() (former bool) {
 
 func (r *run) leaveSnapshot(former bool) { r.atSnapshot = former }
 
-// atSnapshot returns the open method of a plan that is such a part.
+// atSnapshot returns an open function for p whose scans all read the statement's snapshot.
 func atSnapshot(p planNode) func(*run, *frame) (Rows, error) {
 	return func(r *run, outer *frame) (Rows, error) {
 		defer r.leaveSnapshot(r.enterSnapshot())
@@ -29,7 +30,7 @@ func atSnapshot(p planNode) func(*run, *frame) (Rows, error) {
 	}
 }
 
-// snapshotRows keep the snapshot for the scans that they open while they are read.
+// snapshotRows enters the snapshot while its input is read, since the input may open further scans then.
 type snapshotRows struct {
 	Rows
 	run *run

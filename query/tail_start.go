@@ -40,7 +40,8 @@ func (n *scanNode) hasFirstEntry() bool {
 	return n.from != nil || slices.ContainsFunc(n.bounds, func(b bound) bool { return !b.onTime && b.op != "<" && b.op != "<=" })
 }
 
-// boundsTail reports whether a condition on the rows of p compares a number with a fixed value, as a tail's bound does.
+// boundsTail reports whether a condition on the rows of p may be the bound of a tail, because it compares a number
+// with a fixed value.
 func (a *analyzer) boundsTail(p planNode, cond expr) bool {
 	if !a.hasTail || !isPlain(cond) {
 		return false

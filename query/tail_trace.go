@@ -16,7 +16,7 @@ type tracer struct {
 	outer map[any]sources // the columns of enclosing rows by their names, and the slots of IN
 
 	tests   []columnTest
-	avoided map[*scanNode]bool // the statement looks for rows that have no match in these
+	avoided map[*scanNode]bool // the scans in which the statement looks for the absence of a match
 	united  []sources          // the columns of all unions
 }
 
@@ -27,7 +27,7 @@ type scanColumn struct {
 	scan      *scanNode
 	name      string
 	isPadded  bool // an outer join makes it null if there is no match
-	isExtreme bool // it has passed max(), min() or ALL
+	isExtreme bool // it is the argument of max(), min() or ALL
 }
 
 // isPosition reports whether the column rises with the entries of a stream, or with those of one key.
@@ -39,20 +39,21 @@ func (c scanColumn) isPosition() bool {
 
 // columnTest is "left op right", where left is computed from column, and right from other. right is nil in a test for null.
 type columnTest struct {
-	column, other scanColumn // other is zero for a value without a source
+	column, other scanColumn // other is zero if right does not come from a scan
 	left, right   expr
 	op            string
 	role
 }
 
-// role says what an expression means for the rows of a tail.
+// role describes how an expression affects the rows of a tail.
 type role struct {
 	filters  bool // it decides whether an entry is returned
-	required bool // a row must satisfy it: it is no part of an OR, for example
+	required bool // every returned row satisfies it, which is not so inside an OR, for example
 	negated  bool
 }
 
-// plan traces the expressions of a plan, and returns the sources of its columns. The list may be too short.
+// plan traces the expressions of a plan, and returns the sources of its columns. The result may be shorter than the
+// row.
 func (t *tracer) plan(p planNode, filters bool) (row []sources) {
 	if row, ok := t.rows[p]; ok {
 		return row
@@ -105,7 +106,8 @@ func (t *tracer) side(p planNode, filters, isPadded bool) []sources {
 	})
 }
 
-// name makes some columns of a row known to the subquery or the lateral side that reads them.
+// name records the sources of the columns that a subquery or a lateral side reads from the row, under the columns'
+// names.
 func (t *tracer) name(reads []expr, row []sources) {
 	for _, read := range reads {
 		if c, ok := read.(*column); ok {
@@ -138,7 +140,7 @@ func (t *tracer) expr(e expr, row []sources, as role) (all sources) {
 	operands := mapped(e.inputs(), func(in expr) sources { return t.expr(in, row, inner) })
 	switch x := e.(type) {
 	case *call2:
-		if x.name == "%" || x.name == "mod" || x.name == "&" { // it divides a stream among readers
+		if x.name == "%" || x.name == "mod" || x.name == "&" { // such an expression partitions a stream among readers
 			return nil
 		} else if x.typ() == datum.BoolOID {
 			commuted := cmp.Or(operators[x.name].commuted, x.name)
@@ -156,7 +158,8 @@ func (t *tracer) expr(e expr, row []sources, as role) (all sources) {
 	return all.with(slices.Concat(operands...))
 }
 
-// subquery returns the sources of a scalar subquery. Those of IN reach its comparison through the slots.
+// subquery traces a subquery. For a scalar subquery, it returns the sources of the result. For IN, it stores them
+// under the slots, where the comparison finds them.
 func (t *tracer) subquery(e expr, row []sources, as role) sources {
 	q := queryOf(e)
 	t.name(q.outerReads, row)
@@ -174,7 +177,8 @@ func (t *tracer) subquery(e expr, row []sources, as role) sources {
 	return nil
 }
 
-// note adds a test for each pair of sources, unless it compares two values of one entry.
+// note records a test for each pair of a left and a right source. It skips a comparison of two values of the same
+// entry.
 func (t *tracer) note(x columnTest, left, right sources) {
 	if len(right) == 0 {
 		right = sources{{}}

@@ -7,9 +7,10 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// This file decides where to read. The planner makes a term of each condition (where_term.go). When a scan is opened, or
-// a join has read its short side, locator.locate turns the terms into a selection, and the scan reads only that
-// (scan_narrow.go). A selection may have too many rows, since the condition itself is still evaluated.
+// This file decides which entries a scan reads. The planner turns each condition into a term (where_term.go). When a
+// scan is opened, or when a join has read its short side, the values in the terms are known. locator.locate then turns
+// the terms into a selection, and the scan reads only that selection (scan_narrow.go). A selection may include extra
+// rows, since the condition itself is still evaluated.
 
 // access is a way in which a relation finds the rows that satisfy a comparison.
 type access uint8
@@ -42,7 +43,7 @@ func accessOf(rel relation.Relation, c comparison) access {
 	return noAccess
 }
 
-// selection is a set of rows: those that are in all of its spans, keys and look-ups. The zero selection has all rows.
+// selection is a set of rows: the intersection of its spans, keys and lookups. The zero selection includes all rows.
 type selection struct {
 	spans   [byKey]relation.Spans // by access; nil is no limit
 	keys    []relation.IndexKey
@@ -79,8 +80,8 @@ func (s *selection) intersect(t selection) {
 	s.lookups = append(s.lookups, t.lookups...)
 }
 
-// unite returns a selection with all rows of the alternatives, which it uses up. It keeps the kinds of limit that each of
-// them has, and leaves a mixture to a look-up.
+// unite returns a selection that includes the rows of all alternatives, and reuses their memory. It keeps each kind of
+// restriction, such as spans of entry_id, that all alternatives have. A mixture of kinds is expressed as a lookup.
 func unite(alternatives []selection) selection {
 	if alternatives = slices.DeleteFunc(alternatives, selection.isEmpty); len(alternatives) == 0 {
 		return selectionOf(byEntry)
@@ -107,10 +108,10 @@ func unite(alternatives []selection) selection {
 	return all
 }
 
-// locator finds rows in one relation.
+// locator turns terms into selections of one relation's rows.
 type locator struct {
 	rel     relation.Relation
-	f       *frame // has the known values
+	f       *frame // the frame in which the terms' values are evaluated
 	indexes indexSet
 }
 
@@ -120,8 +121,8 @@ func (l locator) finds(c comparison) bool {
 	return by != byVersion && (by != noAccess || l.indexes.answering(c) != nil)
 }
 
-// locate returns a selection with all rows that satisfy a term. A value that fails limits nothing: the condition has the
-// same error if a row reaches it.
+// locate returns a selection that includes all rows which satisfy a term. If evaluating a value fails, that comparison
+// restricts nothing. The condition itself raises the error if a row reaches it.
 func (l locator) locate(t term) (s selection) {
 	switch t.kind {
 	case knownTerm:

@@ -9,7 +9,7 @@ import (
 
 // Indexes are chosen when a scan opens, since an argument may decide whether an expression is that of an index.
 
-// indexSet is the indexes that have all rows of one scan. The zero value has none.
+// indexSet holds the indexes that cover all rows of one scan. The zero value is empty.
 type indexSet struct {
 	list   []*relation.Index
 	scan   *scanNode
@@ -17,7 +17,8 @@ type indexSet struct {
 	number func(column int) int // the stream's attnum for a column of the scan
 }
 
-// indexes returns the indexes of rel whose conditions the scan has too.
+// indexes returns the indexes of rel that the scan can use. A partial index qualifies only if the scan's conditions
+// imply those of the index.
 func (n *scanNode) indexes(rel relation.Relation, f *frame) (set indexSet) {
 	viewed, isViewed := rel.(*viewedStream)
 	if isViewed {
@@ -45,7 +46,7 @@ func takesLookups(rel relation.Relation) bool {
 	return ok && s.TakesLookups()
 }
 
-// holds reports whether all rows that the reader of the scan keeps satisfy the condition with a signature.
+// holds reports whether the scan's conditions imply the condition that has the given signature.
 func (set indexSet) holds(signature string) bool {
 	is := func(cond expr) bool { return set.signature(cond) == signature }
 	return slices.ContainsFunc(set.scan.filter, is) || slices.ContainsFunc(set.scan.bounds, func(b bound) bool { return is(b.cond) }) ||
@@ -103,7 +104,7 @@ func (set indexSet) answering(c comparison) *relation.Index {
 	return nil
 }
 
-// comparesAlike reports whether the values of a comparison are hashed and ordered as those of its operand.
+// comparesAlike reports whether the comparison's value and operand have types with the same hashing and order.
 func (c comparison) comparesAlike() bool {
 	isFloat := func(t OID) bool { return t == datum.Float4OID || t == datum.Float8OID }
 	return datum.HashCompatible(c.operand.typ(), c.t) || isFloat(c.operand.typ()) && isFloat(c.t)
@@ -197,8 +198,9 @@ func (set indexSet) partial() (list []relation.Lookup) {
 // maxAlternatives bounds the parts of a LookupAny, each of which is a search of its own.
 const maxAlternatives = 1000
 
-// eitherOf returns a look-up of the rows of all alternatives. It returns none if one of them has all rows, or if they
-// share a kind of limit that needs no look-up, and have nothing better.
+// eitherOf returns a lookup for the union of the alternatives. It returns nil if one alternative includes all rows. It
+// also returns nil if no alternative has a lookup, and all share a kind of restriction that the scan can apply
+// directly.
 func eitherOf(alternatives []selection) []relation.Lookup {
 	all := func(has func(selection) bool) bool {
 		return !slices.ContainsFunc(alternatives, func(s selection) bool { return !has(s) })

@@ -37,13 +37,14 @@ func uniteKeys(keys, others []relation.IndexKey) []relation.IndexKey {
 	return out
 }
 
-// bareColumn returns the column whose values e has, perhaps as another type with the same equality.
+// bareColumn returns e's column if e is a plain column, or a relabeling of one that does not affect equality.
+// Otherwise it returns nil.
 func bareColumn(e expr) *column {
 	switch e := e.(type) {
 	case *column:
 		return e
 	case *relabel:
-		changesSign := (e.t == datum.Int4OID) != (e.arg.typ() == datum.Int4OID) // an oid has none
+		changesSign := (e.t == datum.Int4OID) != (e.arg.typ() == datum.Int4OID) // an oid is unsigned
 		if e.t != datum.BPCharOID && !changesSign {                             // char(n) ignores trailing spaces
 			return bareColumn(e.arg)
 		}
@@ -51,8 +52,8 @@ func bareColumn(e expr) *column {
 	return nil
 }
 
-// onlyMatch returns the only text that matches a pattern, if there is only one. Tools ask for a name by
-// LIKE 'name', and psql by ~ '^(name)$'.
+// onlyMatch returns the text that a pattern matches, if it matches exactly one. Tools look up a name with LIKE 'name',
+// and psql with ~ '^(name)$'.
 func onlyMatch(operator string, pattern Value) (v Value, ok bool) {
 	special, p := "%_", pattern.Str()
 	if operator == "~" {
@@ -86,7 +87,7 @@ func literalPrefix(p, special string) (prefix string, whole bool) {
 			return b.String(), false
 		case p[i] != '\\':
 			b.WriteByte(p[i])
-		case i+1 == len(p) || isAlphanumeric(p[i+1]): // which means more in a regular expression
+		case i+1 == len(p) || isAlphanumeric(p[i+1]): // in a regular expression, such an escape has a special meaning
 			return b.String(), false
 		default:
 			i++

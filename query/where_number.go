@@ -8,8 +8,8 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// A number of any type bounds entry_id. As a mere filter, entry_id >= 3.0 would pass over trimmed entries without an
-// error, and some drivers send all numbers as numeric or float8.
+// A comparison with a number of any type counts as a bound of entry_id, because some drivers send all numbers as
+// numeric or float8. If entry_id >= 3.0 were only a filter, it would skip trimmed entries without an error.
 
 func isNumber(t OID) bool {
 	return datum.IsInteger(t) || t == datum.NumericOID || t == datum.Float4OID || t == datum.Float8OID
@@ -42,7 +42,8 @@ func entriesOf(op string, number Value) relation.Span {
 	return spanOf("<", n)
 }
 
-// nearestInteger also returns how the number compares with n. NaN is above all others.
+// nearestInteger returns the int64 nearest to number, and the three-way comparison of number with it. NaN is greater
+// than all other numbers.
 func nearestInteger(number Value) (n int64, order int) {
 	switch number.Kind() {
 	case datum.KindNumeric:

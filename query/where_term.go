@@ -7,13 +7,17 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// term is what a condition says about columns and expressions: comparisons with known values, combined by AND and OR. It is true
-// for every row that satisfies the condition, and perhaps for others. The zero term is true for all rows.
+// term is a simplified form of a condition that can tell a scan where to read. It consists of comparisons with known
+// values, combined by AND and OR. A value is known if it can be computed before the rows are read.
+//
+// For example, the term of entry_id > $1 AND f(a, b) is just entry_id > $1. A term is true for every row that
+// satisfies the condition, and may be true for others, so the condition must still be checked. The zero term is true
+// for all rows.
 type term struct {
 	kind       termKind
-	comparison        // of a comparedTerm
-	cond       expr   // of a knownTerm
-	parts      []term // of an andTerm or an orTerm
+	comparison        // for a comparedTerm
+	cond       expr   // for a knownTerm
+	parts      []term // for an andTerm or an orTerm
 }
 
 type termKind uint8
@@ -26,14 +30,14 @@ const (
 	orTerm
 )
 
-// comparison is "operand op value", where the operand follows from the row and the value is known.
+// comparison is "operand op value", where the operand is computed from the row, and the value is known in advance.
 type comparison struct {
-	column  int // that the operand shows, or -1 if only an index can answer the comparison
+	column  int // the operand's column, or -1 if only an index can answer the comparison
 	operand expr
 	op      string // = < <= > >=, isNullOp, notNullOp, or ~~ and ~ for patterns
 	value   expr
 	isList  bool // value is an array, and any of its elements may satisfy op
-	t       OID  // of the value, or of its elements
+	t       OID  // the type of value, or of its elements
 }
 
 const isNullOp, notNullOp = "IS NULL", "IS NOT NULL"
@@ -45,7 +49,7 @@ var operators = map[string]struct{ commuted, negated string }{
 
 func (c comparison) isPattern() bool { return c.op == "~~" || c.op == "~" }
 
-// termOf reads a condition. isKnown tells which expressions can be evaluated before the rows are read.
+// termOf converts a condition to a term. isKnown reports which expressions can be evaluated before the rows are read.
 func termOf(cond expr, isKnown func(expr) bool) term { return termReader(isKnown).read(cond, false) }
 
 type termReader func(expr) bool
@@ -58,7 +62,7 @@ func (isKnown termReader) read(cond expr, not bool) term {
 	case *negation:
 		return isKnown.read(e.arg, !not)
 	case *nullTest:
-		if not && e.arg.typ() != datum.RecordOID { // a row may be neither
+		if not && e.arg.typ() != datum.RecordOID { // a record can fail both IS NULL and IS NOT NULL
 			cond, not = &nullTest{arg: e.arg, not: !e.not}, false
 		}
 	case *column, *textCast:
@@ -116,7 +120,7 @@ func (c comparison) of(operand expr) comparison {
 	return c
 }
 
-// comparisonOf splits a condition into an operand and a value. It returns no operator if cond has another form.
+// comparisonOf splits a condition into an operand and a value. If cond is not a comparison, op is empty in the result.
 func (isKnown termReader) comparisonOf(cond expr) comparison {
 	switch e := cond.(type) {
 	case *boolTest:
@@ -184,7 +188,8 @@ func anyOf(parts ...term) term {
 	return term{kind: orTerm, parts: parts}
 }
 
-// limits reports whether some known values let only those rows satisfy the term that satisfy a useful comparison.
+// limits reports whether the term can restrict a scan, given which comparisons are useful for that. An AND needs one
+// such part. In an OR, every other part must either restrict too, or be one that known values can rule out.
 func (t term) limits(useful func(comparison) bool) bool {
 	found := t.kind == comparedTerm && useful(t.comparison)
 	for _, part := range t.parts {
@@ -202,7 +207,7 @@ func (t term) mayBeRuledOut() bool {
 	return t.kind == knownTerm || slices.ContainsFunc(t.parts, term.mayBeRuledOut)
 }
 
-// isPlain reports whether a condition is a comparison, or several with OR, and has no IN (SELECT …).
+// isPlain reports whether a condition is a comparison or an OR of comparisons, without IN (SELECT …).
 func isPlain(cond expr) bool {
 	switch e := cond.(type) {
 	case *junction:

@@ -12,7 +12,7 @@ import (
 // date or timestamp, or date_trunc.
 type clock struct {
 	column *column       // nil if the expression is no clock
-	unit   time.Duration // the most that is cut off
+	unit   time.Duration // the most time that the rounding can remove
 }
 
 const day = 24 * time.Hour
@@ -58,7 +58,8 @@ func timesOf(c comparison, v Value, r *run) relation.Span {
 		return span
 	}
 	first, last := at, at+shown.unit.Microseconds()
-	if c.t == datum.DateOID && c.operand.typ() == datum.DateOID { // no entry of that day is before or after it
+	// A date equals the whole day, so < and > exclude all of it.
+	if c.t == datum.DateOID && c.operand.typ() == datum.DateOID {
 		if c.op == "<" {
 			last = first
 		} else if c.op == ">" {

@@ -3,15 +3,15 @@ package query
 // windowFunc is the shape of window functions: their value for the current row.
 type windowFunc = func(*window) (Value, error)
 
-// partition is the rows that a window function sees, in the window's order, and where the current row and
-// its peers are among them.
+// partition holds the rows that a window function sees, in the window's order. It also tracks the current row and its
+// peers, which are the rows that tie with it in ORDER BY.
 type partition struct {
 	rows       *buffer
-	by         *rowSorter // what sorted them
-	keys       int        // how many of its keys tell partitions apart
+	by         *rowSorter // the sorter that ordered the rows
+	keys       int        // the number of leading sort keys that come from PARTITION BY
 	current    int
 	peersStart int // the first row equal to the current one in ORDER BY
-	peersEnd   int // behind the last such row
+	peersEnd   int // the index after the last such row
 	groups     int // how many groups of peers began up to the current row
 }
 
@@ -21,20 +21,20 @@ type window struct {
 	call       *windowCall
 	agg        *movingAggregate // nil for a function
 	f          frame
-	from, to   int       // the frame, to excluded
-	start, end frameEdge // which only move forward
-	buckets    Value     // of ntile
-	bucketed   int       // the row that told how many
+	from, to   int       // the frame, from inclusive and to exclusive
+	start, end frameEdge // the frame's edges, which only move forward
+	buckets    Value     // the argument of ntile
+	bucketed   int       // the first row at which that argument was not null
 	offsets    frameOffsets
 }
 
-// frameOffsets are how far a frame's start and end are from the current row, where that is said.
+// frameOffsets holds the distances of a frame's start and end from the current row, if the frame clause gives them.
 type frameOffsets struct{ start, end Value }
 
 // frameEdge is where the last frame began or ended.
 type frameEdge struct {
 	at     int
-	groups int // of peers before it, in mode GROUPS
+	groups int // the number of peer groups before at, in mode GROUPS
 }
 
 // compare compares rows by some keys of the window.
@@ -47,7 +47,7 @@ func (p *partition) compare(a, b []Value, from, to int) int {
 	return 0
 }
 
-// move finds the peers of the current row, which is the next one.
+// move updates the range of peers after current has advanced by one row.
 func (p *partition) move() (err error) {
 	if p.current == p.peersEnd {
 		p.groups++
@@ -57,7 +57,7 @@ func (p *partition) move() (err error) {
 	return err
 }
 
-// behindPeers returns the first row behind the peers of row i.
+// behindPeers returns the index after the last peer of row i.
 func (p *partition) behindPeers(i int) (int, error) {
 	if len(p.by.by) == p.keys {
 		return p.rows.count, nil
@@ -72,7 +72,7 @@ func (p *partition) behindPeers(i int) (int, error) {
 	return i, err
 }
 
-// arg evaluates an argument over the row at index i of the partition.
+// arg evaluates argument n for the row at index i of the partition.
 func (w *window) arg(n, i int) (v Value, err error) {
 	if w.f.row, err = w.rows.row(i); err != nil {
 		return Value{}, err
@@ -80,7 +80,7 @@ func (w *window) arg(n, i int) (v Value, err error) {
 	return w.call.args[n].eval(&w.f)
 }
 
-// value is the function's for the current row.
+// value computes the window function for the current row.
 func (w *window) value() (Value, error) {
 	if err := w.setFrame(); err != nil {
 		return Value{}, err
@@ -106,7 +106,7 @@ func (w *window) setFrame() error {
 	return nil
 }
 
-// edge returns the first row of the frame, or the one behind its last.
+// edge returns the index of the frame's first row if start is true, and otherwise the index after its last row.
 func (w *window) edge(b frameBound, offset Value, e *frameEdge, start bool) (int, error) {
 	if b.unbounded {
 		if start {
@@ -138,7 +138,7 @@ func (w *window) edge(b frameBound, offset Value, e *frameEdge, start bool) (int
 	return w.peersEnd, nil
 }
 
-// groupEdge returns the first row that has so many groups of peers before it.
+// groupEdge returns the first row that is preceded by the given number of peer groups.
 func (w *window) groupEdge(groups int, e *frameEdge) (_ int, err error) {
 	for err == nil && e.groups < groups && e.at < w.rows.count {
 		e.at, err = w.behindPeers(e.at)

@@ -8,9 +8,9 @@ import (
 	"github.com/walle-log/walle/query/memory"
 )
 
-// movingAggregate is an aggregate over the frame of one row after the other. What comes into a frame
-// is added. What leaves it is taken out again if the aggregate can do that, else the new frame is read
-// from its start.
+// movingAggregate computes an aggregate over a frame that moves from row to row. Rows that enter the frame are added.
+// Rows that leave it are removed, if the aggregate supports that. Otherwise the aggregate starts over for the new
+// frame.
 type movingAggregate struct {
 	call     *windowCall
 	state    *aggState
@@ -61,7 +61,7 @@ func (m *movingAggregate) value(w *window) (Value, error) {
 	return m.state.agg.Result(&m.state.info)
 }
 
-// reaches says whether the state can go on to the frame of w.
+// reaches reports whether the state can be updated to the frame of w, without starting over.
 func (m *movingAggregate) reaches(w *window) bool {
 	switch {
 	case m.state == nil || m.call.frame.exclude != excludeNone || w.to < m.to:

@@ -111,7 +111,7 @@ func (a *analyzer) rangeBound(w *windowCall, n *pg_query.Node, preceding bool, s
 		return nil, nil, err
 	}
 	if key == datum.TimeOID {
-		// time + interval wraps around at midnight, and a frame does not. So this counts in microseconds.
+		// Count in microseconds, because time + interval wraps around at midnight, and a frame must not.
 		key, t = datum.Int8OID, datum.Int8OID
 		if e, err = newCall("microseconds", builtins.Fn1(timePart), true, false, []expr{e}, t); err != nil {
 			return nil, nil, err
@@ -186,8 +186,8 @@ func infinityOf(t OID, negative bool) Value {
 	return datum.Float(math.Inf(1))
 }
 
-// rangeEdge finds the edge of a frame whose bound is an offset in mode RANGE. Nulls are
-// peers of each other and within no distance of anything else.
+// rangeEdge finds the edge of a frame whose bound is an offset in mode RANGE. Nulls are peers of each other, and no
+// offset reaches from a null to another value or back.
 func (w *window) rangeEdge(b frameBound, offset Value, e *frameEdge, start bool) (int, error) {
 	r := b.distance
 	if datum.Compare(r.offset.t, offset, r.zero) < 0 || isNaN(r.offset.t, offset) {
@@ -220,7 +220,7 @@ func (w *window) key(i int) (Value, error) {
 	return row[w.by.at[w.keys]], nil
 }
 
-// reached returns a function that tells whether the edge is at or before a value.
+// reached returns a function that reports whether a value lies at or beyond the edge of the frame.
 func (w *window) reached(r *rangeOffset, key, offset Value, preceding, start bool) (func(Value) bool, error) {
 	r.key.value, r.offset.value = key, offset
 	bound, err := r.bound.eval(&w.f)
@@ -229,7 +229,7 @@ func (w *window) reached(r *rangeOffset, key, offset Value, preceding, start boo
 		if !errors.As(err, &out) || !strings.HasPrefix(out.Code, "22") {
 			return nil, err
 		}
-		return func(Value) bool { return preceding }, nil // beyond all values of the type
+		return func(Value) bool { return preceding }, nil // the edge lies beyond all values of the type
 	}
 	if t := r.bound.typ(); isNaN(t, bound) && !isNaN(r.key.t, key) {
 		// An infinite distance from infinity reaches every number.

@@ -26,7 +26,8 @@ var windowFunctions = map[string]windowFunc{
 	"nth_value":   nthValue,
 }
 
-// neighbour is lag and lead: the row some places away, or the default.
+// neighbour implements lag and lead. It returns the value in the row at the given distance, or the default if there is
+// no such row.
 func (w *window) neighbour(sign int) (Value, error) {
 	distance := 1
 	if len(w.call.args) > 1 {
@@ -67,10 +68,10 @@ func nthValue(w *window) (Value, error) {
 	return w.inFrame(int(n.Int())-1, false)
 }
 
-// ntile spreads the rows over n buckets, the first ones taking one more. It counts from the first
-// row that tells how many.
+// ntile spreads the rows over n buckets. If they do not divide evenly, the first buckets get one extra row. Counting
+// starts at the first row whose argument is not null.
 func ntile(w *window) (Value, error) {
-	if w.buckets.IsNull() { // told by the first row that tells it
+	if w.buckets.IsNull() { // the first argument that is not null counts
 		v, err := w.arg(0, w.current)
 		if err != nil || v.IsNull() {
 			return Value{}, err

@@ -15,23 +15,28 @@ const (
 	// maxPlanParts bounds the expressions and columns of a plan, with all their copies. A statement without copies has
 	// at most half a million.
 	maxPlanParts = 4_000_000
-	// maxPlanDepth is twice the depth of any tree that the parser admits. Only names lead deeper.
+	// maxPlanDepth is twice the depth of any tree that the parser admits. A plan gets deeper only through references
+	// to WITH queries and named windows.
 	maxPlanDepth = 20_000
 	// textPerPart is how many bytes of a constant count as one more part.
 	textPerPart = 32
 
-	// Up to freeSteps, planning neither waits for a turn nor looks at the heap. Then it does both every stepsPerLook.
+	// For the first freeSteps steps, planning neither waits for a turn on a processor nor checks the heap. After that,
+	// it does both every stepsPerLook steps.
 	freeSteps, stepsPerLook = 16_384, 256
 	// From hugeSteps on, planning is itself a likely cause of a full heap.
 	hugeSteps = 250_000
 )
 
-// work bounds the planning of one statement, and lets it be stopped. The parser bounds only the text, and a short text
-// can ask for much: a name may stand for a large thing many times, and some forms analyze an operand more than once.
-// So each recursion of the planner calls enter, and each loop that is not linear in the text calls step or build.
+// work bounds the cost of planning one statement, and makes the planning cancellable.
 //
-// The methods panic with an error for pgerror.Recover, because some parts of the planner try another reading after an
-// error, and others return none. The zero value has no context and no limit on the heap.
+// The parser limits only the length of the text, but a short text can be expensive: a name can stand for a large
+// expression many times, and some forms analyze an operand more than once. So each recursive call of the planner calls
+// enter, and each loop that is not linear in the text calls step or build.
+//
+// The methods report an error by panicking, and pgerror.Recover catches it. A returned error could get lost, because
+// some parts of the planner try another interpretation after an error, and others cannot return one. The zero value
+// has no context and no limit on the heap.
 type work struct {
 	running func() context.Context // see Env.Running
 	memory  *memory.Limit
@@ -48,7 +53,7 @@ func (w *work) context() context.Context {
 	return w.running()
 }
 
-// step counts n small steps, whose results are garbage soon.
+// step counts n small units of work that leave no lasting allocations.
 func (w *work) step(n int) {
 	ctx, before := w.context(), w.steps
 	stopIfEnded(ctx)
@@ -75,7 +80,8 @@ func (w *work) build(n int) {
 	w.step(n)
 }
 
-// reuse counts one more use of an expression. The plan shares it, but each walk and each String meets it again.
+// reuse counts one more use of an expression. The plan shares the expression, but every walk and every String visits
+// it once for each use.
 func (w *work) reuse(e expr) {
 	bytes := 0
 	walk(e, func(e expr) bool {
@@ -93,7 +99,8 @@ func (w *work) reuse(e expr) {
 	w.build(bytes / textPerPart)
 }
 
-// enter begins a level of a recursion, which leave ends. No recover survives the overflow of a stack.
+// enter begins a level of recursion, and leave ends it. The depth must be limited, because a stack overflow cannot be
+// recovered.
 func (w *work) enter() {
 	w.reach(1)
 	w.depth++
@@ -102,7 +109,7 @@ func (w *work) enter() {
 
 func (w *work) leave() { w.depth-- }
 
-// reach notes that the plan goes on for so many levels below the present one.
+// reach records that the plan extends the given number of levels below the current one.
 func (w *work) reach(levels int) {
 	w.deepest = max(w.deepest, w.depth+levels)
 	if w.deepest > maxPlanDepth {
@@ -110,7 +117,8 @@ func (w *work) reach(levels int) {
 	}
 }
 
-// measure returns a function that tells how many levels below the present one the planner has reached since.
+// measure returns a function that reports how many levels below the current one the planner has descended since this
+// call.
 func (w *work) measure() (levels func() int) {
 	before := w.deepest
 	w.deepest = w.depth
@@ -121,7 +129,8 @@ func (w *work) measure() (levels func() int) {
 	}
 }
 
-// stopIfEnded panics for pgerror.Recover if ctx, which may be nil, has ended. The session knows the reason.
+// stopIfEnded panics with a cancellation error for pgerror.Recover if ctx has ended. ctx may be nil. The error is
+// generic, since only the session knows the reason.
 func stopIfEnded(ctx context.Context) {
 	if ctx != nil && ctx.Err() != nil {
 		panic(pgerror.Newf(pgerrcode.QueryCanceled, "canceling statement due to user request"))

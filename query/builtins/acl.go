@@ -22,7 +22,7 @@ func userByID(c *Call, v Value) (Value, error) {
 	return datum.String("unknown (OID=" + strconv.FormatInt(v.Int(), 10) + ")"), nil
 }
 
-// aclExplode has a row for each privilege of a list: who has granted it to whom.
+// aclExplode returns a row for each privilege in a list, with its grantor and its grantee.
 func aclExplode(c *Call, v []Value) (SetRows, error) {
 	var rows [][]Value
 	for _, e := range v[0].Array().Elems {
@@ -97,7 +97,8 @@ func namedObject(c *Call, kind OID, name string) (OID, error) {
 	return c.Catalog.ObjectOID(kind, name)
 }
 
-// actorOf is the role that a function on privileges asks about: that of its first argument, or of the session.
+// actorOf returns the role that a privilege function asks about: the role argument if there is one, and otherwise the
+// session's role.
 func actorOf(c *Call, role []Value) (*rights.Actor, error) {
 	s, as := c.Catalog.Rights()
 	switch {
@@ -119,7 +120,7 @@ func actorOf(c *Call, role []Value) (*rights.Actor, error) {
 	return s.Nobody(), nil
 }
 
-// hasPrivilege says whether a role has one of some privileges, which are apart by commas.
+// hasPrivilege reports whether a role has any privilege of a comma-separated list.
 func hasPrivilege(a *rights.Actor, kind rights.Kind, on *rights.Access, list string) (Value, error) {
 	has := false
 	for one := range strings.SplitSeq(list, ",") {
@@ -134,8 +135,8 @@ func hasPrivilege(a *rights.Actor, kind rights.Kind, on *rights.Access, list str
 	return datum.Bool(has), nil
 }
 
-// hasRole makes pg_has_role: [role,] role, privileges. MEMBER asks whether it may SET ROLE, USAGE whether it has the
-// privileges without that.
+// hasRole implements pg_has_role([role,] role, privileges). MEMBER asks whether the first role may SET ROLE to the
+// second. USAGE asks whether it has the second role's privileges without SET ROLE.
 func hasRole(p *pgdata.Proc) FnN {
 	at := len(p.Args) - 2
 	return func(c *Call, v []Value) (Value, error) {

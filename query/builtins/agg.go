@@ -109,10 +109,11 @@ type numericSum struct {
 	average bool
 }
 
-// sumScale tells whether a value can be subtracted from a sum without a trace. A sum has the greatest scale of its values.
+// sumScale tracks the scale of a sum, which is the greatest scale among its values. It tells whether a value can be
+// removed from the sum without changing that scale.
 type sumScale struct {
 	greatest int
-	count    int64 // of the values that have it
+	count    int64 // how many values have the greatest scale
 }
 
 func (s *sumScale) add(d *apd.Decimal) {
@@ -350,7 +351,8 @@ func (a *arrayAgg) Result(*Call) (Value, error) {
 	if len(a.elems) == 0 {
 		return Value{}, nil
 	}
-	return datum.ArrayValue(datum.NewArray(a.elem, slices.Clip(a.elems))), nil // a window adds more behind them
+	// Clip the slice, since a window aggregate appends more elements later.
+	return datum.ArrayValue(datum.NewArray(a.elem, slices.Clip(a.elems))), nil
 }
 
 // arrayStack is array_agg of arrays.
@@ -458,7 +460,7 @@ func aggregates() map[string]aggDef {
 	return m
 }
 
-// spreadAggregates are variance and stddev in their spellings.
+// spreadAggregates defines variance and stddev under all their names.
 func spreadAggregates(def func(string, func([]OID, OID) Aggregator)) {
 	for name, kind := range map[string]struct{ population, root bool }{
 		"variance": {}, "var_samp": {}, "var_pop": {population: true},
@@ -492,7 +494,7 @@ func foldAggregates(def func(string, func([]OID, OID) Aggregator)) {
 	}
 }
 
-// collectAggregates gather values; they are given nulls too.
+// collectAggregates defines the aggregates that collect their values. These receive nulls too.
 func collectAggregates(m map[string]aggDef) {
 	m["string_agg(text,text)"] = aggDef{make: func([]OID, OID) Aggregator { return &stringAgg{} }}
 	m["string_agg(bytea,bytea)"] = m["string_agg(text,text)"]

@@ -9,7 +9,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// modeAgg is mode(): the most frequent value, of several the first.
+// modeAgg implements mode(), which returns the most frequent value. In a tie, the first value wins.
 type modeAgg struct {
 	last, best Value
 	run, most  int64
@@ -31,8 +31,8 @@ func (a *modeAgg) Add(_ *Call, v []Value) error {
 func (a *modeAgg) Direct([]Value, int) error   { return nil }
 func (a *modeAgg) Result(*Call) (Value, error) { return a.best, nil }
 
-// percentile is percentile_disc and percentile_cont, of one fraction or of an array. It keeps only the
-// values that these need.
+// percentile implements percentile_disc and percentile_cont, for one fraction or an array of fractions. It keeps only
+// the input values that those fractions need.
 type percentile struct {
 	rows      int
 	next      int           // the number of the next value
@@ -43,7 +43,8 @@ type percentile struct {
 	elem      OID
 }
 
-// percentilePick tells which values a fraction of so many rows is between, and makes the result of them.
+// percentilePick is what distinguishes percentile_disc from percentile_cont: where a fraction falls among the rows,
+// and how the result is computed from the values on both sides.
 type percentilePick struct {
 	place   func(fraction float64, rows int) float64
 	between func(low, high Value, share float64) (Value, error)
@@ -77,7 +78,7 @@ func (a *percentile) Direct(v []Value, rows int) error {
 	return nil
 }
 
-// neighbours are the numbers of the values that a fraction is between.
+// neighbours returns the positions of the two values between which a fraction falls.
 func (a *percentile) neighbours(fraction float64) (low, high int, share float64) {
 	at := a.pick.place(fraction, a.rows)
 	floor := math.Floor(at)
@@ -109,7 +110,7 @@ func (a *percentile) Result(*Call) (Value, error) {
 	return datum.ArrayValue(&datum.Array{Elem: a.elem, Dims: a.array.Dims, Elems: list}), nil
 }
 
-// discretePlace is the first value whose share of those before it reaches the fraction.
+// discretePlace returns the position of the first value whose cumulative share of the rows reaches the fraction.
 func discretePlace(fraction float64, rows int) float64 {
 	return max(math.Ceil(fraction*float64(rows))-1, 0)
 }
@@ -131,7 +132,8 @@ func betweenIntervals(low, high Value, share float64) (Value, error) {
 	return datum.IntervalValue(diff), err
 }
 
-// HypotheticalRow is rank() and its kin: where a row of the direct arguments would stand.
+// HypotheticalRow implements rank() and the other hypothetical-set aggregates. They compute where a row made of the
+// direct arguments would sort among the input.
 type HypotheticalRow struct {
 	name    string
 	row     []Value
@@ -178,7 +180,7 @@ func (a *HypotheticalRow) Result(*Call) (Value, error) {
 	return datum.Float(float64(a.before+a.peers+1) / (n + 1)), nil
 }
 
-// orderedAggregates are found by name(types) as all aggregates are.
+// orderedAggregates defines the ordered-set aggregates. Like all aggregates, they are keyed by name(types).
 func orderedAggregates(m map[string]aggDef) {
 	m["mode(anyelement)"] = aggDef{strict: true, make: func(types []OID, _ OID) Aggregator { return &modeAgg{t: types[0]} }}
 	for _, fraction := range []string{"float8", "_float8"} {

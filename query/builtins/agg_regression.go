@@ -36,7 +36,8 @@ func (a *pairSums) Add(_ *Call, v []Value) error {
 	return a.checkOverflow(&before, x, y)
 }
 
-// checkOverflow makes infinite sums NaN, unless nothing that went into them was infinite.
+// checkOverflow checks the sums after a pair was added. An infinite sum is an overflow error if all its inputs were
+// finite. Otherwise, an infinite sum of squares or products becomes NaN.
 func (a *pairSums) checkOverflow(before *pairSums, x, y float64) error {
 	inf := func(f float64) bool { return math.IsInf(f, 0) }
 	finiteX, finiteY := !inf(before.sx) && !inf(x), !inf(before.sy) && !inf(y)
@@ -58,7 +59,7 @@ func (a *pairSums) Result(*Call) (Value, error) {
 	return Value{}, nil
 }
 
-// regressionAggregates are those of two floats.
+// regressionAggregates defines the statistical aggregates over pairs of floats.
 func regressionAggregates(def func(string, func([]OID, OID) Aggregator)) {
 	for name, finish := range map[string]func(*pairSums) (float64, bool){
 		"regr_sxx":   func(a *pairSums) (float64, bool) { return a.sxx, a.n >= 1 },

@@ -6,13 +6,13 @@ type Aggregator interface {
 	Result(c *Call) (Value, error)
 }
 
-// Remover is an aggregator that can take back what was added first, without a trace. If Remove returns false, it could not,
-// and the aggregator is of no more use.
+// Remover is an aggregator that can remove its oldest input exactly, for a moving window frame. If Remove returns
+// false, the caller must discard the aggregator.
 type Remover interface {
 	Remove(c *Call, args []Value) bool
 }
 
-// RowCounter is an aggregator that looks at no arguments: n rows may be added at once.
+// RowCounter is an aggregator that ignores its arguments, so that many rows can be added at once.
 type RowCounter interface {
 	AddRows(n int64)
 }

@@ -57,7 +57,8 @@ func arrayPrepend(c *Call, v []Value) (Value, error) {
 	return extended(v[:1], arrayOrEmpty(v[1], c.Types[1]), nil)
 }
 
-// arrayCat joins two arrays of one shape, or adds a row to an array of one dimension more.
+// arrayCat concatenates two arrays of the same shape, or adds an array as a new row to an array with one more
+// dimension.
 func arrayCat(_ *Call, v []Value) (Value, error) {
 	switch {
 	case v[0].IsNull():

@@ -5,22 +5,22 @@ import (
 	"github.com/walle-log/walle/query/memory"
 )
 
-// The words of package datum that stand everywhere here.
+// Aliases for the types of package datum that are used throughout this package.
 type (
 	Value = datum.Value
 	OID   = datum.OID
 )
 
-// Call is what a function learns about its call beside the arguments.
+// Call is the context of a function call: everything that the function knows besides its arguments.
 type Call struct {
 	*Statement
 	Types  []OID // of the arguments
 	Result OID
-	Memo   Memo           // for the next call at this place
-	Budget *memory.Budget // of an aggregate: what all groups keep
+	Memo   Memo           // a cache that lasts until the next call from the same expression
+	Budget *memory.Budget // for an aggregate: counts the memory of all groups
 }
 
-// The shapes of functions. Arguments of a strict one are never null.
+// The Go signatures of SQL functions, by their number of arguments. A strict function never receives null.
 type (
 	Fn0 = func(*Call) (Value, error)
 	Fn1 = func(*Call, Value) (Value, error)

@@ -58,8 +58,8 @@ func objectDescription(c *Call, v []Value) (Value, error) {
 	return c.Catalog.Description(v[1].Str(), OID(v[0].Int())), nil
 }
 
-// toReg is to_regclass and the like: null where the cast would find nothing, or more than one. missing is
-// the cast's error for that.
+// toReg implements to_regclass and similar functions. They return null where the cast would find no object, or more
+// than one. missing is the cast's error for that case.
 func toReg(typ OID, missing string) Fn1 {
 	return func(c *Call, v Value) (Value, error) {
 		oid, err := c.Catalog.ObjectOID(typ, v.Str())
@@ -102,7 +102,7 @@ func sizePrettyNumeric(_ *Call, v Value) (Value, error) {
 	return prettySize(&whole.Coeff), nil
 }
 
-// prettySize counts in halves of a unit beyond bytes, to round the last one.
+// prettySize formats a size in bytes. For the larger units it computes in half units, so that it can round the result.
 func prettySize(n *apd.BigInt) Value {
 	abs := new(apd.BigInt).Abs(n)
 	units, unit := []string{"bytes", "kB", "MB", "GB", "TB", "PB"}, 0
@@ -123,7 +123,8 @@ func nothing(*Call, []Value) (Value, error) { return Value{}, nil }
 
 func catalogFunctions() map[string]any {
 	cat := pgdata.Load()
-	noAge := Fn1(func(*Call, Value) (Value, error) { return datum.Int(0), nil }) // rows wait for no vacuum
+	// WALLE has no vacuum, so rows have no age.
+	noAge := Fn1(func(*Call, Value) (Value, error) { return datum.Int(0), nil })
 	m := map[string]any{
 		"format_type": FnN(formatTypeOf), "pg_table_is_visible": Fn1(relationVisible),
 		"pg_statistics_obj_is_visible": Fn1(func(*Call, Value) (Value, error) { return Value{}, nil }), // there are none
@@ -164,11 +165,12 @@ func catalogFunctions() map[string]any {
 		"xid_age":                            noAge,
 		"mxid_age":                           noAge,
 	}
-	tree := FnN(func(_ *Call, v []Value) (Value, error) { return v[0], nil }) // has been printed already
+	// The catalogs store expressions as SQL text.
+	tree := FnN(func(_ *Call, v []Value) (Value, error) { return v[0], nil })
 	m["pg_get_expr"], m["pg_get_expr_ext"] = tree, tree
 	m["pg_get_indexdef"], m["pg_get_indexdef_ext"] = FnN(indexDef), FnN(indexDef)
 	m["pg_get_constraintdef"], m["pg_get_constraintdef_ext"] = FnN(constraintDef), FnN(constraintDef)
-	// Of things that cannot exist there is no definition.
+	// WALLE has no objects of these kinds, so there is no definition to return.
 	for _, name := range []string{
 		"pg_get_triggerdef", "pg_get_triggerdef_ext", "pg_get_ruledef", "pg_get_ruledef_ext", "pg_get_viewdef", "pg_get_viewdef_ext",
 		"pg_get_viewdef_wrap", "pg_get_partkeydef", "pg_get_statisticsobjdef", "pg_get_statisticsobjdef_columns",

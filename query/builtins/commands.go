@@ -8,7 +8,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// These functions look into the entries that the Go client's Replicate writes.
+// These functions decode the entries that the Go client's Replicate writes.
 
 func commandFunctions() map[string]any {
 	return map[string]any{"walle.command(bytea)": commandOf, "walle.command_name(bytea)": commandNameOf}
@@ -35,7 +35,8 @@ func commandNameOf(_ *Call, data Value) (Value, error) {
 	return Value{}, nil
 }
 
-// entryAsJSON is walle.json for bytes. It looks through the header of a whole command, with which no JSON begins.
+// entryAsJSON implements walle.json for a bytea. If the entry holds a complete command, it skips the command's header.
+// That is unambiguous, since no JSON text begins like the header.
 func entryAsJSON(c *Call, data Value) (Value, error) {
 	if e := statelog.Parse(data.Bytes()); e.Kind == statelog.Command {
 		data = datum.Bytes(e.Body)

@@ -32,7 +32,7 @@ func comparison(name string, left, right OID) (Fn2, bool) {
 	return nil, false
 }
 
-// intComparisons are those of whole numbers, which filters over streams are full of.
+// intComparisons are fast versions of the comparisons for integers, which are common in filters over streams.
 var intComparisons = map[string]Fn2{
 	"=":  func(_ *Call, a, b Value) (Value, error) { return datum.Bool(a.Int() == b.Int()), nil },
 	"<>": func(_ *Call, a, b Value) (Value, error) { return datum.Bool(a.Int() != b.Int()), nil },
@@ -91,7 +91,7 @@ func timeOrder(left, right OID) (Ordering, bool) {
 // Zoned returns the timestamptz to which a date, timestamp or timestamptz is equal.
 func (s *Statement) Zoned(t OID, v Value) Value { return moment(&Call{Statement: s}, t, v, true) }
 
-// moment brings a date or timestamp to a timestamp, or if zoned to a timestamptz.
+// moment converts a date or timestamp to a timestamp, or to a timestamptz if zoned is true.
 func moment(c *Call, t OID, v Value, zoned bool) Value {
 	us := v.Micros()
 	if t == datum.DateOID {

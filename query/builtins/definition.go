@@ -13,7 +13,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// ofProc makes a function of what f says about a function with an OID.
+// ofProc returns a SQL function that takes the OID of a function, and applies f to its row in pg_proc.
 func ofProc(f func(p *pgdata.Proc) (Value, error)) Fn1 {
 	return func(_ *Call, v Value) (Value, error) {
 		p := pgdata.Load().ProcByOID(uint32(v.Int()))
@@ -43,13 +43,13 @@ func resultText(p *pgdata.Proc) string {
 	return name
 }
 
-// argumentList prints the columns of RETURNS TABLE, or all arguments but those.
+// argumentList prints the columns of RETURNS TABLE if table is true, and otherwise all other arguments.
 func argumentList(p *pgdata.Proc, table, defaults bool) string {
 	types, modes := p.AllArgs, p.ArgModes
 	if types == nil {
 		types, modes = p.Args, strings.Repeat("i", len(p.Args))
 	}
-	withDefault := len(p.Args) - len(p.Defaults) // the inputs before have none
+	withDefault := len(p.Args) - len(p.Defaults) // the index of the first input that has a default
 	input := 0
 	var list []string
 	for i, t := range types {
@@ -79,7 +79,7 @@ func argumentList(p *pgdata.Proc, table, defaults bool) string {
 	return strings.Join(list, ", ")
 }
 
-// directArguments is the number of those that stand before WITHIN GROUP; ok is false if there is no such clause.
+// directArguments returns the number of arguments before WITHIN GROUP. ok is false if the function has no such clause.
 func directArguments(p *pgdata.Proc) (n int, ok bool) {
 	if p.Kind != 'a' {
 		return 0, false
@@ -90,7 +90,8 @@ func directArguments(p *pgdata.Proc) (n int, ok bool) {
 	return int(aggregates.Field(row, "aggnumdirectargs").Int()), aggregates.Field(row, "aggkind").Str() != "n"
 }
 
-// orderedArguments sets ORDER BY before the aggregated ones. A VARIADIC last argument stands for both kinds.
+// orderedArguments joins an argument list, and inserts ORDER BY between the direct and the aggregated arguments. A
+// final VARIADIC argument belongs to both kinds.
 func orderedArguments(list []string, direct int) string {
 	aggregated := list[min(direct, len(list)):]
 	if len(aggregated) == 0 {
@@ -128,7 +129,7 @@ func functionDefinition(p *pgdata.Proc) (Value, error) {
 	return datum.String(b.String()), nil
 }
 
-// functionOptions are those that differ from what CREATE FUNCTION assumes.
+// functionOptions returns the options of a function that differ from the defaults of CREATE FUNCTION.
 func functionOptions(p *pgdata.Proc, field func(string) Value, language string) []string {
 	var list []string
 	add := func(is bool, option string) {

@@ -1,7 +1,9 @@
-// Package builtins has the functions of SQL, a file for each subject: scalar ones, operators and casts,
-// set-returning ones, and aggregates.
+// Package builtins implements the functions of SQL: scalar functions, operators, casts, set-returning functions and
+// aggregates. Each subject has its own file.
 //
-// table.go finds them by the names that PostgreSQL's catalog has for them. call.go has their shapes, and what
-// they learn about their call; statement.go, what they may ask of the statement. Window functions see the
-// executor's partitions, and are in package query (window_function.go).
+// table.go finds an implementation by its name in PostgreSQL's catalog. call.go defines the Go signatures and the
+// context of a call. statement.go defines what a function may ask of its statement. Window functions need the
+// executor's partitions, and so are in package query (window_function.go).
+//
+// Most functions are tested by the SQL scripts of package query. To test it: go test ./query/builtins ./query
 package builtins

@@ -9,7 +9,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// encodingOf finds the encoding of a name; what names it in the error.
+// encodingOf finds an encoding by its name. what describes the argument in the error message.
 func encodingOf(what string, name Value) (*datum.Encoding, error) {
 	if e := datum.FindEncoding(name.Str()); e != nil {
 		return e, nil

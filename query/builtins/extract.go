@@ -66,7 +66,8 @@ func clockField(unit string, us int64) (*apd.Decimal, bool) {
 	return nil, false
 }
 
-// centuries counts from year 1; there is no century 0.
+// countedFromOne returns the century or millennium of a year, given its length in years. Both count from year 1, and
+// there is no number 0.
 func countedFromOne(year, length int) int64 {
 	if year > 0 {
 		return int64((year + length - 1) / length)
@@ -115,7 +116,8 @@ func bcYear(year int) int {
 	return year
 }
 
-// ever is the value of a field at infinity: infinite if it grows without end, else null.
+// ever returns the value of a field for an infinite date or timestamp. That is infinity for a field that grows without
+// end, such as the year, and otherwise null.
 func ever(unit string, negative bool) *apd.Decimal {
 	switch unit {
 	case "year", "decade", "century", "millennium", "julian", "isoyear", "epoch":
@@ -219,7 +221,7 @@ func intervalField(_ *Call, unit string, v Value) (*apd.Decimal, bool) {
 	case "millennium":
 		return whole(years / 1000), true
 	case "epoch":
-		// A year has 365.25 days, what is left of the months 30 each.
+		// A year counts as 365.25 days, and each remaining month as 30 days.
 		days := years*1461*6 + int64(iv.Months%12)*30*24 + int64(iv.Days)*24 // in hours
 		return datum.AddNumeric(scaled(iv.Micros, 6), whole(days*3600)), true
 	}
@@ -244,14 +246,14 @@ func extract(field extractor, float bool) Fn2 {
 	}
 }
 
-// clockUnits are the units of which each is as long as the next on a wall clock, in µs.
+// clockUnits maps the units that have a constant length in local time to that length, in µs.
 var clockUnits = map[string]int64{
 	"microseconds": 1, "milliseconds": 1000, "second": datum.MicrosPerSecond, "minute": datum.MicrosPerMinute,
 	"hour": datum.MicrosPerHour, "day": datum.MicrosPerDay,
 }
 
-// truncateLocal is date_trunc on a wall clock; known is false if it has no such unit, ok if the
-// result is out of range.
+// truncateLocal implements date_trunc for a local time. known is false if the unit is not supported, and ok is false
+// if the result is out of range.
 func truncateLocal(unit string, us int64) (out int64, known, ok bool) {
 	if length := clockUnits[unit]; length != 0 {
 		rest := floorMod(us, length)
@@ -344,7 +346,8 @@ func zonedTrunc(c *Call, v []Value) (Value, error) {
 		return Value{}, err
 	}
 	if length := clockUnits[unitName(v[0].Str())]; length != 0 && length < datum.MicrosPerDay {
-		return datum.Micros(v[1].Micros() - (local - us)), nil // also in an hour that a change of the clocks repeats
+		// Keeping the offset is right even in the hour that repeats when the clocks go back.
+		return datum.Micros(v[1].Micros() - (local - us)), nil
 	}
 	return datum.Micros(c.clock.FromLocal(us, loc)), nil
 }

@@ -59,7 +59,7 @@ func floatDiv(single bool) Fn2 {
 	}
 }
 
-// float1 makes a function of one float that cannot fail but by overflow.
+// float1 wraps a function of one float whose only possible error is an overflow.
 func float1(f func(float64) float64) Fn1 {
 	return func(_ *Call, a Value) (Value, error) {
 		r := f(a.Float())
@@ -92,8 +92,7 @@ func floatLog(f func(float64) float64) Fn1 {
 	}
 }
 
-// power is right to the last digit for integer exponents, and right for denormals, where math.Pow
-// is not.
+// power is like math.Pow, but is correct to the last digit for integer exponents, and correct for denormals.
 func power(x, y float64) float64 {
 	if 0 < x && x < 1e-300 && y != math.Trunc(y) {
 		return math.Pow(x*0x1p600, y) * math.Exp2(-600*y)
@@ -116,7 +115,8 @@ func power(x, y float64) float64 {
 	return r
 }
 
-// log and log10 are right for denormals too, and log10 for powers of ten.
+// log and log10 are like the functions of package math, but are correct for denormals. log10 is also exact for powers
+// of ten.
 func log(x float64) float64 {
 	if x < 1e-300 {
 		return math.Log(x*0x1p600) - 600*math.Ln2
@@ -149,7 +149,7 @@ func floatExp(_ *Call, a Value) (Value, error) {
 	return inFloatRange(math.Exp(a.Float()))
 }
 
-// inFloatRange checks the rounded form of a result that is neither infinite nor zero.
+// inFloatRange returns an error if a result that is mathematically finite and nonzero has overflowed or underflowed.
 func inFloatRange(r float64) (Value, error) {
 	switch {
 	case math.IsInf(r, 0):

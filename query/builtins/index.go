@@ -9,21 +9,23 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// What an index can do is told by the names of properties. Those of streams' keys are B-trees.
+// The properties that pg_index_has_property and similar functions know, by name. The index of a stream's key is
+// reported as a B-tree.
 const (
 	methodProperties = "can_order can_unique can_multi_col can_exclude can_include"
 	indexProperties  = "clusterable index_scan bitmap_scan backward_scan"
-	columnProperties = "orderable returnable search_array search_nulls" // and not:
+	// The properties that a column has; the next line lists those that it lacks.
+	columnProperties = "orderable returnable search_array search_nulls"
 	notOfColumns     = "distance_orderable"
 )
 
-// propertiesOf lists what the indexes of an access method can.
+// propertiesOf lists the properties of each access method.
 var propertiesOf = map[string]string{
 	"btree": methodProperties, "hash": "can_exclude", "gist": "can_multi_col can_exclude can_include",
 	"spgist": "can_exclude can_include", "gin": "can_multi_col", "brin": "can_multi_col",
 }
 
-// property is true or false for the names in these lists, and else null.
+// property returns true for a name in has, false for a name in hasNot, and otherwise null.
 func property(name Value, has, hasNot string) (Value, error) {
 	word := strings.ToLower(name.Str())
 	switch {
@@ -76,7 +78,7 @@ func amHasProperty(_ *Call, am, name Value) (Value, error) {
 	return property(name, has, methodProperties)
 }
 
-// indexDef is pg_get_indexdef(index), and with the number of a column and a wish for brevity.
+// indexDef implements pg_get_indexdef(index) and pg_get_indexdef(index, column, pretty).
 func indexDef(c *Call, v []Value) (Value, error) {
 	k, ok := c.Catalog.IndexByOID(OID(v[0].Int()))
 	switch {

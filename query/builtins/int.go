@@ -52,7 +52,7 @@ func (w intWidth) mul(_ *Call, a, b Value) (Value, error) {
 }
 
 func mulInt(x, y int64) (int64, bool) {
-	high, low := bits.Mul64(uint64(max(x, -x)), uint64(max(y, -y))) // right for the least number too
+	high, low := bits.Mul64(uint64(max(x, -x)), uint64(max(y, -y))) // correct even for the smallest int64
 	if high != 0 {
 		return 0, false
 	}
@@ -95,7 +95,7 @@ func (w intWidth) abs(c *Call, a Value) (Value, error) {
 // fit converts from a wider type.
 func (w intWidth) fit(_ *Call, a Value) (Value, error) { return w.value(a.Int(), true) }
 
-// shift left keeps the low bits of the width, as C does.
+// shl shifts left. As in C, bits beyond the integer's width are dropped.
 func (w intWidth) shl(_ *Call, a, b Value) (Value, error) {
 	switch w.name {
 	case "smallint":

@@ -110,7 +110,7 @@ func access(find func(j *datum.JSON, key Value) *datum.JSON, asText bool) Fn2 {
 	}
 }
 
-// PlainMember makes the result of -> or ->> of what ScanMember has found.
+// PlainMember converts a result of ScanMember to the result of -> or ->>.
 func PlainMember(t OID, raw string, found, asText bool) (Value, error) {
 	switch {
 	case !found || asText && raw == "null":
@@ -132,7 +132,8 @@ func PlainMember(t OID, raw string, found, asText bool) (Value, error) {
 
 func byKey(j *datum.JSON, key Value) *datum.JSON { return member(j, key.Str()) }
 
-// byIndex takes a jsonb scalar for an array of itself, as PostgreSQL stores it.
+// byIndex returns an element of an array. A jsonb scalar counts as an array of one element, since PostgreSQL stores it
+// that way.
 func byIndex(j *datum.JSON, key Value) *datum.JSON {
 	if isScalar(j) && j.Raw == "" {
 		j = array([]*datum.JSON{j})
@@ -150,7 +151,7 @@ func byPath(j *datum.JSON, path Value) *datum.JSON {
 	return j
 }
 
-// contains is jsonb's @>.
+// jsonContains is jsonb's @>.
 func jsonContains(a, b *datum.JSON) bool {
 	switch {
 	case a.Kind == datum.JSONObject && b.Kind == datum.JSONObject:

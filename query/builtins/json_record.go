@@ -24,7 +24,8 @@ type recordReader struct {
 	checkBytea func(text string) error // may be nil
 }
 
-// row reads an object. What it lacks is as in base, or null if there is none.
+// row converts a JSON object to a row. A column that the object lacks takes its value from base, or is null if base is
+// nil.
 func (r *recordReader) row(j *datum.JSON, base []Value) ([]Value, error) {
 	row := make([]Value, len(r.columns))
 	copy(row, base)
@@ -107,8 +108,9 @@ func (r *recordReader) value(t OID, typmod int32, j *datum.JSON) (Value, error) 
 	return v, datum.CheckByteaInput(r.codec, t, s.Str(), r.checkBytea)
 }
 
-// RecordFunc makes one of the functions whose columns the query defines. Those with a record as first argument
-// have its columns, and take from it what the objects lack. checkBytea may refuse a text that is read as a bytea, or is nil.
+// RecordFunc returns a function such as json_to_record, whose result columns the query defines. The variants with a
+// record as first argument return that record's columns, and use its values where an object lacks a member. checkBytea
+// may refuse a text that is read as a bytea. It may be nil.
 func RecordFunc(name string, columns []RecordColumn, checkBytea func(text string) error) SetFunc {
 	return func(c *Call, v []Value) (SetRows, error) {
 		r := &recordReader{codec: c.Codec, columns: columns, checkBytea: checkBytea}
@@ -184,7 +186,8 @@ func (r *recordReader) rows(name string, t OID, j *datum.JSON, base []Value) (Se
 	}, nil
 }
 
-// populateRecord is json_populate_record outside of FROM, where nothing but its first argument has columns.
+// populateRecord implements json_populate_record outside of FROM, where only its first argument can define the
+// columns.
 func populateRecord(name string) FnN {
 	return func(c *Call, v []Value) (Value, error) {
 		isRecord := c.Types[0] == datum.RecordOID

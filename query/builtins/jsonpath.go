@@ -10,11 +10,11 @@ import (
 	"github.com/walle-log/walle/query/regex"
 )
 
-// compiledPath is what a call keeps of its path.
+// compiledPath is the state that a call caches for its path argument.
 type compiledPath struct {
 	path    *datum.Path
 	regexes map[*datum.PathNode]*regex.Pattern
-	probed  datum.Outline // of each document for which only the existence of an item is asked
+	probed  datum.Outline // reused for each document when only the existence of an item matters
 }
 
 func pathOf(c *Call, text string) (*compiledPath, error) {
@@ -26,9 +26,9 @@ func pathOf(c *Call, text string) (*compiledPath, error) {
 
 var noVariables = &datum.JSON{Kind: datum.JSONObject}
 
-// pathItems evaluates a path over a document; v are the document, the path and, optional,
-// the variables and whether errors of the data are passed over. ok is false if one was.
-// probing says that only the first item matters. The items may be closed: see datum.Outline.
+// pathItems evaluates a path over a document, and passes the items to out. v holds the document, the path, and
+// optionally the variables and the flag silent. With silent, an error in the data only makes ok false. probing says
+// that only the first item matters. An item may be a closed node: see datum.Outline.
 func pathItems(c *Call, v []Value, silent, probing bool, out emit) (ok bool, err error) {
 	compiled, err := pathOf(c, v[1].Str())
 	if err != nil {

@@ -73,7 +73,7 @@ func (p *pathRun) holds(n *datum.PathNode, v *datum.JSON) (truth, error) {
 	return p.predicate(n, v, false, func(a, _ *datum.JSON) (truth, error) { return p.likeRegex(n, a) })
 }
 
-// ofData says whether an error comes from the document, so that a predicate is unknown.
+// ofData reports whether an error is caused by the document's content. Such an error makes a predicate unknown.
 func ofData(err error) bool {
 	var e *pgerror.Error
 	return errors.As(err, &e) && !pgerror.HasCode(e, pgerrcode.FeatureNotSupported, pgerrcode.OutOfMemory,
@@ -101,8 +101,8 @@ func (p *pathRun) exists(n *datum.PathNode, v *datum.JSON) (truth, error) {
 	return isUnknown, err
 }
 
-// predicate tests all pairs of the operands. Lax mode is content with the first that holds;
-// strict mode looks for errors in all.
+// predicate tests all pairs of items of the two operands. Lax mode stops at the first pair that passes. Strict mode
+// tests all pairs, to find errors.
 func (p *pathRun) predicate(n *datum.PathNode, v *datum.JSON, unwrapRight bool, test func(a, b *datum.JSON) (truth, error)) (truth, error) {
 	left, err := p.list(n.Args[0], v, true)
 	right := []*datum.JSON{nil}

@@ -24,14 +24,15 @@ type pathRun struct {
 	lenient bool
 	probing bool // only whether there is an item is asked
 	size    int  // of the array whose subscript is evaluated, -1 outside
-	depth   int  // levels of the document that all present ** have descended together
+	depth   int  // the total depth of all ** steps that are in progress
 	regexes map[*datum.PathNode]*regex.Pattern
 }
 
 // errEnough ends an evaluation that has found what it wanted.
 var errEnough = errors.New("enough")
 
-// maxDescent bounds pathRun.depth. Each filter may begin at $ again, so the depths of the path and the document multiply.
+// maxDescent bounds pathRun.depth. Each filter can start again at $, so the depth can reach the product of the path's
+// depth and the document's.
 const maxDescent = 20_000
 
 // pathItemSize is what a kept item counts for.
@@ -39,7 +40,7 @@ const pathItemSize = 32
 
 type emit = func(*datum.JSON) error
 
-// pathError marks the errors that belong to the data, which a predicate takes as unknown.
+// pathError returns an error that is caused by the data. A predicate treats such an error as unknown.
 func pathError(code, format string, args ...any) error { return pgerror.Newf(code, format, args...) }
 
 func (p *pathRun) next(n *datum.PathNode, v *datum.JSON, out emit) error {
@@ -124,7 +125,7 @@ func (p *pathRun) item(n *datum.PathNode, v *datum.JSON, unwrap bool, out emit) 
 	return p.next(n, &datum.JSON{Kind: datum.JSONBool, Bool: holds == isTrue}, out)
 }
 
-// each goes on with every value of a list.
+// each evaluates the steps after n for every value of a list.
 func (p *pathRun) each(n *datum.PathNode, list []*datum.JSON, out emit) error {
 	for _, e := range list {
 		if err := p.next(n, e, out); err != nil {
@@ -245,7 +246,7 @@ func (p *pathRun) below(n *datum.PathNode, v *datum.JSON, level int, out emit) e
 	return nil
 }
 
-// list evaluates n and, if unwrap, takes arrays for their elements.
+// list evaluates n and returns its items. If unwrap is true, an array is replaced by its elements.
 func (p *pathRun) list(n *datum.PathNode, v *datum.JSON, unwrap bool) ([]*datum.JSON, error) {
 	probing := p.probing
 	p.probing = false
@@ -377,8 +378,8 @@ func (p *pathRun) double(n *datum.PathNode, v *datum.JSON, out emit) error {
 	return p.next(n, v, out)
 }
 
-// keyvalue lists the members of an object. PostgreSQL's id of an object is where its bytes
-// are stored; that is known of the document itself only.
+// keyvalue implements .keyvalue(), which lists the members of an object. PostgreSQL uses an object's storage offset as
+// its id. Here that offset is known only for the document's root.
 func (p *pathRun) keyvalue(n *datum.PathNode, v *datum.JSON, out emit) error {
 	if v.Kind != datum.JSONObject {
 		return pathError(pgerrcode.SQLJSONObjectNotFound, "jsonpath item method .keyvalue() can only be applied to an object")

@@ -42,7 +42,7 @@ func isLiteral(p string) bool {
 // matchLike matches with % and _ and the escape \. It goes back to the last % only, so the
 // time is at most the product of the lengths.
 func matchLike(stmt *Statement, s, p string, bytes bool) (bool, error) {
-	star, retry := -1, 0 // where the pattern continues after the last %, and the text with it
+	star, retry := -1, 0 // the positions in the pattern and in the text after the last %
 	i, j := 0, 0
 	for i < len(s) || j < len(p) {
 		if j < len(p) {

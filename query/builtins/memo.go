@@ -5,11 +5,12 @@ import (
 	"weak"
 )
 
-// Memo is what a function has last compiled of an argument, such as a pattern. Most calls have the same one for all rows.
-// The zero value is empty.
+// Memo caches what a function has last compiled from an argument, such as a pattern. Most calls use the same argument
+// for all rows. The zero value is empty.
 //
-// A memo lasts as long as its plan, whose price does not include it, and may be hundreds of times as large as its text. So
-// what is compiled of a long text lasts only until the next collection of garbage.
+// A memo lives as long as its plan, but is not included in the memory that is charged for the plan. A compiled value
+// can be hundreds of times larger than its text. So the value for a long text is kept only until the next garbage
+// collection.
 type Memo struct {
 	short *compilation
 	long  weak.Pointer[compilation]
@@ -23,8 +24,8 @@ type compilation struct {
 	result      any
 }
 
-// memoized returns the result of compile, and calls it only if the previous text or flags were others. An argument is
-// borrowed from its row, so both the memo and compile get copies: the next row would change them.
+// memoized returns the result of compile, and calls compile only if the text or the flags differ from the previous
+// call. It copies both first, because an argument points into its row's memory, which the next row overwrites.
 func memoized[T any](m *Memo, text, flags string, compile func(text, flags string) (T, error)) (T, error) {
 	last := m.short
 	if last == nil {

@@ -184,7 +184,7 @@ func trimScale(d *apd.Decimal) *apd.Decimal {
 	return datum.RoundNumeric(d, datum.MinScale(d))
 }
 
-// realFunctions are exponentials, logarithms and what came with them.
+// realFunctions defines the exponentials, the logarithms and related functions of numeric.
 func realFunctions() map[string]any {
 	return map[string]any{
 		"numeric_exp": numeric1e(datum.ExpNumeric), "numeric_ln": numeric1e(datum.LnNumeric),

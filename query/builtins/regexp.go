@@ -32,7 +32,7 @@ func firstMatch(c *Call, p *regex.Pattern, s string) (loc []int, err error) {
 	return loc, err
 }
 
-// matches makes ~ and its kin.
+// matches implements ~, ~*, !~ and !~*.
 func matches(flags string, not bool) Fn2 {
 	return func(c *Call, s, re Value) (Value, error) {
 		p, err := compilePattern(c, re.Str(), flags)
@@ -111,7 +111,7 @@ func regexpReplace(c *Call, v []Value) (Value, error) {
 	return replaceMatches(c, p, v[0].Str(), v[2].Str(), 0, mostMatches(p))
 }
 
-// replaceMatches replaces the nth match from a byte on, or all of them with -1.
+// replaceMatches replaces the nth match, searching from byte from. If nth is -1, it replaces all matches.
 func replaceMatches(c *Call, p *regex.Pattern, s, with string, from, nth int) (Value, error) {
 	b := datum.TextBuilder{Codec: c.Codec}
 	last, seen := 0, 0
@@ -273,7 +273,8 @@ func similarToEscape(_ *Call, v []Value) (Value, error) {
 	return datum.String(b.String()), nil
 }
 
-// closesBracket reports whether a ] behind these members ends them. It may also be the first one, or end [:name:].
+// closesBracket reports whether a ] that follows members ends the bracket expression. It does not if it is the first
+// member itself, or if it ends a class such as [:alpha:].
 func closesBracket(members string) bool {
 	name, colon := strings.CutSuffix(members, ":")
 	endsClass := colon && strings.HasSuffix(strings.TrimRightFunc(name, unicode.IsLetter), "[:")

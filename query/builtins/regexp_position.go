@@ -27,8 +27,8 @@ func optional(v []Value, at int, name string, absent, least int64) (int64, error
 	return v[at].Int(), nil
 }
 
-// nthMatch is what regexp_instr and regexp_substr have in common. It reads the optional start, N, flags and number of a
-// group from their places, and returns the bounds of that group in the N-th match; nil if there is none.
+// nthMatch is the common part of regexp_instr and regexp_substr. It reads the optional arguments start, N, flags and
+// group number, and returns the bounds of that group in the N-th match. It returns nil if there is no such match.
 func nthMatch(c *Call, name string, v []Value, flagsAt, groupAt int) (bounds []int, err error) {
 	start, err := optional(v, 2, "start", 1, 1)
 	if err != nil {
@@ -47,7 +47,7 @@ func nthMatch(c *Call, name string, v []Value, flagsAt, groupAt int) (bounds []i
 		return nil, err
 	}
 	if group == 1 && p.Groups() == 0 {
-		group = 0 // without any, the match itself counts as the first
+		group = 0 // in a pattern without groups, group 1 means the whole match
 	}
 	from, ok := searchStart(v[0].Str(), start)
 	if !ok {
@@ -64,8 +64,8 @@ func nthMatch(c *Call, name string, v []Value, flagsAt, groupAt int) (bounds []i
 	return bounds, err
 }
 
-// searchStart converts a position in characters, from 1, to a byte. ok is false behind the text, where not even an empty
-// pattern matches.
+// searchStart converts a character position, counted from 1, to a byte offset. ok is false beyond the end of the text,
+// where not even an empty pattern matches.
 func searchStart(s string, start int64) (from int, ok bool) {
 	from = datum.ByteOffset(s, int(start-1))
 	return from, int64(utf8.RuneCountInString(s[:from])) == start-1
@@ -98,7 +98,8 @@ func regexpSubstring(c *Call, v []Value) (Value, error) {
 	return textOf(v[0].Str(), bounds, 0), err
 }
 
-// regexpReplaceFrom is regexp_replace with a start and the number of a match, of which 0 is all.
+// regexpReplaceFrom implements regexp_replace with a start position and a match number. The number 0 means all
+// matches.
 func regexpReplaceFrom(c *Call, v []Value) (Value, error) {
 	start, err := optional(v, 3, "start", 1, 1)
 	if err != nil {

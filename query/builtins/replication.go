@@ -50,7 +50,7 @@ func ofSlots(f func(*Call, pgcatalog.SessionSlots, []Value) (Value, error)) FnN 
 		if err != nil {
 			return datum.Null, err
 		}
-		return f(c, s, datum.CloneRow(v)) // a slot keeps its name
+		return f(c, s, datum.CloneRow(v)) // copy the arguments, since a slot keeps its name
 	}
 }
 

@@ -36,8 +36,9 @@ func overlaps(c *Call, v []Value) (Value, error) {
 	return overlap(ends), nil
 }
 
-// overlap follows the SQL standard: a period is the lesser end up to the greater one, one
-// that is only a point counts as inside; with nulls the answer may still be sure.
+// overlap implements OVERLAPS as the SQL standard defines it. A period runs from its lesser end up to its greater end,
+// and a period of zero length stands for that instant. A null end makes the result null only if the other ends do not
+// decide it.
 func overlap(ends [4]Value) Value {
 	first, ok1 := period(ends[0], ends[1])
 	second, ok2 := period(ends[2], ends[3])
@@ -76,7 +77,7 @@ func period(a, b Value) (out [2]Value, ok bool) {
 	return [2]Value{a, b}, true
 }
 
-// addMoment adds an interval in the way of the type.
+// addMoment adds an interval to a value of type t, by the rules of that type.
 func addMoment(c *Call, t OID, us int64, iv datum.Interval) (int64, error) {
 	switch t {
 	case datum.TimestamptzOID:

@@ -64,7 +64,7 @@ func currentSchema(c *Call) (Value, error) {
 	return datum.String(path[0]), nil
 }
 
-// isStandby reports whether the node poses as a standby, because it is drained.
+// isStandby reports whether the node presents itself as a standby, which it does while it is drained.
 func isStandby(s pgcatalog.Session) bool {
 	value, err := s.Setting("in_hot_standby")
 	return err == nil && value == "on"

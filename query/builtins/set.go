@@ -119,7 +119,8 @@ func regexpSplitTable(c *Call, v []Value) (SetRows, error) {
 	return listRows(parts), err
 }
 
-// emptySet is for what nothing here has: options of foreign tables, partitions, extensions.
+// emptySet returns no rows. It serves the functions for objects that WALLE lacks, such as partitions and the options
+// of foreign tables.
 func emptySet(*Call, []Value) (SetRows, error) { return NoRows, nil }
 
 func setFunctions() map[string]SetFunc {

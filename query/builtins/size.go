@@ -5,8 +5,8 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// relationSize is pg_table_size and the like: what the copy of a stream on this node takes, null
-// if it has none. What is made up when it is read, such as a view, takes nothing.
+// relationSize implements pg_table_size and similar functions. It returns the size of this node's copy of a stream, or
+// null if the node has none. A relation that is computed when it is read, such as a view, has size 0.
 func relationSize(c *Call, v []Value) (Value, error) {
 	oid := OID(v[0].Int())
 	if c.Catalog.RelationByOID(oid) == nil {
@@ -54,7 +54,8 @@ func noSize(c *Call, v Value) (Value, error) {
 	return datum.Int(0), nil
 }
 
-// databaseSize is pg_database_size: what all streams take on this node. Of other clusters it is null.
+// databaseSize implements pg_database_size. It returns the size of all streams on this node, or null for the database
+// of another cluster.
 func databaseSize(c *Call, database Value) (Value, error) {
 	if c.Catalog.IsElsewhere(database) {
 		return Value{}, nil

@@ -10,7 +10,7 @@ import (
 	"github.com/walle-log/walle/query/pgcatalog"
 )
 
-// Statement is what functions know of the execution that calls them. One goroutine at a time uses it.
+// Statement is the part of a statement's execution that functions can use. One goroutine at a time uses it.
 type Statement struct {
 	Ctx       context.Context // nil while a constant is computed, before there is an execution
 	Catalog   pgcatalog.Catalog
@@ -26,14 +26,14 @@ type Statement struct {
 	lsn       *pgcatalog.CurrentLSN // once pg_current_wal_lsn() was called
 }
 
-// zoneOf finds the zone that AT TIME ZONE names. A statement names one for all of its rows, and to find
-// it in the database takes longer than all else that is done with it.
+// zoneOf finds the zone that AT TIME ZONE names. It caches the result, because a statement usually names one zone for
+// all rows, and loading a zone takes longer than using it.
 func (s *Statement) zoneOf(name string) (*time.Location, error) {
 	return memoized(&s.zone, name, "", func(name, _ string) (*time.Location, error) { return datum.LoadZone(name) })
 }
 
-// Tick is called in every loop that may run long; it looks at the context now and then, and
-// often enough that a few slow rows in between do not delay a cancel. It may wait for a turn.
+// Tick must be called in every loop that may run long. It checks the context at intervals, often enough that a few
+// slow rows do not delay a cancellation. It may wait for a turn on a processor.
 func (s *Statement) Tick() error {
 	s.Ticks++
 	if s.Ticks&15 != 0 {
@@ -49,7 +49,8 @@ func (s *Statement) look() error {
 	return s.Ctx.Err()
 }
 
-// Interrupted asks whether to go on. Literals are read without a context.
+// Interrupted returns an error if the statement must stop. It returns nil without a context, as while literals are
+// parsed.
 func (s *Statement) Interrupted() error {
 	if s.Ctx == nil {
 		return nil
@@ -69,7 +70,7 @@ func (s *Statement) NewBudget(what string) memory.Budget {
 	return memory.Budget{Node: s.Memory, Ledger: &s.Ledger, WorkMem: s.WorkMem, What: what}
 }
 
-// NewGrowingBudget is for what may need more than work_mem.
+// NewGrowingBudget returns a budget for data that cannot spill, and so may exceed work_mem.
 func (s *Statement) NewGrowingBudget(what string) memory.Budget {
 	return memory.Budget{Node: s.Memory, Ledger: &s.Ledger, WorkMem: s.WorkMem, What: what, Grows: true}
 }

@@ -7,9 +7,9 @@ import (
 	"github.com/walle-log/walle/query/pgdata"
 )
 
-// Table holds the implementations of PostgreSQL's functions. Scalar and set-returning ones are found by
-// the name of the C function (pg_proc.prosrc), which operators and casts name too; aggregates, and
-// functions that PostgreSQL writes in SQL, by name(types).
+// Table holds the implementations of PostgreSQL's functions. Scalar and set-returning functions are keyed by the name
+// of their C function (pg_proc.prosrc), which operators and casts refer to as well. Aggregates, and functions that
+// PostgreSQL writes in SQL, are keyed by name(types).
 type Table struct {
 	scalars     map[string]any // fn0 … fnN
 	sets        map[string]SetFunc

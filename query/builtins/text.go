@@ -33,7 +33,8 @@ func textCat(_ *Call, a, b Value) (Value, error) {
 	return datum.String(a.Str() + b.Str()), nil
 }
 
-// textFrom returns the characters from the start-th on (from 1; before it, nothing is).
+// textFrom returns the characters of s from position start on. Positions count from 1, and a lower start returns all
+// of s.
 func textFrom(s string, start int64) string { return s[datum.ByteOffset(s, int(max(start-1, 0))):] }
 
 func textSubstr(_ *Call, s, start, n Value) (Value, error) {
@@ -178,7 +179,7 @@ func chr(_ *Call, v Value) (Value, error) {
 	return datum.String(string(rune(v.Int()))), nil
 }
 
-// left and right take n characters, or all but -n.
+// leftText and rightText return n characters, or for a negative n all but -n characters.
 func leftText(_ *Call, s, n Value) (Value, error) {
 	count := n.Int()
 	if count < 0 {
@@ -258,7 +259,8 @@ func joined(c *Call, sep string, v []Value, skip int) (Value, error) {
 	return b.Value()
 }
 
-// quoteLiteralText is quote_literal: with E” if there are backslashes.
+// quoteLiteralText implements quote_literal. It uses the escape string syntax, with the prefix E, if s has
+// backslashes.
 func quoteLiteralText(s string) string {
 	q := datum.QuoteLiteral(s)
 	if strings.Contains(s, `\`) {
@@ -280,7 +282,7 @@ func md5Text(_ *Call, v Value) (Value, error) {
 	return datum.String(hex.EncodeToString(sum[:])), nil
 }
 
-// ofOther makes text || anything of the text form of the other operand.
+// ofOther implements || for a text and a value of another type, which it first casts to text.
 func ofOther(c *Call, a, b Value) (Value, error) {
 	return textCat(c, castToText(c, c.Types[0], a), castToText(c, c.Types[1], b))
 }

@@ -10,8 +10,9 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// addZoned adds an interval to a timestamptz: months and days on the wall clock of the
-// session, the time on the time line. The months come first, and may end in an hour that the clocks skip.
+// addZoned adds an interval to a timestamptz. Months and days are added in the session's local time, and the time part
+// is added as elapsed time. The months are added first, and that intermediate result may fall into an hour that the
+// clocks skip.
 func addZoned(c *Call, us int64, iv datum.Interval) (int64, error) {
 	if us == datum.Infinity || us == datum.NegInfinity {
 		return us, nil
@@ -115,7 +116,7 @@ func timestampMinus(_ *Call, a, b Value) (Value, error) {
 	return datum.IntervalValue(iv), err
 }
 
-// timePlus keeps within the day.
+// timePlus implements time + interval and time - interval. The result wraps around at midnight.
 func timePlus(sign int64) Fn2 {
 	return func(_ *Call, t, iv Value) (Value, error) {
 		us := t.Micros() + sign*(iv.Interval().Micros%datum.MicrosPerDay)
@@ -274,7 +275,8 @@ func makeTimestamptz(c *Call, v []Value) (Value, error) {
 	return localToZoned(c, t)
 }
 
-// bin is date_bin: the start of the stride that a time is in, counted from origin.
+// bin implements date_bin. It divides time into intervals of length stride, counted from origin, and returns the start
+// of the interval that contains t.
 func bin(_ *Call, stride, t, origin Value) (Value, error) {
 	iv := stride.Interval()
 	if !isFinite(t) {

@@ -10,7 +10,8 @@ import (
 	"github.com/walle-log/walle/query/tochar"
 )
 
-// shown makes to_char of a moment; what is not finite, or has no template, is null.
+// shown implements to_char for a timestamp or an interval. The result is null for an infinite value or an empty
+// template.
 func shown(moment func(c *Call, v Value) tochar.Moment) Fn2 {
 	return func(c *Call, v, pattern Value) (Value, error) {
 		if pattern.Str() == "" || c.Types[0] != datum.IntervalOID && !isFinite(v) {

@@ -16,11 +16,11 @@ func outOfInput() error {
 // finite makes a function that is not defined at infinity.
 func finite(f func(float64) float64) Fn1 { return within(f, -math.MaxFloat64, math.MaxFloat64) }
 
-// Sine and its kin in degrees, scaled so that they are exact at multiples of 30 degrees, the
-// way PostgreSQL does it.
+// Constants for the trigonometric functions in degrees. As in PostgreSQL, the results are scaled so that they are
+// exact at multiples of 30 degrees.
 
 var (
-	// A variable: constants would be multiplied more exactly than the arguments are.
+	// perDegree is a variable, because Go would multiply constants with more precision than it does the arguments.
 	perDegree = math.Pi / 180
 
 	sine30  = math.Sin(30 * perDegree)
@@ -80,7 +80,7 @@ func tangentDegrees(x float64) float64 {
 	return sine * cosine * (sineQ1(x) / cosineQ1(x) / tan45)
 }
 
-// tangent is math.Tan, but for the smallest angles, which that returns as they are.
+// tangent is like math.Tan, but treats the smallest angles separately, which math.Tan returns unchanged.
 func tangent(x float64) float64 {
 	if math.Abs(x) <= 1e-7 {
 		return x + x*x*x/3
@@ -126,7 +126,7 @@ func float2(f func(x, y float64) float64) Fn2 {
 	return func(_ *Call, a, b Value) (Value, error) { return datum.Float(f(a.Float(), b.Float())), nil }
 }
 
-// plain makes a function whose overflow is infinity and no error.
+// plain wraps a function whose overflow returns infinity instead of an error.
 func plain(f func(float64) float64) Fn1 {
 	return func(_ *Call, a Value) (Value, error) { return datum.Float(f(a.Float())), nil }
 }

@@ -19,7 +19,8 @@ func validityFunctions() map[string]any {
 	}
 }
 
-// unlessInvalid drops an error that is about the input. A lack of memory, for example, says nothing about that.
+// unlessInvalid returns nil for an error about invalid input. It returns other errors, such as a lack of memory,
+// unchanged.
 func unlessInvalid(err error) error {
 	told, ok := errors.AsType[*pgerror.Error](err)
 	if ok && (pgerrcode.IsDataException(told.Code) || pgerrcode.IsSyntaxErrororAccessRuleViolation(told.Code) ||

@@ -6,8 +6,9 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// currentLSN is pg_current_wal_lsn(). There is no log of the whole server, so it is a position to compare with those of
-// replication slots, and 0/0 without any. A statement finds it once, since that asks other nodes about each slot.
+// currentLSN implements pg_current_wal_lsn(). WALLE has no single log for the whole server, so the result is only
+// meant to be compared with the positions of replication slots. It is 0/0 if there are no slots. A statement computes
+// it once, since that involves asking other nodes about each slot.
 func currentLSN(c *Call) (Value, error) {
 	s, err := slotsOf(c)
 	if err != nil {
@@ -23,8 +24,9 @@ func currentLSN(c *Call) (Value, error) {
 	return datum.Int(int64(c.lsn.Shown)), nil
 }
 
-// position returns the value of a pg_lsn. Within its own statement, the result of pg_current_wal_lsn() cannot be
-// outdated, and stands for the exact end: so the lag of a slot that has caught up is 0, and a slot can be read up to now.
+// position returns the value of a pg_lsn. It replaces this statement's own result of pg_current_wal_lsn(), which
+// cannot be outdated, with the exact end position. A slot that has caught up thus has a lag of 0, and a slot can be
+// read up to the present.
 func (s *Statement) position(lsn Value) uint64 {
 	if s.lsn != nil && s.lsn.Shown == uint64(lsn.Int()) {
 		return s.lsn.End

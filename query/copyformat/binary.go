@@ -21,8 +21,8 @@ type binaryReader struct {
 	columns   []string
 	place     *Place
 	started   bool // the header was read
-	extension int  // bytes of it that are yet to come
-	begun     bool // a row, which has not arrived as a whole
+	extension int  // the bytes of the header extension that remain to be skipped
+	begun     bool // a row has begun, but is not complete yet
 	ended     bool // the trailer was read
 	fields    [][]byte
 }
@@ -49,7 +49,7 @@ func (b *binaryReader) Row(buf []byte, last bool) ([][]byte, int, error) {
 		b.place.begin()
 	}
 	if len(buf) < 2 {
-		return nil, 0, nil // no trailer is no error: pgx sends none
+		return nil, 0, nil // a missing trailer is not an error: pgx sends none
 	}
 	count := int(int16(binary.BigEndian.Uint16(buf)))
 	switch count {
@@ -87,7 +87,7 @@ func (b *binaryReader) start(buf []byte, last bool) (int, error) {
 	return size, nil
 }
 
-// read reads the fields of a row: each its length, -1 for null, and its bytes.
+// read reads the fields of a row. Each field is a length, which is -1 for null, followed by that many bytes.
 func (b *binaryReader) read(buf []byte, last bool) ([][]byte, int, error) {
 	b.fields = b.fields[:0]
 	at := 2
@@ -116,7 +116,7 @@ func (b *binaryReader) read(buf []byte, last bool) ([][]byte, int, error) {
 	return b.fields, at, nil
 }
 
-// short is for a row that has not arrived as a whole.
+// short handles an incomplete row. That is an error only if no more input follows.
 func (b *binaryReader) short(last bool) ([][]byte, int, error) {
 	if last {
 		return nil, 0, badCopy("unexpected EOF in COPY data")

@@ -11,14 +11,14 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Decoder converts the input of a COPY to UTF-8, before it is cut into lines. A byte order mark at the
-// beginning means UTF-8, whatever the client says, and is left out.
+// Decoder converts the input of a COPY to UTF-8, before the input is split into lines. A leading byte order mark
+// selects UTF-8, whatever the client has declared, and is removed.
 type Decoder struct {
 	raw    bool            // the format is not text, and its bytes stay as they are
 	from   *datum.Encoding // nil: UTF-8
-	begun  bool            // the beginning has arrived
+	begun  bool            // the start of the input has been checked for a byte order mark
 	cut    []byte          // the beginning of a character whose end has not arrived
-	joined []byte          // cut with what followed it
+	joined []byte          // cut, followed by the next input
 	text   []byte          // what was converted last
 }
 
@@ -27,7 +27,7 @@ func NewDecoder(f Format, from *datum.Encoding) Decoder {
 	return Decoder{raw: f.Undelimited() != "", from: from}
 }
 
-// Decode converts the next part of the input. With an error it returns the text before it.
+// Decode converts the next part of the input. On an error, it also returns the text that precedes the error.
 func (d *Decoder) Decode(data []byte, last bool) (text []byte, err error) {
 	if d.raw {
 		return data, nil
@@ -89,5 +89,5 @@ func hintEncoding(err error) error {
 	return told.WithHint("If the input has another encoding, name it, as in ENCODING 'WIN1252'.")
 }
 
-// FreeBuffers frees the memory that the last parts have left.
+// FreeBuffers frees the buffers that earlier calls of Decode have allocated.
 func (d *Decoder) FreeBuffers() { d.joined, d.text = nil, nil }

@@ -15,11 +15,11 @@ type delimitedReader struct {
 	columns []string
 	place   *Place
 	lines   lineCutter
-	header  bool // is yet to come
+	header  bool // the header line has not been read yet
 
-	fields [][]byte // of the last line, but no more than there are columns
-	count  int      // of all its fields
-	buf    []byte   // of those that are not in it as they stand
+	fields [][]byte // the fields of the last line, at most one for each column
+	count  int      // the number of fields in the last line, including extra ones
+	buf    []byte   // holds the fields that had to be unescaped or unquoted
 }
 
 func (in *delimitedReader) Row(buf []byte, last bool) ([][]byte, int, error) {
@@ -46,7 +46,7 @@ func (in *delimitedReader) Row(buf []byte, last bool) ([][]byte, int, error) {
 	return in.fields, n, nil
 }
 
-// checkHeader looks whether the header names the columns, if it has to.
+// checkHeader checks that the header names the columns, if HEADER MATCH asks for that.
 func (in *delimitedReader) checkHeader(line []byte) error {
 	if !in.options.Match {
 		return nil
@@ -86,7 +86,8 @@ func (in *delimitedReader) force() {
 // split cuts a line into fields.
 func (in *delimitedReader) split(line []byte) error {
 	in.fields, in.count, in.buf = in.fields[:0], 0, borrowed.Reuse(in.buf)
-	if cap(in.buf) <= len(line) { // so that fields stay where they are, and are never nil
+	// Allocate enough now, so that appending never moves a field, and an empty field is never nil.
+	if cap(in.buf) <= len(line) {
 		in.buf = make([]byte, 0, 2*len(line)+1)
 	}
 	switch o := &in.options; {
@@ -99,9 +100,9 @@ func (in *delimitedReader) split(line []byte) error {
 	return nil
 }
 
-// splitPlain cuts a line that has nothing quoted or escaped. That is several times faster than to look at each byte.
+// splitPlain splits a line that has no quotes or escapes. It is several times faster than examining each byte.
 func (in *delimitedReader) splitPlain(line []byte) {
-	if line == nil { // only null is nil
+	if line == nil { // an empty field must not be nil, which means null
 		line = in.buf
 	}
 	for {
@@ -154,7 +155,7 @@ func (in *delimitedReader) addText(raw []byte) error {
 	for {
 		i := indexOrEnd(raw, '\\')
 		in.buf = append(in.buf, raw[:i]...)
-		if i+1 >= len(raw) { // a last backslash stands for nothing
+		if i+1 >= len(raw) { // a trailing backslash is ignored
 			break
 		}
 		c, n := unescape(raw[i+1:])
@@ -170,7 +171,7 @@ func (in *delimitedReader) addText(raw []byte) error {
 	return datum.ValidText(field)
 }
 
-// unescape reads what stands behind a backslash: the byte meant, and the length.
+// unescape decodes the escape that follows a backslash. It returns the byte, and the length of the escape.
 func unescape(s []byte) (c byte, n int) {
 	switch s[0] {
 	case 'b':
@@ -247,7 +248,7 @@ func (in *delimitedReader) splitCSV(line []byte) error {
 	}
 }
 
-// addCSV adds a field. What stands for null does so without quotes only.
+// addCSV adds a field. The null string means null only if it is not quoted.
 func (in *delimitedReader) addCSV(field []byte, quoted bool) {
 	if !quoted && string(field) == in.options.Null {
 		field = nil
@@ -255,7 +256,8 @@ func (in *delimitedReader) addCSV(field []byte, quoted bool) {
 	in.add(field)
 }
 
-// add adds a field, or only counts it if it has no column: a line of commas must not take 24 bytes for each.
+// add adds a field. A field beyond the last column is only counted, so that a long line of commas does not take 24
+// bytes for each comma.
 func (in *delimitedReader) add(field []byte) {
 	in.count++
 	if in.count <= len(in.columns) {

@@ -7,4 +7,6 @@
 //	Writer    writes fields as a line
 //
 // Input may arrive in pieces of any size. The rows, and the errors, are the same.
+//
+// To test it: go test ./query/copyformat
 package copyformat

@@ -12,8 +12,8 @@ const (
 	Lines // one value a line, byte for byte
 )
 
-// Code is the format code in CopyInResponse and CopyOutResponse. Lines has the code of the binary
-// format: with the other one psql would take a line \. for the end of its file.
+// Code returns the format code for CopyInResponse and CopyOutResponse. Lines uses the binary code, because with the
+// text code psql would treat a line \. as the end of its file.
 func (f Format) Code() byte {
 	if f == Binary || f == Lines {
 		return byte(datum.BinaryFormat)
@@ -21,7 +21,7 @@ func (f Format) Code() byte {
 	return byte(datum.TextFormat)
 }
 
-// Undelimited names a format that has no delimiters between columns. It is "" for Text and CSV.
+// Undelimited returns the name of a format that has no delimiters between columns, and "" for Text and CSV.
 func (f Format) Undelimited() string {
 	switch f {
 	case Binary:
@@ -43,12 +43,12 @@ type Options struct {
 	Quote, Escape byte
 	ForceQuote    map[string]bool // columns
 	ForceAll      bool
-	ForceNull     map[string]bool // columns in which the null string is null also in quotes
-	ForceNotNull  map[string]bool // columns in which it is never null
+	ForceNull     map[string]bool // the columns in which the null string means null even in quotes
+	ForceNotNull  map[string]bool // the columns in which the null string never means null
 }
 
-// LineEncoding is the encoding of the lines, nil if they are UTF-8. The client's counts if the options
-// name none. Binary and Lines have none: their values are converted one by one.
+// LineEncoding returns the encoding of the lines, or nil if they need no conversion from UTF-8. The client's encoding
+// applies unless the options name one. It returns nil for Binary and Lines, whose values are converted one by one.
 func (o *Options) LineEncoding(client *datum.Encoding) *datum.Encoding {
 	switch {
 	case o.Format == Binary, o.Format == Lines:

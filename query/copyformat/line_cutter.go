@@ -10,20 +10,19 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// lineCutter cuts the text and csv formats into lines, by PostgreSQL's rules. The
-// first line's ending is that of all: another one is refused, since it may have
-// been meant as data.
+// lineCutter splits the text and csv formats into lines, by PostgreSQL's rules. The first line decides the line ending
+// for the whole input. A different ending is refused later, since it may have been meant as data.
 type lineCutter struct {
 	csv           bool
 	quote, escape byte // of csv
 
 	place  *Place
 	ending string // "\n", "\r" or "\r\n"; "" before the first line has ended
-	ended  bool   // \. was read, or all that there is
+	ended  bool   // the marker \. or the end of the input has been reached
 
-	// Of a line that has not arrived as a whole:
+	// The state of an incomplete line.
 	begun           bool
-	at              int // how much of it was looked at
+	at              int // how many of its bytes have been examined
 	quoted, escaped bool
 }
 
@@ -65,7 +64,7 @@ func (l *lineCutter) next(buf []byte, last bool) (line []byte, n int, err error)
 		case l.csv:
 			i++
 		default:
-			i = min(i+2, len(buf)) // whatever follows, it ends nothing
+			i = min(i+2, len(buf)) // an escaped byte does not end the line
 		}
 	}
 	if last {
@@ -86,10 +85,10 @@ func (l *lineCutter) whole(line []byte, n int) ([]byte, int, error) {
 	return line, n, nil
 }
 
-// unclear says whether what follows rest may change the meaning of the byte that it
-// begins with.
+// unclear reports whether the meaning of the first byte of rest depends on input that has not arrived yet.
 func (l *lineCutter) unclear(rest []byte) bool {
-	switch string(rest[:min(len(rest), 4)]) { // the race detector would check all of a long row
+	// Convert only four bytes, or the race detector would check the whole of a long row.
+	switch string(rest[:min(len(rest), 4)]) {
 	case "\r":
 		return l.csv || l.ending == "" || l.ending == "\r\n"
 	case `\`, `\.`, "\\.\r":
@@ -98,8 +97,8 @@ func (l *lineCutter) unclear(rest []byte) bool {
 	return false
 }
 
-// skipText returns where the next byte from i on is that may end a line, or is a
-// backslash. It keeps in ending where the next ending may be.
+// skipText returns the position, from i on, of the next backslash or possible line ending. It caches the position of
+// the next usual line ending in *ending.
 func (l *lineCutter) skipText(buf []byte, i int, ending *int) int {
 	usual, other := byte('\n'), byte('\r')
 	if l.ending != "" && l.ending != "\n" {
@@ -119,8 +118,7 @@ func indexOrEnd(buf []byte, c byte) int {
 	return len(buf)
 }
 
-// skipCSV returns where the next byte from i on is that ends a line, since it is
-// not in quotes, or is a backslash that begins one.
+// skipCSV returns the position, from i on, of the next unquoted line ending, or of a backslash at the start of a line.
 func (l *lineCutter) skipCSV(buf []byte, i int, last bool) int {
 	for ; i < len(buf); i++ {
 		c := buf[i]
@@ -177,8 +175,8 @@ func (l *lineCutter) end(rest []byte) (int, error) {
 	return 0, &pgerror.Error{Code: pgerrcode.BadCopyFileFormat, Message: "literal " + name + " found in data", Hint: `Use "` + escape + `" to represent ` + name + "."}
 }
 
-// marker says whether rest, from a backslash on, begins with \. and the ending of
-// a line, which ends the data. In csv \. is data if something else follows.
+// marker reports whether rest starts with the end-of-data marker: \. and a line ending. In csv, \. is ordinary data if
+// anything else follows it.
 func (l *lineCutter) marker(rest []byte) (bool, error) {
 	if len(rest) < 2 || rest[1] != '.' {
 		return false, nil

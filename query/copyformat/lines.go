@@ -21,14 +21,14 @@ type LinesReader struct {
 	begun bool // the first bytes were looked at
 	at    int  // how many bytes of an incomplete line were searched for its end
 	field [1][]byte
-	// Marker is the first line that is \., 0 if there is none.
+	// Marker is the number of the first line that consists of \., or 0.
 	Marker int64
-	// Return is the first line with a carriage return that ends no line, 0 if there is none.
+	// Return is the number of the first line with a carriage return that is not part of a line ending, or 0.
 	Return int64
-	// Blank is the first empty line after one that looks like a JSON object, 0 if there is none.
+	// Blank is the number of the first empty line that follows a line which looks like a JSON object, or 0.
 	Blank int64
 
-	object bool // the previous line looks so
+	object bool // the previous line looks like a JSON object
 }
 
 func (in *LinesReader) Row(buf []byte, last bool) ([][]byte, int, error) {
@@ -77,11 +77,11 @@ func IsCutOffJSON(line []byte) bool {
 	return json.NewDecoder(bytes.NewReader(line)).Decode(new(json.RawMessage)) == io.ErrUnexpectedEOF
 }
 
-// emptyBinary is the binary format without rows. A driver that sees the format code may send it when its
-// program writes nothing, as psycopg does.
+// emptyBinary is a COPY in binary format without rows. Lines announces the binary format code, so a driver such as
+// psycopg sends this when its program writes nothing.
 const emptyBinary = BinaryHeader + BinaryTrailer
 
-// begin looks at the first bytes, once there are enough. It returns how many of them belong to no line.
+// begin examines the start of the input, once enough of it has arrived. It returns the number of bytes to skip.
 func (in *LinesReader) begin(buf []byte, last bool) (n int, err error) {
 	if len(buf) <= len(emptyBinary) && !last {
 		return 0, nil
@@ -108,13 +108,14 @@ func errUTF16(furtherHint string) error {
 		Hint: "Save it as UTF-8, or convert it: iconv -f UTF-16 -t UTF-8." + furtherHint}
 }
 
-// TrimMark returns the beginning of an input without the byte order mark of UTF-8. ok is false if it has that of UTF-16.
+// TrimMark removes a UTF-8 byte order mark from the start of an input. ok is false if the input starts with a UTF-16
+// byte order mark.
 func TrimMark(data []byte) (text []byte, ok bool) {
 	return bytes.TrimPrefix(data, []byte(byteOrderMark)), !hasMarkOfUTF16(data)
 }
 
-// hasMarkOfUTF16 reports whether data begin with that byte order mark. COPY cannot convert such input, because psql
-// sends each line only up to its first zero byte.
+// hasMarkOfUTF16 reports whether data starts with a UTF-16 byte order mark. COPY cannot convert such input, because
+// psql sends each line only up to its first zero byte.
 func hasMarkOfUTF16(data []byte) bool {
 	_, err := unicode.UTF16(unicode.BigEndian, unicode.ExpectBOM).NewDecoder().Bytes(data[:min(len(data), 2)])
 	return len(data) > 0 && err == nil

@@ -20,7 +20,7 @@ func (p *Place) begin() {
 	*p = Place{Relation: p.Relation, Line: p.Line + 1}
 }
 
-// About sets the field that is read.
+// About records which field is being read, for the context of errors.
 func (p *Place) About(column string, value []byte, format Format) {
 	p.Column = column
 	if format != Binary {
@@ -53,7 +53,7 @@ func quoteShort(text []byte) string {
 	if len(text) > maxShown {
 		shown, more = datum.CutName(shown, maxShown), "..."
 	}
-	if datum.ValidText([]byte(shown)) != nil { // in the format lines
+	if datum.ValidText([]byte(shown)) != nil { // the format Lines allows invalid text
 		return ""
 	}
 	return ": \"" + shown + more + "\""

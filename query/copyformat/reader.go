@@ -9,17 +9,17 @@ import (
 // MaxRow is how many bytes of input a row may have.
 const MaxRow = 64 << 20
 
-// ErrLongRow is the error about a longer one.
+// ErrLongRow is the error for a row that exceeds MaxRow.
 var ErrLongRow = &pgerror.Error{Code: pgerrcode.ProgramLimitExceeded, Message: "a row of COPY cannot have more than 64 MiB"}
 
 // Reader cuts the input of a COPY into rows.
 type Reader interface {
-	// Row takes the next row from buf. It returns the fields, nil for null, and how many bytes they
-	// took: 0 if the row is incomplete. The last fields may be missing. A header, and the end of the
-	// data, have bytes but no fields. With last set, nothing follows buf. After io.EOF the rest of the
-	// input is no data.
+	// Row reads the next row from buf. It returns the fields, with nil for null, and the number of bytes consumed,
+	// which is 0 if the row is incomplete. A row may have fewer fields than there are columns. A header and the
+	// end-of-data marker consume bytes but return no fields. last says that no input follows buf. After io.EOF, the
+	// rest of the input is not data.
 	Row(buf []byte, last bool) (fields [][]byte, n int, err error)
-	// FreeBuffers frees the memory that the last rows have left, and lets go of their input.
+	// FreeBuffers frees the buffers of earlier rows, and drops all references to their input.
 	FreeBuffers()
 }
 

@@ -65,7 +65,7 @@ func (w *Writer) appendCSV(buf, value []byte, force bool) []byte {
 	return append(buf, o.Quote)
 }
 
-// LineFault says why the format Lines cannot have this value as a line, or returns "".
+// LineFault explains why a value cannot be written as a line in the format Lines, or returns "" if it can.
 func LineFault(value []byte) string {
 	switch {
 	case bytes.IndexByte(value, '\n') >= 0:

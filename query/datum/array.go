@@ -26,7 +26,7 @@ func NewArray(elem OID, elems []Value) *Array {
 	return &Array{Elem: elem, Dims: []Dim{{Len: int32(len(elems)), Lower: 1}}, Elems: elems}
 }
 
-// BoundedArray makes a value of an array whose bounds may be out of range.
+// BoundedArray returns a as a value, or an error if its bounds are out of range.
 func BoundedArray(a *Array) (Value, error) {
 	for _, d := range a.Dims {
 		if int64(d.Lower)+int64(d.Len) > math.MaxInt32 {

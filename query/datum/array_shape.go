@@ -8,7 +8,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// StackArrays joins arrays of equal shape into one of a dimension more.
+// StackArrays combines arrays of the same shape into an array with one more dimension.
 func StackArrays(elem OID, list []Value) (Value, error) {
 	out := &Array{Elem: elem}
 	var inner []Dim
@@ -26,7 +26,7 @@ func StackArrays(elem OID, list []Value) (Value, error) {
 	return ArrayValue(out), nil
 }
 
-// SliceArray cuts out a box; its lower bounds become 1.
+// SliceArray returns the slice of a between the given bounds. The lower bounds of the result are 1.
 func SliceArray(a *Array, lowers, uppers []*int64) Value {
 	if len(uppers) > len(a.Dims) || len(a.Dims) == 0 {
 		return ArrayValue(&Array{Elem: a.Elem})

@@ -287,11 +287,12 @@ func (p *arrayParser) element(depth int) error {
 	return p.size.add(v.Size())
 }
 
-// scanElement reports an element with a backslash as quoted too, since that is not the word NULL either.
+// scanElement reads one element of an array. It reports an element with a backslash as quoted, since an escaped NULL
+// is a text, just like a quoted one.
 func (p *arrayParser) scanElement() (text string, quoted, ok bool) {
 	var b strings.Builder
 	escaped := false
-	inQuotes, keep := false, 0 // keep: bytes that trailing space must not be cut from
+	inQuotes, keep := false, 0 // keep is the length below which trailing space must not be trimmed
 	for i := 0; i < len(p.rest); i++ {
 		c := p.rest[i]
 		switch {

@@ -14,7 +14,7 @@ import (
 
 const hexDigits = "0123456789abcdef"
 
-// eachByte, times a byte, is a word with that byte in all places.
+// eachByte, multiplied by a byte, gives a word with that byte in all eight positions.
 const eachByte = 0x0101010101010101
 
 // appendBytea prints bytes in PostgreSQL's hex or escape format.
@@ -25,8 +25,8 @@ func appendBytea(buf []byte, s string, escape bool) []byte {
 	return appendHex(append(buf, `\x`...), s)
 }
 
-// appendHex prints two digits for each byte: of four bytes at once, because most of what it takes
-// to send entries as text is spent here.
+// appendHex prints two hexadecimal digits for each byte. It converts four bytes at a time, because this function
+// dominates the cost of sending entries as text.
 func appendHex(buf []byte, s string) []byte {
 	buf = slices.Grow(buf, 2*len(s))
 	for ; len(s) >= 4; s = s[4:] {
@@ -42,8 +42,8 @@ func appendHex(buf []byte, s string) []byte {
 func hexOf(bytes uint32) uint64 {
 	x := uint64(bytes)
 	x = (x | x<<16) & 0x0000ffff0000ffff
-	x = (x | x<<8) & 0x00ff00ff00ff00ff // a byte in every other place
-	x = (x>>4 | x<<8) & (15 * eachByte) // its halves in both
+	x = (x | x<<8) & 0x00ff00ff00ff00ff // spread the bytes over every other position
+	x = (x>>4 | x<<8) & (15 * eachByte) // split each byte into its two nibbles
 	return digitsOf(x)
 }
 
@@ -53,8 +53,9 @@ func digitsOf(x uint64) uint64 {
 	return x + '0'*eachByte + letters*('a'-'9'-1)
 }
 
-// AppendFromHex appends the bytes that pairs of digits stand for, and reports whether there are only such
-// pairs. It reads eight digits at once, as long as they are in lower case, as PostgreSQL and its drivers write them.
+// AppendFromHex decodes pairs of hexadecimal digits and appends the bytes. It reports whether the input consists only
+// of such pairs. It decodes eight digits at a time while they are in lower case, as PostgreSQL and its drivers write
+// them.
 func AppendFromHex(buf, digits []byte) ([]byte, bool) {
 	for ; len(digits) >= 8; digits = digits[8:] {
 		word := binary.LittleEndian.Uint64(digits)
@@ -150,7 +151,8 @@ func ParseEscaped(s string) (string, error) {
 	return b.String(), nil
 }
 
-// CheckByteaInput calls check for each text that the input of a type would read as a bytea, if it has an escaped backslash.
+// CheckByteaInput calls check for each part of text that type t would parse as a bytea, if that part has an escaped
+// backslash.
 func CheckByteaInput(c *Codec, t OID, text string, check func(string) error) error {
 	switch {
 	case !strings.Contains(text, `\\`):

@@ -56,7 +56,7 @@ func DateOf(days int64) (year, month, day int) {
 // CivilOf breaks down µs since 2000-01-01.
 func CivilOf(us int64) Civil { return civilAfter(us, 0) }
 
-// civilAfter breaks down us and an offset of less than some days, whose sum may be out of range.
+// civilAfter breaks down us + offset, even if that sum is out of range. The offset must be at most a few days.
 func civilAfter(us, offset int64) Civil {
 	days, rest := floorDiv(us, MicrosPerDay)
 	carry, rest := floorDiv(rest+offset, MicrosPerDay)
@@ -86,7 +86,9 @@ func (c Civil) timestampIn(zone *time.Location) (us int64, ok bool) {
 	if days < minDate-1 || days > endTimestamp/MicrosPerDay+1 {
 		return 0, false
 	}
-	fraction := int64(c.Micros) // may have been rounded up to a second, which must not decide the offset
+	// Add the fraction separately: it may have been rounded up to a full second, which must not affect the zone's
+	// offset.
+	fraction := int64(c.Micros)
 	us = FromLocal(days*MicrosPerDay+c.TimeOfDay()-fraction, zone) + fraction
 	return us, ValidTimestamp(us)
 }

@@ -12,8 +12,8 @@ const (
 	BinaryFormat int16 = 1
 )
 
-// Codec converts values from and to their text and binary forms. It holds what a session
-// has SET about them, and is made anew when a setting changes. One goroutine uses it.
+// Codec converts values from and to their text and binary forms. It holds the session's settings that affect those
+// forms, such as DateStyle, and must be replaced or Reset when one changes. One goroutine at a time uses it.
 type Codec struct {
 	Now    Clock     // for 'now', 'today' …
 	Client *Encoding // of texts in Parse and Append; nil: UTF-8
@@ -82,7 +82,8 @@ func (c *Codec) ParseArgument(typ OID, text string) (Value, error) {
 	return c.ParseText(typ, text)
 }
 
-// usualArgument reads the common forms of the types whose input functions are slow. It gives up on all others.
+// usualArgument is a fast path for the common forms of the types whose input functions are slow. ok is false for any
+// other input.
 func (c *Codec) usualArgument(typ OID, data []byte) (v Value, ok bool) {
 	switch typ {
 	case DateOID, TimestampOID, TimestamptzOID:
@@ -103,7 +104,7 @@ func (c *Codec) smallDocument(data []byte) (v Value, ok bool) {
 	}
 	p := c.reprinter
 	printed, ok := p.reprint(Bytes(data).Str())
-	p.rest = "" // this and the members would keep the client's message in memory
+	p.rest = "" // clear this and the members, which point into the client's message
 	clear(p.members[:cap(p.members)])
 	if !ok {
 		return Null, false

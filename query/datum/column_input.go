@@ -6,8 +6,9 @@ import (
 	"github.com/walle-log/walle/internal/borrowed"
 )
 
-// ColumnInput reads many values of one type, as COPY does. It gives the results of Codec.ParseModified, but allocates
-// no memory for the usual ones: a value is valid only until the next call, and while its input is.
+// ColumnInput parses many values of one type, as COPY does. It returns the same results as Codec.ParseModified, but
+// allocates nothing for common values. A value is therefore valid only until the next call, and only while its input
+// is unchanged.
 type ColumnInput struct {
 	codec  *Codec
 	typ    OID
@@ -46,7 +47,8 @@ func (in *ColumnInput) Read(data []byte) (v Value, err error) {
 	return in.codec.ParseModified(in.typ, in.typmod, in.format, data)
 }
 
-// overwrite is borrowed.Reuse for the parts of the previous value that are not bytes.
+// overwrite fills the reused parts of the previous value with garbage, as borrowed.Reuse does for bytes. That exposes
+// a caller that keeps the value too long.
 func (in *ColumnInput) overwrite() {
 	in.number.SetInt64(-0xfdfdfdfd)
 	*in.document = jsonText{text: "\xfd"}
@@ -94,7 +96,7 @@ func (in *ColumnInput) usualBinary(data []byte) (v Value, ok bool) {
 	return Null, false
 }
 
-// shortInt reads an optional minus, and at most so many digits.
+// shortInt parses an optional minus sign and at most digits digits.
 func shortInt(s string, digits int) (v Value, ok bool) {
 	n, sign := int64(0), int64(1)
 	if s != "" && s[0] == '-' {

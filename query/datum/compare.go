@@ -42,8 +42,9 @@ func Compare(typ OID, a, b Value) int {
 	return 0
 }
 
-// Abbreviate returns a number that never contradicts Compare: a greater value has no lower number, and equal values have the
-// same. Values that are exact are equal if their numbers are. For some types, all values have 0.
+// Abbreviate returns an abbreviated sort key: a number whose order never contradicts Compare. A greater value never
+// has a lower number, and equal values have the same number. If two values have the same number and both are exact,
+// the values are equal. For some types, the number is always 0.
 func Abbreviate(typ OID, v Value) (_ uint64, exact bool) {
 	switch {
 	case v.kind == KindInt && typ != PgLsnOID, v.kind == KindBool, v.kind == KindTime:
@@ -71,7 +72,8 @@ func abbreviateFloat(f float64) uint64 {
 	return math.Float64bits(f) | 1<<63 // also for -0
 }
 
-// abbreviateNumeric counts millionths, rounded towards zero. All numbers beyond a trillion count as one.
+// abbreviateNumeric returns the number of millionths in d, rounded towards zero. All numbers beyond a trillion get the
+// same result.
 func abbreviateNumeric(d *apd.Decimal) (_ uint64, exact bool) {
 	const scale, most = 6, 1e18
 	n, small := smallCoeff(d)
@@ -156,7 +158,7 @@ var jsonRank = [...]int{JSONNull: 1, JSONString: 2, JSONNumber: 3, JSONBool: 4, 
 // CompareJSON orders jsonb values.
 func CompareJSON(a, b *JSON) int {
 	emptyA, emptyB := a.Kind == JSONArray && len(a.Elems) == 0, b.Kind == JSONArray && len(b.Elems) == 0
-	switch { // at the top, but not within, nothing is less than an empty array
+	switch { // an empty array sorts before everything else, but only at the top level
 	case emptyA && !emptyB:
 		return -1
 	case emptyB && !emptyA:
@@ -253,7 +255,7 @@ func appendArrayKey(buf []byte, a *Array) []byte {
 	return buf
 }
 
-// numericKey prints a numeric without the zeros that only its scale asks for.
+// numericKey prints a numeric without trailing zeros after the point.
 func numericKey(v Value) string {
 	d := v.Numeric()
 	s := FormatNumeric(d)

@@ -11,7 +11,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// said is a set of what the text of a date or time has named so far. Nothing is named twice.
+// said is the set of fields, such as the year or the zone, that the text of a date or time has supplied so far. No
+// field may be supplied twice.
 type said uint16
 
 const (
@@ -21,7 +22,7 @@ const (
 	saidDayOfYear
 	saidClock
 	saidZone
-	saidSummer // DST behind a zone
+	saidSummer // the word DST after a zone
 	saidHalf   // am or pm
 	saidEra
 	saidWeekday
@@ -30,8 +31,8 @@ const (
 	saidDate = saidYear | saidMonth | saidDay
 )
 
-// A datetimeReader reads dates and times by the rules of PostgreSQL's appendix on date and
-// time support: what a number means depends on what has been said before it.
+// A datetimeReader parses dates and times by the rules in the appendix "Date/Time Support" of PostgreSQL's manual. The
+// meaning of a number depends on which fields came before it.
 type datetimeReader struct {
 	codec *Codec
 	typ   string
@@ -40,17 +41,17 @@ type datetimeReader struct {
 
 	parts []datetimePart
 	have  said
-	next  byte // j or t before a number: it is a Julian day, or a time
+	next  byte // the j or t that marks the next number as a Julian day or a time
 
 	civil     Civil
 	yearDay   int
-	named     bool // the month has its name
-	shortYear bool // of one or two digits
+	named     bool // the month was given by its name
+	shortYear bool // the year had one or two digits
 	julian    bool // the year is astronomical
 	bc        bool
 	half      string
 	zone      *time.Location
-	fullZone  bool   // of the tz database, not an offset or abbreviation
+	fullZone  bool   // the zone is a name of the tz database, and not an offset or abbreviation
 	end       string // epoch, infinity or -infinity
 }
 
@@ -100,8 +101,8 @@ func (r *datetimeReader) readPart(i int, f datetimePart) (said, error) {
 	return r.takeWord(i, f)
 }
 
-// takeDate reads a date with separators, or what looks like one: a zone's name, or a time
-// with its offset as in 030405-07.
+// takeDate reads a date with separators. It also handles parts that only look like one: the name of a zone, or a time
+// with its offset, as in 030405-07.
 func (r *datetimeReader) takeDate(i int, text string) (said, error) {
 	last := len(r.parts) - 1
 	behind := r.next != 0 || r.have&(saidMonth|saidDay) == saidMonth|saidDay
@@ -135,7 +136,7 @@ func (r *datetimeReader) takeDate(i int, text string) (said, error) {
 	return saidZone, nil
 }
 
-// known is what has been said, and the date where none is wanted.
+// known returns the fields that have been supplied. If only a time of day is wanted, the date counts as supplied.
 func (r *datetimeReader) known() said {
 	if r.clock {
 		return r.have | saidDate
@@ -202,7 +203,7 @@ func (r *datetimeReader) takeNumber(i int, text string) (said, error) {
 	return r.number(text, r.named && !r.clock, r.known())
 }
 
-// takeMarked reads the number behind j or t.
+// takeMarked reads the number after j or t.
 func (r *datetimeReader) takeMarked(text string) (said, error) {
 	mark := r.next
 	r.next = 0
@@ -236,7 +237,7 @@ func (r *datetimeReader) setJulian(text string) error {
 	return nil
 }
 
-// number reads a number as the part of a date that has not been said yet.
+// number reads a number as the next field of the date that has not been supplied yet.
 func (r *datetimeReader) number(text string, named bool, have said) (said, error) {
 	whole, _, hasPoint := strings.Cut(text, ".")
 	if hasPoint && len(whole) > 2 {
@@ -268,7 +269,7 @@ func (r *datetimeReader) number(text string, named bool, have said) (said, error
 			found = saidYear
 		}
 	case saidYear | saidMonth:
-		if named && !short && r.shortYear { // the first was the day
+		if named && !short && r.shortYear { // the number that was taken for the year was the day
 			r.civil.Day, r.civil.Year, r.shortYear = r.civil.Year, value, false
 			return saidDay, nil
 		}
@@ -339,7 +340,7 @@ func (r *datetimeReader) setClock(text string) error {
 	return r.checkClock()
 }
 
-// setFraction reads the digits behind the point of a second. They may make a whole one.
+// setFraction reads the fractional digits of a second. They may round up to a full second.
 func (r *datetimeReader) setFraction(digits string) error {
 	r.civil.Micros = 0
 	if digits == "" {

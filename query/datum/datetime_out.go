@@ -108,12 +108,12 @@ func (s Style) appendTimestamptz(buf []byte, us int64) []byte {
 	return s.appendCivil(buf, us+int64(off)*MicrosPerSecond, &zoneText{off, abbrev})
 }
 
-// secondText is the text of a second, as a timestamptz, in two parts: a fraction stands between
-// them. Entries that were appended in the same second follow each other.
+// secondText caches the text of one second as a timestamptz, with the position at which the fraction is inserted. The
+// cache pays because consecutive entries often have the same second.
 type secondText struct {
-	since, until int64 // µs since 2000-01-01; none if they are the same
+	since, until int64 // the cached second, in µs since 2000-01-01; empty if they are equal
 	text         []byte
-	fraction     int // where it stands in text
+	fraction     int // the position of the fraction in text
 }
 
 func (c *Codec) appendTimestamptz(buf []byte, us int64) []byte {
@@ -168,7 +168,7 @@ func appendEra(buf []byte, year int) []byte {
 	return buf
 }
 
-// appendZone prints the offset, or in the styles for people the abbreviation.
+// appendZone prints the zone's offset in the ISO style, and its abbreviation in the other styles.
 func (s Style) appendZone(buf []byte, zone *zoneText) []byte {
 	if s.DateFormat == ISODates {
 		return appendOffset(buf, zone.offset)

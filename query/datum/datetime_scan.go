@@ -12,17 +12,17 @@ type datetimeKind uint8
 
 const (
 	numberPart datetimeKind = iota // digits, with a point or without
-	datePart                       // what has separators, or letters and digits: 2024-01-02, 2-jan-24, gmt-8
+	datePart                       // a part with separators, or with letters and digits: 2024-01-02, 2-jan-24, gmt-8
 	clockPart                      // digits with colons
 	wordPart
 	signedPart // a sign and a word
 	offsetPart // a sign and digits
 )
 
-// maxDatetimeParts is how many a text may have.
+// maxDatetimeParts is the most parts that the text of a date or time may have.
 const maxDatetimeParts = 25
 
-// scanDatetime cuts a text where PostgreSQL does. Punctuation between them says nothing.
+// scanDatetime splits a text into parts as PostgreSQL does. Punctuation between the parts is ignored.
 func scanDatetime(text string) ([]datetimePart, bool) {
 	text = strings.ToLower(text)
 	parts := make([]datetimePart, 0, 4)
@@ -88,7 +88,7 @@ func scanDigits(text string, start int) (datetimeKind, int) {
 	}
 }
 
-// scanWord reads what starts with a letter: a word, or a date or zone that goes on behind it.
+// scanWord reads a part that starts with a letter: a plain word, or a date or zone that begins with one.
 func scanWord(text string, start int) (datetimeKind, int) {
 	i := span(text, start, isLetter)
 	if i == len(text) {

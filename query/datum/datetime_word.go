@@ -9,7 +9,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// A datetimeWord is a word that dates and times may have, beside zones.
+// A datetimeWord is a keyword, other than a zone, that may occur in a date or time.
 type datetimeWord struct {
 	is     wordKind
 	number int // of a month
@@ -22,12 +22,12 @@ const (
 	monthWord
 	weekdayWord
 	fillWord // at, on
-	markWord // j, t: of the number behind it
+	markWord // j or t, which marks the following number
 	halfWord // am, pm
 	eraWord
 	summerWord
-	nowWord // names a time by the clock
-	dayWord // names a day by the clock
+	nowWord // now
+	dayWord // today, tomorrow, yesterday
 	endWord
 	zeroWord // allballs
 )
@@ -53,8 +53,7 @@ var datetimeWords = func() map[string]datetimeWord {
 	return words
 }()
 
-// takeWord reads a word: an abbreviated zone first, then what there is beside zones, then a
-// zone's name.
+// takeWord reads a word. It tries a zone's abbreviation first, then the keywords, then a zone's full name.
 func (r *datetimeReader) takeWord(i int, f datetimePart) (said, error) {
 	if loc, ok := abbreviation(f.text); ok {
 		r.zone = loc
@@ -97,7 +96,8 @@ func (r *datetimeReader) takeWord(i int, f datetimePart) (said, error) {
 	return saidZone, nil
 }
 
-// setMonth sets a month by its name. A number that was taken for the month was the day then.
+// setMonth sets a month that was given by its name. If an earlier number was taken for the month, that number becomes
+// the day.
 func (r *datetimeReader) setMonth(month int) said {
 	found := saidMonth
 	if r.have&saidMonth != 0 && !r.named && r.have&saidDay == 0 && r.civil.Month >= 1 && r.civil.Month <= 31 {
@@ -169,7 +169,7 @@ func (r *datetimeReader) setOffset(text string) error {
 	return nil
 }
 
-// finish checks what was said against each other, once all of it is there.
+// finish checks that the fields are consistent, after all of them have been read.
 func (r *datetimeReader) finish() error {
 	if err := r.finishDate(); err != nil {
 		return err
@@ -194,7 +194,7 @@ func (r *datetimeReader) finish() error {
 		offset, _ := ZoneOffset(0, r.zone)
 		r.zone = time.FixedZone("", offset+3600)
 	case r.clock && r.fullZone && r.have&saidDate != saidDate && !fixed(r.zone):
-		return r.bad() // which offset it has depends on the day
+		return r.bad() // the zone's offset depends on the date, which is missing
 	}
 	return r.checkClock()
 }

@@ -8,12 +8,12 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// maxValueDepth bounds the rows, arrays and JSON values within each other that a statement may build.
+// maxValueDepth bounds how deeply a statement may nest rows, arrays and JSON values.
 const maxValueDepth = 2 * maxJSONDepth
 
-// CheckDepth refuses a value that is nested too deep. All that copies, compares or prints a value is recursive, and a
-// stack that overflows ends the process. The parsers bound their own results, so this is for the places where a
-// statement can feed a result back in without end.
+// CheckDepth refuses a value that is nested too deeply. Copying, comparing and printing a value are recursive, and a
+// stack overflow ends the process. The parsers limit the depth of their own results, so this check is needed only
+// where a statement can repeatedly feed a result back in.
 func CheckDepth(v Value) error {
 	if v.deeperThan(maxValueDepth) {
 		return pgerror.Newf(pgerrcode.StatementTooComplex, "stack depth limit exceeded").

@@ -4,4 +4,6 @@
 //
 // It knows nothing of expressions, plans or relations; package query is built on it.
 // Start with Value (value.go), then Codec (codec.go).
+//
+// To test it: go test ./query/datum
 package datum

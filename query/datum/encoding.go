@@ -10,11 +10,12 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Encoding is one of PostgreSQL's. Texts are UTF-8 here; clients and bytea may have others.
+// Encoding is one of PostgreSQL's character encodings. WALLE keeps all texts in UTF-8, but a client or a bytea may use
+// another encoding.
 type Encoding struct {
 	Name   string
 	Number int    // for pg_encoding_to_char
-	also   string // other names, by their letters and digits
+	also   string // its other names, reduced to letters and digits
 	form   form   // nil: nothing is converted
 
 	conversion func() *pgdata.Conversion // loaded at first use
@@ -82,7 +83,7 @@ var encodings = numbered([]*Encoding{
 	{Name: "SHIFT_JIS_2004", form: formShiftJIS},
 })
 
-// mule is the encoding that PostgreSQL does not convert to UTF-8 either.
+// mule is the one encoding that cannot be converted to UTF-8, in PostgreSQL or here.
 const mule = "MULE_INTERNAL"
 
 func numbered(list []*Encoding) []*Encoding {
@@ -105,13 +106,14 @@ var encodingsByName = sync.OnceValue(func() map[string]*Encoding {
 	return names
 })
 
-// FindEncoding returns nil if there is none of that name. Only letters and digits count.
+// FindEncoding returns the encoding with a name, or nil. It ignores all characters of the name except letters and
+// digits.
 func FindEncoding(name string) *Encoding {
 	if len(name) > NameLen {
 		return nil
 	}
 	names := encodingsByName()
-	if e := names[name]; e != nil { // without a look at its letters: convert_from asks for each row
+	if e := names[name]; e != nil { // try the exact name first, since convert_from calls this for each row
 		return e
 	}
 	return names[lettersAndDigits(name)]

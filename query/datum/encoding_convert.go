@@ -43,8 +43,8 @@ func noConversion(from, to string) error {
 	return pgerror.Newf(pgerrcode.UndefinedFunction, "default conversion function for encoding \"%s\" to \"%s\" does not exist", from, to)
 }
 
-// AppendDecoded appends text to dst in UTF-8. It returns what is left of a character that text
-// ends in the middle of. Before an error it has converted what it could.
+// AppendDecoded converts text to UTF-8 and appends it to dst. If text ends within a character, rest holds that
+// character's bytes. On an error, out has the text before the error.
 func (e *Encoding) AppendDecoded(dst, text []byte) (out, rest []byte, err error) {
 	c := e.conversion()
 	for len(text) > 0 {
@@ -99,7 +99,7 @@ func (e *Encoding) AppendEncoded(dst, text []byte) ([]byte, error) {
 	return dst, nil
 }
 
-// EncodeFrom converts what buf has from at on. Without an encoding it stays as it is.
+// EncodeFrom converts buf[at:] from UTF-8 to this encoding. If e is nil, it returns buf unchanged.
 func (e *Encoding) EncodeFrom(buf []byte, at int) ([]byte, error) {
 	if e == nil || IsASCII(buf[at:]) {
 		return buf, nil
@@ -107,7 +107,7 @@ func (e *Encoding) EncodeFrom(buf []byte, at int) ([]byte, error) {
 	return e.AppendEncoded(buf[:at], bytes.Clone(buf[at:]))
 }
 
-// Readable converts a message: what this encoding has not becomes a question mark.
+// Readable converts a message to this encoding. A character that the encoding lacks becomes a question mark.
 func (e *Encoding) Readable(text string) string {
 	var out []byte
 	for _, r := range text {
@@ -120,8 +120,8 @@ func (e *Encoding) Readable(text string) string {
 	return string(out)
 }
 
-// withAccent is the size of the character that text begins with: its first rune has size bytes,
-// and the accent that follows it may belong to it.
+// withAccent returns the size in bytes of the first character of text, whose first rune has size bytes. It includes a
+// following accent if the encoding has one code for both.
 func withAccent(c *pgdata.Conversion, text []byte, size int) int {
 	_, accent := utf8.DecodeRune(text[size:])
 	if _, ok := c.Codes[string(text[:size+accent])]; ok {
@@ -135,7 +135,7 @@ func IsASCII(text []byte) bool {
 	return !slices.ContainsFunc(text, func(b byte) bool { return b >= utf8.RuneSelf })
 }
 
-// asciiPrefix counts the bytes before the first one that is not ASCII, or 0.
+// asciiPrefix returns the number of leading bytes of text that are ASCII and not zero.
 func asciiPrefix(text []byte) int {
 	for i, b := range text {
 		if b == 0 || b >= utf8.RuneSelf {
@@ -163,7 +163,7 @@ func appendCode(dst []byte, code uint32) []byte {
 	return append(dst, bytes[first:]...)
 }
 
-// invalid is the error about text that begins with no character.
+// invalid returns the error for a text that does not begin with a valid character.
 func (e *Encoding) invalid(text []byte) error {
 	size := 1
 	if text[0] != 0 {

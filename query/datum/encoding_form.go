@@ -1,11 +1,11 @@
 package datum
 
-// form says which bytes make a character that is not ASCII: each string is one kind of
-// them, with the lowest and the highest value of each byte.
+// form describes the valid non-ASCII characters of an encoding. Each string describes one kind of character, with two
+// bytes for each of its bytes: the lowest and the highest valid value.
 type form []string
 
-// never is for a byte that cannot be: characters that begin so have a length, which errors
-// show, and are all invalid.
+// never is an empty range of bytes. It describes characters that are always invalid, but whose length an error message
+// needs.
 const never = "\xff\x00"
 
 var (
@@ -21,8 +21,8 @@ var (
 		"\x81\xfe\x30\x39\x81\xfe\x30\x39", "\x81\xfe\x40\x7e", "\x81\xfe\x80\xfe"}
 )
 
-// next looks at the character that text begins with. One that is not whole, or wrong, has the
-// size that its first bytes announce.
+// next checks the first character of text. For an incomplete or invalid character, it returns the size that the
+// leading bytes announce.
 func (f form) next(text []byte) (size int, ok bool) {
 	size, most := 2, 0
 	for _, kind := range f {
@@ -37,7 +37,7 @@ func (f form) next(text []byte) (size int, ok bool) {
 	return size, false
 }
 
-// agreeing counts the first bytes of text that may be those of a kind of character.
+// agreeing returns how many leading bytes of text are valid for one kind of character.
 func agreeing(text []byte, kind string) int {
 	n := 0
 	for n < len(text) && 2*n < len(kind) && text[n] >= kind[2*n] && text[n] <= kind[2*n+1] {

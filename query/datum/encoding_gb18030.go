@@ -6,14 +6,15 @@ import (
 	"github.com/walle-log/walle/query/pgdata"
 )
 
-// GB18030 has all of Unicode. What has no code of 2 bytes has one of 4, which count as digits do:
-// the first and third byte from 0x81 to 0xfe, the others from 0x30 to 0x39.
+// GB18030 covers all of Unicode. A character without a code of 2 bytes has a code of 4 bytes. These codes are numbered
+// like digits: the first and third byte run from 0x81 to 0xfe, and the others from 0x30 to 0x39.
 const gb18030 = "GB18030"
 
-// beyond is the number of the code for the first character beyond the 65536 that were there first.
+// beyond is the number of the 4-byte code for U+10000.
 const beyond = 15 * 10 * 126 * 10
 
-// loadConversion adds to the table of GB18030 the codes of 4 bytes up to U+FFFF: they follow Unicode.
+// loadConversion loads the table of an encoding. For GB18030, it adds the 4-byte codes up to U+FFFF, which are in the
+// order of Unicode.
 func loadConversion(name string) *pgdata.Conversion {
 	c := pgdata.LoadConversion(name)
 	if name != gb18030 {
@@ -39,7 +40,7 @@ func fourBytes(n uint32) uint32 {
 // encodeBeyond is the code of a character beyond U+FFFF.
 func encodeBeyond(r rune) uint32 { return fourBytes(beyond + uint32(r) - 0x10000) }
 
-// decodeBeyond reads such a code.
+// decodeBeyond decodes the code of a character beyond U+FFFF.
 func decodeBeyond(b []byte) (character string, ok bool) {
 	n := ((int(b[0])-0x81)*10+int(b[1])-0x30)*1260 + (int(b[2])-0x81)*10 + int(b[3]) - 0x30
 	r := rune(n - beyond + 0x10000)

@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// A value of type inet or cidr is a string whose bytes are in PostgreSQL's order of these types, so sorting, hashing and
-// indexes need not know of it:
+// A value of type inet or cidr is stored as a string whose byte order is PostgreSQL's order for these types. So
+// sorting, hashing and indexes need no special case for it:
 //
 //	size of an address, 4 or 16 | the address without its host bits | length of the mask | the address
 
@@ -73,7 +73,8 @@ func parseInet(t OID, s string) (Value, error) {
 	return Inet(p), nil
 }
 
-// parseAddress returns an address and how many of its bytes the text has. The address of a malformed text is invalid.
+// parseAddress returns an address, and how many of its bytes the text spells out. For a malformed text, it returns an
+// invalid address.
 func parseAddress(text string) (_ netip.Addr, written int) {
 	if strings.Contains(text, ":") && !strings.Contains(text, "%") {
 		address, _ := netip.ParseAddr(text)

@@ -15,13 +15,13 @@ import (
 
 // IntervalFields is what INTERVAL '…' DAY TO HOUR and the like say about the text.
 type IntervalFields struct {
-	Unit    string // of a last number that stands alone; "" means seconds
+	Unit    string // the unit of a final number that has none; "" means seconds
 	Minutes bool   // 1:02 is minutes and seconds
 }
 
-// ParseInterval reads PostgreSQL's formats: "1 year 2 days 03:04:05", "@ 3 min ago",
-// "1-2 3 4:05:06" and ISO 8601's "P1Y2M3DT4H5M6S". With IntervalStyle sql_standard a minus before
-// the first number holds for all of them if no other has a sign. It also reads durations as Go prints them.
+// ParseInterval reads PostgreSQL's formats: "1 year 2 days 03:04:05", "@ 3 min ago", "1-2 3 4:05:06" and ISO 8601's
+// "P1Y2M3DT4H5M6S". It also reads durations as Go prints them. With IntervalStyle sql_standard, a minus before the
+// first number applies to all numbers, unless another one has a sign.
 func (c *Codec) ParseInterval(text string, fields IntervalFields) (Interval, error) {
 	p := intervalParser{text: text, fields: fields, leadingSign: c.style.IntervalMode == SQLStandardIntervals}
 	t := strings.TrimSpace(text)
@@ -48,9 +48,9 @@ type intervalParser struct {
 	text        string
 	fields      IntervalFields
 	leadingSign bool
-	seen        map[string]bool // units that there have been
+	seen        map[string]bool // the units that have occurred
 	beyond      bool            // a part of a clock or of years and months is out of range
-	// Exact sums; fractions of a unit spill downwards as they are added.
+	// The exact sums so far. The fraction of a unit is carried into the next smaller field as it is added.
 	months, days, micros big.Int
 }
 
@@ -65,8 +65,8 @@ func (p *intervalParser) overflow() error {
 	return pgerror.Newf(pgerrcode.IntervalFieldOverflow, "interval field value out of range: \"%s\"", p.text)
 }
 
-// words reads from the end, as PostgreSQL does: a number is of the unit behind it, or of the one
-// above what is behind it.
+// words reads the tokens from right to left, as PostgreSQL does. A number takes the unit that follows it. Without one,
+// its unit is derived from the field to its right.
 func (p *intervalParser) words(t string) (Interval, error) {
 	tokens, ok := scanInterval(t)
 	if !ok || len(tokens) == 0 {
@@ -116,7 +116,7 @@ func (p *intervalParser) words(t string) (Interval, error) {
 	return p.result(negate != ago)
 }
 
-// first notes that there is a number of these units; ok is false if there was one before.
+// first records that the given units have been supplied. ok is false if one of them was supplied before.
 func (p *intervalParser) first(units ...string) (ok bool) {
 	for _, u := range units {
 		if p.seen[u] {
@@ -129,8 +129,8 @@ func (p *intervalParser) first(units ...string) (ok bool) {
 
 func isSigned(token string) bool { return token[0] == '-' || token[0] == '+' }
 
-// scanInterval cuts the text into numbers and words. Blanks may follow a sign; other marks only
-// separate.
+// scanInterval splits the text into numbers and words. Blanks may follow a sign. Other punctuation only separates
+// tokens.
 func scanInterval(t string) ([]string, bool) {
 	var tokens []string
 	for i := 0; i < len(t); {
@@ -164,7 +164,7 @@ func scanInterval(t string) ([]string, bool) {
 		default:
 			return nil, false
 		}
-		years := false // years-months without a sign, which a point or colon ends
+		years := false // whether this is an unsigned years-months, which ends at a point or colon
 		for i++; i < len(t) && (isDigit(t[i]) || !years && (t[i] == '.' || t[i] == ':') || t[i] == '-' && isDigit(t[i-1])); i++ {
 			years = years || sign == "" && t[i] == '-'
 		}
@@ -192,7 +192,7 @@ var intervalUnits = map[string]struct {
 	"millennium":  {wideInterval{months: 12000}, "millennia mil mils"},
 }
 
-// intervalUnitName is the unit that a word stands for, "" if it is none. Ten letters tell.
+// intervalUnitName returns the unit that a word stands for, or "". Only the first ten letters count.
 func intervalUnitName(word string) string {
 	word = word[:min(len(word), 10)]
 	for name, unit := range intervalUnits {
@@ -203,7 +203,7 @@ func intervalUnitName(word string) string {
 	return ""
 }
 
-// add adds number units. A fraction of months becomes days (30 a month), one of days µs.
+// add adds number times unit. A fraction of a month becomes days, at 30 a month, and a fraction of a day becomes µs.
 func (p *intervalParser) add(number, unit string) bool {
 	if number == "." { // PostgreSQL's zero
 		number = "0"
@@ -320,8 +320,8 @@ func (p *intervalParser) iso(t string) (Interval, error) {
 	return p.result(false)
 }
 
-// isoPart reads numbers with the letters of their units, or in the units' order with a separator
-// or a fixed number of digits.
+// isoPart reads the date or the time part of an ISO 8601 interval. Either each number is followed by the letter of its
+// unit, or the numbers are in the order of the units, with a separator or with fixed widths.
 func (p *intervalParser) isoPart(part, separator, letters string, units ...string) bool {
 	if part != "" && !strings.ContainsAny(part, letters) {
 		return p.isoOrdered(part, separator, slices.DeleteFunc(units, func(unit string) bool { return unit == "week" }))

@@ -49,8 +49,8 @@ func DivInterval(a Interval, f float64) (Interval, error) {
 	return scaledInterval(float64(a.Months)/f, float64(a.Days)/f, float64(a.Micros)/f)
 }
 
-// scaledInterval makes an interval of fields that are no integers: the fractions are rounded
-// to the µs before they spill.
+// scaledInterval makes an interval from fractional fields. Each fraction is rounded to the µs before it is carried
+// into the next smaller field.
 func scaledInterval(months, days, micros float64) (Interval, error) {
 	fits := func(x float64) bool { return x >= math.MinInt32 && x < -math.MinInt32 }
 	if !fits(months) || !fits(days) {
@@ -85,7 +85,7 @@ func DateToTimestamp(days int64) int64 {
 	return days * MicrosPerDay
 }
 
-// TimestampToDate is the inverse, towards the past.
+// TimestampToDate converts a timestamp to its date, rounding down.
 func TimestampToDate(us int64) int64 {
 	switch us {
 	case Infinity:
@@ -101,8 +101,8 @@ func timestampRange() error {
 	return pgerror.Newf(pgerrcode.DatetimeFieldOverflow, "timestamp out of range")
 }
 
-// AddToTimestamp adds an interval to a wall clock: months first, cut to the month's end,
-// then days, then the time.
+// AddToTimestamp adds an interval to a local time. It adds the months first, and clamps the day to the end of the
+// month. Then it adds the days, and then the time.
 func AddToTimestamp(us int64, iv Interval) (int64, error) {
 	if us == Infinity || us == NegInfinity {
 		return us, nil
@@ -147,7 +147,7 @@ func SubTimestamps(a, b int64) (Interval, error) {
 	return Interval{Days: int32(diff / MicrosPerDay), Micros: diff % MicrosPerDay}, nil
 }
 
-// wideInterval has room for what may be out of range.
+// wideInterval is an interval with 64-bit fields, for intermediate results that may be out of range.
 type wideInterval struct{ months, days, micros int64 }
 
 func widened(iv Interval) wideInterval {
@@ -177,7 +177,7 @@ func (w *wideInterval) alignTime() {
 	}
 }
 
-// alignDays gives months and days one sign; time counts where there are no days.
+// alignDays gives months and days the same sign. If days is 0, the sign of micros is used in its place.
 func (w *wideInterval) alignDays(micros int64) {
 	switch {
 	case w.months > 0 && (w.days < 0 || w.days == 0 && micros < 0):
@@ -213,8 +213,8 @@ func JustifyInterval(iv Interval) (Interval, error) {
 	return w.narrow()
 }
 
-// Age is age(a, b): years, months, days and time from b to a on the wall clock of loc. As in
-// PostgreSQL 15, infinity is the number that stands for it.
+// Age implements age(a, b): the years, months, days and time from b to a, in the local time of loc. As in PostgreSQL
+// 15, infinity is treated as the number that represents it.
 func Age(a, b int64, loc *time.Location) Interval {
 	if a < b {
 		iv := Age(b, a, loc)

@@ -57,7 +57,7 @@ func appendPlainInterval(buf []byte, iv Interval) []byte {
 
 // appendDuration prints hours:minutes:seconds without sign; hours may exceed 99.
 func appendDuration(buf []byte, us int64) []byte {
-	u := uint64(max(us, -us)) // right for the least number too
+	u := uint64(max(us, -us)) // correct even for the smallest int64
 	buf = append(strconv.AppendUint(buf, u/MicrosPerHour, 10), ':')
 	buf = append(pad2(buf, int(u/MicrosPerMinute%60)), ':')
 	return appendFraction(pad2(buf, int(u/MicrosPerSecond%60)), int(u%MicrosPerSecond))

@@ -26,10 +26,10 @@ type JSON struct {
 	Number *apd.Decimal
 	Text   string
 	Elems  []*JSON
-	// Keys and Elems of an object are parallel, in jsonb's order: by length, then bytes.
-	// As ParseRawJSON read it, they are in the order of the text, duplicates included.
+	// Keys and Elems of an object are parallel slices, in jsonb's order: by length, then by bytes. In a tree from
+	// ParseRawJSON, they are in the order of the text, and include duplicates.
 	Keys []string
-	Raw  string // the text of the node, from ParseRawJSON, or while it is closed in an Outline
+	Raw  string // the node's text, set by ParseRawJSON and in a closed node of an Outline
 }
 
 // clone returns a tree that shares no memory with j.

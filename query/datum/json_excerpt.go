@@ -1,14 +1,14 @@
 package datum
 
-// Excerpt returns a text that the printed form of every jsonb has which contains j, as @> means it. It is the longest
-// scalar of j, with its key, and may be empty.
+// Excerpt returns a text that must occur in the printed form of every jsonb that contains j, in the sense of @>. It is
+// the longest scalar of j, together with its key, and may be empty.
 func (j *JSON) Excerpt() (longest string) {
 	switch j.Kind {
 	case JSONNumber:
-		if j.Number.IsZero() { // which may have a sign
+		if j.Number.IsZero() { // a zero may be printed with a sign
 			return ""
 		}
-		return numericKey(Numeric(j.Number)) // equal numbers differ only in the zeros after that
+		return numericKey(Numeric(j.Number)) // equal numbers can differ only in trailing zeros
 	case JSONNull, JSONBool, JSONString:
 		return string(AppendJSON(nil, j))
 	}

@@ -36,7 +36,8 @@ func ParseRawJSON(s string) (*JSON, error) {
 	return (&jsonParser{text: s, raw: true, size: newMeter(len(s), nil)}).document()
 }
 
-// parseStoredJSON is ParseJSON for the text in a row, where release 0.9 has left numbers that overflow a numeric.
+// parseStoredJSON is like ParseJSON for the text in a stored row. It accepts numbers that overflow a numeric, because
+// release 0.9 has stored such numbers.
 func parseStoredJSON(s string) (*JSON, error) {
 	return (&jsonParser{text: s, stored: true, size: newMeter(len(s), nil)}).document()
 }
@@ -47,7 +48,8 @@ type jsonParser struct {
 	raw, stored bool
 	nodes       int
 	size        meter
-	// scientific are the numbers that are written out at the end, if the whole document is within the limits.
+	// scientific lists the numbers with an exponent. They are expanded only at the end, if the whole document is
+	// within the limits.
 	scientific []*apd.Decimal
 }
 
@@ -70,7 +72,7 @@ func (p *jsonParser) fail(format string, args ...any) error {
 	return pgerror.Newf(pgerrcode.InvalidTextRepresentation, "invalid input syntax for type json").WithDetail(format, args...)
 }
 
-// expected reports the token at the position.
+// expected returns a syntax error for the token at the current position.
 func (p *jsonParser) expected(what string) error {
 	if p.pos >= len(p.text) {
 		return p.fail("The input string ended unexpectedly.")

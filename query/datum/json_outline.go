@@ -6,11 +6,12 @@ import (
 	"github.com/cockroachdb/apd/v3"
 )
 
-// Outline builds only those parts of a jsonb's tree that its reader looks into. An array or an object is closed at first:
-// it has its Kind, and its text in Raw, but no elements.
+// Outline parses a jsonb lazily, and builds only the parts of the tree that its reader examines. An array or an object
+// starts out closed: it has its Kind, and its text in Raw, but no elements. Open adds the elements.
 type Outline struct {
 	Root *JSON
-	// left is how many more bytes Open may pass. Each level passes its text again, which would take long for a deep document.
+	// left is how many more bytes Open may scan. After that, it builds the whole subtree at once. Each level scans its
+	// text again, which would be slow for a deep document without this limit.
 	left int
 
 	nodes   reused[JSON]
@@ -19,10 +20,10 @@ type Outline struct {
 	numbers reused[apd.Decimal]
 }
 
-// reused hands out zero values from a small piece of memory, and allocates what that lacks.
+// reused hands out zero values from a small reusable block, and allocates when the block is used up.
 type reused[T any] struct {
 	all  []T
-	used int // may exceed all
+	used int // may exceed len(all)
 }
 
 func (r *reused[T]) take(n int) []T {
@@ -33,7 +34,7 @@ func (r *reused[T]) take(n int) []T {
 	return r.all[r.used-n : r.used : r.used]
 }
 
-// reset takes all values back, and makes room for as many as were needed.
+// reset reclaims all values, and grows the block to the number that was needed, up to a limit.
 func (r *reused[T]) reset() {
 	const most = 64
 	clear(r.all[:min(r.used, len(r.all))])
@@ -55,7 +56,7 @@ func (o *Outline) Begin(doc Value) {
 	o.setPrinted(o.Root, text)
 }
 
-// Reset lets the next document use the memory of the nodes, which nobody may have any more.
+// Reset lets the next document reuse the nodes. The caller must hold no references to them.
 func (o *Outline) Reset() {
 	o.Root = nil
 	o.nodes.reset()
@@ -64,7 +65,7 @@ func (o *Outline) Reset() {
 	o.numbers.reset()
 }
 
-// setPrinted makes j the scalar or the closed node of a text of AppendJSON.
+// setPrinted initializes j from a text that AppendJSON has printed. j becomes a scalar or a closed node.
 func (o *Outline) setPrinted(j *JSON, text string) {
 	switch text[0] {
 	case '{':

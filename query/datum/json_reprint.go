@@ -7,8 +7,8 @@ import (
 	"github.com/walle-log/walle/internal/borrowed"
 )
 
-// jsonReprinter turns a JSON text into what AppendJSON would print of its tree, without building the tree. It gives up
-// on all that is invalid or rare, which ParseJSON then reads.
+// jsonReprinter converts a JSON text directly to the form that AppendJSON would print, without building a tree. It
+// gives up on invalid or unusual input, and the caller then uses ParseJSON.
 type jsonReprinter struct {
 	rest    string // of the input
 	out     []byte
@@ -61,7 +61,7 @@ func (p *jsonReprinter) copyIf(c byte) bool {
 	return true
 }
 
-// separator is take for a comma or a colon, which a space follows.
+// separator consumes a comma or a colon, and prints it followed by a space.
 func (p *jsonReprinter) separator(c byte) bool {
 	if p.peek() != c {
 		return false
@@ -137,7 +137,8 @@ func (p *jsonReprinter) order(members []printedSpan) {
 	}
 }
 
-// printedString returns the length of the string that s begins with, or 0 if it has other escapes than these.
+// printedString returns the length of the JSON string at the start of s. It returns 0 if the string has an escape that
+// is not listed in escapes.
 func printedString(s, escapes string) int {
 	for i := 1; i < len(s); i++ {
 		switch c := s[i]; {
@@ -155,8 +156,8 @@ func printedString(s, escapes string) int {
 	return 0
 }
 
-// printedNumber returns the length of the number that s begins with, or 0 if a numeric would print it differently. An
-// exponent is left for the caller to fail on.
+// printedNumber returns the length of the number at the start of s, or 0 if a numeric would print that number
+// differently. It does not consume an exponent, so the caller fails on one.
 func printedNumber(s string) int {
 	const longest = 100
 	first := 0

@@ -1,6 +1,6 @@
 package datum
 
-// validJSON checks a text for type json. What the scan does not accept is parsed again, for
+// validJSON checks a text for type json. If the fast scan rejects the text, the full parser runs to produce
 // PostgreSQL's error.
 func validJSON(s string) error {
 	scan := jsonScan{text: s}
@@ -32,10 +32,11 @@ func KindOfJSON(s string) (kind JSONKind, valid bool) {
 	return JSONNumber, true
 }
 
-// ScanMember finds a member of a JSON object without building its tree, and checks all of
-// the text while it does so; of equal keys the last counts. plain is false if the text is not
-// valid, or has what type jsonb looks at more closely (escaped characters by number, numbers
-// that may overflow): then nothing is said of the member.
+// ScanMember finds a member of a JSON object without building a tree, and validates the whole text as it goes. If a
+// key occurs twice, the last one counts.
+//
+// plain is false if the text is invalid, or needs the stricter checks of jsonb because it has Unicode escapes or
+// numbers that may overflow. The other results then have no meaning.
 func ScanMember(s, key string) (raw string, found, plain bool) {
 	scan := jsonScan{text: s, key: key, sought: true}
 	plain = scan.document() && !scan.special
@@ -46,7 +47,7 @@ func ScanMember(s, key string) (raw string, found, plain bool) {
 // says that it is not valid.
 type jsonScan struct {
 	text    string
-	special bool // there is something that jsonb looks at more closely
+	special bool // the text needs the stricter checks of jsonb
 	// sought is true while the members of the outermost object are compared with key.
 	sought bool
 	key    string
@@ -155,8 +156,8 @@ func (j *jsonScan) array(at, depth int) int {
 
 func (j *jsonScan) is(at int, c byte) bool { return at < len(j.text) && j.text[at] == c }
 
-// str passes over a string, whose quote is at at. An escape makes the text special: as a key
-// it would have to be compared without.
+// str skips the string whose opening quote is at position at. An escape marks the text as special, since a key would
+// have to be unescaped before it is compared.
 func (j *jsonScan) str(at int) int {
 	for at++; at < len(j.text); at++ {
 		switch c := j.text[at]; {
@@ -197,7 +198,7 @@ func isHexDigit(c byte) bool {
 	return isDigit(c) || c >= 'a' && c <= 'f' || c >= 'A' && c <= 'F'
 }
 
-// maxPlainNumber is a length of numbers which without an exponent are far from overflowing.
+// maxPlainNumber is a length up to which a number without an exponent surely fits into a numeric.
 const maxPlainNumber = 1000
 
 func (j *jsonScan) number(at int) int {

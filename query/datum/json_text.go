@@ -9,8 +9,8 @@ import (
 	"github.com/cockroachdb/apd/v3"
 )
 
-// jsonText is a jsonb as AppendJSON prints it, which is how a row stores it. Printing it, storing it again and
-// looking up a member need no tree, so the tree is built on first use.
+// jsonText is a jsonb that is held as its printed text, which is also how a row stores it. Printing it, storing it
+// again and looking up a member all work on the text, so the tree is built only on first use.
 type jsonText struct {
 	text string
 	tree *JSON
@@ -84,7 +84,8 @@ func MemberOfText(doc Value, key string, asText bool) (v Value, ok bool) {
 	return printedValue(member, asText)
 }
 
-// ElementOfText is MemberOfText for an element of an array. Counting from the end needs the tree.
+// ElementOfText is like MemberOfText for an element of an array. ok is false for a negative index, which needs the
+// tree.
 func ElementOfText(doc Value, index int64, asText bool) (v Value, ok bool) {
 	text, ok := doc.JSONText()
 	if !ok || text[0] != '[' || index < 0 {
@@ -228,8 +229,8 @@ func printedContains(text string, want *JSON) (contains, ok bool) {
 	return false, false
 }
 
-// printedMember finds a member in a text of AppendJSON, whose keys are in order; "" if there is none. ok is false if a
-// key with escapes is in the way.
+// printedMember finds a member in a text that AppendJSON has printed, so the keys are sorted. It returns "" if there
+// is no such member. ok is false if the search meets a key with escapes.
 func printedMember(text, key string) (member string, ok bool) {
 	if text[0] != '{' {
 		return "", true
@@ -256,7 +257,7 @@ func printedMember(text, key string) (member string, ok bool) {
 	return "", true
 }
 
-// printedEnd returns where the member ends that starts at a position.
+// printedEnd returns the end of the member that starts at position at.
 func printedEnd(text string, at int) int {
 	for depth := 0; at < len(text); at++ {
 		switch text[at] {

@@ -68,7 +68,7 @@ func pathTooDeep() error {
 		WithDetail("A jsonpath may have %d steps, operators or parentheses in a row.", maxPathDepth)
 }
 
-// deeperThan reports whether n, which may be nil, has more than so many levels of operands and steps.
+// deeperThan reports whether n has more than the given levels of operands and steps. n may be nil.
 func (n *PathNode) deeperThan(levels int) bool {
 	deeper := func(below *PathNode) bool { return below.deeperThan(levels - 1) }
 	return n != nil && (levels == 0 || deeper(n.Next) || slices.ContainsFunc(n.Args, deeper))
@@ -120,7 +120,8 @@ func (p *pathParser) read(path *Path) (err error) {
 	return nil
 }
 
-// pathParser descends: or, and, not, comparison, sum, product, unary, steps.
+// pathParser is a recursive descent parser. Its levels of precedence, from lowest to highest, are: or, and, not,
+// comparison, sum, product, unary, steps.
 type pathParser struct {
 	tokens    []pathToken
 	depth     int
@@ -191,7 +192,7 @@ func (p *pathParser) or() (*PathNode, error) {
 
 func (p *pathParser) and() (*PathNode, error) { return p.chain(PathAnd, p.comparison, "&&") }
 
-// chain reads operands with operators of one priority between them, which bind to the left.
+// chain reads a sequence of operands with left-associative operators of equal precedence between them.
 func (p *pathParser) chain(kind PathKind, operand func() (*PathNode, error), operators ...string) (*PathNode, error) {
 	n, err := operand()
 	for err == nil && p.peek().kind == pathMark && slices.Contains(operators, p.peek().text) {
@@ -294,7 +295,7 @@ func (p *pathParser) unary() (*PathNode, error) {
 	return p.steps()
 }
 
-// signed is an operand with a sign, which a plain number takes into itself.
+// signed applies a unary sign to an operand. The sign is folded into a plain number.
 func signed(op string, arg *PathNode) *PathNode {
 	if arg.Kind != PathLiteral || arg.Literal.Kind != JSONNumber || arg.Next != nil {
 		return &PathNode{Kind: PathUnary, Text: op, Args: []*PathNode{arg}}
@@ -331,8 +332,8 @@ func (p *pathParser) parenthesized() (*PathNode, error) {
 	return n, p.expect(")")
 }
 
-// head is what accessors may follow: a primary, or a predicate that does not end in an operand. PostgreSQL needs
-// parentheses around the latter, but prints none.
+// head reads the part of a path that accessors may follow: a primary, or a predicate that does not end in an operand.
+// PostgreSQL requires parentheses around such a predicate, but does not print them.
 func (p *pathParser) head() (*PathNode, error) {
 	if p.mark("!") {
 		return p.negation()
@@ -351,7 +352,7 @@ func (p *pathParser) head() (*PathNode, error) {
 	return n, err
 }
 
-// steps is a head and the accessors behind it.
+// steps reads a head and the accessors that follow it.
 func (p *pathParser) steps() (*PathNode, error) {
 	n, err := p.head()
 	if err != nil {

@@ -38,12 +38,12 @@ func pathPriority(n *PathNode) int {
 	return primaryPriority
 }
 
-// write prints a node and the steps behind it. Brackets says
-// that an operator gets parentheses.
+// write prints a node and the steps that follow it. If brackets is true, an operator is put in parentheses.
 func (n *PathNode) write(b *strings.Builder, brackets bool) {
 	isNumber := n.Kind == PathLiteral && n.Literal.Kind == JSONNumber
 	endsInOperand := pathPriority(n) < primaryPriority || n.Kind == PathRegex
-	if n.Next != nil && (endsInOperand || isNumber) { // or the step would belong to that operand, or to the digits
+	// Without parentheses, the step would attach to the last operand, or to the digits.
+	if n.Next != nil && (endsInOperand || isNumber) {
 		b.WriteByte('(')
 		n.writeAlone(b, false)
 		b.WriteByte(')')

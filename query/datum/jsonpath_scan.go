@@ -102,7 +102,8 @@ func scanPathNumber(s string) (pathToken, string, error) {
 
 func isPathWord(c byte) bool { return isLetter(c) || isDigit(c) || c == '_' || c == '\\' || c >= 0x80 }
 
-// scanPathText reads the bytes that are in a set, with their escapes: a name, or the inside of a string.
+// scanPathText reads a name or the inside of a string. It consumes the bytes for which in is true, and resolves
+// escapes.
 func scanPathText(s string, in func(byte) bool) (text, rest string, err error) {
 	var b []byte
 	for s != "" && in(s[0]) {

@@ -1,9 +1,10 @@
 package datum
 
-// maxGrowth is how many times larger than its text a value can be without exponents: [1,1,…] has a node for two bytes.
+// maxGrowth bounds the ratio of a parsed value's memory to the length of its text, for a text without exponents. The
+// worst case is [1,1,…], which has a node for every two bytes.
 const maxGrowth = 128
 
-// meterStep is how far a value may grow between two questions for memory.
+// meterStep is how much a value may grow between two checks of the available memory.
 const meterStep = 1 << 20
 
 // meter counts the memory of a value while a parser builds it, and stops the parser at the first limit.
@@ -31,14 +32,15 @@ func (m *meter) add(bytes int64) error {
 	return m.room.Check(m.bytes)
 }
 
-// maxQuotedGrowth is how many times larger than its Size the text of a value can be unless rows are nested.
+// maxQuotedGrowth bounds the ratio of a value's text to its Size, as long as no rows are nested.
 const maxQuotedGrowth = 16
 
-// quoting watches the text of a row or an array while it is printed. Each level of nesting doubles the quotes within
-// it, so thirty nested rows have a text of a gigabyte.
+// quoting limits the growth of the text of a row or an array while it is printed. Each level of nesting doubles the
+// quotes within it, so thirty nested rows would have a text of a gigabyte.
 type quoting struct{ excess int64 }
 
-// text returns the text of a part. Output functions have no errors, so it panics with one: see pgerror.Recover.
+// text returns the text of one field or element. Output functions cannot return an error, so it panics with one: see
+// pgerror.Recover.
 func (q *quoting) text(c *Codec, t OID, v Value) string {
 	s := c.Text(t, v)
 	if v.kind == KindRecord || v.kind == KindArray {

@@ -12,8 +12,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// A numeric is a finite apd.Decimal with Exponent <= 0, whose negation is PostgreSQL's
-// display scale, or NaN or an infinity. Zero is never negative.
+// A numeric is an apd.Decimal that is NaN, infinite, or finite with Exponent <= 0. The negated exponent is
+// PostgreSQL's display scale. Zero is never negative.
 
 // Limits of PostgreSQL's numeric.
 const (
@@ -37,8 +37,8 @@ func ParseNumeric(s string) (*apd.Decimal, error) {
 	return d, err
 }
 
-// parseScientific is ParseNumeric, but the result may have a positive exponent. It is no numeric before writeOut, which
-// takes milliseconds and 54 kB for 1e131000.
+// parseScientific is like ParseNumeric, but the result may have a positive exponent. The caller must call writeOut to
+// make it a valid numeric. That step is separate because it is expensive: 1e131000 takes milliseconds and 54 kB.
 func parseScientific(s string) (*apd.Decimal, error) {
 	if d := new(apd.Decimal); setSmallNumeric(d, s) {
 		return d, nil
@@ -76,7 +76,7 @@ func writeOut(d *apd.Decimal) {
 	}
 }
 
-// extraDigits is about how many more digits d has when it is written out than a usual number.
+// extraDigits estimates by how many digits d, when written out in full, is longer than an ordinary number.
 func extraDigits(d *apd.Decimal) int64 {
 	const usual = 40
 	digits, exponent := int64(d.Coeff.BitLen())*30103/100000, int64(d.Exponent)
@@ -249,8 +249,8 @@ func FitNumeric(d *apd.Decimal, typmod int32) (*apd.Decimal, error) {
 	return out, nil
 }
 
-// NumericFromFloat converts as PostgreSQL does: through the 15 (or 6) significant digits
-// that the type surely holds.
+// NumericFromFloat converts a float as PostgreSQL does, by rounding it to the significant digits that its type
+// guarantees: 15 for float8, and 6 for float4.
 func NumericFromFloat(f float64, digits int) *apd.Decimal {
 	switch {
 	case math.IsNaN(f):

@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Exponentials and logarithms. The scale of a result is PostgreSQL's estimate, step by step;
-// its digits are computed with guardDigits more than are shown.
+// Exponentials and logarithms. The scale of a result follows PostgreSQL's estimate step by step. The digits are
+// computed with guardDigits more than the result shows.
 
 const (
 	maxResultScale = 2000 // bounds exponents well before they overflow
@@ -99,7 +99,7 @@ func lnScaled(d *apd.Decimal, scale int) *apd.Decimal {
 	}
 	out := new(apd.Decimal)
 	ctx := apd.BaseContext.WithPrecision(uint32(max(scale+lnWeight(d), 0) + guardDigits))
-	// Digits of d further behind than those of the result are too small to be seen in it.
+	// Drop the digits of d that are too far to the right to affect the result.
 	if most := scale + max(lnWeight(d), -lnWeight(d)) + 2*guardDigits; d.NumDigits() > int64(most) {
 		short := new(apd.Decimal)
 		if _, err := ctx.WithPrecision(uint32(most)).Round(short, d); err != nil {
@@ -159,7 +159,7 @@ func LogNumeric(base, d *apd.Decimal) (*apd.Decimal, error) {
 	if isNaN(base) || isNaN(d) {
 		return nan(), nil
 	}
-	if d.Negative { // is reported before a base of zero
+	if d.Negative { // PostgreSQL reports this before a base of zero
 		return nil, logarithmDomain(d)
 	}
 	if err := cmp.Or(logarithmDomain(base), logarithmDomain(d)); err != nil {
@@ -237,7 +237,8 @@ func infinitePower(a, b *apd.Decimal) *apd.Decimal {
 	return inf
 }
 
-// intPower multiplies. The product is cut to the digits that the result shows, plus some.
+// intPower raises a to an integer power by multiplication. It truncates the product to the digits that the result
+// shows, plus guard digits.
 func intPower(a *apd.Decimal, n, scale int) (*apd.Decimal, error) {
 	switch {
 	case n == 0:

@@ -7,7 +7,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// The scale of every result is PostgreSQL's, so that its digits are too.
+// Every result has the scale that PostgreSQL would choose, so that the printed digits are the same.
 
 var (
 	errDivisionByZero = func() error { return pgerror.Newf(pgerrcode.DivisionByZero, "division by zero") }

@@ -8,7 +8,8 @@ import (
 	"github.com/cockroachdb/apd/v3"
 )
 
-// Most numerics have few digits. The functions here handle those in 64 bits, and report false for all others.
+// Most numerics have few digits. The functions of this file are fast paths that handle such small numerics in 64 bits.
+// They return false for all others.
 
 // smallDigits is how many digits a small numeric may have, also after the point.
 const smallDigits = 18
@@ -73,7 +74,7 @@ func addSmall(a, b *apd.Decimal, subtract bool) (sum *apd.Decimal, ok bool) {
 	return sum, true
 }
 
-// scaledSmall returns d as a whole number with scale digits after its point. d has no more than these.
+// scaledSmall returns d times 10^scale as an integer. d must have at most scale digits after its point.
 func scaledSmall(d *apd.Decimal, scale int) (_ int64, ok bool) {
 	n, small := smallCoeff(d)
 	n, ok = shiftSmall(n, scale-Scale(d))
@@ -197,7 +198,7 @@ func parseSmallNumericBinary(d *apd.Decimal, data []byte) bool {
 
 // NumericSum adds up numerics. The zero value is the sum of none.
 type NumericSum struct {
-	small int64        // the sum of the small values that have scale
+	small int64        // the sum of the small values whose scale equals the field scale
 	scale int          // of the first value
 	rest  *apd.Decimal // the sum of all others; nil before the first value
 }

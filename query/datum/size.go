@@ -23,7 +23,8 @@ func Size(typ OID, v Value) (n int, ok bool) {
 	return 0, false
 }
 
-// numericSize has 2 bytes for 4 digits, and a second header of 2 bytes, or of 4 where the number is very long.
+// numericSize returns PostgreSQL's size of a numeric. That is 2 bytes for every 4 digits, plus the headers. The second
+// header has 2 bytes, or 4 for a very long number.
 func numericSize(v Value) int {
 	d := v.Numeric()
 	if d.Form != 0 {
@@ -62,7 +63,7 @@ func arraySize(a *Array) (n int, ok bool) {
 
 func align(n, to int) int { return (n + to - 1) / to * to }
 
-// jsonSize is that of a container; a scalar stands in an array of its own.
+// jsonSize returns PostgreSQL's size of a jsonb. A scalar is stored as an array of one element.
 func jsonSize(j *JSON) int {
 	if j.Kind != JSONObject && j.Kind != JSONArray {
 		j = &JSON{Kind: JSONArray, Elems: []*JSON{j}}
@@ -70,8 +71,8 @@ func jsonSize(j *JSON) int {
 	return 4 + jsonContainerSize(j, 0)
 }
 
-// jsonContainerSize has 4 bytes for each key and element before their contents. at is where the contents are
-// counted from: numbers and containers are aligned.
+// jsonContainerSize computes the size of an array or object, which has 4 bytes for each key and element before their
+// contents. at is the container's offset, which matters because numbers and containers are aligned.
 func jsonContainerSize(j *JSON, at int) int {
 	n := align(at, 4) + 4 + 4*len(j.Keys) + 4*len(j.Elems)
 	for _, k := range j.Keys {

@@ -70,8 +70,8 @@ func checkStorable(t OID, v Value) (err error) {
 	return err
 }
 
-// StoredOutOfRange reports whether data, which is no valid input, is one of the values beyond their type's limits that
-// an earlier release has stored. A StoredReader reads or refuses them safely.
+// StoredOutOfRange reports whether data, which is not valid input, is one of the out-of-range values that an earlier
+// release could store. A StoredReader either reads such values or refuses them safely.
 func StoredOutOfRange(t OID, data []byte) bool {
 	if ElemType(t) != 0 && len(data) >= 4 && binary.BigEndian.Uint32(data) > maxDimensions {
 		return true
@@ -115,7 +115,8 @@ func safeDocument(t OID, v Value) bool {
 		tree, err := parseStoredJSON(text)
 		return err == nil && string(AppendJSON(nil, tree)) == text
 	}
-	return true // each use parses a path again, and release 0.9 has printed some that no parser accepts
+	// Accept any path: each use parses it again, and release 0.9 has stored some that no parser accepts.
+	return true
 }
 
 // mayExceedLimits reports whether ParseJSON might refuse the text of a document, which functions may have built.
@@ -124,7 +125,8 @@ func (j *JSON) mayExceedLimits() bool {
 	return j.without(&left)
 }
 
-// StoredReader reads stored values. Those that need memory of their own get it from blocks, which are never reused.
+// StoredReader reads stored values. It allocates the values that need their own memory from shared blocks, which are
+// never reused.
 type StoredReader struct {
 	numerics  block[apd.Decimal]
 	intervals block[Interval]
@@ -143,7 +145,7 @@ func (b *block[T]) next() *T {
 	return p
 }
 
-// Read returns the value that AppendStored has made data of. It may point into data.
+// Read decodes data that AppendStored has written. The value may point into data.
 func (r *StoredReader) Read(t OID, data []byte) (Value, error) {
 	be, size := binary.BigEndian, len(data)
 	switch {

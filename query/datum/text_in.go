@@ -26,8 +26,8 @@ func ValidText(data []byte) error {
 	return err
 }
 
-// CutText is ValidText for a part of a text. It returns the valid text that data begins with,
-// and what is left of a character if data ends in the middle of it.
+// CutText is like ValidText for a chunk of a longer text. It returns the valid prefix of data. If data ends within a
+// character, rest holds that character's bytes.
 func CutText(data []byte) (text, rest []byte, err error) {
 	n := validPrefix(data)
 	text, rest = data[:n], data[n:]
@@ -40,7 +40,7 @@ func CutText(data []byte) (text, rest []byte, err error) {
 	return text, nil, invalidUTF8(rest)
 }
 
-// validPrefix counts the bytes before the first one that no text has.
+// validPrefix returns the length of the longest prefix of data that is valid text.
 func validPrefix(data []byte) int {
 	if zero := bytes.IndexByte(data, 0); zero >= 0 {
 		data = data[:zero]
@@ -59,7 +59,7 @@ func validPrefix(data []byte) int {
 	}
 }
 
-// announced is how many bytes a character has that begins with c.
+// announced returns the length of the UTF-8 character whose first byte is c.
 func announced(c byte) int {
 	switch {
 	case c&0xe0 == 0xc0:
@@ -72,7 +72,8 @@ func announced(c byte) int {
 	return 1
 }
 
-// invalidUTF8 names the bytes that the first one announces, as PostgreSQL does.
+// invalidUTF8 returns the error for an invalid character. Like PostgreSQL, it shows as many bytes as the first byte
+// announces.
 func invalidUTF8(data []byte) error {
 	character := data[:min(announced(data[0]), len(data))]
 	return pgerror.Newf(pgerrcode.CharacterNotInRepertoire, "invalid byte sequence for encoding \"UTF8\": %s", byteSequence(character))
@@ -219,7 +220,8 @@ func ParseInt(typ OID, s string) (Value, error) {
 	switch {
 	case err == nil && end == len(t):
 		return Int(n), nil
-	case errors.Is(err, strconv.ErrRange): // PostgreSQL sees too many digits before it sees that the rest is no number
+	case errors.Is(err, strconv.ErrRange):
+		// PostgreSQL reports an overflow before it notices invalid characters after the digits.
 		return Null, outOfRange(name, s)
 	}
 	return Null, invalidSyntax(name, s)
@@ -332,7 +334,7 @@ func IsReg(typ OID) bool {
 	return false
 }
 
-// isOperator says whether typ names operators, of which - is one.
+// isOperator reports whether typ is regoper or regoperator. For these types, "-" is a real name.
 func isOperator(typ OID) bool { return typ == RegoperOID || typ == RegoperatorOID }
 
 func (c *Codec) parseReg(typ OID, s string) (Value, error) {

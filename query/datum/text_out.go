@@ -110,8 +110,8 @@ func (c *Codec) appendTimeText(buf []byte, typ OID, n int64) []byte {
 	return c.appendTimestamptz(buf, n)
 }
 
-// appendFloat prints the shortest form that reads back, or with extra_float_digits <= 0
-// the significant digits that the type surely has.
+// appendFloat prints the shortest text that parses back to f. With extra_float_digits <= 0, it prints only the
+// significant digits that the type guarantees.
 func appendFloat(buf []byte, typ OID, f float64, extra int) []byte {
 	bits, digits := 64, 15
 	if typ == Float4OID {
@@ -142,8 +142,8 @@ func appendFloat(buf []byte, typ OID, f float64, extra int) []byte {
 	return append(buf, sci...)
 }
 
-// clearly adds digits to the shortest text of f if that is half way to the next float: it is read as f
-// only because f is even, on which PostgreSQL does not rely.
+// clearly adds digits to the shortest text of f if that text lies exactly halfway between f and the next float. Such a
+// text parses to f only by the rule that ties round to even, and PostgreSQL does not rely on that.
 func clearly(f float32, text string) string {
 	for {
 		v, err := strconv.ParseFloat(text, 64)

@@ -58,7 +58,7 @@ func ElemType(t OID) OID {
 	return 0
 }
 
-// AnyElemType is ElemType for arrays and for the vectors, which are arrays to anyarray.
+// AnyElemType is like ElemType, but also accepts int2vector and oidvector, which anyarray treats as arrays.
 func AnyElemType(t OID) OID {
 	switch t {
 	case OIDVectorOID:

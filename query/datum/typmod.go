@@ -10,8 +10,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Fit makes v fit the modifier of its type: the length of a varchar, the scale of a numeric. An
-// explicit cast may cut off more than spaces.
+// Fit applies a type modifier to v, such as the length of a varchar or the scale of a numeric. An explicit cast may
+// truncate a text. Otherwise, only trailing spaces may be removed.
 func Fit(v Value, t OID, typmod int32, explicit bool) (Value, error) {
 	switch {
 	case v.IsNull():
@@ -115,7 +115,7 @@ func FitString(t OID, v Value, n int, explicit bool) (Value, error) {
 		return String(s[:cut]), nil
 	}
 	if t == BPCharOID && have < n {
-		var b TextBuilder // Codec.Fit has the reservation
+		var b TextBuilder // without a Codec, since Codec.Fit has reserved the memory
 		b.Grow(len(s) + n - have)
 		b.Add(s)
 		b.Repeat(" ", n-have)

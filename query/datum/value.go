@@ -30,14 +30,15 @@ const (
 	kindCount
 )
 
-// Value is one SQL value without its type: the plan knows the type.
-// The zero Value is null. A Value costs no allocation for numbers, timestamps, text and
-// bytea. Values are immutable; the bytes of a string may belong to the buffer of the scan
-// that made it, so what outlives the row is kept as Clone.
+// Value is one SQL value without its type, which the plan knows. The zero Value is null. Numbers, timestamps, text and
+// bytea need no allocation.
 //
-// It has three words, so that an operator's arguments and result stay in registers: with a
-// string and an interface in it, to copy values took most of a filter's time. What ptr points
-// to is told by kind alone, which every accessor checks.
+// Values are immutable, but the bytes of a string may belong to the buffer of the scan that produced it. To keep a
+// value beyond its row, call Clone.
+//
+// A Value has only three words, so that an operator's arguments and result stay in registers. With a string and an
+// interface in the struct, copying values would take most of a filter's time. kind alone determines what ptr points
+// to, and every accessor checks it.
 type Value struct {
 	kind Kind
 	num  int64
@@ -86,7 +87,8 @@ func ArrayValue(a *Array) Value       { return Value{kind: KindArray, ptr: unsaf
 func RecordValue(r *Record) Value     { return Value{kind: KindRecord, ptr: unsafe.Pointer(r)} }
 func JSONValue(j *JSON) Value         { return Value{kind: KindJSON, ptr: unsafe.Pointer(j)} }
 
-// inBlock makes a value that shares its allocation with others. Its Clone does not keep them in memory.
+// inBlock makes a value that shares its allocation with other values. Clone copies such a value, so that the clone
+// does not keep the whole block alive.
 func inBlock[T any](kind Kind, p *T) Value { return Value{kind: kind, num: 1, ptr: unsafe.Pointer(p)} }
 
 func (v Value) Kind() Kind     { return v.kind }
@@ -173,8 +175,9 @@ func CloneRow(row []Value) []Value {
 	return kept
 }
 
-// OverwriteRow is CloneRow into kept, whose memory it reuses. kept must hold nulls or the result of an earlier call, and
-// nothing else may refer to its values. It returns by how much the memory of kept has grown.
+// OverwriteRow copies row into kept, as CloneRow would, but reuses the memory of kept. kept must hold nulls or the
+// result of an earlier call, and nothing else may refer to its values. It returns the number of bytes by which kept
+// has grown.
 func OverwriteRow(kept, row []Value) (growth int64) {
 	for i, v := range row {
 		switch old := kept[i]; {
@@ -189,8 +192,8 @@ func OverwriteRow(kept, row []Value) (growth int64) {
 	return growth
 }
 
-// Exceeds tells whether a list or document is made of more than n values, at any depth; a long
-// text counts as several. It looks no further than it must.
+// Exceeds reports whether an array, record or document consists of more than n values, at any depth. A long text
+// counts as several values. It stops counting as soon as the answer is known.
 func (v Value) Exceeds(n int) bool { return v.without(&n) }
 
 func (v Value) without(n *int) bool {
@@ -235,7 +238,7 @@ func (v Value) SizeUpTo(most int64) int64 {
 		}
 	case KindJSON:
 		if text, ok := v.JSONText(); ok {
-			return size + jsonNodeSize + 8*int64(len(text)) // with the tree that it may get
+			return size + jsonNodeSize + 8*int64(len(text)) // including the tree that may be built later
 		}
 		size += v.JSON().sizeUpTo(most)
 	}

@@ -12,8 +12,8 @@ func HashCompatible(l, r OID) bool {
 	return text(l) && text(r)
 }
 
-// ValueIndex finds the place of a value in a list of one type. Values are the same if the type's =
-// says so, and the first of them counts.
+// ValueIndex finds the position of a value in a list of one type. It compares with the type's =, and finds the first
+// of several equal values.
 type ValueIndex struct {
 	t       OID
 	numbers map[int64]int
@@ -39,8 +39,8 @@ func NewValueIndex(t OID, list []Value) *ValueIndex {
 	return x
 }
 
-// Find returns the place of v. Its type may be another one than the list's if HashCompatible says
-// so of the two.
+// Find returns the position of v in the list. v may have a different type than the list, if the two types are
+// HashCompatible.
 func (x *ValueIndex) Find(v Value) (place int, ok bool) {
 	switch {
 	case v.IsNull():
@@ -67,7 +67,7 @@ func isPlain(v Value) bool {
 	return v.Kind() == KindInt || v.Kind() == KindTime || v.Kind() == KindBool
 }
 
-// isText says whether v is equal to what has the same bytes.
+// isText reports whether v is a string whose equality is that of its bytes.
 func (x *ValueIndex) isText(v Value) bool {
 	return v.Kind() == KindString && x.t != BPCharOID
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// SettingZone finds the zone that SET TimeZone names: hours or an INTERVAL east of UTC, or what
-// LoadZone knows beside abbreviations. Its name is what SHOW says.
+// SettingZone finds the zone that SET TimeZone names. The name may be a number of hours or an INTERVAL east of UTC, or
+// anything that LoadZone accepts except an abbreviation. The name of the result is what SHOW prints.
 func SettingZone(name string) (*time.Location, error) {
 	if quoted, ok := strings.CutPrefix(name, "INTERVAL '"); ok {
 		east, err := NewCodec(DefaultStyle(), nil).ParseInterval(strings.TrimSuffix(quoted, "'"), IntervalFields{})
@@ -31,7 +31,8 @@ func SettingZone(name string) (*time.Location, error) {
 	return loadZone(name)
 }
 
-// OffsetZone is the zone so many seconds east of UTC, with the name that PostgreSQL gives it: <-03>+03.
+// OffsetZone returns the fixed zone that is east seconds east of UTC. It has the name that PostgreSQL gives it, such
+// as <-03>+03.
 func OffsetZone(east int) (*time.Location, error) {
 	signs, seconds := "+-", east
 	if east < 0 {
@@ -74,7 +75,8 @@ var zoneSpellings = sync.OnceValue(func() map[string]string {
 	return spellings
 })
 
-// namedZone loads a zone whose name is in any case. Only one that is newer than the list needs its capitals.
+// namedZone loads a zone by its name, ignoring case. Only a zone that is newer than the embedded list of names needs
+// the correct case.
 func namedZone(name string) (*time.Location, bool) {
 	if name == "" || strings.EqualFold(name, "local") || strings.Contains(name, "..") {
 		return nil, false
@@ -150,13 +152,13 @@ func ToLocal(us int64, loc *time.Location) int64 {
 	return us + int64(off)*MicrosPerSecond
 }
 
-// FromLocal turns the wall clock of loc into a timestamptz. A wall clock that a change skips is read
-// with the offset from before the change, one that it repeats with the offset after it.
+// FromLocal converts a local time in loc to a timestamptz. A local time that a clock change skips uses the offset from
+// before the change. One that occurs twice uses the offset from after the change.
 func FromLocal(us int64, loc *time.Location) int64 {
 	switch {
 	case us == Infinity || us == NegInfinity || loc == time.UTC:
 		return us
-	case loc == msk: // what it was when Moscow's clocks showed this
+	case loc == msk: // use the offset that MSK had at this local time in Moscow
 		return us - int64(mskOffset(TimeOf(FromLocal(us, moscow()))))*MicrosPerSecond
 	}
 	before := spanAt(us-MicrosPerDay, loc)

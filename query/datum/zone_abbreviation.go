@@ -36,8 +36,8 @@ func abbreviation(name string) (*time.Location, bool) {
 	return loc, ok
 }
 
-// msk is Moscow's time without its summers. Of all abbreviations it is the one whose offset has
-// changed and that the tz database knows: ZoneOffset looks there what it was.
+// msk is Moscow's standard time. It is the only abbreviation whose offset has changed over time and that the tz
+// database knows, so ZoneOffset looks up its historical offset there.
 var msk = time.FixedZone("MSK", 3*3600)
 
 var moscow = sync.OnceValue(func() *time.Location {
@@ -45,7 +45,7 @@ var moscow = sync.OnceValue(func() *time.Location {
 	return loc
 })
 
-// mskOffset is the offset that MSK had at a time, or had last before it.
+// mskOffset returns the offset of MSK at time t, or its last offset before t if MSK was not in use then.
 func mskOffset(t time.Time) int {
 	for t = t.In(moscow()); ; {
 		name, offset := t.Zone()
@@ -53,7 +53,7 @@ func mskOffset(t time.Time) int {
 			return offset
 		}
 		from, _ := t.ZoneBounds()
-		if from.IsZero() { // before there was any
+		if from.IsZero() { // t is earlier than the first use of MSK
 			return 3 * 3600
 		}
 		t = from.Add(-time.Second)

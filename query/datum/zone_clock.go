@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// ZoneClock converts between timestamps and wall clocks. It remembers the span of time for which the
-// offset holds that was asked for last: the rows of a log are near each other, and to look an offset up
-// takes longer than all else that is done with it. The zero ZoneClock is ready. It is for one goroutine.
+// ZoneClock converts between timestamptz and local time. It caches the span of time in which the last offset is valid.
+// That pays because consecutive rows of a log have close times, and looking up an offset takes longer than the rest of
+// a conversion. The zero ZoneClock is ready to use. One goroutine at a time may use it.
 type ZoneClock struct {
 	loc  *time.Location
 	at   zoneSpan // of the last timestamp
@@ -16,10 +16,10 @@ type ZoneClock struct {
 
 // zoneSpan is a time for which one offset holds in a zone.
 type zoneSpan struct {
-	since, until int64 // µs since 2000-01-01, until excluded; the ends of int64 if it has none
+	since, until int64 // µs since 2000-01-01, until exclusive; an open end is the limit of int64
 	seconds      int   // east of UTC
 	abbrev       string
-	next         int // seconds east from until on
+	next         int // the offset that applies from until on, in seconds east
 }
 
 // spanAt returns the span around a time.
@@ -40,7 +40,7 @@ func spanAt(us int64, loc *time.Location) zoneSpan {
 
 func (s *zoneSpan) holds(us int64) bool { return us >= s.since && us < s.until }
 
-// fromLocal reads a wall clock, the day before which is in the span.
+// fromLocal converts a local time to a timestamptz. The span must contain the time one day earlier.
 func (s *zoneSpan) fromLocal(us int64) int64 {
 	asBefore, asAfter := us-int64(s.seconds)*MicrosPerSecond, us-int64(s.next)*MicrosPerSecond
 	if asAfter < s.until && (asBefore < s.until || asBefore > asAfter) || s.until == math.MaxInt64 {
@@ -49,7 +49,7 @@ func (s *zoneSpan) fromLocal(us int64) int64 {
 	return asAfter
 }
 
-// find returns the span of loc around us, which is have if that is one.
+// find returns the span of loc that contains us. It reuses have if that span contains us.
 func (c *ZoneClock) find(have *zoneSpan, us int64, loc *time.Location) *zoneSpan {
 	if c.loc != loc {
 		*c = ZoneClock{loc: loc}

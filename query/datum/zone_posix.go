@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// posixZone reads a zone's rule as POSIX has it: EST5, <+03>-03, EST5EDT, EST5EDT,M3.2.0,M11.1.0.
-// Offsets are west. As in PostgreSQL names may be anything, so most texts with a number are a rule.
+// posixZone parses a zone in POSIX syntax, such as EST5, <+03>-03, EST5EDT or EST5EDT,M3.2.0,M11.1.0. Positive offsets
+// are west of UTC. As in PostgreSQL, the names are arbitrary, so most texts with a number are accepted.
 func posixZone(text string) (*time.Location, bool) {
 	name, rest := posixName(text)
 	offset, rest, ok := posixOffset(rest)
@@ -59,8 +59,8 @@ func posixOffset(text string) (offset, rest string, ok bool) {
 	return text[:at], text[at:], true
 }
 
-// ruledZone has package time apply a rule. It reads rules only behind the table of a zone's past: this
-// one has no past.
+// ruledZone makes a Location from a POSIX rule. Package time accepts such a rule only at the end of a zone file, so
+// this function builds a zone file with no transitions.
 func ruledZone(name, rule string) (*time.Location, bool) {
 	header := func(types, letters uint32) []byte {
 		h := append([]byte("TZif2"), make([]byte, 15+4*4)...)

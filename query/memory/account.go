@@ -6,27 +6,29 @@ import (
 )
 
 const (
-	// allowance is what a session may keep beyond the quota of its role, so that it can run small statements and free
-	// the rest.
+	// allowance is the memory that a session may keep even if its role is over its quota. It lets the session run
+	// small statements, for example to free what it holds.
 	allowance = 512 << 10
-	// minimum is what it may keep whatever the node's balance: enough to prepare the statements of a writer.
+	// minimum is the memory that a session may keep even if the node is full. It is enough to prepare the statements
+	// of a writer.
 	minimum = 16 << 10
 )
 
-// Account is the part of a Role that one session keeps. Closing it frees whatever was not released. Any goroutine
-// may call it.
+// Account counts the memory of one session, and adds it to the session's Role. All charges, ledgers, loans and spares
+// of the session go through it. Closing the account releases whatever is still counted, so an error path cannot leak a
+// count. Any goroutine may call it.
 type Account struct {
 	role     *Role
 	noted    atomic.Int64 // see note
 	spared   atomic.Int64 // bytes of spares
 	borrowed [purposes]atomic.Int64
-	waits    atomic.Int32 // goroutines in Loan.Await
+	waits    atomic.Int32 // the number of goroutines in Loan.Await
 
-	loans    map[*Loan]struct{} // that have bytes, or wait; lender.mu guards it
+	loans    map[*Loan]struct{} // the loans that hold bytes or wait for them; guarded by lender.mu
 	hasLoans atomic.Bool
 
 	// The session's goroutine owns these.
-	running []*Ledger               // that have offers, and are not parked
+	running []*Ledger               // the ledgers that have offers to spill, and are not parked
 	texts   map[textKey]*sharedText // see TextCharge
 
 	mu     sync.Mutex // guards what follows, and the Charges and Ledgers of the account
@@ -61,8 +63,8 @@ func (a *Account) Borrowed(p Purpose) int64 { return a.borrowed[p].Load() }
 // Waits reports whether the session waits for a loan.
 func (a *Account) Waits() bool { return a.waits.Load() > 0 }
 
-// note counts memory that the node has chosen to spend on the session. It shows which role is large, but makes no
-// statement exceed the quota.
+// note counts memory that the node has chosen to spend on the session, such as a loan. Such memory helps to tell which
+// role is large, but does not count against the quota.
 func (a *Account) note(bytes int64) {
 	a.noted.Add(bytes)
 	a.role.noted.Add(bytes)
@@ -94,7 +96,8 @@ func (a *Account) noteLoanLocked(n *Loan) {
 	a.hasLoans.Store(len(a.loans) > 0)
 }
 
-// RepayAll ends the loans of a session that has nothing under way. A step of a plan that fails may not close its input.
+// RepayAll repays all loans of a session that has no statement in progress. It is needed because a plan step that
+// fails may not close its input.
 func (a *Account) RepayAll() {
 	if a.hasLoans.Load() {
 		a.repayIf(func(*Loan) bool { return true })
@@ -126,8 +129,8 @@ func (a *Account) Close() {
 	a.used, a.closed = 0, true
 }
 
-// mayKeep returns an error if the node has no room for a session that keeps so many bytes. Within its allowance, a
-// session is refused only if the node is well beyond its bound, which takes hundreds of such sessions.
+// mayKeep returns an error if the node has no room for a session that keeps used bytes. A session within its allowance
+// is refused only if the node is well beyond its limit, which takes hundreds of such sessions.
 func (a *Account) mayKeep(used int64) error {
 	switch {
 	case used > allowance:
@@ -138,7 +141,7 @@ func (a *Account) mayKeep(used int64) error {
 	return a.role.checkOverdraft()
 }
 
-// addLocked counts bytes more, or fewer. It fails if the quota has no room for them and for spare bytes more.
+// addLocked adds bytes, which may be negative, to the count. It fails unless the quota has room for bytes plus spare.
 func (a *Account) addLocked(bytes, spare int64) error {
 	if a.closed {
 		return nil
@@ -152,7 +155,8 @@ func (a *Account) addLocked(bytes, spare int64) error {
 	return nil
 }
 
-// Charge is the memory of one thing that a session keeps. The zero value counts nothing. One goroutine owns it.
+// Charge counts the memory of one object that a session keeps, such as a cursor. The zero value counts nothing. One
+// goroutine owns it.
 type Charge struct {
 	account *Account
 	bytes   int64
@@ -161,13 +165,14 @@ type Charge struct {
 // Bytes is what the charge counts.
 func (c *Charge) Bytes() int64 { return c.bytes }
 
-// Count sets the size of the thing. It fails, and changes nothing, if that exceeds the role's quota.
+// Count sets the size of the object. If that would exceed the role's quota, it fails and changes nothing.
 func (c *Charge) Count(a *Account, bytes int64) error {
 	_, err := c.set(a, bytes)
 	return err
 }
 
-// Keep is Count for a thing that stays as long as the client likes, so the heap must have room as well.
+// Keep is like Count for an object that lives as long as the client wants. It also checks that the node's heap has
+// room.
 func (c *Charge) Keep(a *Account, bytes int64) error {
 	before := c.bytes
 	used, err := c.set(a, bytes)

@@ -7,19 +7,23 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Budget counts the memory that one operator keeps.
+// Budget counts the memory that one operator of a statement keeps, such as a sort or a hash table.
+//
+// An operator calls Fits for each row that it keeps, and spills to a file when Fits returns false. An operator that
+// cannot spill calls AddBytes, which returns an error instead. work_mem alone would not protect the node from many
+// statements at once, so the budget also checks the role's quota and the node's Limit, once every budgetStep bytes.
 type Budget struct {
 	Node    *Limit
-	Ledger  *Ledger // of the statement; nil counts nothing for its role
-	Site    any     // the operator in the Ledger; nil is shared by all with the same What
+	Ledger  *Ledger // the statement's ledger; if nil, nothing is counted for the role
+	Site    any     // identifies the operator in the Ledger; operators with nil and the same What share a count
 	WorkMem int64   // in bytes
 	Used    int64
 	What    string // the operator, for the message
-	// Grows is set for what has to be in memory: one value, or a table that each row may need. Not
-	// work_mem limits it, but the memory of the node.
+	// Grows is set for data that cannot spill, such as a single value, or a table that any row may need. Such data is
+	// limited by the node's memory, and not by work_mem.
 	Grows bool
-	// MaySpill reports whether files would take the operator's rows without an error. If so, the operator yields its memory
-	// before others have to wait. It may be nil.
+	// MaySpill reports whether the operator could move its rows to files without an error. If so, it spills early when
+	// the node is short of memory, so that others need not wait. MaySpill may be nil.
 	MaySpill func() bool
 	// Unspillable is the part of Used that an Offer cannot free.
 	Unspillable int64
@@ -27,7 +31,7 @@ type Budget struct {
 	Refused bool
 
 	overQuota error // the last step exceeded the quota of the role
-	inReserve bool  // it needed memory that is reserved for other roles
+	inReserve bool  // the last step needed memory that is reserved for other roles
 }
 
 // At returns b for the operator at a site of the plan.
@@ -39,7 +43,7 @@ func (b Budget) At(site any) Budget {
 // AddRow counts a row that is kept. It fails if that is too much.
 func (b *Budget) AddRow(row []datum.Value) error { return b.AddBytes(datum.RowSize(row)) }
 
-// budgetStep is how far a budget may grow before it asks for the memory of all.
+// budgetStep is how much a budget may grow between two checks of the node's memory.
 const budgetStep = 64 << 10
 
 // AddBytes counts n bytes more. It fails if that is too much.
@@ -50,14 +54,15 @@ func (b *Budget) AddBytes(n int64) error {
 	return b.Refusal()
 }
 
-// Fits counts n bytes more, and tells whether an operator may keep them. One that has files for
-// what does not fit puts it there.
+// Fits adds n bytes to the count, and reports whether the operator may keep them in memory. If not, the operator
+// should spill.
 func (b *Budget) Fits(n int64) bool {
 	steps := b.Used/budgetStep != (b.Used+n)/budgetStep
 	return b.count(n) && b.Used <= b.WorkMem && !(steps && b.shouldYield())
 }
 
-// leastWorkMem replaces work_mem while the node saves memory. The other half of a workspace is for the buffers of files.
+// leastWorkMem replaces work_mem while the node is short of memory. It is half of a workspace, whose other half is for
+// the buffers of files.
 const leastWorkMem = WorkspaceBytes / 2
 
 // shouldYield reports whether the operator should spill although the node still has room.
@@ -68,8 +73,8 @@ func (b *Budget) shouldYield() bool {
 // IsCounted reports whether the operator keeps enough to show in its Ledger.
 func (b *Budget) IsCounted() bool { return b.Used >= budgetStep }
 
-// count counts n bytes more, and tells whether the node has memory for them. Beyond work_mem there has to
-// be room for a copy too: a list is copied when it grows, and a value when it is sent.
+// count adds n bytes, and reports whether the node has memory for them. For the part beyond work_mem, it also requires
+// room for a copy, because a list is copied when it grows, and a value is copied when it is sent.
 func (b *Budget) count(n int64) bool {
 	before := b.Used
 	b.Used += n
@@ -85,15 +90,15 @@ func (b *Budget) count(n int64) bool {
 	return b.overQuota == nil && !b.inReserve && b.Node.Fits(copied)
 }
 
-// Spilled says that the operator has put its rows into files, whose buffers take so many bytes.
+// Spilled records that the operator has moved its rows to files, whose buffers take the given number of bytes.
 func (b *Budget) Spilled(buffers int64) {
 	_ = b.Ledger.Set(b.key(), b.Used+buffers, 0) // if the quota has no room for them, the earlier count stays
 }
 
 func (b *Budget) key() any { return [3]any{b.Site, b.What, b.Grows} }
 
-// countForRole returns an error if the role may not keep what b counts. An operator that can use files takes at most
-// half of what is left of a quota, because the operators after it may not be able to.
+// countForRole charges b's bytes to the role, and fails if the quota has no room. An operator that can spill may take
+// at most half of the remaining quota, because later operators may be unable to spill.
 func (b *Budget) countForRole() error {
 	spare := b.Used
 	if b.Grows {

@@ -9,16 +9,16 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// A cancel is noticed between two values. One value may take seconds by itself if it is made of
-// large ones, in libraries that know no context. So what works on large values has a goroutine of
-// its own, which a cancelled statement leaves behind: it ends with its value, which is thrown away.
+// A statement notices a cancellation only between two values. But computing one value from large arguments can take
+// seconds, in libraries that take no context. Such a computation therefore runs on its own goroutine. A cancelled
+// statement abandons that goroutine, which runs to its end and discards the result.
 
-// maxDetached limits how many computations a process may have left behind, each with its arguments.
-// While there are as many, a cancelled statement waits for its own.
+// maxDetached limits the abandoned computations of a process, since each keeps its arguments in memory. At the limit,
+// a cancelled statement waits for its computation to end.
 const maxDetached = 4
 
-// RunDetached returns what compute does, or why ctx has ended if that comes first; then compute goes on.
-// It may use nothing that others change when the statement is over.
+// RunDetached runs compute on another goroutine and returns its result. If ctx ends first, it returns the cause and
+// leaves compute running. So compute must not use anything that changes after the statement ends.
 func (l *Limit) RunDetached(ctx context.Context, compute func() (datum.Value, error)) (datum.Value, error) {
 	type outcome struct {
 		value datum.Value

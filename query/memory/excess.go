@@ -2,15 +2,17 @@ package memory
 
 import "time"
 
-// standstill is how long the queue for large entries must not have moved before stuck readers are ended for it. It ends
-// shortly before patience, after which the waiting statements would fail in their place.
+// standstill is how long the queue for large entries must be stalled before the node ends stuck readers to free it. It
+// is a little shorter than patience, after which the waiting statements would fail instead.
 const standstill = patience - 5*time.Second
 
-// Excess returns how many of the bytes that stuck readers hold should be freed by ending them. urgent says that the node
-// is beyond its limit. Excess drops spares first. Call it several times a second.
+// Excess returns how many bytes the node should free by ending stuck readers, which are sessions whose clients have
+// stopped reading. stuck is the memory that they hold. urgent says that the node is beyond its limit. Excess drops
+// spares first. Call it several times a second.
 //
-// A slow reader looks the same as a dead one, so readers are ended only if they are the cause of a shortage. They must
-// not fill the reserve by holding over half of the account, nor overdraw the account by holding over the margin.
+// A slow reader looks the same as a dead one, so readers are ended only if they cause a shortage. That is the case if
+// they hold over half of the limit while the reserve is in use, or more than the margin while the node is beyond its
+// limit.
 func (l *Limit) Excess(stuck int64) (bytes int64, urgent bool) {
 	if (stuck <= l.margin() && !l.hasSpares()) || l.Fits(l.quarter()) {
 		return 0, false
@@ -19,8 +21,9 @@ func (l *Limit) Excess(stuck int64) (bytes int64, urgent bool) {
 	return max(0, min(stuck-l.half(), overdraft+l.quarter()), min(stuck-l.margin(), overdraft)), overdraft > 0
 }
 
-// Awaited returns how many bytes should be taken from stuck readers of large entries, because other readers are about to
-// fail. It is the size of one waiting entry, and the step repeats until the queue moves.
+// Awaited returns how many bytes the node should take from stuck readers of large entries, because other readers have
+// waited so long that they are about to fail. The result is the size of one waiting entry. Repeat the call until the
+// queue moves.
 func (l *Limit) Awaited() int64 {
 	l.lender.mu.Lock()
 	defer l.lender.mu.Unlock()

@@ -25,7 +25,8 @@ type idleStatements struct {
 	ledgers list.List  // of *Ledger, the longest idle first
 }
 
-// parking is the part of a Ledger that lets its statement spill while it is idle. The session's goroutine owns it.
+// parking is the part of a Ledger that lets its statement spill while the statement is idle. The session's goroutine
+// owns it.
 type parking struct {
 	resumable bool          // see Resume
 	offers    map[any]offer // by site
@@ -34,14 +35,15 @@ type parking struct {
 	listed    bool          // element is in the list; idleStatements.mu guards it
 }
 
-// offer is a call of Budget.Offer.
+// offer records one call of Budget.Offer.
 type offer struct {
 	spill func(bytes int64) bool
 	left  int64 // bytes that stay in memory
 }
 
-// Offer says how to free what b counts while the statement is idle. Another goroutine calls spill with that
-// size, maybe repeatedly. It reports whether it has succeeded; the statement can go on in any case.
+// Offer registers a function that frees the memory of b while the statement is idle. Another goroutine may call spill,
+// possibly more than once, with the counted size. spill reports whether it has succeeded. The statement must be able
+// to continue either way.
 func (b *Budget) Offer(spill func(bytes int64) bool) {
 	l := b.Ledger
 	if !l.resumable || l.Account == nil {
@@ -77,7 +79,8 @@ func (l *Ledger) withdrawOffers() {
 	}
 }
 
-// Park is called by the session's goroutine before it may wait for its client, when no statement is computing a row.
+// Park marks the session's statements as idle, so that other goroutines may spill them. The session's goroutine calls
+// it before it waits for the client, when no statement is computing a row.
 func (a *Account) Park() {
 	if len(a.running) == 0 {
 		return
@@ -91,7 +94,7 @@ func (a *Account) Park() {
 	a.running = nil
 }
 
-// SpillIdle spills idle statements while over half of the account is held. Call it several times a second.
+// SpillIdle spills idle statements while the node holds more than half of its limit. Call it several times a second.
 func (l *Limit) SpillIdle() {
 	l.idle.spill(nil, l.held()-l.idle.freed.Load()-l.half())
 	if l.idle.freed.Load() > l.margin() {
@@ -108,11 +111,11 @@ func (l *Limit) collectSpilled(wanted int64) {
 	}
 }
 
-// spill spills statements of a role, or of any role if that is nil, until so many bytes are freed. It reports whether it
-// has freed any.
+// spill spills idle statements of a role until it has freed the given bytes. A nil role means all roles. It reports
+// whether it has freed anything.
 func (s *idleStatements) spill(role *Role, bytes int64) bool {
 	s.mu.Lock()
-	attempts := s.ledgers.Len() + 1 // a busy cursor comes back at once
+	attempts := s.ledgers.Len() + 1 // bound the loop, since a busy cursor rejoins the list at once
 	s.mu.Unlock()
 	total := int64(0)
 	for ; total < bytes && attempts > 0; attempts-- {
@@ -125,8 +128,8 @@ func (s *idleStatements) spill(role *Role, bytes int64) bool {
 	return total > 0
 }
 
-// spillOne leaves a statement in the list until it has spilled. So others that need its memory wait for that, and are not
-// refused.
+// spillOne spills one statement. The statement stays in the list until the spill is complete, so that others who need
+// its memory wait for the spill instead of being refused.
 func (s *idleStatements) spillOne(l *Ledger) (freed int64) {
 	l.spilling.Lock()
 	defer l.spilling.Unlock()

@@ -1,8 +1,8 @@
 package memory
 
-// Ledger counts what one execution of a statement keeps, by the place in its plan. An operator that starts again
-// replaces its earlier count, so operators need not say when they are done. Without an Account it counts nothing.
-// Any goroutine may call Set and Check.
+// Ledger counts the memory of one execution of a statement, separately for each site (operator) of its plan. An
+// operator that restarts replaces its earlier count, so operators need not report when they are done. A Ledger without
+// an Account counts nothing. Any goroutine may call Set and Check.
 type Ledger struct {
 	Account *Account
 	sites   map[any]int64
@@ -10,7 +10,7 @@ type Ledger struct {
 	parking
 }
 
-// Set counts bytes for a site. It fails if the quota has no room for them and for spare bytes more.
+// Set replaces the count of a site with bytes. It fails unless the quota has room for bytes plus spare.
 func (l *Ledger) Set(site any, bytes, spare int64) error {
 	if l.role() == nil {
 		return nil
@@ -21,7 +21,7 @@ func (l *Ledger) Set(site any, bytes, spare int64) error {
 func (l *Ledger) set(site any, bytes, spare int64) error {
 	l.Account.mu.Lock()
 	defer l.Account.mu.Unlock()
-	if l.closed { // a computation that was left behind: see RunDetached
+	if l.closed { // the caller is an abandoned computation: see RunDetached
 		return nil
 	}
 	if err := l.Account.addLocked(bytes-l.sites[site], spare); err != nil {
@@ -40,7 +40,7 @@ func (l *Ledger) counted(site any) int64 {
 	return l.sites[site]
 }
 
-// lower counts at most so many bytes for a site, and returns the difference.
+// lower reduces the count of a site to at most most bytes, and returns by how much it has fallen.
 func (l *Ledger) lower(site any, most int64) int64 {
 	l.Account.mu.Lock()
 	defer l.Account.mu.Unlock()
@@ -61,8 +61,8 @@ func (l *Ledger) role() *Role {
 	return l.Account.role
 }
 
-// Check is Role.Check, or Limit.Check of node without an Account. A statement that has waited for a large entry may work
-// on it, within the headroom.
+// Check calls Role.Check, or node.Check if the ledger has no Account. A statement that holds a loan for a large entry
+// may use the headroom as well, so that it can process the entry.
 func (l *Ledger) Check(node *Limit) error {
 	switch r := l.role(); {
 	case r == nil:

@@ -12,14 +12,16 @@ import (
 )
 
 const (
-	// patience is how long a loan waits while no loan of its role is granted. It does not apply to a workspace:
-	// only running statements hold those, and they will end.
+	// patience is how long a loan waits before it fails, counted from the last grant to its role. It does not apply to
+	// workspaces, because only running statements hold those, and running statements end.
 	patience = 30 * time.Second
-	// period is the least time in which a loan is expected to show on the heap.
+	// period is how long it is expected to take until a granted loan has been allocated, and so shows on the heap.
 	period = 500 * time.Millisecond
-	// reviewEvery is how often waiting loans are compared with the balance, which changes without notice.
+	// reviewEvery is how often the lender retries the waiting loans. It has to poll, since nothing signals a change of
+	// the balance.
 	reviewEvery = 100 * time.Millisecond
-	// leastInput is the floor of Input on a small node. Clients hold those loans for long, so it has room for over a hundred.
+	// leastInput is the floor of Input on a small node. Clients hold such loans for a long time, so the floor has room
+	// for over a hundred of them.
 	leastInput = 32 << 20
 )
 
@@ -29,12 +31,13 @@ var errSpent = &pgerror.Error{Code: pgerrcode.OutOfMemory, Message: "out of memo
 
 // lender grants the loans of a node, in one of two ways.
 //
-// Up to the floor of its purpose, a loan is granted whatever the balance. So large entries still move, a few at a time,
-// while sorts and cursors have filled the heap.
+// Each purpose has a floor, and loans within the floor are granted whatever the balance is. Large entries thus still
+// move, a few at a time, when sorts and cursors have filled the heap.
 //
-// A client may keep a loan for any time, by not sending the rest of its message. So there are overdrafts beyond the
-// floor, while the balance has room. The balance alone would not do: a hundred sessions that begin at once would all
-// find the same room. Therefore an overdraft counts as promised for one or two periods, until the heap shows it.
+// The floor is not enough, because a client can keep a loan for any time by not sending the rest of its message. So
+// the lender also grants overdrafts, which are loans beyond the floor, while the balance has room. A new overdraft is
+// not on the heap yet, so a hundred sessions that begin at once would all see the same free memory. To prevent that,
+// an overdraft counts as promised for one or two periods, until the heap shows it.
 type lender struct {
 	node    *Limit
 	created time.Time
@@ -42,12 +45,12 @@ type lender struct {
 	mu        sync.Mutex // guards what follows, and all loans
 	desks     [purposes]desk
 	promised  promises // all overdrafts
-	messages  promises // those for Message and Input
+	messages  promises // the overdrafts for Message and Input
 	copying   int64    // bytes of all loans for Copy
-	reviewing bool     // review is going to run
+	reviewing bool     // a call of review is scheduled
 }
 
-// promises has the bytes of overdrafts by their period.
+// promises maps each period to the bytes of the overdrafts that were granted in it.
 type promises map[int64]int64
 
 func (p promises) add(period, bytes int64) {
@@ -60,22 +63,22 @@ func (p promises) add(period, bytes int64) {
 	}
 }
 
-// recent sums those that may not show on the heap yet.
+// recent returns the bytes of the overdrafts that may not show on the heap yet.
 func (p promises) recent(now int64) int64 { return p[now] + p[now-1] }
 
-// desk has the loans of one purpose.
+// desk holds the floor and the queues of one purpose.
 type desk struct {
 	floor  int64
-	lent   int64     // of the floor. A loan that is alone may exceed it
+	lent   int64     // the part of the floor that is lent; a single loan may exceed the floor
 	lentAt time.Time // when the floor was last lent
-	lines  []*line   // none is empty. They are served in rotation
+	lines  []*line   // one for each role with waiting loans, served in rotation
 }
 
 // line has the waiting loans of one role, in the order of their arrival.
 type line struct {
 	role  *Role
 	loans []*Loan
-	moved time.Time // when it began, or one of its loans was granted
+	moved time.Time // when the line was created, or one of its loans was last granted
 }
 
 func newLender(node *Limit, transit int64) *lender {
@@ -93,8 +96,8 @@ func (d *desk) lineOf(role *Role) *line {
 	return nil
 }
 
-// try grants a loan at once, unless that would overtake others. One that has bytes already may overtake, because the
-// others are waiting for it to finish.
+// try grants a loan immediately, unless it would overtake waiting loans. A loan that already holds bytes may overtake,
+// because the others are waiting for it to finish.
 func (l *lender) try(n *Loan, bytes int64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -124,7 +127,9 @@ func (l *lender) overdrawLocked(n *Loan, bytes int64) bool {
 	switch {
 	case n.Purpose == Ahead:
 		bound = l.node.half()
-	case n.Purpose == Copy: // these may be in use for longer than two periods, and the append needs room too
+	case n.Purpose == Copy:
+		// Count all loans for Copy, since they may take longer than two periods to fill. Leave room for the append
+		// too.
 		bound -= l.copying + l.node.quarter()
 	case n.Purpose == Work && role.working < ownWorkspaces*WorkspaceBytes:
 		bound = math.MaxInt64
@@ -156,7 +161,7 @@ func (l *lender) isInBurst(n *Loan) bool {
 	return n.Purpose.fillsSocket() && others > l.node.margin()
 }
 
-// promiseLocked enters the overdraft of a loan in the promises, or with negative bytes takes it out.
+// promiseLocked adds bytes of a loan's overdraft to the promises. Negative bytes remove them.
 func (l *lender) promiseLocked(n *Loan, bytes int64) {
 	l.promised.add(n.period, bytes)
 	if n.Purpose.fillsSocket() {
@@ -166,7 +171,7 @@ func (l *lender) promiseLocked(n *Loan, bytes int64) {
 
 func (l *lender) period() int64 { return int64(time.Since(l.created) / period) }
 
-// force is for a loan that must not wait. It may use the headroom, like a value that is being built.
+// force grants a loan that must not wait. Like a value that is being built, the loan may use the headroom.
 func (l *lender) force(n *Loan, bytes int64) error {
 	granted := func() bool {
 		l.mu.Lock()
@@ -184,7 +189,7 @@ func (l *lender) force(n *Loan, bytes int64) error {
 	return l.node.refusal()
 }
 
-// setLocked changes the size of a loan in all books.
+// setLocked changes the size of a loan, and updates all counts that include it.
 func (l *lender) setLocked(n *Loan, bytes, overdraft int64) {
 	more := bytes - n.Bytes()
 	n.Account.note(n.held(bytes) - n.held(n.Bytes()))
@@ -224,7 +229,7 @@ func (l *lender) repayLocked(n *Loan) {
 	l.serveLocked(&l.desks[n.Purpose])
 }
 
-// enqueue returns the request of a loan, which keeps its place if it has one.
+// enqueue adds a loan to its role's line, and returns its request. A loan that is already waiting keeps its place.
 func (l *lender) enqueue(n *Loan, bytes int64) *request {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -239,8 +244,8 @@ func (l *lender) enqueue(n *Loan, bytes int64) *request {
 	}
 	place := len(q.loans)
 	if n.Bytes() > 0 {
-		// Two rows of COPY that each have half of the floor would wait for each other. What this one has read is on the
-		// heap by now, so it leaves the floor, and goes first.
+		// Two COPY rows that each hold half of the floor would wait for each other forever. The bytes that this loan
+		// holds are on the heap by now, so turn them into an overdraft, and put the loan first in its line.
 		l.setLocked(n, n.Bytes(), n.Bytes())
 		place = 0
 	}
@@ -267,7 +272,8 @@ func (l *lender) dequeueLocked(n *Loan, err error) {
 	close(r.done)
 }
 
-// serveLocked grants what it can. Only the first line gets the floor, or small loans would keep a large one out for ever.
+// serveLocked grants as many waiting loans as it can. Only the first line may use the floor, since small loans could
+// otherwise starve a large one.
 func (l *lender) serveLocked(d *desk) {
 	for i := 0; i < len(d.lines); {
 		q := d.lines[i]
@@ -289,7 +295,7 @@ func (l *lender) reviewLaterLocked() {
 	}
 }
 
-// review serves the queues from memory that has become free, and fails the loans that have waited in vain.
+// review grants waiting loans from memory that has become free, and fails the loans that have waited too long.
 func (l *lender) review() {
 	l.node.Fits(l.node.quarter()) // frees spares and garbage, if they are in the way
 	l.mu.Lock()
@@ -309,8 +315,8 @@ func (l *lender) review() {
 	l.reviewLaterLocked()
 }
 
-// clearFloorLocked turns the loans that keep others from the floor into overdrafts, as far as the balance allows. An idle
-// cursor holds its entry for as long as its client likes, and the heap shows that entry by now.
+// clearFloorLocked frees the floor for waiting loans, by turning the loans that occupy it into overdrafts as far as
+// the balance allows. An idle cursor can hold its entry indefinitely, and the heap shows that entry by now.
 func (l *lender) clearFloorLocked(p Purpose) {
 	if d := &l.desks[p]; len(d.lines) == 0 || time.Since(d.lentAt) < period {
 		return

@@ -6,10 +6,10 @@ package memory
 //	  all may keep         the node saves              the reserve       only small sessions
 //	  work_mem                                         for small roles   may keep more
 
-// half is the balance from which the node saves memory.
+// half is the balance at which the node starts to save memory.
 func (l *Limit) half() int64 { return l.Bytes / 2 }
 
-// quarter is the reserve for roles that keep little.
+// quarter is the size of the reserve, which only roles that keep little memory may use.
 func (l *Limit) quarter() int64 { return l.Bytes / 4 }
 
 // margin is the least amount of memory that is worth a costly step: collecting garbage early, dropping plans, or ending
@@ -19,8 +19,8 @@ func (l *Limit) margin() int64 { return l.Bytes / 16 }
 // little is how much a role may keep without ever counting as the cause of a shortage.
 func (l *Limit) little() int64 { return max(allowance, l.Bytes/64) }
 
-// unfilledSockets is how much more the kernel takes if all clients send large messages that have to wait. Nothing can
-// refuse that memory, so the first messages of such a burst must leave room for it.
+// unfilledSockets returns how much more memory the kernel would take if all clients sent large messages that have to
+// wait. The node cannot refuse that memory, so the first messages of such a burst must leave room for it.
 func (l *Limit) unfilledSockets() int64 {
 	const receiveBuffer = 128 << 10 // Linux's default
 	return max(0, l.sessions.Load()*receiveBuffer-l.sockets.Load())

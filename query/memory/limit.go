@@ -12,21 +12,23 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Limit is the account of a node. It bounds what all sessions keep together. work_mem bounds one operator of
-// one statement; there may be thousands, and each may have its full share. So operators that grow
-// ask for the heap of the whole process, whatever it is made of, and the one that asks when there
-// is too much of it ends with 53200. Any goroutine may call it.
+// Limit bounds the memory that all sessions of a node keep together.
+//
+// work_mem is not enough for that. It bounds one operator of one statement, and thousands of operators may each use
+// their full share. So a growing operator also checks the measured heap of the whole process, whatever the heap
+// consists of. If the heap is too large, the operator that asks must spill or fail with 53200. Any goroutine may call
+// a Limit.
 type Limit struct {
 	Bytes    int64
 	Padding  int64         // bytes of Heap and Live that take no memory
 	Heap     func() int64  // bytes, with garbage and stacks
-	Live     func() int64  // the same without garbage, as the last collection has found it
-	Collect  func()        // gets rid of the garbage
-	detached chan struct{} // has one for each computation that was left behind: see RunDetached
+	Live     func() int64  // the same without garbage, as of the last collection
+	Collect  func()        // runs a garbage collection
+	detached chan struct{} // holds a token for each abandoned computation: see RunDetached
 	lender   *lender
 	idle     idleStatements
-	accounts sync.Map     // of open *Account
-	sessions atomic.Int64 // how many those are
+	accounts sync.Map     // the open accounts, as keys of type *Account
+	sessions atomic.Int64 // the number of open accounts
 	sockets  atomic.Int64 // bytes that the kernel holds
 	spared   atomic.Int64 // bytes of all Spares
 	counted  atomic.Int64 // by all Roles together
@@ -37,8 +39,8 @@ type Limit struct {
 	freed time.Time
 }
 
-// NewLimit returns an account of so many bytes. Large messages can borrow transit bytes even when it is used up; the
-// floors of the other purposes follow from that.
+// NewLimit returns a limit of the given bytes. transit is the floor for large messages, which they can borrow even if
+// the node is full. The floors of the other purposes are derived from it.
 func NewLimit(bytes, transit int64) *Limit {
 	l := &Limit{Bytes: bytes, Heap: heapBytes, Live: liveBytes, Collect: runtime.GC, detached: make(chan struct{}, maxDetached)}
 	l.lender = newLender(l, transit)
@@ -54,11 +56,12 @@ func withStacks(metric string) int64 {
 	return int64(sample[0].Value.Uint64() + sample[1].Value.Uint64())
 }
 
-// held is what the node really holds. It lags, so it cannot admit memory. But garbage may be half of the heap, and is no
-// reason to spill early or to end a session.
+// held returns the live memory of the node. The figure is as old as the last collection, so it must not be used to
+// admit memory. It is used to decide on spilling early or ending a session, because garbage, which may be half of the
+// heap, justifies neither.
 func (l *Limit) held() int64 { return l.sockets.Load() + l.Live() - l.Padding }
 
-// Fits tells whether so many bytes more would stay below the bound. A nil Limit has none.
+// Fits reports whether the node would stay below its limit with bytes more. A nil Limit is unlimited.
 func (l *Limit) Fits(bytes int64) bool {
 	if l == nil || l.taken()+bytes < l.Bytes {
 		return true
@@ -67,7 +70,7 @@ func (l *Limit) Fits(bytes int64) bool {
 	return l.taken()+bytes < l.Bytes
 }
 
-// Check fails if there is too much on the heap to keep more.
+// Check returns an error if the node has reached its limit.
 func (l *Limit) Check() error {
 	if l.Fits(0) {
 		return nil
@@ -75,8 +78,8 @@ func (l *Limit) Check() error {
 	return l.refusal()
 }
 
-// checkOverdraft fails if so many bytes more would take the node beyond its limit by more than the margin. Its refusal does
-// not ask for a collection, because it takes hundreds of sessions to get there.
+// checkOverdraft fails if bytes more would exceed the limit by more than the margin. Unlike other refusals, it does
+// not allow an early collection, because it takes hundreds of sessions to reach this state.
 func (l *Limit) checkOverdraft(bytes int64) error {
 	l.makeRoom(bytes - l.margin())
 	if l.Fits(bytes - l.margin()) {
@@ -87,7 +90,8 @@ func (l *Limit) checkOverdraft(bytes int64) error {
 		WithHint("Try again when other COPYs and transactions have ended, or start the node with a larger --memory.")
 }
 
-// NoteFreed allows the next collection at once: what is refused or ended now is garbage soon, and room for others.
+// NoteFreed lets the next garbage collection run without waiting for freeEvery. Call it after refusing or ending
+// something, whose memory will soon be garbage that others can use.
 func (l *Limit) NoteFreed() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -107,11 +111,12 @@ func (l *Limit) refusalLocked() error {
 		WithHint("Narrow the range that is read, or ask again when others have ended.")
 }
 
-// freeEvery is how often garbage is collected at most because the bound is reached.
+// freeEvery is the minimum interval between the collections that are forced when the limit is reached.
 const freeEvery = time.Second
 
-// collectGarbage frees the garbage, unless that was done just before, and since then no statement was refused and few
-// values were built. Other callers wait meanwhile.
+// collectGarbage forces a garbage collection. It does nothing if the last one was recent, and little can have become
+// free since: no statement was refused, few values were built, and there are few spares. Concurrent callers wait for
+// the collection.
 func (l *Limit) collectGarbage(wanted int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -120,7 +125,7 @@ func (l *Limit) collectGarbage(wanted int64) {
 	}
 }
 
-// makeRoom precedes a question whose refusal would fail a statement. It frees garbage, and spills idle statements.
+// makeRoom frees garbage and spills idle statements. Call it before a check whose refusal would fail a statement.
 func (l *Limit) makeRoom(wanted int64) {
 	lacking := func() int64 { return l.taken() + wanted - l.Bytes }
 	if lacking() >= 0 {
@@ -132,8 +137,8 @@ func (l *Limit) makeRoom(wanted int64) {
 	}
 }
 
-// clearGarbage does not wait for freeEvery if the wanted bytes had ample room at the last collection, because then
-// garbage is probably all that is in their way.
+// clearGarbage collects without waiting for freeEvery, if the wanted bytes had ample room after the last collection.
+// In that case, probably only garbage is in their way.
 func (l *Limit) clearGarbage(wanted int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -142,8 +147,8 @@ func (l *Limit) clearGarbage(wanted int64) {
 	}
 }
 
-// collectLocked drops the spares too, if the garbage has not made room for the wanted bytes and a margin. With
-// less, the next collection would follow at once.
+// collectLocked runs a garbage collection. If that leaves no room for the wanted bytes plus the margin, it drops the
+// spares too. With less room, the next collection would follow immediately.
 func (l *Limit) collectLocked(wanted int64) {
 	l.built.Store(0)
 	l.idle.freed.Store(0)

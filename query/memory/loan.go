@@ -8,8 +8,8 @@ import (
 	"github.com/walle-log/walle/internal/turn"
 )
 
-// Purpose is what a loan is for. Each has a floor and a queue of its own, so readers never hold up an append, and a
-// session that holds a loan can wait for one of a later purpose without a deadlock.
+// Purpose says what a loan is for. Each purpose has its own floor and queue, so readers never delay an append. A
+// session that holds a loan can wait for a loan of a later purpose in this list without a deadlock.
 type Purpose int
 
 const (
@@ -17,34 +17,37 @@ const (
 	Copy                   // the rows that a COPY reads back from its spool
 	Message                // a large message of a client
 	Work                   // the buffers of a long statement: see Workspace
-	Spill                  // the same for any other statement that spills. Nothing waits for them
+	Spill                  // the buffers of any other statement that spills; this loan never waits
 	Read                   // a large entry or row, on its way to a client
 	Serve                  // a large entry, on its way to another node
-	Ahead                  // buffers that only make a read faster. Nothing waits for them
+	Ahead                  // buffers that only make a read faster; this loan never waits
 	purposes
 )
 
-// isOptional reports whether the borrower has another way if it is refused.
+// isOptional reports whether the borrower can do without the loan.
 func (p Purpose) isOptional() bool { return p == Ahead }
 
 // fillsSocket reports whether the client may go on sending while the borrower waits.
 func (p Purpose) fillsSocket() bool { return p == Message || p == Input }
 
-// Loan is memory that is admitted before it is filled, and repaid when its content has been passed on. One goroutine at
-// a time calls it. It must not be copied after its first use.
+// Loan is memory that a session requests before it allocates it. For example, a session borrows the size of a large
+// message before it reads the message, and repays the loan when it has passed the content on. A Charge is refused when
+// memory is short, whereas a loan can wait, so a burst of large messages queues up instead of failing.
+//
+// One goroutine at a time may call a Loan. It must not be copied after its first use.
 type Loan struct {
 	Account *Account
 	Purpose Purpose
-	// Cost is how many bytes are borrowed for each one that is held; 0 is 1. The rest is room for copies that may follow.
+	// Cost is how many bytes are borrowed for each byte that is held; 0 means 1. The excess is room for later copies.
 	Cost int64
 
-	bytes atomic.Int64 // lender.mu guards its changes, and what follows
-	// An overdraft is the part of bytes beyond the floor. It was granted in this period: see lender.promised.
+	bytes atomic.Int64 // lender.mu guards changes to bytes, and the fields below
+	// overdraft is the part of bytes beyond the floor, and period is when it was granted: see lender.promised.
 	overdraft, period int64
 	request           atomic.Pointer[request] // nil unless it is in the queue
 }
 
-// request is the wait of a loan.
+// request is the state of a loan that waits.
 type request struct {
 	bytes int64
 	since time.Time
@@ -55,9 +58,9 @@ type request struct {
 // Bytes returns the size of the loan.
 func (n *Loan) Bytes() int64 { return n.bytes.Load() }
 
-// held returns how much of a loan of so many bytes counts for its role.
+// held returns how much of a loan of the given size is counted for its role.
 func (n *Loan) held(bytes int64) int64 {
-	if n.Purpose == Message { // that has a Charge
+	if n.Purpose == Message { // a message is counted by a Charge instead
 		return 0
 	}
 	return bytes / max(1, n.Cost)
@@ -65,14 +68,15 @@ func (n *Loan) held(bytes int64) int64 {
 
 func (n *Loan) lender() *lender { return n.Account.role.node.lender }
 
-// Try raises the loan to so many bytes, if that needs no wait.
+// Try raises the loan to bytes if that is possible without waiting, and reports whether it has.
 func (n *Loan) Try(bytes int64) bool { return bytes <= n.Bytes() || n.lender().try(n, bytes) }
 
-// Await raises the loan to so many bytes. It fails with 53200 if the loans of its role have not moved for 30 seconds.
-// When ctx ends, the loan keeps its place until Repay, since a follower interrupts its read for each heartbeat.
+// Await raises the loan to bytes, and waits if necessary. It fails with 53200 if no loan of its role has been granted
+// for 30 seconds. If ctx ends, the loan keeps its place in the queue until Repay, because a session that follows a
+// stream interrupts its read for each heartbeat.
 //
-// A session that holds a large entry or row does not wait for another, or for a workspace, because others may be waiting
-// for what it holds. Nor does it wait for a second workspace.
+// A session that holds a large entry or row does not wait for another one, or for a workspace, because others may be
+// waiting for what it holds. Nor does a session wait for a second workspace.
 func (n *Loan) Await(ctx context.Context, bytes int64) error {
 	for !n.Try(bytes) {
 		if n.mustNotWait() {
@@ -109,8 +113,8 @@ func (n *Loan) wait(ctx context.Context, r *request) error {
 	}
 }
 
-// Confirm is called before a client may fill more of the loan, which can be long after it was granted. If that was only
-// because the node had room, and the room is gone, the loan waits again.
+// Confirm must be called before a client fills more of the loan, which may be long after the grant. If the loan is an
+// overdraft and the node no longer has room, Confirm repays the loan and waits for it again.
 func (n *Loan) Confirm(ctx context.Context, more int64) error {
 	if !n.lender().isOverdrawn(n) || n.Account.role.Fits(more) {
 		return nil
@@ -120,8 +124,9 @@ func (n *Loan) Confirm(ctx context.Context, more int64) error {
 	return n.Await(ctx, bytes)
 }
 
-// Demand is Try for a borrower that would otherwise wait, or go on without the loan. It fails if it cannot raise the loan,
-// and the node would be well beyond its limit once the sockets of all clients have filled.
+// Demand is like Try, for a borrower that will wait, or continue without the loan, if it is not granted. It returns an
+// error only if the loan is not granted, and the node would be well beyond its limit once the sockets of all clients
+// have filled.
 func (n *Loan) Demand(bytes int64) error {
 	if n.Try(bytes) {
 		return nil
@@ -130,8 +135,8 @@ func (n *Loan) Demand(bytes int64) error {
 	return node.checkOverdraft(node.unfilledSockets())
 }
 
-// Check is for a loan that lasts as long as its client likes, and whose borrower cannot wait again. It fails if the loan was
-// granted only because the node had room, and the node is now well beyond its limit.
+// Check is for a loan that the client can keep indefinitely, and whose borrower cannot wait again. It fails if the
+// loan is an overdraft, and the node is now well beyond its limit.
 func (n *Loan) Check() error {
 	if !n.lender().isOverdrawn(n) {
 		return nil

@@ -2,15 +2,17 @@ package memory
 
 import "github.com/walle-log/walle/query/datum"
 
-// A look at the heap is not enough before a large allocation: sixty sessions would all see the same free memory. So a
-// value is reserved while it is built. From then on the heap counts it, for as long as something refers to it. To keep
-// the reservation until the statement ends would fail a scan that builds and drops one value for each row.
+// Checking the heap before a large allocation is not enough, because sixty sessions would all see the same free
+// memory. So the memory of a value is reserved while the value is being built. After that, the heap accounts for the
+// value as long as it is live. Keeping the reservation until the statement ends would fail a scan that builds and
+// drops one value for each row.
 
-// headroom is how far the values of all sessions together may take the heap beyond the bound. So a statement can still
-// build a value when sorts and caches have filled the heap. The padding comes out of it, since Go's own limit counts that.
+// headroom is how far the values of all sessions together may push the heap beyond the limit. It lets a statement
+// build a value even when sorts and caches have filled the heap. The padding is subtracted, since Go's own memory
+// limit counts it.
 func (l *Limit) headroom() int64 { return datum.MaxText + l.Bytes/8 - l.Padding }
 
-// Reserve sets bytes aside until Release. It never fails because of garbage.
+// Reserve sets bytes aside until Release. It collects the garbage before it fails.
 func (l *Limit) Reserve(bytes int64) error {
 	if l == nil {
 		return nil

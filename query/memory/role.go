@@ -20,7 +20,7 @@ type Role struct {
 	node  *Limit
 	quota func() Quota
 	used  atomic.Int64
-	noted atomic.Int64 // beside used, and outside the quota: see Account.note
+	noted atomic.Int64 // in addition to used, and outside the quota: see Account.note
 
 	working int64 // bytes of its workspaces; lender.mu guards it
 }
@@ -43,13 +43,13 @@ func (r *Role) add(bytes int64) {
 	r.node.counted.Add(bytes)
 }
 
-// keepsMuch reports whether the role is one of those that have filled the heap.
+// keepsMuch reports whether the role holds a large share of the counted memory.
 func (r *Role) keepsMuch() bool {
 	used := r.Used()
 	return used > r.node.little() && used > r.node.counted.Load()/4
 }
 
-// needsReserve reports whether so many bytes more would come from the reserve, which is not for this role.
+// needsReserve reports whether bytes more would reach into the reserve, and this role may not use the reserve.
 func (r *Role) needsReserve(bytes int64) bool {
 	return r.lacksReserve() && !r.node.Fits(bytes+r.node.quarter())
 }
@@ -67,7 +67,8 @@ func (r *Role) makeRoom(wanted int64) {
 // Fits is Limit.Fits for this role.
 func (r *Role) Fits(bytes int64) bool { return !r.needsReserve(bytes) && r.node.Fits(bytes) }
 
-// Crowded reports whether the role should keep no more than it must, even of what is not counted.
+// Crowded reports whether memory is so short that the role should keep only what it must, including memory that is not
+// counted.
 func (r *Role) Crowded() bool {
 	if r.quota().Superuser {
 		return !r.node.Fits(0)
@@ -75,9 +76,13 @@ func (r *Role) Crowded() bool {
 	return !r.node.Fits(r.node.quarter())
 }
 
-// ShouldYield reports whether the role should free what it can do without. That is so if it has used a quarter of its quota,
-// since its other statements need the rest. It is also so if the node saves memory, and the role keeps enough to help.
-// That memory cannot be taken back once the client pauses, so there must be room for the sockets of all other clients.
+// ShouldYield reports whether the role should free the memory that it can do without. There are two reasons.
+//
+// The role may have used a quarter of its quota, and its other statements need the rest.
+//
+// Or the node may be above half of its limit, and the role keeps enough to make a difference. This test includes the
+// memory that the sockets of all clients could still take, because the role's memory cannot be taken back once its
+// client pauses.
 func (r *Role) ShouldYield() bool {
 	if quota := r.quota().Bytes; quota >= 0 && r.used.Load() > quota/4 {
 		return true
@@ -102,7 +107,8 @@ func (r *Role) checkOverdraft() error {
 	return r.refusal()
 }
 
-// refusal does not ask for a collection: a role that keeps trying would make the node do little else.
+// refusal returns the error for a role that may not use the reserve. It does not allow an early collection, or a role
+// that keeps retrying would make the node collect garbage all the time.
 func (r *Role) refusal() error {
 	return pgerror.Newf(pgerrcode.OutOfMemory, "out of memory").
 		WithDetail("Role \"%s\" keeps about %d bytes on this node, and the rest of the memory is reserved for other roles.",
@@ -112,7 +118,8 @@ func (r *Role) refusal() error {
 
 const hintFree = "Close cursors, deallocate prepared statements, or wait for the role's other queries."
 
-// withinQuota calls count, which fails if it would exceed the quota. The role's idle statements spill to prevent that.
+// withinQuota calls count, which must fail if it would exceed the quota. After a failure, it spills the role's idle
+// statements and retries.
 func (r *Role) withinQuota(count func() error) error {
 	for count() != nil {
 		if !r.node.idle.spill(r, 1) {
@@ -122,7 +129,7 @@ func (r *Role) withinQuota(count func() error) error {
 	return nil
 }
 
-// take counts bytes if the quota has room for them and for spare bytes more.
+// take adds bytes to the role's count if the quota has room for bytes plus spare.
 func (r *Role) take(bytes, spare int64) error {
 	r.add(bytes) // first, so that two sessions cannot take the same room
 	q := r.quota()

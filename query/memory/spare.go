@@ -2,8 +2,9 @@ package memory
 
 import "sync/atomic"
 
-// Spare holds something that its session can make again, such as a plan. The node drops it when memory is short, whatever
-// the session is doing. So a spare never makes a statement fail. The zero value is empty. Its session calls it.
+// Spare holds a value that its session can recreate, such as a plan. The node drops the value when memory is short,
+// whatever the session is doing, so a spare never makes a statement fail. The zero Spare is empty. Only its session
+// may call it.
 type Spare[T any] struct {
 	value   atomic.Pointer[T]
 	account *Account
@@ -17,7 +18,8 @@ func (s *Spare[T]) drop() { s.value.Store(nil) }
 // Get returns the value, or nil if it has been dropped.
 func (s *Spare[T]) Get() *T { return s.value.Load() }
 
-// Keep replaces the value with one of so many bytes. If the role is beyond its quota, the session's other spares go.
+// Keep replaces the value with one of the given size. If the role is over its quota, the session's other spares are
+// dropped.
 func (s *Spare[T]) Keep(a *Account, value *T, bytes int64) {
 	s.Release()
 	if quota := a.role.quota().Bytes; quota >= 0 && a.role.Used() > quota && a.spared.Load() > allowance {
@@ -59,7 +61,8 @@ func (a *Account) dropSpares() {
 	}
 }
 
-// hasSpares reports whether dropping them would free enough to be worth making them again.
+// hasSpares reports whether the node's spares are large enough that dropping them is worth the cost of recreating
+// them.
 func (l *Limit) hasSpares() bool { return l.spared.Load() > l.margin() }
 
 func (l *Limit) dropSpares() {

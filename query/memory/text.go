@@ -2,9 +2,9 @@ package memory
 
 import "unsafe"
 
-// TextCharge is the memory of a string that several things of a session keep alive, such as the Query that has prepared a
-// thousand statements. Each thing has a TextCharge, and the account counts the string once, until the last one is released.
-// The zero value counts nothing. The session's goroutine owns it.
+// TextCharge counts a string that several objects of a session keep alive, such as the text of a Query message that
+// has prepared a thousand statements. Each object has its own TextCharge, and the account counts the string once,
+// until the last charge is released. The zero value counts nothing. The session's goroutine owns it.
 type TextCharge struct{ text *sharedText }
 
 type sharedText struct {

@@ -8,9 +8,9 @@ import "context"
 const (
 	// WorkspaceBytes is an estimate of those buffers.
 	WorkspaceBytes = 512 << 10
-	// leastWorkspaces is how many a floor has room for, however small the node's account is.
+	// leastWorkspaces is how many workspaces the floor has room for, however small the node's limit is.
 	leastWorkspaces = 64
-	// ownWorkspaces is how many a role need not wait for, even if those of other roles are never repaid.
+	// ownWorkspaces is how many workspaces each role gets without waiting, even if other roles never repay theirs.
 	ownWorkspaces = 4
 )
 
@@ -20,10 +20,11 @@ type Workspace struct {
 	loan    *Loan // nil until it is needed: most statements are short
 }
 
-// Await borrows the workspace before a long read, when the statement holds next to nothing, and can afford to wait.
+// Await borrows the workspace before a long read. At that point the statement holds almost nothing, and can afford to
+// wait.
 //
-// Idle cursors and slow readers keep their buffers without a workspace, so the queue does not limit their number. A role
-// that has overdrawn the account with them begins no more long queries.
+// Idle cursors and slow readers keep their buffers without holding a workspace, so the queue does not limit their
+// number. If a role has pushed the node over its limit with them, Await refuses the role's next long query.
 func (w *Workspace) Await(ctx context.Context) error {
 	if !w.lacks() {
 		return nil
@@ -38,8 +39,9 @@ func (w *Workspace) Await(ctx context.Context) error {
 	return r.checkOverdraft()
 }
 
-// Take borrows it for a statement that has to spill without having waited. That may be a short one on a full node, and
-// it holds rows already. So it does not wait: it fails if even the node's headroom is used up.
+// Take borrows the workspace for a statement that has to spill and has not called Await, such as a short statement on
+// a full node. The statement already holds rows, so Take does not wait. It fails if even the node's headroom is used
+// up.
 func (w *Workspace) Take() error {
 	if !w.lacks() {
 		return nil
@@ -65,8 +67,9 @@ func (w *Workspace) Repay() {
 	}
 }
 
-// LeaveWorkspaces repays the workspaces of a session that waits for its client, which may take any time. What its
-// statements hold is on the heap by now. They borrow again when they begin another long read or another file.
+// LeaveWorkspaces repays the workspaces of a session that is about to wait for its client, which may take any time.
+// The heap already shows what its statements hold. They borrow again when they begin another long read or another
+// file.
 func (a *Account) LeaveWorkspaces() {
 	if a.Borrowed(Work)+a.Borrowed(Spill) > 0 {
 		a.repayIf(func(n *Loan) bool { return n.Bytes() > 0 && (n.Purpose == Work || n.Purpose == Spill) })

@@ -85,9 +85,9 @@ func preferredMatches(declared, args []OID) int {
 	return n
 }
 
-// byUnknowns settles a category for each argument of unknown type: string if any candidate
-// takes one, else the one that all have; and within it the preferred type. It returns nil
-// if that cannot be settled.
+// byUnknowns narrows the candidates by choosing a type category for each argument of unknown type. It chooses string
+// if any candidate takes a string there, and otherwise the category that all candidates share. Within the category,
+// the preferred type wins. It returns nil if no category can be chosen.
 func byUnknowns[T any](list []candidate[T], args []OID) []candidate[T] {
 	out := slices.Clone(list)
 	for i, t := range args {

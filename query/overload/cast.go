@@ -56,7 +56,7 @@ func FindCastPath(source, target OID, ctx CastContext) (CastPath, *pgdata.Cast) 
 		}
 		return TextPath, c
 	}
-	// oidvector and int2vector may be read as arrays, but nothing becomes one.
+	// oidvector and int2vector can be cast to arrays, but arrays cannot be cast to them.
 	isVector := target == datum.OIDVectorOID || target == datum.Int2VectorOID
 	if se, te := datum.ElemType(source), datum.ElemType(target); se != 0 && te != 0 && !isVector {
 		if p, _ := FindCastPath(se, te, ctx); p == noPath {

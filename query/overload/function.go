@@ -11,7 +11,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// TakesExactly says whether a function has these very types: then it is no cast.
+// TakesExactly reports whether a function of this name takes exactly these types. If so, a call of it is not a cast.
 func TakesExactly(name string, types []OID) bool {
 	return slices.ContainsFunc(functionCandidates(name, types, nil, false), func(c candidate[*Function]) bool { return slices.Equal(c.args, types) })
 }
@@ -67,8 +67,8 @@ func isOfPgcrypto(function string) bool {
 	return strings.HasPrefix(function, "pgp_") || slices.Contains(strings.Fields(names), function)
 }
 
-// functionCandidates lists the overloads that take this number of arguments, counting
-// defaults and VARIADIC. Of two with the same types the one without VARIADIC stays.
+// functionCandidates lists the overloads that accept this number of arguments, allowing for defaults and VARIADIC. If
+// two have the same types, it keeps the one without VARIADIC.
 func functionCandidates(name string, args []OID, names []string, expanded bool) []candidate[*Function] {
 	var list []candidate[*Function]
 	for _, p := range pgdata.Load().ProcsByName(name) {
@@ -141,7 +141,7 @@ func (f *Function) resolve(actual []OID, at int32) (*Function, error) {
 	if !ok {
 		return nil, pgerror.Newf(pgerrcode.DatatypeMismatch, "could not determine polymorphic type because input has type unknown").At(at)
 	}
-	if r.result == 0 { // an array of what has no array type
+	if r.result == 0 { // the element type has no array type
 		i := slices.Index(f.ArgTypes, datum.AnyElementOID)
 		if i < 0 {
 			return nil, pgerror.Unsupported("function %s", Signature(f.Name, f.ArgTypes)).At(at)

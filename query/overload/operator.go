@@ -57,7 +57,8 @@ func OperatorText(name string, left, right OID) string {
 	return datum.TypeName(left) + " " + name + " " + datum.TypeName(right)
 }
 
-// exactOperator looks for the very types, an unknown operand taking the other's.
+// exactOperator finds the operator with exactly these operand types. An operand of unknown type takes the type of the
+// other operand.
 func exactOperator(list []*pgdata.Operator, left, right OID) *pgdata.Operator {
 	if left == datum.UnknownOID && right != datum.UnknownOID {
 		left = right

@@ -2,7 +2,7 @@ package overload
 
 import "github.com/walle-log/walle/query/datum"
 
-// polymorphic types resolved for one call.
+// resolved holds the concrete types that replace the polymorphic ones in one call.
 type resolved struct {
 	args   []OID
 	result OID
@@ -43,8 +43,8 @@ func resolvePolymorphic(declared, actual []OID, result OID) (resolved, bool) {
 	return out, true
 }
 
-// unifyExact finds the one type behind anyelement and anyarray. Of unknown arguments only,
-// nothing is known: that counts as text for a match, as PostgreSQL's anycompatible does.
+// unifyExact finds the single type that anyelement and anyarray stand for in a call. If all such arguments have
+// unknown type, it assumes text, as PostgreSQL does for anycompatible.
 func unifyExact(declared, actual []OID) (OID, bool) {
 	elem := OID(0)
 	agree := func(t OID) bool {

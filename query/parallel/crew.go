@@ -13,26 +13,28 @@ import (
 const (
 	// partBytes is about the most memory that a part holds: its entries, and partValues values.
 	partBytes = 2 << 20
-	// partsPerReader lets a reader go on while the session has not taken its last parts yet.
+	// partsPerReader is the number of parts for each reading goroutine. With several, a worker can continue before the
+	// session has consumed its previous parts.
 	partsPerReader = 3
-	// partsPerTurn is how many parts a worker reads before it ends its turn, so that other scans get workers too,
-	// and its processor is free for whatever has arrived from the network.
+	// partsPerTurn is how many parts a worker reads before it gives up its processor. Other scans then get workers
+	// too, and network traffic is not delayed.
 	partsPerTurn = 16
 )
 
-// crew reads the entries ahead of a source in parts. All methods but work run on the session's goroutine.
+// crew is a set of workers that read ahead of a source, one part at a time. All methods except work run on the
+// session's goroutine.
 type crew struct {
 	*Config
 	source relation.Divisible
 	loan   *memory.Loan // for parts
 	parts  []*part      // a ring; part number n is at n % len(parts)
-	todo   chan *part   // scheduled parts that nobody reads yet; it has room for all
+	todo   chan *part   // the scheduled parts that nobody has taken yet; it has room for all parts
 
 	scheduled, returned int   // counts of parts
-	next, left          int64 // the first entry that is not scheduled, and how many there are
+	next, left          int64 // the first entry that is not scheduled, and how many such entries remain
 	length              int64 // of a part
 
-	ctx     context.Context // of the workers, which go on between two calls of the session
+	ctx     context.Context // the workers' context, since they keep running between the session's calls
 	cancel  context.CancelFunc
 	workers atomic.Int64
 	running sync.WaitGroup
@@ -65,7 +67,8 @@ func startCrew(ctx context.Context, c *Config, source relation.Divisible) *crew 
 	return w
 }
 
-// advance returns the next part, and reuses the previous one. It returns nil if the source has to go on by itself.
+// advance returns the next part, and recycles the previous one. It returns nil if the source has to continue without
+// workers.
 func (w *crew) advance(ctx context.Context) *part {
 	turn.Step(ctx)
 	turns := turn.Of(ctx)
@@ -129,7 +132,8 @@ func (w *crew) work(spare turn.Spare) {
 	}
 }
 
-// await reports whether a part was read. Until that is known, the session reads waiting parts itself.
+// await waits until p is done, and reports whether it was read successfully. Meanwhile, the session itself reads parts
+// that no worker has taken.
 func (w *crew) await(ctx context.Context, p *part) bool {
 	for len(p.done) == 0 {
 		select {

@@ -16,4 +16,9 @@
 //  3. The session never waits for a free worker: it reads the parts that no worker has taken.
 //
 // Start at Scan. A crew is one stretch of reading in parts. It needs spare turns for its workers, and a loan for its parts.
+//
+// A part is a range of consecutive entries. The source is the ordinary sequential scan. A spare turn is the right to
+// use an idle processor (package turn).
+//
+// To test it: go test ./query/parallel
 package parallel

@@ -12,21 +12,22 @@ import (
 // partValues limits the values of a part, for streams with many small columns.
 const partValues = 16 << 10
 
-// part is a range of entries, and the memory for their rows. It belongs to the goroutine that takes it from crew.todo,
-// and to the session again once that has received from done.
+// part is a range of entries, and the memory for their rows. The goroutine that takes a part from crew.todo owns it.
+// Ownership returns to the session when the session receives from done.
 type part struct {
 	reader  relation.Part
 	filter  Filter    // nil passes all rows
-	columns []int     // that the query uses
+	columns []int     // the columns that the query uses
 	done    chan bool // says whether the part was read
 
 	entries relation.Span
 	values  []datum.Value // the columns of the rows that have passed, row after row
 	rows    int           // in values
-	taken   int           // of these rows
+	taken   int           // how many of the rows have been returned
 }
 
-// read reads and filters the entries. A panic counts as a failure too: the session will meet it in its turn.
+// read reads and filters the part's entries. A panic only fails the part. The session hits the same panic when it
+// reads these entries itself.
 func (p *part) read(ctx context.Context) {
 	ok := false
 	defer func() { p.done <- ok }()

@@ -42,17 +42,18 @@ const (
 	maxPause   = 256
 )
 
-// Scan has the rows of its source, except some that fail the filter. It belongs to the session's goroutine.
+// Scan returns the rows of its source, and uses workers to read ahead when that pays. Rows that a worker has read are
+// already filtered, and others are not: see Filtered. The session's goroutine owns the Scan.
 type Scan struct {
 	config Config
 	source relation.Divisible
 
-	pages, pause int   // the source has read so many pages of the current pause
+	pages, pause int   // the pages that the source has read alone, and how many it must before the next crew
 	crew         *crew // nil while the source reads by itself
 	part         *part // of crew, whose rows are being returned
 
 	buffer relation.BatchBuffer // for the rows of parts
-	ready  [][]datum.Value      // of part or of the source, and not returned yet
+	ready  [][]datum.Value      // rows of part or of the source that have not been returned yet
 	row    []datum.Value
 }
 

@@ -16,5 +16,5 @@ type Catalog struct {
 	Resolver relation.Resolver // nil for no relations but those of the system
 	Session  Session           // nil where there is none, as in tests
 
-	withoutOptions bool // a scan of pg_class does not read reloptions, which takes long to make
+	withoutOptions bool // set for a scan of pg_class that does not read reloptions, which is slow to compute
 }

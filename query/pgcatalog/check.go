@@ -14,7 +14,7 @@ type check struct {
 	oid    OID
 }
 
-// checksBound is more checks than fit into the definition of a stream.
+// checksBound exceeds the number of checks that fit into the definition of a stream.
 const checksBound = 1 << 12
 
 // checkBits returns the bits in which the OID of a check differs from its stream's OID. They include indexBit, which
@@ -55,8 +55,8 @@ func andChecks(others lister, describe func(check, Catalog) []record) lister {
 	}
 }
 
-// clause is what follows the word CHECK. A condition that is no column or call has parentheses of its own, which the
-// pretty form does not double.
+// clause returns the text that follows the word CHECK. A condition other than a column or a call has its own
+// parentheses, and the pretty form does not add a second pair.
 func (c check) clause(pretty bool) string {
 	clause := c.Condition
 	if !pretty || clause[0] != '(' {
@@ -75,7 +75,7 @@ func (c check) inConstraints(Catalog) []record {
 	return []record{rec}
 }
 
-// inViews serves table_constraints and check_constraints.
+// inViews returns the check's records for table_constraints and check_constraints.
 func (c check) inViews(cat Catalog) []record {
 	rec := constraintRecord(cat, c.stream, c.Name)
 	rec["constraint_type"], rec["check_clause"] = text("CHECK"), text(c.clause(false))

@@ -71,13 +71,13 @@ func (cat Catalog) isNotNull(d *relation.Desc, i int) bool {
 	return d.Columns[i].NotNull
 }
 
-// defaultOf returns the default of column i as SQL; "" if it has none. The columns that an append fills in have one, so
-// that a generated model leaves them out. Some tools recognize a generated id only by nextval().
+// defaultOf returns the default of column i as SQL, or "" if it has none. The columns that an append fills in show a
+// default, so that a generated model omits them from INSERT. Some tools recognize a generated id only by nextval().
 //
-// In a shared stream they have none: tools ask for generated columns with RETURNING, which would make every INSERT in a
-// transaction block fail. The stream accepts nulls for them instead.
+// In a shared stream, those columns show no default. Tools would ask for generated columns with RETURNING, which would
+// make every INSERT in a transaction block fail. The stream accepts nulls for them instead.
 //
-// IMPORT FOREIGN SCHEMA can copy these defaults into PostgreSQL, so they name nothing that only WALLE has.
+// IMPORT FOREIGN SCHEMA can copy these defaults into PostgreSQL, so they must not use anything that only WALLE has.
 func (cat Catalog) defaultOf(d *relation.Desc, i int) string {
 	switch {
 	case d.Counter != nil && d.Counter.Column == i && d.Counter.Identity == 0:

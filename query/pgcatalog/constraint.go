@@ -11,17 +11,16 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// The catalogs show a stream as a table with a primary key, entry_id, since that is how it
-// behaves: no two entries have the same, and one is found without a scan. Tools that map
-// tables to objects, or that edit and page through them, ask for such a key.
+// The catalogs show a stream as a table with the primary key entry_id, since it behaves like one: the id is unique,
+// and an entry is found by it without a scan. ORMs, and tools that edit or page through tables, need such a key.
 //
-// A key is a second index. That of a shared stream is a constraint: on the key if that is unique, else on the key and
-// the version. If it is the PRIMARY KEY, entry_id is only UNIQUE. But entry_id stays the replica identity, because a key
-// may come again after a trim.
+// A stream's key is shown as a second index. In a shared stream, that index is also a constraint: on the key alone if
+// the key is unique, and otherwise on the key and the version. If the key is the PRIMARY KEY, entry_id is shown as
+// UNIQUE. entry_id remains the replica identity even then, because a key can occur again after a trim.
 //
-// A table shows only the keys that it has declared.
+// A table shows only the keys that it has declared. Its unique keys other than the main one are called further keys.
 
-// The OIDs of a constraint and of its index are the stream's with one of these bits.
+// The OID of a constraint or of its index is the stream's OID with one of these bits set.
 const (
 	indexBit      OID = 1 << 31
 	constraintBit OID = 1 << 30
@@ -43,13 +42,14 @@ type Index struct {
 	Columns []int
 	Unique  bool
 	Primary bool
-	Created []relation.Index     // for each column, if CREATE INDEX has made it. The column of an expression is -1
-	Further *relation.FurtherKey // if it is that of a further key
+	Created []relation.Index     // for an index of CREATE INDEX, one for each column; an expression has column -1
+	Further *relation.FurtherKey // set if the index belongs to a further key
 }
 
 func (k Index) isConstraint() bool { return k.Unique && (k.Further == nil || k.Further.Constraint) }
 
-// IndexesOf returns the index on entry_id, followed by any on the key; nil if the relation is no stream.
+// IndexesOf returns the index on entry_id, followed by the index on the key if there is one. It returns nil if the
+// relation is not a stream.
 func IndexesOf(d *relation.Desc) []Index {
 	if d.EntryID < 0 {
 		return nil
@@ -65,13 +65,13 @@ func IndexesOf(d *relation.Desc) []Index {
 	}
 }
 
-// VersionKeyName names the rule that each version of a key exists once.
+// VersionKeyName returns the name of the constraint that makes each pair of key and version unique.
 func VersionKeyName(stream string) string {
 	const suffix = "_version_key"
 	return datum.CutName(stream, datum.NameLen-len(suffix)) + suffix
 }
 
-// Name is that of the index, and of its constraint.
+// Name returns the name of the index, which its constraint shares.
 func (k Index) Name() string {
 	switch {
 	case k.Created != nil:
@@ -88,7 +88,7 @@ func (k Index) Name() string {
 	return IndexName(k.Stream.Name, k.ColumnNames()[0])
 }
 
-// ColumnNames are not quoted.
+// ColumnNames returns the names of the index's columns, without quotes.
 func (k Index) ColumnNames() (names []string) {
 	for i := range k.Columns {
 		names = append(names, k.column(i).Name)

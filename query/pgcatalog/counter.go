@@ -14,7 +14,8 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// counter is a table that has a counter. The catalogs show that as a sequence which its column owns.
+// counter is a table that has a counter (a serial or identity column). The catalogs show the counter as a sequence
+// that the column owns.
 type counter struct{ *relation.Desc }
 
 func (cat Catalog) counters() (list []counter) {

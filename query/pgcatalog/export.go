@@ -10,8 +10,9 @@ import (
 // pg_dump writes a statement for each object in the catalogs, and PostgreSQL has to accept all of them. So its session sees
 // streams as plain tables, and nothing that only WALLE has: no schema walle, no options, and no publications.
 
-// Exports reports whether a session is pg_dump's. Its application_name would not tell, since users may set their own.
-// But every pg_dump turns synchronize_seqscans off, which has no other effect here, and empties search_path.
+// Exports reports whether a session belongs to pg_dump. application_name is not reliable for that, since users can
+// override it. Instead, it relies on two settings that every pg_dump makes: it turns off synchronize_seqscans, which
+// has no other effect here, and it empties search_path.
 func Exports(s Session) bool { return Catalog{Session: s}.exports() }
 
 func (cat Catalog) exports() bool {

@@ -11,11 +11,11 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// Most statements of tools ask the catalogs for one relation. Where a condition gives its name or
-// OID, the rows of this relation alone are made.
+// Most catalog queries of tools ask about a single relation. If a condition gives the relation's name or OID, only the
+// rows of that relation are built.
 
-// relationColumns are the columns by which a row of a catalog belongs to a relation: its name or that
-// of its index, or an OID that is made of the relation's.
+// relationColumns are the catalog columns that identify the relation to which a row belongs. They hold the name of the
+// relation or of its index, or an OID that is derived from the relation's OID.
 var relationColumns = map[string]bool{
 	"oid": true, "relid": true, "attrelid": true, "indrelid": true, "indexrelid": true, "conrelid": true, "conindid": true,
 	"adrelid": true, "prrelid": true, "prpubid": true, "pubname": true, "seqrelid": true, "refobjid": true,
@@ -31,7 +31,7 @@ type systemTable struct {
 
 func (t *systemTable) Desc() *relation.Desc { return t.desc }
 
-// HasIndex is relation.Indexed's.
+// HasIndex implements relation.Indexed.
 func (t *systemTable) HasIndex(column int) bool {
 	name := t.desc.Columns[column].Name
 	if name == "oid" { // a stream's OID cannot be recovered from that of a default or a check
@@ -65,7 +65,8 @@ func (t *systemTable) asksForChecks(key relation.IndexKey) bool {
 	return t.desc.Columns[key.Column].Name == "conindid" && slices.ContainsFunc(key.Values, isZero)
 }
 
-// foundRelations is a resolver for the lister of a catalog that needs few relations.
+// foundRelations is a resolver that lists only the relations which a query has asked for. A lister that uses it builds
+// only their rows.
 type foundRelations struct {
 	relation.Resolver
 	found []*relation.Desc
@@ -100,8 +101,8 @@ func StreamsOfIndex(name string) (streams []string) {
 	return streams
 }
 
-// find returns the relations to which some OIDs or names belong; ok is false if they cannot
-// be told from the values.
+// find returns the relations to which the given OIDs or names belong. ok is false if the values are not enough to
+// determine them.
 func (cat Catalog) find(values []Value) (found []*relation.Desc, ok bool) {
 	var oids []OID
 	var names []string

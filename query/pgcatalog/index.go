@@ -15,10 +15,11 @@ import (
 // methodOIDs are those of pg_am.
 var methodOIDs = map[string]OID{"btree": 403, "hash": 405, "brin": 3580}
 
-// expressionName is the name of an index's column that is no column of its stream.
+// expressionName is the name of an index column that is an expression.
 const expressionName = "expr"
 
-// IndexName names an index that is no constraint. columns are the names that its values would have in a result.
+// IndexName returns the default name of an index that is not a constraint. columns are the names that the indexed
+// expressions would have in a select list.
 func IndexName(stream string, columns ...string) string {
 	return pgname.Derive(stream, strings.ReplaceAll(strings.Join(columns, "_"), "?column?", expressionName), "_idx")
 }

@@ -76,7 +76,7 @@ func (cat Catalog) qualified(parts []string) (schema, name string, err error) {
 	return "", "", pgerror.Newf(pgerrcode.SyntaxError, "improper qualified name (too many dotted names): %s", full)
 }
 
-// inPgCatalog says whether something in pg_catalog is found with this schema, which may be left out.
+// inPgCatalog reports whether a name with this schema, which may be empty, can refer to an object in pg_catalog.
 func inPgCatalog(schema string) bool { return schema == "" || schema == "pg_catalog" }
 
 func procsIn(schema, name string) []*pgdata.Proc {
@@ -144,7 +144,7 @@ type doubter interface {
 	Doubt() error
 }
 
-// doubt returns an error if the relations that the resolver has found so far may not be all that there are.
+// doubt returns an error if the resolver's list of relations may be incomplete.
 func (cat Catalog) doubt() error {
 	if r, ok := cat.Resolver.(doubter); ok {
 		return r.Doubt()
@@ -205,7 +205,7 @@ func (cat Catalog) ParseType(text string) (OID, int32, error) {
 	tree, err := pg_query.Parse("SELECT CAST(NULL AS " + text + ")")
 	if err != nil {
 		if _, open := pg_query.Parse("SELECT NULL::" + text); open != nil {
-			err = open // does not mention the parenthesis
+			err = open // this error does not mention the added parenthesis
 		}
 		return 0, 0, pgerror.Newf(pgerrcode.SyntaxError, "%v", err)
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// Each stream is a publication with its own name and OID.
+// Each stream is shown as a publication, which has the stream's name and OID.
 
 // IsPublished reports whether a relation is a stream.
 func IsPublished(d *relation.Desc) bool {
@@ -52,8 +52,9 @@ func publicationTable(d *relation.Desc) record {
 		"attnames": datum.ArrayOf(datum.NameOID, d.Columns[d.Unlisted():], name)}
 }
 
-// checkSubscription lets a session refuse a query for the tables of some publications. CREATE SUBSCRIPTION asks that
-// before it creates anything, and shows the error to its user. Later errors only reach the subscriber's log.
+// checkSubscription lets the session refuse a query for the tables of some publications. CREATE SUBSCRIPTION sends
+// that query before it creates anything, and shows an error to its user. Any later error would reach only the
+// subscriber's log.
 func (t *systemTable) checkSubscription(ctx context.Context, keys []relation.IndexKey) error {
 	s, ok := t.cat.Session.(SessionSlots)
 	if !ok || t.desc.Name != "pg_publication_tables" || len(keys) == 0 || t.desc.Columns[keys[0].Column].Name != "pubname" {

@@ -52,8 +52,8 @@ func (cat Catalog) ownerName(owner rights.OID) Value {
 	return text(name)
 }
 
-// roleRecord has the columns that pg_authid, pg_roles and others have in common. The names of some begin with
-// use and not with rol.
+// roleRecord returns the columns that pg_authid, pg_roles and similar relations share. Some of those relations use the
+// prefix use instead of rol.
 func roleRecord(r *rights.Role, password string) record {
 	has := func(a rights.Attributes) Value { return datum.Bool(r.Has(a)) }
 	rec := record{
@@ -185,7 +185,8 @@ func (cat Catalog) schemaAccess(name string) rights.Access {
 	}}
 }
 
-// accessTo is the access to a relation. Those of the system belong to the first role, and can be read by all.
+// accessTo returns the owner and the access control list of a relation. System relations belong to the first role, and
+// everyone may read them.
 func accessTo(d *relation.Desc) rights.Access {
 	if d.Access.Owner != 0 {
 		return d.Access
@@ -202,8 +203,8 @@ func (cat Catalog) ACLItem(text string) (item rights.Item, ok bool) {
 	return s.ParseItem(text)
 }
 
-// sessionRole is the OID of the role of a session with a user's name. If there is none of that name, the session acts
-// as the first role.
+// sessionRole returns the OID of the role of a session, given its user name. If no role has that name, the session
+// acts as the first role.
 func (cat Catalog) sessionRole(user Value) Value {
 	s, _ := cat.Rights()
 	if r, ok := s.ByName(user.Str()); ok {

@@ -92,7 +92,7 @@ func listDatabases(cat Catalog) []record {
 	var list []record
 	for i, name := range names {
 		oid := OID(DatabaseOID)
-		if i > 0 { // another cluster, whose OID stays when others come and go
+		if i > 0 { // another cluster, whose OID must not change when clusters are added or removed
 			oid = 1<<30 + OID(crc32.ChecksumIEEE([]byte(name))>>2)
 		}
 		list = append(list, record{

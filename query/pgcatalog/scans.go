@@ -10,9 +10,9 @@ import (
 
 // ScanCounts has seq_scan and idx_scan of one node, since its start or pg_stat_reset. Any goroutine may call it.
 type ScanCounts struct {
-	Exists func(OID) bool // of a stream or an index
+	Exists func(OID) bool // reports whether a stream or an index still exists
 
-	byOID sync.Map                        // of a stream or an index, to *atomic.Int64
+	byOID sync.Map                        // maps the OID of a stream or an index to *atomic.Int64
 	reset atomic.Pointer[statisticsReset] // the last one, or nil
 
 	mu      sync.Mutex // guards what follows, and the keys of byOID
@@ -89,7 +89,8 @@ func (cat Catalog) CountSeek(d *relation.Desc, byKey bool) {
 	}
 }
 
-// wholeIndex returns the OID of the index to which a part belongs, which is that of its key or of its first part.
+// wholeIndex returns the OID under which the catalogs show the index that part belongs to. That is the OID of the key
+// for a derived index, and otherwise the OID of the index's first column.
 func wholeIndex(d *relation.Desc, part *relation.Index) OID {
 	if part.IsDerived() {
 		return d.OID | indexBit | keyBit

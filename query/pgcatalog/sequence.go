@@ -13,11 +13,11 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// Clients that do not know RETURNING ask for the number of the row that they have inserted with lastval(), or with
-// currval() of a sequence. So the numbers of a stream's entries count as a sequence, orders_entry_id_seq, by which
-// currval() can be asked. It is in no catalog: a number is only drawn by an append.
+// Clients that do not use RETURNING ask for the id of an inserted row with lastval(), or with currval() of a sequence.
+// So the entry ids of a stream count as a sequence, such as orders_entry_id_seq, that currval() accepts. This sequence
+// appears in no catalog, since only an append can draw a number from it.
 //
-// The sequence of a table with a counter is that counter instead. It can have any name.
+// For a table with a counter, the sequence is that counter instead, and can have any name.
 
 // SequenceColumn returns the index of the column that the sequence of a stream numbers.
 func SequenceColumn(d *relation.Desc) int {

@@ -18,8 +18,8 @@ type Session interface {
 	// Setting returns the value of a parameter as SHOW would, or the error of SHOW.
 	// Names are given in lower case, e.g. "timezone", "datestyle", "search_path".
 	Setting(name string) (string, error)
-	// Style is what StyleOf makes of the settings as they are now. It is asked for by every
-	// statement, so a session keeps it.
+	// Style returns the result of StyleOf for the current settings. Every statement calls it, so a session should
+	// cache it.
 	Style() datum.Style
 	// Settings lists all parameters for pg_settings.
 	Settings() []Setting
@@ -64,11 +64,11 @@ type SessionObjects interface {
 	Cursors() []Cursor
 	PreparedStatements() []PreparedStatement
 	Channels() []string
-	// LastEntry is the last entry_id that the session was given, in the stream with that
-	// OID, or in any if it is 0.
+	// LastEntry returns the entry_id of the session's last append to the stream with the given OID, or to any stream
+	// if the OID is 0.
 	LastEntry(stream OID) (id int64, ok bool, err error)
-	// CancelBackend cancels what a session of any node executes. It is false if
-	// there is no such session.
+	// CancelBackend cancels the current statement of a session on any node. It returns false if there is no such
+	// session.
 	CancelBackend(pid int32) (bool, error)
 	// TerminateBackend ends such a session.
 	TerminateBackend(pid int32) (bool, error)
@@ -76,7 +76,7 @@ type SessionObjects interface {
 	ResetStatements(role, database OID, queryID int64) error
 }
 
-// SessionStreams may be implemented by a Session whose node knows more of streams than a plan needs.
+// SessionStreams may be implemented by a Session whose node has statistics and options of streams, for the catalogs.
 type SessionStreams interface {
 	ScanCounts() *ScanCounts
 	// TempTotals is temp_files and temp_bytes of the node, since its start.

@@ -14,7 +14,7 @@ type SessionSlots interface {
 	CheckPublications(ctx context.Context, names []string) error
 	Slots(context.Context) ([]Slot, error)
 	Senders(context.Context) ([]Sender, error)
-	// CurrentLSN is a position that no slot has reached unless it has caught up.
+	// CurrentLSN returns a position that a slot has reached only if it has caught up.
 	CurrentLSN(context.Context) (CurrentLSN, error)
 
 	CreateSlot(ctx context.Context, name, plugin string, temporary bool) (at uint64, err error)
@@ -48,15 +48,16 @@ type SenderProgress struct {
 
 // CurrentLSN is the result of pg_current_wal_lsn().
 type CurrentLSN struct {
-	End   uint64 // of some slot's stream
-	Shown uint64 // a little less, so that slots recognize it: see logical.LSN.Vague
+	End uint64 // the exact position, which is the end of one slot's stream
+	// the value that the client sees: slightly below End, so that slots recognize it. See logical.LSN.Vague.
+	Shown uint64
 }
 
 // ChangesRequest is a call of pg_logical_slot_get_changes or one of its relatives.
 type ChangesRequest struct {
 	Slot    string
 	UpTo    uint64
-	Limit   int      // of rows; the last transaction is completed
+	Limit   int      // the most rows to return; the last transaction is always completed
 	Options []string // names and values in turn
 	Binary  bool     // the caller accepts bytes
 	Confirm bool     // the slot moves past the changes

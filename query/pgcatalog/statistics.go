@@ -18,7 +18,7 @@ func listActivity(cat Catalog) []record {
 			"state": row["state"], "state_change": row["state_since"], "query_start": row["state_since"], "query": row["statement"],
 			"backend_type": text("client backend"), "query_id": row["query_id"],
 		}
-		if row["state"].Str() == "waiting for memory" { // which is no state of PostgreSQL's
+		if row["state"].Str() == "waiting for memory" { // PostgreSQL has no such state
 			rec["state"], rec["wait_event_type"], rec["wait_event"] = text("active"), text("IPC"), text("Memory")
 		}
 		rec.setClient(row["client_addr"].Str())
@@ -34,8 +34,8 @@ func (rec record) setClient(address string) {
 	}
 }
 
-// noCounts is a row of a relation of statistics with all counters at 0. Dashboards show differences, so
-// they show nothing for a counter that does not move.
+// noCounts returns a row of a statistics relation with all counters at 0. Dashboards show differences, so a counter
+// that never changes shows as no activity.
 func noCounts(cat Catalog, relation string) record {
 	rec := record{}
 	if cat.Session != nil {
@@ -125,7 +125,7 @@ func indexStats(relation string) lister {
 	}
 }
 
-// rowsOf reads a relation of the schema walle whose rows this node has without asking another.
+// rowsOf reads a relation of the schema walle. It is only for relations whose rows this node has locally.
 func (cat Catalog) rowsOf(name string, keys ...relation.IndexKey) []record {
 	if cat.Resolver == nil {
 		return nil

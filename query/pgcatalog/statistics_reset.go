@@ -10,8 +10,10 @@ import (
 
 // statisticsReset is a call of pg_stat_reset.
 type statisticsReset struct {
-	at    time.Time
-	tails map[int64]int64 // by stream_id. Inserted rows have no counter: they follow from the last entry_id
+	at time.Time
+	// tails holds each stream's last entry_id at the time of the reset, by stream_id. The number of inserted rows is
+	// derived from it, since there is no counter for them.
+	tails map[int64]int64
 
 	tempFiles, tempBytes int64
 }

@@ -10,10 +10,9 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// pg_catalog and information_schema have the columns of PostgreSQL 15. Relations whose
-// subject exists here are filled from the resolver, the session and package pgdata. All others
-// are empty: of triggers and rules that is the truth, and a tool that asks for
-// statistics that are not kept shows none, instead of failing.
+// pg_catalog and information_schema have the columns of PostgreSQL 15. Relations about objects that exist in WALLE are
+// filled from the resolver, the session and package pgdata. All other relations are empty. For triggers and rules,
+// that is accurate. For statistics that WALLE does not keep, it lets a tool show nothing instead of failing.
 
 // systemSchemas are the schemas and their OIDs.
 var systemSchemas = []struct {
@@ -40,8 +39,8 @@ func schemaName(oid OID) string {
 	return ""
 }
 
-// record is a row of a system relation by column; what is left out is null, or the zero of
-// a column that cannot be null.
+// record is a row of a system relation, keyed by column name. An omitted column is null, or has its zero value if it
+// is NOT NULL.
 type record map[string]Value
 
 // lister makes the rows of a system relation.

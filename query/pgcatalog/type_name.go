@@ -63,8 +63,8 @@ func (cat Catalog) RowType(n *pg_query.TypeName) *relation.Desc {
 	return nil
 }
 
-// intervalMasks are the first modifiers that the grammar makes for interval: no fields, year, month … minute to second.
-// With the type's name in quotes, the client's own number arrives in that place.
+// intervalMasks are the values that the grammar produces as the first modifier of interval, one for each range of
+// fields. They must be checked, because a client can pass any number there by quoting the type's name.
 var intervalMasks = []int{0x7fff, 0x4, 0x2, 0x8, 0x400, 0x800, 0x1000, 0x6, 0x408, 0xc08, 0x1c08, 0xc00, 0x1c00, 0x1800}
 
 // readTypmod reads the modifiers of varchar(n), numeric(p, s), timestamp(p) …

@@ -6,4 +6,6 @@
 // analyzer looks up, indexed.
 //
 // The data files come from PostgreSQL, and are under its licence: see LICENSE in this directory.
+//
+// To test it: go test ./query/pgdata
 package pgdata

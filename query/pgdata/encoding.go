@@ -8,13 +8,15 @@ import (
 //go:embed encodings.tsv
 var encodingsTSV string
 
-// Conversion says how PostgreSQL writes the characters that are not ASCII in an encoding. A code
-// is the number that the bytes of a character make. golang.org/x/text has the tables of the web:
-// 20 of its 35 differ from PostgreSQL's in some characters, and four encodings have none.
+// Conversion holds PostgreSQL's mapping of the non-ASCII characters of an encoding. A code is the bytes of a
+// character, read as one number.
+//
+// golang.org/x/text cannot be used instead, because it follows the web's standard: 20 of its 35 tables differ from
+// PostgreSQL's in some characters, and it lacks four encodings.
 type Conversion struct {
 	Characters map[uint32]string // by code, in UTF-8
 	Codes      map[string]uint32 // by character
-	// Accents is set if some characters are a letter and its accent in Unicode.
+	// Accents is set if some codes stand for two Unicode characters, a letter and its accent.
 	Accents bool
 }
 

@@ -33,7 +33,7 @@ var Tokens = sync.OnceValue(func() []Token {
 // Keyword is a word that the grammar knows.
 type Keyword struct {
 	Word  string
-	Class byte // U unreserved, C no name of a function or type, T only such a name, R reserved
+	Class byte // U unreserved; C not allowed as a function or type name; T allowed only as one; R reserved
 	Bare  bool // may be a label without AS
 }
 

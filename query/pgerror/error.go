@@ -1,5 +1,7 @@
-// Package pgerror has the errors that clients see, as PostgreSQL reports them. Codes have their names from
-// package pgerrcode; those that PostgreSQL does not have are here.
+// Package pgerror defines the errors that clients see, in the form in which PostgreSQL reports them. The names of
+// PostgreSQL's SQLSTATEs are in package pgerrcode. WALLE's own SQLSTATEs are defined here.
+//
+// To test it: go test ./query/pgerror
 package pgerror
 
 import (
@@ -10,10 +12,10 @@ import (
 	"github.com/walle-log/walle/internal/quote"
 )
 
-// Fenced is the code of an append, or a notice, after another writer has taken the stream.
+// Fenced is the SQLSTATE of the error or notice that a writer gets after another writer has taken over its stream.
 const Fenced = "WA001"
 
-// StaleAttempt is the SQLSTATE of a claim whose token has been used with the same attempt, or a greater one.
+// StaleAttempt is the SQLSTATE of a claim whose token has already been used with the same or a greater attempt number.
 const StaleAttempt = "WA002"
 
 // Unverifiable is the SQLSTATE of a statement for which the node could not tell new rows from repeated ones.
@@ -35,7 +37,7 @@ type Error struct {
 	Schema, Table, Column, Constraint string
 	// Facts are name=value pairs for programs. See WithFact.
 	Facts string
-	// Routine is the function of PostgreSQL that has this error, where drivers look at that.
+	// Routine is the name of the PostgreSQL function that raises this error. It is set only where drivers rely on it.
 	Routine string
 }
 
@@ -46,7 +48,7 @@ func Newf(code, format string, args ...any) *Error {
 	return &Error{Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
-// Unsupported is the error for what PostgreSQL has and WALLE has not.
+// Unsupported returns the error for a feature of PostgreSQL that WALLE lacks.
 func Unsupported(format string, args ...any) *Error {
 	return Newf(pgerrcode.FeatureNotSupported, format+" is not supported", args...)
 }
@@ -75,8 +77,8 @@ func (e *Error) Printable() *Error {
 	return &out
 }
 
-// At sets the position from a byte offset of the parser (-1 and 0 mean unknown or start;
-// the parser gives 0 for both, so an error at the very start has no position).
+// At sets the error's position from a byte offset of the parser, unless it has one. The parser gives 0 both for the
+// start of the text and for an unknown place, so an error at the very start has no position.
 func (e *Error) At(location int32) *Error {
 	if e.Position == 0 && location > 0 {
 		e.Position = int(location) + 1

@@ -2,10 +2,10 @@ package regex
 
 import "slices"
 
-// A task names an automaton: what it matches, and in which direction it reads.
+// A task identifies an automaton: the part of the pattern that it matches, and the direction in which it reads.
 type task struct {
 	node *node
-	skip int32 // it leaves out so many leading parts of a sequence, or so many rounds of a repeat
+	skip int32 // the number of leading parts of a sequence, or rounds of a repeat, to omit
 	mode mode
 }
 
@@ -13,20 +13,21 @@ type mode int32
 
 const (
 	forward          mode = iota
-	backward              // from a given end
-	backwardAnywhere      // from every end at once
+	backward              // reads backward from a given end
+	backwardAnywhere      // reads backward from every possible end at once
 )
 
-// An automaton is a graph of places, of which a text may reach several at once. Each such set is a state.
+// An automaton is a nondeterministic finite automaton (NFA), whose nodes are called places. A text can reach several
+// places at once. Each such set of places is a state of the equivalent DFA, which is built lazily.
 type automaton struct {
 	task
 	places []place
 	entry  int32
 	states map[string]*state
-	starts [kindCount]*state // by the kind of the character that precedes the first one read
+	starts [kindCount]*state // the start states, by the kind of the character before the first one read
 }
 
-// A place is a char or an anchor that leads to next, or else a fork that leads to both next and other.
+// A place is a node of the NFA. A char or an anchor leads to next. A fork leads to both next and other.
 type place struct {
 	node        *node
 	next, other int32
@@ -46,7 +47,7 @@ func (a *automaton) add(p place) int32 {
 	return int32(len(a.places) - 1)
 }
 
-// compile adds the places that match n and then go on to next, and returns the first of them.
+// compile adds the places that match n and then continue at next. It returns the first of these places.
 func (a *automaton) compile(n *node, skip int, next int32) int32 {
 	switch n.op {
 	case char, anchor:

@@ -6,28 +6,31 @@ import (
 	"unicode/utf8"
 )
 
-// A state is the places that an automaton has reached by reading a character. Whether an anchor holds depends on the
-// next character, so forks and anchors are followed only when that is read, and a match is reported one character late.
+// A state is a DFA state: the set of places that an automaton has reached after reading a character. Whether an anchor
+// holds depends on the following character. Forks and anchors are therefore followed only when that character is read,
+// and a match is reported one character late.
 type state struct {
-	next    []*state // by the number of a letter; nil where that has not been read yet
-	places  []int32  // in order; without any, the automaton can match no more
-	last    kind     // of the character
+	next    []*state // the transitions, by letter; nil where one has not been computed
+	places  []int32  // sorted; if empty, no further match is possible
+	last    kind     // the kind of the last character read
 	matched bool     // the automaton had reached its goal before that character
 }
 
-// cache keeps the states that searches have needed, so that most characters cost two look-ups. A new state costs a step
-// for each place. When the cache is full it is emptied, so at worst each character costs that much.
+// cache holds the DFA states that searches have needed so far, so that most characters cost only two table lookups.
+// Computing a new state costs one step for each place. A full cache is emptied, so in the worst case every character
+// needs a new state.
 //
-// Characters that the pattern cannot tell apart are the same letter. Letters are numbered from 1 as they are met.
+// A letter is a class of characters that the pattern cannot tell apart. Letters are numbered from 1, in the order in
+// which they first occur.
 type cache struct {
 	*Pattern
 	automata map[task]*automaton
-	whole    *automaton // the one of automata that every search needs, or nil
+	whole    *automaton // the automaton of the whole pattern, or nil before its first use
 	ascii    [utf8.RuneSelf]int32
-	others   map[rune]int32   // with ascii, the letter of each character that was met
-	traits   []string         // of each letter: its kind, then a bit for each set of the pattern
+	others   map[rune]int32   // the letter of each non-ASCII character that has occurred
+	traits   []string         // for each letter: its kind, then one bit for each set of the pattern
 	letters  map[string]int32 // by their traits
-	bytes    int              // roughly
+	bytes    int              // the approximate size of the cache
 
 	// Scratch space of a step.
 	visited        marks
@@ -35,7 +38,7 @@ type cache struct {
 	buf            []byte
 }
 
-// A cache may have so many bytes, and more for a large pattern.
+// The size limit of a cache is cacheBytes, plus cacheBytesPerPlace for each place of the pattern.
 const (
 	cacheBytes         = 512 << 10
 	cacheBytesPerPlace = 64

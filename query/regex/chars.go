@@ -13,8 +13,8 @@ type charSet struct {
 	negated bool
 }
 
-// has reports whether the set matches r. With fold, another case of r may be in a range. But an ASCII letter never
-// stands for one beyond ASCII, so [a-z] does not admit the Kelvin sign.
+// has reports whether the set matches r. With fold, r also matches if another case of it is in a range. But a
+// non-ASCII character never matches through an ASCII letter, so [a-z] does not match the Kelvin sign.
 func (s *charSet) has(r rune, fold bool) bool {
 	inRange := func(r rune) bool {
 		return slices.ContainsFunc(s.ranges, func(span [2]rune) bool { return span[0] <= r && r <= span[1] })
@@ -40,7 +40,7 @@ var namedClasses = map[string]charClass{
 	"xdigit": func(r rune) bool { return unicode.Is(unicode.ASCII_Hex_Digit, r) },
 }
 
-// escapedClasses are those of \d and its kin.
+// escapedClasses are the classes of \d and similar escapes.
 var escapedClasses = map[rune]charClass{
 	'd': isDigit, 's': unicode.IsSpace, 'w': isWord, 'D': not(isDigit), 'S': not(unicode.IsSpace), 'W': not(isWord),
 }
@@ -50,7 +50,7 @@ func not(class charClass) charClass { return func(r rune) bool { return !class(r
 func isDigit(r rune) bool { return '0' <= r && r <= '9' }
 func isWord(r rune) bool  { return r == '_' || unicode.IsLetter(r) || unicode.IsDigit(r) }
 
-// edge stands for the character before a text, and for the one behind it.
+// edge stands for the missing character before the start of a text, and after its end.
 const edge rune = -1
 
 // A kind is what anchors need to know of a character.

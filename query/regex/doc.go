@@ -9,4 +9,8 @@
 //
 // Go's regexp is not used, since it takes the first alternative that fits, knows only ASCII at the edges of words,
 // and cannot be interrupted.
+//
+// Places are the nodes of an NFA, and states are those of the DFA that is built from it lazily.
+//
+// To test it: go test ./query/regex
 package regex

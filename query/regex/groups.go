@@ -15,8 +15,8 @@ func (s *search) setBounds(start, end int, groups bool) {
 	}
 }
 
-// divide finds the groups in n, which matches the text between two positions. Its rules are PostgreSQL's. It reads that
-// text at most three times for each part of the pattern.
+// divide finds the bounds of the groups in n, given that n matches the text between from and to. It follows
+// PostgreSQL's rules, and reads that text at most three times for each part of the pattern.
 func (s *search) divide(n *node, from, to int) {
 	if !n.captures || from == nowhere || to == nowhere || !s.spend(tryCost) {
 		return
@@ -44,7 +44,8 @@ func (s *search) matches(n *node, from, to int) bool {
 	return end == to
 }
 
-// divideSequence gives each part in turn as much or as little as it prefers, such that the others match the rest.
+// divideSequence splits a match among the parts of a sequence. Each part in turn takes the longest or shortest text,
+// as it prefers, that lets the remaining parts match the rest.
 func (s *search) divideSequence(n *node, from, to int) {
 	last := len(n.parts) - 1
 	for i, part := range n.parts {
@@ -66,7 +67,8 @@ func (s *search) divideSequence(n *node, from, to int) {
 	}
 }
 
-// endOfPart returns where a part of a sequence ends. Often it cannot pass a separator with which the next part starts.
+// endOfPart returns where part i of a sequence ends. As a shortcut, it first tests whether the part stops at the first
+// occurrence of the literal with which the next part starts.
 func (s *search) endOfPart(n *node, i, from, to int) int {
 	part := task{node: n.parts[i]}
 	if separator := n.parts[i+1].literal; separator != "" {
@@ -79,7 +81,8 @@ func (s *search) endOfPart(n *node, i, from, to int) int {
 	return s.cut(part, from, to, part.node.prefers, nil)
 }
 
-// lastRound returns the start of the last round of a repeat, which is the one that captures; nowhere if it has none.
+// lastRound returns the start of the last iteration of a repeat, which is the one that captures. It returns nowhere if
+// the repeat has no iteration.
 func (s *search) lastRound(n *node, from, to int) int {
 	part, cuts := n.parts[0], &s.cuts
 	switch {
@@ -115,7 +118,7 @@ func (s *search) cut(t task, from, to int, prefers greed, tried *marks) int {
 	return end
 }
 
-// move returns the position that is so many characters behind pos, or before it.
+// move returns the position that is chars characters after pos. A negative chars moves backward.
 func (s *search) move(pos, chars int) int {
 	for ; chars > 0; chars-- {
 		pos = s.behind(pos)

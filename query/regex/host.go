@@ -9,9 +9,9 @@ type Host interface {
 	Room() memory.Room
 }
 
-// A pattern takes far more memory than its source: at most about so much.
+// Upper estimates of the memory that a pattern takes, which is far more than its source.
 const (
-	treeBytesPerByte    = 256                     // of the source, with the garbage of the parser
+	treeBytesPerByte    = 256                     // for each byte of the source, including the parser's garbage
 	searchBytesPerPlace = 32 + cacheBytesPerPlace // an automaton, the scratch space of a step, and the states
 )
 

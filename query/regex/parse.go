@@ -18,7 +18,7 @@ const (
 	maxCount = 255     // in braces
 )
 
-// parser fills in a Pattern. After its first error nothing is left to read, so all its loops end.
+// parser fills in a Pattern. At the first error it discards the rest of the input, which ends all its loops.
 type parser struct {
 	*Pattern
 	rest     string
@@ -55,7 +55,7 @@ func (p *parser) take(prefix string) (ok bool) {
 	return ok
 }
 
-// takeAny reads at most so many characters of an ASCII alphabet.
+// takeAny reads up to most characters that belong to an ASCII alphabet.
 func (p *parser) takeAny(alphabet string, most int) (taken string) {
 	n := 0
 	for n < min(most, len(p.rest)) && strings.IndexByte(alphabet, p.rest[n]) >= 0 {
@@ -149,7 +149,8 @@ func (p *parser) quantified(atom *node) *node {
 	return newRepeat(atom, least, most, own)
 }
 
-// takeBrace reads the brace that opens counts. One that no digit follows is an ordinary character.
+// takeBrace reads the brace that opens a repeat count. A brace that is not followed by a digit is an ordinary
+// character.
 func (p *parser) takeBrace() bool {
 	start := p.rest
 	if !p.take("{") {
@@ -163,7 +164,7 @@ func (p *parser) takeBrace() bool {
 	return false
 }
 
-// counts reads m}, m,} or m,n}. The first has no greed of its own.
+// counts reads the rest of {m}, {m,} or {m,n}. The form {m} prefers neither long nor short matches.
 func (p *parser) counts() (least, most int, own greed) {
 	least = p.count()
 	most = least

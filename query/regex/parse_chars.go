@@ -9,7 +9,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// anyChar returns the set of a dot, from which a negated bracket expression takes more characters away.
+// anyChar returns the set that a dot matches. A negated bracket expression starts from this set and removes
+// characters.
 func (p *parser) anyChar() charSet {
 	if p.lineDots {
 		return charSet{negated: true, ranges: [][2]rune{{'\n', '\n'}}}
@@ -87,7 +88,7 @@ func (p *parser) escape() (r rune, class charClass) {
 		return 0, escapedClasses[r]
 	case strings.ContainsRune(letters, r):
 		return rune(meanings[strings.IndexRune(letters, r)]), nil
-	case r == 'c' && p.rest != "": // with the Control key
+	case r == 'c' && p.rest != "": // a control character, such as \cA
 		return p.next() & 0x1f, nil
 	case r == 'x':
 		return p.codePoint(p.takeAny(hex, maxCount), 1, 16), nil
@@ -100,8 +101,8 @@ func (p *parser) escape() (r rune, class charClass) {
 	return 0, nil
 }
 
-// octal reads the digits behind a backslash. Without a leading zero, a single digit or the number of an earlier group
-// is a back reference.
+// octal reads an octal escape after a backslash. Digits without a leading zero are a back reference instead if there
+// is only one, or if they are the number of an earlier group.
 func (p *parser) octal() rune {
 	start := p.rest
 	digits := p.takeAny("0123456789", maxCount)

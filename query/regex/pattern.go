@@ -16,7 +16,7 @@ type Pattern struct {
 	groups int
 	key    string // its flags and source
 
-	seesLines, seesWords bool   // it has an anchor that must know newlines, or the characters of words
+	seesLines, seesWords bool   // the pattern has an anchor that depends on newlines, or on word characters
 	anchored             bool   // a match can start only where the text does
 	prefix               string // with which every match starts
 }
@@ -79,7 +79,8 @@ func (p *Pattern) Global() bool { return p.global }
 // Groups returns the number of groups that capture.
 func (p *Pattern) Groups() int { return p.groups }
 
-// noteStart extends the prefix by what n must match first, and reports whether that is all of n.
+// noteStart appends to prefix the literal text with which every match of n starts. It reports whether that text is the
+// whole match of n.
 func (p *Pattern) noteStart(n *node, prefix *strings.Builder) (whole bool) {
 	switch n.op {
 	case char:
@@ -99,7 +100,8 @@ func (p *Pattern) noteStart(n *node, prefix *strings.Builder) (whole bool) {
 	return false
 }
 
-// kindOf makes no distinction that the pattern does not need, since each one multiplies the states.
+// kindOf returns the kind of a character. It makes only the distinctions that the pattern needs, since each one
+// multiplies the number of states.
 func (p *Pattern) kindOf(r rune) kind {
 	switch {
 	case r == edge:

@@ -8,15 +8,17 @@ import (
 // minStride is the least number of bytes between two checkpoints of a scan.
 const minStride = 256
 
-// scan runs an automaton forward from a position, at most to another. It returns the end of its longest or shortest
-// match, and where it stopped reading. If ends is not nil, only those count.
+// scan runs an automaton forward from from, at most up to to. It returns the end of the longest or shortest match, and
+// the position at which it stopped reading. If ends is not nil, a match must end at one of those positions.
 //
-// To be sure of the longest match, a scan may read far beyond it, and the next scan would read that again: a|a.*b in a
-// text of a's would take quadratic time. So scans that follow each other share tried. At each checkpoint, a scan adds
-// its places to that, and stops if none is new, since an earlier scan has gone on from them in vain.
+// To be sure of the longest match, a scan may read far beyond it, and the next scan would read the same text again.
+// The pattern a|a.*b would thus take quadratic time on a text of a's. To prevent that, consecutive scans share the set
+// tried. At each checkpoint, a scan adds its places to tried. It stops if none is new, since an earlier scan has
+// continued from those places without finding a match.
 func (s *search) scan(a *automaton, from, to int, prefers greed, ends, tried *marks) (end, stop int) {
 	c, text := s.cache, s.text
-	stride := max(minStride, 1<<bits.Len(uint(len(a.places)))) // has room in tried for each place
+	// So that tried has one bit for each place at each checkpoint.
+	stride := max(minStride, 1<<bits.Len(uint(len(a.places))))
 	before, _ := s.charBefore(from)
 	st, checkpoint := c.start(a, s.kindOf(before)), (from|(stride-1))+1
 	end = nowhere

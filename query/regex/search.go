@@ -18,8 +18,8 @@ type search struct {
 	work     int // steps since the host was asked
 	err      error
 
-	// A search tries one start after the other. Once that has wasted as many steps as the rest of the text has bytes,
-	// it marks all true starts in one backward pass.
+	// A search tries one start position after the other. wasted counts the steps of failed tries. Once it exceeds the
+	// remaining length of the text, the search marks all real starts in one backward pass.
 	wasted int
 	marked bool
 
@@ -41,8 +41,9 @@ type Want struct {
 	Groups bool
 }
 
-// Each calls visit with the start and end of each match, in bytes. If groups are wanted, their bounds follow, with -1
-// for a group that took no part. The next match overwrites them. An empty match may directly follow another match.
+// Each calls visit for each match, with its start and end in bytes. If groups are wanted, their bounds follow, with -1
+// for a group that did not participate. The next match overwrites bounds. An empty match may directly follow another
+// match.
 func (p *Pattern) Each(host Host, text string, want Want, visit func(bounds []int) error) error {
 	s := p.search(host, text, want.From)
 	defer s.reserved.release()
@@ -101,7 +102,8 @@ func (s *search) nextStart(pos int) int {
 	return pos + skipped
 }
 
-// behind returns the position after the character at pos. That exceeds the length of the text if there is none.
+// behind returns the position after the character at pos. At the end of the text, the result exceeds the text's
+// length.
 func (s *search) behind(pos int) int {
 	_, width := s.charAt(pos)
 	return pos + width

@@ -8,7 +8,7 @@ const (
 	repeat                   // the only part, from min to max times
 	group                    // the only part, which is captured
 	char                     // one character of a set
-	anchor                   // no character, but a condition on the two beside it
+	anchor                   // matches no character, but tests the two characters around it
 )
 
 // greed says whether a node prefers long or short matches. A node with neither preference has a fixed width.
@@ -32,11 +32,11 @@ type node struct {
 	number   int    // of a group, or the index of a char's set
 	literal  string // the character with which every match starts, if that is known
 
-	prefers  greed // that of its own quantifier, or else of the first part that has one
-	contains greed // all preferences in it
+	prefers  greed // the preference of its own quantifier, or else of the first part that has one
+	contains greed // the union of all preferences in the node
 	captures bool  // it is a group, or has one
 	width    int   // in characters
-	size     int   // at least the number of places in its automaton
+	size     int   // an upper bound of the number of places in its automaton
 }
 
 // newNode makes a node that has parts, and derives its properties from theirs.
@@ -80,8 +80,8 @@ func newRepeat(part *node, least, most int, own greed) *node {
 	return n
 }
 
-// newSequence joins atoms as PostgreSQL does: neighbours that capture nothing and agree in their greed become one part,
-// which takes its share of a match as a whole.
+// newSequence joins atoms as PostgreSQL does. Adjacent atoms that capture nothing and have the same greed are merged
+// into one part, which is treated as a unit when a match is divided among the groups.
 func newSequence(atoms []*node) *node {
 	join := func(parts []*node) *node {
 		if len(parts) == 1 {

@@ -2,8 +2,9 @@ package regex
 
 import "sync"
 
-// A workspace is the memory that searches reuse, one search at a time. It keeps the caches of recent patterns under
-// their texts, so a statement profits from the states of earlier ones, and an idle statement holds none.
+// A workspace is memory that searches reuse, one search at a time. It keeps the caches of recent patterns, keyed by
+// their text. A statement thus benefits from the states that earlier statements have built, and an idle statement
+// holds no cache.
 type workspace struct {
 	caches map[string]*cache
 	bytes  int // roughly, without the cache that is in use
@@ -40,7 +41,7 @@ func (c *cache) keptBytes() int { return c.bytes + entryBytes*(8+len(c.key)) }
 
 // close returns the error that has ended the search, if any.
 func (s *search) close() error {
-	if len(s.text) < workspaceBytes { // or its marks are too large to keep
+	if len(s.text) < workspaceBytes { // after a longer text, the marks are too large to keep
 		s.workspace.bytes += s.keptBytes()
 		workspaces.Put(s.workspace)
 	}

@@ -10,9 +10,9 @@ import (
 // Batched is implemented by Rows that can return many rows for one call. Most of the time of a simple query otherwise
 // goes into passing each row from one step to the next.
 type Batched interface {
-	// Batch takes up to most of the rows that Next would return. It never waits and never fails: it returns no rows
-	// instead, and leaves both to Next. The rows are valid until the next call of Batch, Next or Close, and Row is
-	// not valid until the next call of Next. The caller may reorder the list.
+	// Batch returns up to most of the rows that Next would return. It never waits and never fails. In those cases it
+	// returns no rows, and the next call of Next waits or fails. The rows are valid until the next call of Batch, Next
+	// or Close. After Batch, Row is invalid until the next call of Next. The caller may reorder the list.
 	Batch(ctx context.Context, most int) [][]datum.Value
 }
 
@@ -27,10 +27,10 @@ func BatchOf(ctx context.Context, rows Rows, most int) [][]datum.Value {
 // BatchBuffer is the memory of batches. It grows with them, so a short scan needs little.
 type BatchBuffer struct{ rows [][]datum.Value }
 
-// batchValues limits a batch to 24 KiB, which stay in a processor's first cache.
+// batchValues limits a batch to 24 KiB, so that it fits into a processor's L1 cache.
 const batchValues = 1024
 
-// BatchRows returns how many rows of so many columns a batch may have.
+// BatchRows returns how many rows of the given width a batch may have.
 func BatchRows(width int) int { return batchValues / max(width, 1) }
 
 // Rows returns n rows. Their values are null, or left from an earlier batch. width is the same in every call.

@@ -61,23 +61,23 @@ type Desc struct {
 	// Hidden is the number of leading Columns that a query must name to get them, like PostgreSQL's ctid: entry_id, term,
 	// appended_at, and any version. It is 0 unless the stream is a table.
 	Hidden int
-	// Exposed says how many of them, from the last one, this client sees anyway: in the catalogs, and in * wherever they
-	// change no rows.
+	// Exposed is the number of hidden columns, counted from the last one, that this client sees anyway. It sees them
+	// in the catalogs, and in * wherever they do not change which rows a query returns.
 	Exposed int
 	Counter *Counter // of a table; nil if it has none
 	Checks  []Check  // of a stream
-	// Further has the unique keys of a table besides Key. Each has an Index with its name.
+	// Further lists a table's unique keys other than Key. Each has an Index of the same name.
 	Further []FurtherKey
 }
 
-// FurtherKey is a unique key of one or more columns.
+// FurtherKey is a unique key of a table other than its Key. It may have several columns.
 type FurtherKey struct {
 	Name       string
 	Columns    []int
 	Constraint bool // false for CREATE UNIQUE INDEX
 	Primary    bool
-	NotValid   bool // rows may violate it
-	Building   bool // even new ones
+	NotValid   bool // existing rows may violate it
+	Building   bool // it is still being built, so new rows may violate it too
 
 	Orders  []state.Order // one for each column, or nil
 	Comment string
@@ -124,7 +124,7 @@ type Check struct {
 	Name      string
 	Condition string // as SQL, without the parentheses of CHECK (…)
 	Columns   []int
-	NotValid  bool // rows from before it may violate it
+	NotValid  bool // rows that are older than the check may violate it
 }
 
 // IsTable reports whether d is a stream that CREATE TABLE has made.
@@ -136,7 +136,8 @@ func (d *Desc) Unlisted() int { return d.Hidden - d.Exposed }
 // IsListedAsTable is IsTable, unless the client sees tables as streams.
 func (d *Desc) IsListedAsTable() bool { return d.Unlisted() > 0 }
 
-// IsDeclared reports whether a column is one that a stream's owner has declared. It may miss a single bytea.
+// IsDeclared reports whether the stream's owner has declared a column. It returns false for a lone column data bytea
+// NOT NULL, which looks the same as the default column.
 func (d *Desc) IsDeclared(column int) bool {
 	return d.AppendedAt >= 0 && column > d.AppendedAt && !slices.Equal(d.Columns[d.AppendedAt+1:], DataColumns)
 }
@@ -164,7 +165,7 @@ var entryColumns = []Column{
 	{Name: "appended_at", Type: datum.TimestamptzOID, NotNull: true},
 }
 
-// DataColumns are the other columns of a stream for which none were declared.
+// DataColumns follow entryColumns in a stream that has no declared columns.
 var DataColumns = []Column{{Name: "data", Type: datum.ByteaOID, NotNull: true}}
 
 // StreamDesc makes the description of a stream's relation. Without declared columns it has DataColumns.

@@ -1,5 +1,8 @@
-// Package relation says what a query reads from: relations, how they are found, and the rows of a scan.
+// Package relation defines the interfaces through which a query reads its data: relations, the resolver that finds
+// them, and the rows of a scan.
 //
-// Package pgfront implements Relation for streams and for the system relations, package pgcatalog for
-// pg_catalog. Package query reads them, and tells them by a ScanSpec which rows and columns it needs.
+// Package pgfront implements Relation for streams and for the system relations, and package pgcatalog implements it
+// for pg_catalog. Package query reads the relations, and passes a ScanSpec that says which rows and columns it needs.
+//
+// The package has no tests of its own. To test it: go test ./query
 package relation

@@ -5,8 +5,8 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// Index is an index that CREATE INDEX has made, or that is derived from a unique key. One on several columns is an Index for
-// each, in a row and with one name.
+// Index is an index that CREATE INDEX has made, or that is derived from a unique key. An index on several columns is
+// represented by consecutive Index values with the same name, one for each column.
 type Index struct {
 	ID           uint32
 	Name         string
@@ -40,21 +40,21 @@ type IndexedValue struct {
 	Type   datum.OID
 	Column int    // if the value is a plain column; otherwise -1
 	Used   []bool // the columns that the value and the conditions read
-	// Signature is equal for expressions that are the same, whatever their columns are called. Conditions has those
-	// of the index's WHERE.
+	// Signature is a canonical text of the indexed expression, which does not depend on the names of its columns.
+	// Conditions holds the signatures of the conditions in the index's WHERE.
 	Signature  string
 	Conditions []string
 }
 
 // Searchable is implemented by a relation that takes a Lookup.
 type Searchable interface {
-	// TakesLookups reports whether a scan would use one now.
+	// TakesLookups reports whether a scan that starts now would use a Lookup.
 	TakesLookups() bool
 	// IndexBytes returns the size of one of its indexes on this node.
 	IndexBytes(*Index) int64
 }
 
-// Lookup describes rows by what indexes know of them. The zero value is all rows.
+// Lookup describes a set of rows in terms that indexes can answer. The zero value includes all rows.
 type Lookup struct {
 	Kind  LookupKind
 	Parts []Lookup // of LookupAll and LookupAny

@@ -13,7 +13,8 @@ import "github.com/walle-log/walle/query/datum"
 // The last line cannot become like the second. Package client remembers the attnums that one node has told it, and takes
 // other attnums from the next node for a dropped column.
 
-// Number returns the number of the column with an index, from 1. A column keeps it when others are dropped.
+// Number returns the number, from 1, of the column at an index of Columns. A column keeps its number when other
+// columns are dropped.
 func (d *Desc) Number(index int) int {
 	number := index + 1
 	for _, dropped := range d.Dropped {
@@ -33,7 +34,7 @@ func (d *Desc) AttnumOf(number int) int {
 	return number - d.Unlisted()
 }
 
-// Attnum is AttnumOf for the column with an index.
+// Attnum returns the attnum of the column at an index of Columns.
 func (d *Desc) Attnum(index int) int { return d.AttnumOf(d.Number(index)) }
 
 // Origin says which column of a relation a column of a result is. It is zero for any other expression.
@@ -43,7 +44,7 @@ type Origin struct {
 	Attnum   int16 // only to be sent to the client
 }
 
-// Origin returns that of the column with an index.
+// Origin returns the origin of the column at an index of Columns.
 func (d *Desc) Origin(index int) Origin {
 	return Origin{TableOID: d.OID, Number: int16(d.Number(index)), Attnum: int16(d.Attnum(index))}
 }

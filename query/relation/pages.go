@@ -9,8 +9,8 @@ import (
 
 // PageResolver is implemented by a Resolver whose streams can be read with walle.read().
 type PageResolver interface {
-	// Pages returns the pages of whichever stream has a name when they are read. It succeeds for a name that means nothing
-	// too, because the error depends on the reader's position, which a plan does not know.
+	// Pages returns the pages of the stream that has the given name at the time of each read. It succeeds even if no
+	// such stream exists, because the right error depends on the reader's position, which a plan does not know.
 	Pages(name string) Pages
 }
 
@@ -37,6 +37,6 @@ type PageSpec struct {
 	Until      int64
 	Continuous bool
 	Silent     bool
-	Leads      bool   // the statement reads other streams anew for the entries, as it does for those of a tail
+	Leads      bool   // the statement reads other streams anew for each entry, as with a tail
 	Columns    []bool // as in ScanSpec
 }

@@ -2,19 +2,19 @@ package relation
 
 import "github.com/walle-log/walle/query/datum"
 
-// Divisible is implemented by Rows whose next entries other goroutines can read ahead, in parts. A part never fails a
-// statement: whatever it cannot read is left to the rows themselves.
+// Divisible is implemented by Rows whose upcoming entries can be split into parts, which other goroutines read ahead.
+// A part never fails a statement. If it cannot read its entries, the Rows read them in the ordinary way.
 type Divisible interface {
 	Rows
 	Batched
-	// Unread returns how many consecutive entries the rows have yet to fetch; 0 if they cannot be divided.
-	// Before the first row, it may be the longest of several such runs.
+	// Unread returns how many consecutive entries the rows have yet to fetch, or 0 if they cannot be divided. Before
+	// the first row, it may return the longest of several such ranges.
 	Unread() int64
-	// Division describes these entries. ok is false while the rows should go on by themselves.
+	// Division describes the unread entries. ok is false while the rows should continue without workers.
 	Division() (d Division, ok bool)
 	// NewPart returns a reader for one part at a time.
 	NewPart() Part
-	// Pass moves the rows over the entries that a part has read. They must be the next ones of the Division.
+	// Pass skips the entries that a part has read. They must be the next entries of the Division.
 	Pass(Part)
 }
 

@@ -6,8 +6,8 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// Prefilter is a condition on one column, as simple as most filters over streams are. A relation that
-// stores its rows in another form applies it before it makes values of a row, and skips the rows that fail.
+// Prefilter is a simple condition on one column, of the kinds that are most common in filters over streams. A relation
+// applies it to the stored form of a row, and skips a row that fails without decoding it.
 type Prefilter struct {
 	Column int
 	Kind   PrefilterKind
@@ -22,10 +22,10 @@ type Prefilter struct {
 type PrefilterKind uint8
 
 const (
-	PrefilterNumber    PrefilterKind = iota // a whole number, or a timestamp's
-	PrefilterRemainder                      // of a whole number
-	PrefilterLength                         // of a bytea
-	PrefilterByte                           // of a bytea that is long enough
+	PrefilterNumber    PrefilterKind = iota // an integer, or the microseconds of a timestamp
+	PrefilterRemainder                      // the remainder of an integer, divided by N
+	PrefilterLength                         // the length of a bytea
+	PrefilterByte                           // byte N of a bytea that is long enough
 	PrefilterWhole                          // a text, bytea or uuid; Op is Equal
 	PrefilterExcerpt                        // a jsonb, whose printed form must have Text somewhere
 	PrefilterTest                           // any value of a declared column, null included
@@ -62,7 +62,8 @@ func (p *Prefilter) Admits(v datum.Value) bool {
 	case p.Kind == PrefilterLength:
 		return p.Passes(int64(len(v.Str())))
 	}
-	return p.N >= int64(len(v.Str())) || p.Passes(int64(v.Str()[p.N])) // the reader reports a position beyond the end
+	// Let a value that is too short pass, so that the condition raises the error.
+	return p.N >= int64(len(v.Str())) || p.Passes(int64(v.Str()[p.N]))
 }
 
 // Passes says whether a row with such a number satisfies the condition.

@@ -17,7 +17,7 @@ type Resolver interface {
 	Relations() []Relation
 	// RelationByOID returns the one of them that has an OID; ok is false if there is none.
 	RelationByOID(oid datum.OID) (rel Relation, ok bool)
-	// Find returns those of Relations that have one of some OIDs or names, or an Index with one.
+	// Find returns the relations that have one of the given OIDs or names, or that have an Index with one.
 	Find(oids []datum.OID, names []string) []Relation
 	// Databases lists the clusters of the deployment, for pg_database.
 	Databases() []string
@@ -25,7 +25,8 @@ type Resolver interface {
 
 // CounterResolver is implemented by a Resolver whose counters may have any names.
 type CounterResolver interface {
-	// TablesOfCounter names the tables whose counter has a name, even those that the session may not see.
+	// TablesOfCounter returns the names of the tables whose counter has the given name, including tables that the
+	// session may not see.
 	TablesOfCounter(name string) []string
 }
 
@@ -39,12 +40,13 @@ type Relation interface {
 type Snapshot interface {
 	// View returns what is to be read in place of rel. It is Indexed and RangeStats if rel is.
 	View(rel Relation) Relation
-	// Pinned is like View, but does not grow in a statement with a tail. If it is followed without a first entry, it
-	// continues where it ends.
+	// Pinned is like View, but the result does not grow in a statement with a tail. A tail of the result that has no
+	// first entry begins right after the pinned entries.
 	Pinned(rel Relation) Relation
 	// Add pins a relation that was not known when the statement began, unless the snapshot has it.
 	Add(ctx context.Context, rel Relation) error
-	// TailPages rises whenever a tail reads a page of entries. Until then, a View need not be read again for their sake.
+	// TailPages increases whenever a tail reads a page of entries. While it stays the same, there is no need to read a
+	// View again.
 	TailPages() uint64
 	// EntriesRead rises with each entry that a scan reads, whether or not it passes the prefilters.
 	EntriesRead() int64
@@ -55,7 +57,7 @@ type Followed struct{ Relation }
 
 // Indexed is implemented by a relation that has an index on some of its columns.
 type Indexed interface {
-	// HasIndex tells whether a key for the column saves reading all rows.
+	// HasIndex reports whether a ScanSpec key for the column lets a scan avoid reading all rows.
 	HasIndex(column int) bool
 }
 
@@ -66,7 +68,8 @@ type RangeStats interface {
 	CountRange(ctx context.Context, entries Span) (RangeCount, error)
 }
 
-// Log is implemented by the view of a stream, for a scan that wants to read fewer entries than it has asked for.
+// Log is implemented by the view of a stream. A scan uses it to narrow the range of entries that the statement has
+// asked for.
 type Log interface {
 	// MaySkip reports whether a scan may leave out entries that its reader would drop anyway.
 	MaySkip(ctx context.Context, spec ScanSpec) bool
@@ -98,18 +101,17 @@ type Rising interface {
 // Verifier is implemented by a relation of which this node may have a copy, which
 // it can check: walle.verify().
 type Verifier interface {
-	// Verified is a relation of what is found, in runs that end at multiples of
-	// border at the latest.
+	// Verified returns a relation with the results of the check. Each row describes a run of entries, and no run
+	// crosses a multiple of border.
 	Verified(border int64) Relation
 	// VerifiedArchive is the same for the archived entries, with a run for each object: walle.verify_archive().
 	VerifiedArchive() Relation
 }
 
-// Archive is implemented by a relation that can be copied with all that is stored of
-// it: walle.backup().
+// Archive is implemented by a relation that can be exported with all its stored data, for walle.backup().
 type Archive interface {
-	// Backup is a relation of the rows from first on, for a caller that knows a format of backups.
-	// With local, it leaves out the rows that are only in the archive.
+	// Backup returns a relation with the rows from entry first on, in the given backup format. If local is true, it
+	// omits the rows that exist only in the archive.
 	Backup(first, format int64, local bool) Relation
 }
 

@@ -17,9 +17,8 @@ type Rows interface {
 	Close() error
 }
 
-// ErrPaused is what a relation's rows that follow a stream end with when there
-// is no row yet and the caller does not want to wait for one. Next may be called
-// again, and goes on where it was, if the statement is Resumable.
+// ErrPaused ends the rows of a tail when no row is available and the caller does not want to wait. If the statement is
+// Resumable, the caller may call Next again, and the rows continue where they paused.
 var ErrPaused = errors.New("no row yet")
 
 // RowsOf makes Rows of a list in memory.

@@ -20,7 +20,12 @@ func (s Span) Intersect(t Span) Span {
 	return Span{From: max(s.From, t.From), To: min(s.To, t.To)}
 }
 
-// ScanSpec says which rows of a relation are wanted, and how.
+// ScanSpec tells a relation which rows and columns a scan needs, and in which order. "The reader" in these comments is
+// the plan step that consumes the rows.
+//
+// Most fields are hints. The reader checks its conditions again, so a relation may ignore a hint and return extra
+// rows. For WHERE entry_id > 10 AND name = 'x', Entries starts at 11, which a stream must obey, and Keys or Prefilters
+// may hold 'x', which it may use. A simple relation thus needs no code for indexes.
 type ScanSpec struct {
 	// Entries bounds entry_id. A relation with EntryID >= 0 must keep to it.
 	Entries Span
@@ -38,14 +43,16 @@ type ScanSpec struct {
 	// Columns says which columns will be looked at; the others may be left null, except entry_id, which errors name.
 	// Nil is all.
 	Columns []bool
-	// Needed says on which of them the result depends. It only lists the others. Nil is the same as Columns.
+	// Needed says which of the Columns affect the result. The others are only passed through to the client. Nil means
+	// the same as Columns.
 	Needed []bool
 	// Prefilters are conditions of the reader: it will look at no row that fails one. They are a
 	// hint: the reader filters again.
 	Prefilters []Prefilter
 	// Keys are the values of indexed columns, for an Indexed relation. They are a hint, too.
 	Keys []IndexKey
-	// Lookups all hold for the rows that the reader will look at, for a Searchable relation. They are a hint, too.
+	// Lookups are conditions for a Searchable relation. Every row that the reader needs satisfies all of them. They
+	// are a hint.
 	Lookups []Lookup
 	// Cutoff returns one more, which gets stricter as the reader sees rows. It may be nil.
 	Cutoff func() Lookup
@@ -55,21 +62,22 @@ type ScanSpec struct {
 	Versions *Span
 	// FirstName is the lowest name that the reader will look at, if the relation is ByName. It is a hint, too.
 	FirstName string
-	// Follow goes on beyond the tail and waits for new entries until ctx is done.
+	// Follow makes the scan wait for new entries at the end of the stream, until ctx is done.
 	Follow bool
-	// AsksEarlier says that the reader of such a scan filters by entry_id or time, and so expects entries that exist already.
+	// AsksEarlier says that the reader of a Follow scan filters by entry_id or time, and so expects entries that
+	// already exist.
 	AsksEarlier bool
-	// Continues says that it is a later range of a tail, which may lie beyond the stream's end.
+	// Continues says that this scan reads a later range of a tail, which may start beyond the stream's end.
 	Continues bool
-	// Returned says that each row that passes the reader's conditions is a row of the statement's result before the scan
-	// goes on. Rows that are aggregated or sorted are not.
+	// Returned says that each row which passes the reader's conditions goes to the statement's result before the scan
+	// continues. It is false if the rows are aggregated or sorted.
 	Returned bool
 }
 
 // Uses reports whether the reader looks at a column.
 func (s *ScanSpec) Uses(column int) bool { return s.Columns == nil || s.Columns[column] }
 
-// Needs reports whether the reader does more with a column than to list it.
+// Needs reports whether a column affects the result, and is not only passed through to the client.
 func (s *ScanSpec) Needs(column int) bool {
 	if s.Needed == nil {
 		return s.Uses(column)

@@ -10,7 +10,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Check returns an error unless rows can have the types, defaults and key of a schema. The catalog checks the rest.
+// Check returns an error unless this package can encode the types, defaults and keys of a schema. The catalog checks
+// everything else.
 func Check(schema *state.Schema) error {
 	if schema == nil {
 		return nil
@@ -24,7 +25,9 @@ func Check(schema *state.Schema) error {
 		if err == nil && c.Default != nil {
 			_, err = ReadValue(&c, c.Default)
 		}
-		isPadded := datum.OID(c.Type) == datum.BPCharOID && c.Typmod >= 0 // so rows agree, although a query's value may not
+		// Stored values of char(n) are all padded to one length, so equal rows have equal bytes. A query's value may
+		// not be padded.
+		isPadded := datum.OID(c.Type) == datum.BPCharOID && c.Typmod >= 0
 		if err == nil && (i+1 == schema.Key || (slices.Contains(further, i+1) && !isPadded)) {
 			err = CheckKey(c)
 		}
@@ -41,7 +44,8 @@ func Check(schema *state.Schema) error {
 	return nil
 }
 
-// checkVersion matters for a restore, whose columns come from outside.
+// checkVersion checks the column that holds the versions of keys. It can fail only in a restore, whose columns come
+// from outside.
 func checkVersion(c state.Column, name string) error {
 	if c.Name != name || datum.OID(c.Type) != datum.Int8OID || !c.NotNull || c.Default != nil || c.DefaultText != "" || len(c.Former) > 0 {
 		return pgerror.Newf(pgerrcode.InvalidTableDefinition, "column \"%s\" cannot hold the versions of keys", c.Name)

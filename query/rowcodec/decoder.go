@@ -22,11 +22,12 @@ type usedColumn struct {
 	index    int
 	skip     int // the fields between the previous used column and this one
 	typ      datum.OID
-	added    *state.Column // nil unless it has a tag
+	added    *state.Column // the column, if ADD COLUMN has given it a tag; otherwise nil
 	narrowed *state.Column // nil unless isNarrowed
 }
 
-// NewDecoder returns a decoder of the columns that are true in used, which is like Columns; nil means all.
+// NewDecoder returns a decoder for the columns that are true in used. used is indexed like the result of Columns, and
+// nil means all.
 func NewDecoder(schema *state.Schema, used []bool) *Decoder {
 	d := new(Decoder)
 	d.Reset(schema, used)
@@ -86,8 +87,8 @@ func (d *Decoder) Decode(data []byte, values []datum.Value) (err error) {
 	return nil
 }
 
-// DecodeAll is Decode for many entries of a stream with declared columns, which begin at index first of each row. It
-// decodes one column at a time. After an error, the rows are incomplete.
+// DecodeAll is like Decode for many entries of a stream with declared columns. It stores the values from index first
+// of each row on, and decodes one column at a time. After an error, the rows are incomplete.
 func (d *Decoder) DecodeAll(entries [][]byte, rows [][]datum.Value, first int) error {
 	n := len(entries)
 	d.scratch = slices.Grow(d.scratch[:0], 2*n)
@@ -123,8 +124,8 @@ func (d *Decoder) widenAll(c *state.Column, fields [][]byte) {
 	d.widened = buf
 }
 
-// Exceeds reports whether the data of an entry shows that it was written with later columns than those of a schema: it
-// has more fields, a larger integer, or a null that the schema forbids.
+// Exceeds reports whether an entry was evidently written under a later version of the schema: it has more fields, a
+// larger integer, or a null that the schema forbids.
 func Exceeds(schema *state.Schema, data []byte) bool {
 	if schema == nil {
 		return false

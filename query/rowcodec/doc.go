@@ -16,4 +16,6 @@
 // A stream without declared columns has one, data, whose value is the entry's data as it is.
 //
 // Start at Layout.Encode and Decoder.Decode.
+//
+// To test it: go test ./query/rowcodec
 package rowcodec

@@ -19,7 +19,8 @@ func KeyText(c *state.Column, stored []byte) string {
 	return datum.NewCodec(datum.DefaultStyle(), nil).Text(datum.OID(c.Type), v)
 }
 
-// DescribeKey begins a DETAIL about a value of a further key, as PostgreSQL does: Key (a, b)=(1, x).
+// DescribeKey formats a value of a further key (a unique key other than the table's main key) for an error's DETAIL,
+// as PostgreSQL does: Key (a, b)=(1, x).
 func DescribeKey(k state.FurtherKey, value []byte) string {
 	var names, texts []string
 	for i := range k.Columns {

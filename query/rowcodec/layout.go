@@ -24,7 +24,7 @@ type Layout struct {
 	field []byte // scratch space for one field
 	free  []byte // empty; its capacity is for the next rows
 	last  int    // the size of the previous row
-	block int    // the size of the block that free is the end of
+	block int    // the size of the block whose unused end is free
 }
 
 // maxBlock limits the blocks of memory that rows share.
@@ -35,7 +35,8 @@ func New(stream string, schema *state.Schema) *Layout {
 	return &Layout{stream: stream, schema: schema, columns: Columns(schema)}
 }
 
-// visible yields the columns that are not dropped: the index of each in Columns, and that of its field.
+// visible yields the columns that have not been dropped. For each, it yields the index in Columns, and the index of
+// its stored field.
 func visible(schema *state.Schema) iter.Seq2[int, int] {
 	return func(yield func(int, int) bool) {
 		index := 0
@@ -51,8 +52,8 @@ func visible(schema *state.Schema) iter.Seq2[int, int] {
 	}
 }
 
-// Columns describes the declared columns of a stream that are not dropped, or its column data. The caller must not
-// change the list.
+// Columns describes the declared columns of a stream that have not been dropped. For a nil schema, it returns the
+// single column data. The caller must not change the list.
 func Columns(schema *state.Schema) []relation.Column {
 	if schema == nil {
 		return relation.DataColumns
@@ -131,7 +132,8 @@ func (l *Layout) Encode(values []datum.Value) ([]byte, error) {
 	return slices.Clip(data), l.checkKeySizes(data)
 }
 
-// reserve makes room for a row like the previous one. Blocks grow, so a statement with one row needs none.
+// reserve makes room for a row of the same size as the previous one. Blocks start small and grow, so a statement with
+// a single row allocates no block.
 func (l *Layout) reserve() {
 	if l.last > cap(l.free) && l.last <= maxBlock/8 {
 		l.block = min(max(2*l.block, 4*l.last), maxBlock)

@@ -39,7 +39,8 @@ func NewVerifier(schema *state.Schema) (*Verifier, error) {
 // literal matches a constant as pg_get_expr prints it, and its type. Tools run that text.
 var literal = regexp.MustCompile(`^(?:true|false|[-+.0-9eE]+|'(?:[^']|'')*'::(.+))$`)
 
-// verifyColumn replays the changes of a column. Only in a table can it have become NOT NULL.
+// verifyColumn checks each definition in the history of a column. Only a column of a table can have become NOT NULL
+// later.
 func (v *Verifier) verifyColumn(c *state.Column) error {
 	history := c.History()
 	if !v.schema.Table && c.Tag != 0 && history[0].NotNull && history[0].Default == nil {
@@ -92,8 +93,8 @@ func validTypmod(t datum.OID, typmod int32) bool {
 	return t == datum.IntervalOID
 }
 
-// Verify returns an error unless data is a row of the stream. Fields that a Decoder ignores are accepted: a stream has
-// them if its catalog has lost a column in a recovery.
+// Verify returns an error unless data is a valid row of the stream. It accepts fields that a Decoder ignores, because
+// a stream has such fields if its catalog has lost a column in a recovery.
 func (v *Verifier) Verify(data []byte) (err error) {
 	schema := v.schema
 	if schema == nil {
@@ -119,7 +120,8 @@ var errNull = errors.New("it is null")
 func (v *Verifier) verifyField(i int, field []byte) error {
 	schema := v.schema
 	switch c := &schema.Columns[i]; {
-	case c.Tag == 0 && field == nil && c.NotNull && !c.BecameNotNull(): // otherwise it may have arrived during that change
+	case c.Tag == 0 && field == nil && c.NotNull && !c.BecameNotNull():
+		// A column that became NOT NULL later may have nulls that arrived during the change.
 		return errNull
 	case field == nil:
 		return nil

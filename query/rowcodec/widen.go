@@ -9,8 +9,8 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// Widens reports whether a column can get a type without a look at its rows: every value that it may have is then a
-// value of the new type, and the one that PostgreSQL would convert it to.
+// Widens reports whether a column can change to a new type without reading its rows. That holds if every possible
+// value of the column is also a value of the new type, and PostgreSQL's conversion would leave it unchanged.
 func Widens(c *state.Column, to datum.OID, typmod int32) bool {
 	from := datum.OID(c.Type)
 	noShorter := typmod < 0 || 0 <= c.Typmod && c.Typmod <= typmod
@@ -80,7 +80,7 @@ func MayRound(t datum.OID) bool {
 	return false
 }
 
-// AppendValue appends the stored form of a value of c, which is not null. It is the field of a key.
+// AppendValue appends the stored form of v, a non-null value of column c. A key uses the same form.
 func AppendValue(buf []byte, c *state.Column, v datum.Value) ([]byte, error) {
 	start := len(buf)
 	buf, err := datum.AppendStored(buf, datum.OID(c.Type), v)
@@ -126,9 +126,9 @@ const weightAt, signAt, scaleAt, digitsAt = 2, 4, 6, 8
 
 func isFinite(numeric []byte) bool { return len(numeric) >= digitsAt && numeric[signAt] < 0xC0 }
 
-// narrow turns the binary form of a value into the stored one, in place. That is the shortest integer, or the lowest
-// scale, that holds the value, but no less than the column's first type has. So a value has the same bytes under all
-// types that the column has had, which keys and retries rely on.
+// narrow converts the binary form of a value to its stored form, in place. The stored form is the shortest integer, or
+// the lowest scale, that holds the value, but never less than the column's first type has. A value thus has the same
+// bytes under every type that the column has had. Keys and retries rely on that.
 func narrow(c *state.Column, value []byte) []byte {
 	first := c.First()
 	if datum.OID(c.Type) == datum.NumericOID {

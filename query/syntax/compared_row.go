@@ -18,9 +18,9 @@ func ComparesSides(stmt *pg_query.SelectStmt) bool {
 	return stmt.Larg != nil && (stmt.Op != pg_query.SetOperation_SETOP_UNION || !stmt.All)
 }
 
-// MayCompareRow reports whether a query may compare, sort or group by the whole row that it names at a location, or by a
-// value that it computes from that. Otherwise the row only goes into the result. Computed columns are followed by their
-// names, whatever their scopes.
+// MayCompareRow reports whether a query may compare, sort or group by the whole-row reference at position at, or by a
+// value that is computed from it. If not, the row only goes into the result. Computed columns are tracked by name
+// alone, without regard to scopes.
 func MayCompareRow(stmt *pg_query.SelectStmt, alias string, at int32) bool {
 	search := rowSearch{alias: alias, at: at}
 	for known := -1; stmt != nil && known < len(search.computed); {

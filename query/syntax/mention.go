@@ -31,7 +31,8 @@ func hasPart(tree protoreflect.Message, matches func(part any) bool) bool {
 	return found
 }
 
-// Introduces reports whether a query gives a name to a table, or to a column that it does not compute from one of that name.
+// Introduces reports whether a query defines name as the alias of a table or of a column. A column that is computed
+// from another column of the same name does not count.
 func Introduces(stmt *pg_query.SelectStmt, name string) bool {
 	return stmt != nil && hasPart(stmt.ProtoReflect(), func(part any) bool {
 		switch n := part.(type) {

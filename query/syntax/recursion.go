@@ -10,13 +10,13 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// references looks through a query for what reads the WITH query of a name. Where a recursive
-// query may refer to itself is PostgreSQL's rule: once, and not where rows that are added later
-// could take others away.
+// references searches a query for references to the WITH query with a given name. It applies PostgreSQL's rule for
+// recursion: a recursive query may refer to itself only once, and not in a place where additional rows could remove
+// rows from the result.
 type references struct {
 	name    string
 	count   int
-	context string // where a reference is not allowed, "" where it is
+	context string // describes the current place if a reference is not allowed there; otherwise ""
 	err     error
 }
 
@@ -73,7 +73,7 @@ func (r *references) relation(v *pg_query.RangeVar) {
 	}
 }
 
-// with looks through WITH and says whether one of its queries hides the name from what follows.
+// with searches a WITH clause, and reports whether one of its queries shadows the name for the rest of the statement.
 func (r *references) with(w *pg_query.WithClause) (hidden bool) {
 	if w == nil {
 		return false
@@ -125,7 +125,7 @@ func (r *references) isReadBy(item *pg_query.Node) bool {
 	return v != nil && v.Schemaname == "" && v.Relname == r.name
 }
 
-// aggregates refuses those over the rows of one step.
+// aggregates refuses an aggregate over the rows of a recursive reference.
 func (r *references) aggregates(list []*pg_query.Node) {
 	for _, n := range list {
 		walkCalls(n.ProtoReflect(), func(c *pg_query.FuncCall) {
@@ -136,7 +136,7 @@ func (r *references) aggregates(list []*pg_query.Node) {
 	}
 }
 
-// walkCalls visits the calls of functions, but for those within subqueries.
+// walkCalls visits all function calls, except those within subqueries.
 func walkCalls(m protoreflect.Message, visit func(*pg_query.FuncCall)) {
 	switch n := m.Interface().(type) {
 	case *pg_query.SubLink:
@@ -196,8 +196,8 @@ func eachMessage(m protoreflect.Message, visit func(protoreflect.Message), but .
 	})
 }
 
-// InOrderOfUse sorts the queries of WITH RECURSIVE so that each comes behind those that it reads, and otherwise keeps
-// their order. Their names must differ. It calls step for each unit of its work.
+// InOrderOfUse sorts the queries of WITH RECURSIVE so that each comes after the queries that it reads. Otherwise it
+// keeps their order. Their names must be distinct. It calls step for each unit of its work.
 func InOrderOfUse(list []*pg_query.Node, step func(int)) (sorted []*pg_query.Node, _ error) {
 	places := map[string]int{}
 	for i, n := range list {

@@ -5,7 +5,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// Spelling returns a text that two trees share if they differ at most in where they stand in their statement.
+// Spelling returns a text that is equal for two trees if they differ only in their positions within the statement.
 func Spelling(tree proto.Message) string {
 	tree = proto.Clone(tree)
 	forgetLocations(tree.ProtoReflect())

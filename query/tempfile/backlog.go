@@ -9,16 +9,17 @@ import (
 // Backlog returns rows that a step has ready in memory, such as those of a finished sort. Spill can move the unread
 // ones to a file between any two calls of Next.
 type Backlog struct {
-	take        func(i int) ([]datum.Value, error) // nil once it is not needed, so that its memory is freed
+	take        func(i int) ([]datum.Value, error) // nil once all rows are taken, so that their memory can be freed
 	next, count int
-	takeErr     error      // Next reports it after the rows before it
+	takeErr     error      // an error of take, which Next reports after the preceding rows
 	spilled     *RowReader // the unread rows before next; nil before Spill
 
 	row []datum.Value
 	err error
 }
 
-// NewBacklog returns count rows. It calls take once for each, in order. The row may change with the next call.
+// NewBacklog returns a backlog of count rows. It calls take once for each row, in order. take may reuse the row's
+// memory at its next call.
 func NewBacklog(count int, take func(i int) ([]datum.Value, error)) *Backlog {
 	return &Backlog{take: take, count: count}
 }
@@ -34,7 +35,8 @@ func (b *Backlog) Next(ctx context.Context) bool {
 		}
 	}
 	row, ok := b.takeNext()
-	b.row, b.err = append(b.row[:0], row...), b.takeErr // a copy keeps no neighboring rows in memory
+	// Copy the row, so that it does not keep its neighbors' memory alive.
+	b.row, b.err = append(b.row[:0], row...), b.takeErr
 	return ok
 }
 
@@ -48,7 +50,7 @@ func (b *Backlog) takeNext() (row []datum.Value, ok bool) {
 	return row, b.takeErr == nil
 }
 
-// Spill moves the unread rows to f. After an error, the rest of them stays in memory, and none is lost.
+// Spill moves the unread rows to f. After an error, the remaining rows stay in memory, so no row is lost.
 func (b *Backlog) Spill(f *File) error {
 	for row, ok := b.takeNext(); ok; row, ok = b.takeNext() {
 		if b.spilled == nil {

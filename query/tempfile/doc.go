@@ -1,3 +1,5 @@
-// Package tempfile keeps rows for which a statement has no memory. A Space is the directory of all
-// statements, a File is that of one, and RowFiles are lists of rows in it.
+// Package tempfile stores the rows that a statement cannot keep in memory. A Space is the directory that all
+// statements share. A File is the temporary file of one statement, and a RowFile is one list of rows within a File.
+//
+// To test it: go test ./query/tempfile
 package tempfile

@@ -10,8 +10,9 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// File is the file of one statement, made when it is first needed. Its blocks belong to RowFiles;
-// those that were given back are taken again first.
+// File is the temporary file of one statement. It is created on first use, and divided into blocks that belong to
+// RowFiles. Freed blocks are reused before the file grows. So a statement needs only one file descriptor, however many
+// sorted runs or partitions it has.
 type File struct {
 	space  *Space
 	limit  int64 // temp_file_limit
@@ -23,7 +24,8 @@ type File struct {
 	buffered map[*RowFile]struct{} // those that may have a buffer in memory
 }
 
-// NewFile makes no file yet. limit is in bytes, less than 0 for none. admit is called before a RowFile gets a buffer.
+// NewFile returns a File without creating anything on disk. limit is its maximum size in bytes, or negative for no
+// limit. admit is called before a RowFile allocates a buffer.
 func NewFile(space *Space, limit int64, admit func() error) *File {
 	return &File{space: space, limit: limit, admit: admit, buffered: make(map[*RowFile]struct{})}
 }
@@ -31,7 +33,7 @@ func NewFile(space *Space, limit int64, admit func() error) *File {
 // NewRowFile makes a list of rows in the file. What is written is counted in s.
 func (f *File) NewRowFile(s *Spilled) *RowFile { return &RowFile{in: f, spilled: s} }
 
-// HasRoom reports whether so many bytes would stay well within the limits.
+// HasRoom reports whether bytes more would stay well within the limits on temporary files.
 func (f *File) HasRoom(bytes int64) bool {
 	if f.space == nil {
 		return false
@@ -40,7 +42,8 @@ func (f *File) HasRoom(bytes int64) bool {
 	return mayOpen && (f.limit < 0 || f.limit >= bytes) && f.space.hasRoom(bytes)
 }
 
-// FreeBuffers frees the memory of all RowFiles, until they are used again. An error does them no harm.
+// FreeBuffers frees the buffers of all RowFiles, which allocate them again on their next use. The RowFiles remain
+// usable after an error.
 func (f *File) FreeBuffers() error {
 	for l := range f.buffered {
 		if err := l.freeBuffers(); err != nil {
@@ -50,7 +53,7 @@ func (f *File) FreeBuffers() error {
 	return nil
 }
 
-// open makes the file. Once it has no name, a crash leaves nothing behind.
+// open creates the file and unlinks it, so that a crash leaves nothing behind.
 func (f *File) open() (err error) {
 	if err := f.space.addFile(); err != nil {
 		return err
@@ -67,7 +70,7 @@ func (f *File) open() (err error) {
 	return nil
 }
 
-// allocate returns a block that nothing is in.
+// allocate returns an unused block.
 func (f *File) allocate() (int64, error) {
 	if len(f.free) == 0 {
 		if err := f.grow(); err != nil {
@@ -80,8 +83,8 @@ func (f *File) allocate() (int64, error) {
 	return block, nil
 }
 
-// maxDirty is the size from which on a file goes to the disk as it grows. A smaller one is usually gone before the
-// system writes it. A larger one would be written in a burst, and appends would wait behind that.
+// maxDirty is the size above which a file is written to the disk as it grows. A smaller file is usually deleted before
+// the kernel writes it. The kernel would write a larger one in a burst, which would delay appends.
 const maxDirty = 16 << 20
 
 func (f *File) grow() error {

@@ -38,7 +38,7 @@ func (l *RowFile) Add(row []datum.Value) (err error) {
 	return l.writeTail(BlockSize - 1)
 }
 
-// writeTail writes to the file until at most so many bytes are left in memory.
+// writeTail writes buffered rows to the file until at most left bytes remain in memory.
 func (l *RowFile) writeTail(left int) error {
 	rest := l.tail
 	defer func() { l.tail = l.tail[:copy(l.tail, rest)] }()
@@ -90,23 +90,24 @@ func (l *RowFile) Size() int64 { return l.written() + int64(len(l.tail)) }
 
 func (l *RowFile) written() int64 { return int64(len(l.blocks))*BlockSize - l.room }
 
-// RowsBetween reads the rows from one place up to another. A row's place is what Size was before it was added.
+// RowsBetween reads the rows between two offsets. The offset of a row is the value of Size just before the row was
+// added.
 func (l *RowFile) RowsBetween(from, to int64) *RowReader { return &RowReader{of: l, at: from, end: to} }
 
-// LastRows is Rows for the last time: to close them gives the blocks back.
+// LastRows is like Rows for the final reading of the list. Closing the reader frees the list's blocks.
 func (l *RowFile) LastRows() *RowReader {
 	l.reader = l.Rows()
 	return l.reader
 }
 
-// RowReader are the rows of a RowFile.
+// RowReader iterates over the rows of a RowFile.
 type RowReader struct {
 	row     []datum.Value
 	err     error
 	of      *RowFile
-	at, end int64         // of the bytes that are not in buf yet
+	at, end int64         // the range of the file that has not been read into buf yet
 	buf     []byte        // what was read
-	unread  []byte        // of buf
+	unread  []byte        // the part of buf that has not been decoded
 	loan    borrowed.Loan // of the bytes that row points into
 }
 
@@ -123,7 +124,7 @@ func (r *RowReader) Next(context.Context) bool {
 	return true
 }
 
-// has reads on until there are n bytes. It is false at the end.
+// has reads until n unread bytes are buffered. It returns false at the end of the rows.
 func (r *RowReader) has(n int) bool {
 	if len(r.unread) >= n {
 		return true

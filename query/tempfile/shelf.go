@@ -6,8 +6,8 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// Shelf takes the rows of a slice to a file, and reads them by their index. So the hash table of a join stays valid when
-// its rows spill. The zero value is empty.
+// Shelf moves the rows of a slice to a file, and reads them back by their index. The hash table of a join, which
+// refers to rows by index, thus stays valid when the rows spill. The zero value is empty.
 type Shelf struct {
 	file   *RowFile
 	ends   []int64 // of each row in the file
@@ -32,8 +32,9 @@ func (s *Shelf) Take(rows [][]datum.Value, f *File) (rest [][]datum.Value, err e
 // Len returns how many rows it has taken.
 func (s *Shelf) Len() int { return len(s.ends) }
 
-// Row returns row i of the taken rows followed by rest. It is valid until the next call. If the disk fails, Row panics
-// with an error for pgerror.Recover, which keeps that check out of a join's inner loop.
+// Row returns row i of the sequence that consists of the shelved rows followed by rest. The row is valid until the
+// next call. If the disk fails, Row panics with an error for pgerror.Recover, which keeps an error check out of a
+// join's inner loop.
 func (s *Shelf) Row(rest [][]datum.Value, i int) []datum.Value {
 	if i < len(s.ends) {
 		return s.read(i)

@@ -13,13 +13,13 @@ import (
 // without a name, which are gone with their statement or the process. Any goroutine may use it.
 type Space struct {
 	dir    string
-	room   func() (int64, error) // how much is free for such files and all else
+	room   func() (int64, error) // returns the free space of the disk
 	bytes  atomic.Int64
-	seed   maphash.Seed // of the keys by which rows are divided
+	seed   maphash.Seed // for the hash that partitions rows among files
 	totals *totals      // shared with all parts
 
-	whole *Space       // of which this is one role's part; nil if it is the whole
-	files atomic.Int64 // that are open in a part
+	whole *Space       // the Space of which this is one role's part; nil in the whole Space
+	files atomic.Int64 // the number of open files, in a role's part
 }
 
 type totals struct{ files, bytes atomic.Int64 }
@@ -32,10 +32,11 @@ func (s *Space) Totals() (files, bytes int64) {
 	return s.totals.files.Load(), s.totals.bytes.Load()
 }
 
-// filesOfRole is how many files one role may have open. They come from the same limit of the process as the store's.
+// filesOfRole is how many temporary files one role may have open. They count against the same limit on file
+// descriptors as the store's files.
 const filesOfRole = 1000
 
-// ForRole returns the part of s for one role, which cannot take the last fifth of it.
+// ForRole returns one role's part of s. A single role cannot take the last fifth of the space.
 func (s *Space) ForRole() *Space {
 	if s == nil {
 		return nil
@@ -43,7 +44,8 @@ func (s *Space) ForRole() *Space {
 	return &Space{dir: s.dir, room: s.room, seed: s.seed, totals: s.totals, whole: s}
 }
 
-// add counts bytes more, or fewer. It returns how much of the disk must stay free for them.
+// add adds bytes, which may be negative, to the count. It returns how much of the disk must remain free at the new
+// count.
 func (s *Space) add(bytes int64) (free int64) {
 	own := s.bytes.Add(bytes)
 	if s.whole == nil {
@@ -62,13 +64,13 @@ func (s *Space) addFile() error {
 		WithHint("Close cursors, or raise work_mem.")
 }
 
-// NewSpace puts files into dir, which is there. They take no more than room leaves besides: half of what
-// was free before.
+// NewSpace returns a Space in dir, which must exist. room returns the free space of the disk. The files may together
+// take as much as they leave free, which is half of the space that would be free without them.
 func NewSpace(dir string, room func() (int64, error)) *Space {
 	return &Space{dir: dir, room: room, seed: maphash.MakeSeed(), totals: new(totals)}
 }
 
-// hasRoom reports whether so many bytes more would stay well within the limits.
+// hasRoom reports whether bytes more would stay well within the limit on disk space.
 func (s *Space) hasRoom(bytes int64) bool {
 	room, err := s.room()
 	return err == nil && s.add(0)+3*bytes < room
@@ -77,7 +79,7 @@ func (s *Space) hasRoom(bytes int64) bool {
 // Used is what all files take.
 func (s *Space) Used() int64 { return s.bytes.Load() }
 
-// Hash is that of a key by which rows are divided among files.
+// Hash returns the hash of a key, for partitioning rows among files.
 func (s *Space) Hash(key []byte) uint64 { return maphash.Bytes(s.seed, key) }
 
 const (

@@ -2,13 +2,13 @@ package tempfile
 
 import "fmt"
 
-// Spilled is what a step has put into files. A nil one counts nothing.
+// Spilled counts what a step has written to temporary files. A nil Spilled counts nothing.
 type Spilled struct {
-	Batches int   // parts that were worked on one after the other; 0 of a sort
+	Batches int   // the number of partitions that were processed; 0 for a sort
 	Bytes   int64 // written
 }
 
-// Detail says it in PostgreSQL's words, as a detail of EXPLAIN; ok is false if there were no files.
+// Detail returns the line that EXPLAIN shows, in PostgreSQL's words. ok is false if nothing was spilled.
 func (s *Spilled) Detail() (name, text string, ok bool) {
 	switch {
 	case s.Bytes == 0:
@@ -25,7 +25,7 @@ func (s *Spilled) wrote(bytes int64) {
 	}
 }
 
-// Began counts a part that is worked on next.
+// Began counts the start of another batch.
 func (s *Spilled) Began() {
 	if s != nil {
 		s.Batches++

@@ -5,7 +5,8 @@ import (
 	"hash/crc32"
 )
 
-// Spool is a temporary file of byte strings, for data that will be stored for good. So unlike a RowFile, it has checksums.
+// Spool is a temporary file of byte strings that will later be stored permanently. Unlike a RowFile, it therefore has
+// checksums.
 type Spool struct {
 	file *File
 	size int64
@@ -20,10 +21,11 @@ type Extent struct {
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// NewSpool makes no file yet. limit is in bytes, less than 0 for none.
+// NewSpool returns a Spool without creating anything on disk. limit is its maximum size in bytes, or negative for no
+// limit.
 func NewSpool(space *Space, limit int64) *Spool { return &Spool{file: NewFile(space, limit, nil)} }
 
-// HasRoom reports whether so many bytes more would stay well within the limits.
+// HasRoom reports whether bytes more would stay well within the limits on temporary files.
 func (s *Spool) HasRoom(bytes int64) bool { return s.file.HasRoom(s.size + bytes) }
 
 // Write adds data to the end of the file.

@@ -21,8 +21,8 @@ const (
 type number struct {
 	nodes               []node
 	before, after       int // digits before and after the point
-	shift               int // digits behind V
-	zeroStart, zeroEnd  int // of the 0s among the digits, from 1
+	shift               int // the number of digits after V
+	zeroStart, zeroEnd  int // the range of the template's digits that are written as 0, from 1
 	anchor              signAnchor
 	beforeSign          int // digits before S
 	zero, decimal, fill bool
@@ -50,7 +50,8 @@ func parseNumber(template string) (*number, error) {
 	return d, nil
 }
 
-// upperKey folds the case of a keyword; ordinals and Roman numerals mean it.
+// upperKey converts a keyword to upper case. It leaves th and rn alone, since their case decides the case of the
+// output.
 func upperKey(key string) string {
 	if key == "th" || key == "rn" {
 		return key

@@ -68,7 +68,7 @@ func (r *numberReader) value() (*apd.Decimal, error) {
 	return out, nil
 }
 
-// eat passes over n characters that are no data.
+// eat skips up to n characters that cannot be part of a number.
 func (r *numberReader) eat(n int) {
 	for ; n > 0 && r.rest != "" && strings.IndexByte("0123456789.,+-", r.rest[0]) < 0; n-- {
 		_, size := utf8.DecodeRuneInString(r.rest)
@@ -101,8 +101,8 @@ func (r *numberReader) keyword(key string) {
 	}
 }
 
-// digit reads at one digit or point of the template. The last character that it looked at
-// is left for keyword to pass over.
+// digit reads the input for one digit or decimal point of the template. It leaves the last character that it examined
+// for keyword to skip.
 func (r *numberReader) digit(key string) {
 	if r.rest[0] == ' ' {
 		r.rest = r.rest[1:]
@@ -155,7 +155,7 @@ func (r *numberReader) digitOrPoint() bool {
 	return false
 }
 
-// signAfter reads the sign behind the last digit.
+// signAfter reads a sign that follows the last digit.
 func (r *numberReader) signAfter(read bool) {
 	switch {
 	case r.local && read && len(r.rest) > 1:

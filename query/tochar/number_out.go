@@ -40,7 +40,8 @@ func FormatNumeric(v *apd.Decimal, template string) (string, error) {
 	return d.writeAny(datum.FormatNumeric(datum.RoundNumeric(v, d.after)))
 }
 
-// FormatInt is to_char of an integer; limit is the largest of its type, for V.
+// FormatInt implements to_char for an integer. limit is the largest value of the integer's type, which the keyword V
+// must not exceed.
 func FormatInt(n int64, template string, limit int64) (string, error) {
 	d, err := parseNumber(template)
 	if err != nil || template == "" {
@@ -69,7 +70,7 @@ func FormatInt(n int64, template string, limit int64) (string, error) {
 	return d.digits(text), nil
 }
 
-// FormatFloat is to_char of a float that holds so many significant digits.
+// FormatFloat implements to_char for a float whose type has the given number of significant digits.
 func FormatFloat(v float64, template string, significant int) (string, error) {
 	d, err := parseNumber(template)
 	if err != nil || template == "" {
@@ -120,7 +121,7 @@ func floatText(v float64, places int) string {
 	return strconv.FormatFloat(v, 'f', places, 64)
 }
 
-// signed leaves the place of a sign before what has none.
+// signed adds a space in place of the sign if s has no minus.
 func signed(s string) string {
 	if strings.HasPrefix(s, "-") {
 		return s
@@ -183,7 +184,7 @@ func (d *number) digits(text string) string {
 	return d.write(text, sign, d.before-len(whole))
 }
 
-// numberWriter walks a template beside the digits of a number.
+// numberWriter formats a number by stepping through the template and the number's digits together.
 type numberWriter struct {
 	*number
 	out         []byte
@@ -253,12 +254,12 @@ func lastSignificant(digits string) int {
 	return len(strings.TrimRight(digits, "0")) - 1
 }
 
-// endsInPoint says whether FM keeps nothing behind the point.
+// endsInPoint reports whether FM drops all digits after the decimal point.
 func (w *numberWriter) endsInPoint() bool {
 	return w.significant >= 0 && w.digits[w.significant] == '.'
 }
 
-// blankOrNothing is the place of a sign or comma that is not shown.
+// blankOrNothing writes a blank in place of an omitted sign or comma, or nothing with FM.
 func (w *numberWriter) blankOrNothing() {
 	if !w.fill {
 		w.out = append(w.out, ' ')
@@ -336,7 +337,7 @@ func (w *numberWriter) digit(key string) {
 	w.place++
 }
 
-// hidesZero is for 0.1 by 9.9, which is .1.
+// hidesZero reports whether the zero before the point is omitted, as when 0.1 with the template 9.9 gives .1.
 func (w *numberWriter) hidesZero() bool {
 	return !w.zero && w.next == 0 && strings.HasPrefix(w.digits, "0") && w.after != 0
 }

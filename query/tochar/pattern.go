@@ -21,7 +21,7 @@ type node struct {
 	kind    nodeKind
 	text    string // the character, or the keyword as it is written
 	fill    bool   // FM before it
-	ordinal string // TH or th behind it
+	ordinal string // the suffix TH or th, if it has one
 	local   bool   // TM before it
 }
 
@@ -44,7 +44,8 @@ func byLength(list string) map[byte][]string {
 	return m
 }
 
-// parse splits a template. Prefixes and suffixes are those of dates and times.
+// parse splits a template into nodes. If modifiers is true, it recognizes the prefixes and suffixes of date and time
+// templates.
 func parse(template string, keywords map[byte][]string, modifiers bool) []node {
 	var nodes []node
 	for template != "" {

@@ -14,7 +14,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// A Reading is a moment that was read by a template.
+// A Reading is a date and time that was parsed with a template.
 type Reading struct {
 	Days   int64 // since 2000-01-01
 	Micros int64 // of the day
@@ -201,8 +201,8 @@ func (p *timeParser) set(n node, field string, value int) error {
 	return nil
 }
 
-// number reads a number of at most that many digits, or as many as come if what follows in
-// the template is no number. It returns how many characters were taken.
+// number reads a number into a field. It reads at most digits digits if another number follows in the template, and
+// otherwise all digits. It returns the number of characters that it has consumed.
 func (p *timeParser) number(nodes []node, i int, field string, digits int) (taken int, err error) {
 	n := nodes[i]
 	start := len(p.rest)
@@ -252,7 +252,8 @@ func leadingInt(s string) (value, used int, ok bool) {
 	return int(n), i, err == nil
 }
 
-// endsNumber says whether a number ends at the latest where the next part begins.
+// endsNumber reports whether the number at node i is delimited by what follows it in the template, so that its width
+// need not be fixed.
 func endsNumber(nodes []node, i int) bool {
 	if nodes[i].ordinal != "" || i+1 == len(nodes) {
 		return true
@@ -280,7 +281,7 @@ func abbreviated(list []string) []string {
 	return out
 }
 
-// word reads one of a list, in any case; its value is its place, from base.
+// word reads one of the words in list, ignoring case. It sets the field to the word's index plus base.
 func (p *timeParser) word(n node, field string, list []string, base int) error {
 	for i, w := range list {
 		if len(p.rest) >= len(w) && strings.EqualFold(p.rest[:len(w)], w) {
@@ -299,7 +300,7 @@ func firstWord(s string) string {
 	return s
 }
 
-// roman reads a month; of those that fit the longest is meant.
+// roman reads a month as a Roman numeral. The longest matching numeral wins.
 func (p *timeParser) roman(n node) error {
 	for i, w := range slices.Backward(romans) { // a numeral comes after those that it begins with
 		if len(p.rest) >= len(w) && strings.EqualFold(p.rest[:len(w)], w) {
@@ -325,7 +326,8 @@ func (p *timeParser) zoneHour(nodes []node, i int) error {
 	return err
 }
 
-// isoWeekday counts from Monday; the field counts from Sunday.
+// isoWeekday reads an ISO weekday, which counts from Monday, and converts it to the field's numbering, which counts
+// from Sunday.
 func (p *timeParser) isoWeekday(nodes []node, i int) error {
 	if _, err := p.number(nodes, i, "d", 1); err != nil {
 		return err
@@ -352,7 +354,8 @@ func (p *timeParser) commaYear(n node) error {
 	return p.set(n, "year", low+thousands*1000)
 }
 
-// year reads a year of so many digits; fewer than four mean one near 2020.
+// year reads a year with the given number of digits. With fewer than four digits, it chooses the matching year nearest
+// to 2020.
 func (p *timeParser) year(nodes []node, i, digits int) error {
 	before := p.fields["year"]
 	delete(p.fields, "year")
@@ -523,7 +526,7 @@ func (p *timeParser) setYear(d *date) {
 	}
 }
 
-// setYearDay takes month and day from the day of the year, as far as they are not given.
+// setYearDay derives the month and the day from the day of the year, unless they were given explicitly.
 func (p *timeParser) setYearDay(d *date) error {
 	if d.year == 0 && p.fields["bc"] == 0 {
 		return pgerror.Newf(pgerrcode.InvalidDatetimeFormat, "cannot calculate day of year without year information")

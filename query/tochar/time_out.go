@@ -91,7 +91,7 @@ func (m Moment) field(n node) (string, error) {
 	return number, nil
 }
 
-// cased writes s as the keyword is written: MONTH, Month or month.
+// cased returns s in the letter case of the keyword like: MONTH, Month or month.
 func cased(s, like string) string {
 	switch {
 	case like == strings.ToLower(like):
@@ -102,7 +102,7 @@ func cased(s, like string) string {
 	return s
 }
 
-// word is the fields that are words; ok is false for all others.
+// word formats the fields that are shown as words. ok is false for all other fields.
 func (m Moment) word(n node, key string) (string, bool) {
 	padded := func(s string, width int) string {
 		if n.fill || n.local {
@@ -164,7 +164,7 @@ func (m Moment) roman() string {
 	return romans[m.Month-1]
 }
 
-// digits writes v with zeros before it, its sign being one of width characters.
+// digits pads v with leading zeros to width characters, including the sign.
 func digits(v, width int) string {
 	if v < 0 {
 		return fmt.Sprintf("%0*d", width, v)
@@ -176,9 +176,9 @@ func digits(v, width int) string {
 	return s
 }
 
-// number is the fields that are numbers; ok is false if nothing is shown.
+// number formats the fields that are shown as numbers. ok is false if nothing is shown.
 func (m Moment) number(n node, key string) (string, bool) {
-	// width of two digits, three with a sign
+	// two pads to two digits, or to three characters with a sign.
 	two := func(v, sign int) string {
 		switch {
 		case n.fill:
@@ -283,7 +283,7 @@ func (m Moment) yearNumber(n node, key string) (string, bool) {
 	return fmt.Sprint(year % 10), true
 }
 
-// shownYear has no year 0: that is 1 BC.
+// shownYear converts an astronomical year to the year that is shown. There is no year 0, which is 1 BC.
 func (m Moment) shownYear(year int) int {
 	if m.Interval || year > 0 {
 		return year
@@ -303,12 +303,13 @@ func (m Moment) century() int {
 
 func (m Moment) yearDay() int {
 	if m.Interval {
-		return int(int32((m.Year*12+m.Month)*30 + m.Day)) // as far as PostgreSQL counts
+		return int(int32((m.Year*12+m.Month)*30 + m.Day)) // overflows at 32 bits, as in PostgreSQL
 	}
 	return int(m.Days-datum.DayNumber(m.Year, 1, 1)) + 1
 }
 
-// isoYear is PostgreSQL's date2isoyear, which takes what is no date, too.
+// isoYear is PostgreSQL's date2isoyear. It also accepts fields that are not a valid date, such as those of an
+// interval.
 func (m Moment) isoYear() int {
 	day := julianOf(m.Year, m.Month, m.Day)
 	switch {
@@ -332,7 +333,7 @@ func (m Moment) isoYearDay() int {
 
 func (m Moment) isoWeek() int { return (m.isoYearDay()-1)/7 + 1 }
 
-// julianOf is PostgreSQL's date2j, also for what is no date.
+// julianOf is PostgreSQL's date2j. It also accepts fields that are not a valid date.
 func julianOf(y, m, d int) int {
 	if m > 2 {
 		m, y = m+1, y+4800
@@ -340,7 +341,8 @@ func julianOf(y, m, d int) int {
 		m, y = m+13, y+4799
 	}
 	century := y / 100
-	return int(int32(y*365 - 32167 + y/4 - century + century/4 + 7834*m/256 + d)) // as far as PostgreSQL counts
+	// Overflows at 32 bits, as in PostgreSQL.
+	return int(int32(y*365 - 32167 + y/4 - century + century/4 + 7834*m/256 + d))
 }
 
 func sign(n int) byte {

@@ -6,18 +6,20 @@ import (
 	"slices"
 )
 
-// A step of a recursion that follows a chain has a single row to join. A join spends more time on finding out how its sides
-// can narrow each other than on that look-up. So such a step bypasses the join: it narrows the scan by comparisons that were
-// found when the statement was planned, and checks the conditions for each row that the scan returns.
+// A recursive query that follows a chain, such as a list of parents, joins a single row in each step. A full join
+// would spend more time on choosing how its sides narrow each other than on the lookup itself. So such a step bypasses
+// the join. It narrows the scan by comparisons that were prepared during planning, and checks the join's conditions
+// for each row that the scan returns.
 
-// chainLookup is how a row of the previous step finds its matches in the steady side of a join.
+// chainLookup describes how a row of the previous step finds its matches in the steady side of a join (see
+// steadyScan).
 type chainLookup struct {
 	comparisons []comparison // their operands are over the scan's row, and their values over the joined row
-	conds       []expr       // of the join; the equalities come first, since they keep rows away from the others
+	conds       []expr       // the join's conditions; equalities come first, to keep rows away from the others
 }
 
-// newChainLookup returns nil if the steps need the join. They do if the scan may fail for a row, because only the join
-// guarantees that its look-up keeps other rows away from the scan's filter: see join_guard.go.
+// newChainLookup returns nil if the steps cannot bypass the join. That is the case if the scan may fail for a row,
+// because only the join guarantees that its lookup keeps other rows away from the scan's filter: see join_guard.go.
 func newChainLookup(n *joinNode, scan *scanNode, side int) *chainLookup {
 	mayReject := func(k joinKey) bool { return mayRejectRow([]expr{leftSide: k.left, rightSide: k.right}[side]) }
 	if !n.narrows || slices.ContainsFunc(scan.filter, mayRejectRow) || slices.ContainsFunc(n.keys, mayReject) {
@@ -59,7 +61,8 @@ func (n *joinNode) maybeOpenChained(r *run, outer *frame) (_ Rows, ok bool, err 
 	return it, true, nil
 }
 
-// chainRows are the rows of such a step. The other side usually has one row, but a function may make several of it.
+// chainRows returns the rows of a step that bypasses the join. The other side usually has one row, but a set-returning
+// function may turn that into several.
 type chainRows struct {
 	base
 	node   *joinNode
@@ -67,9 +70,9 @@ type chainRows struct {
 	f      frame
 
 	other   Rows
-	found   Rows      // of the scan, for the current row of other
-	unread  *scanRows // below found, until it has been narrowed
-	matched bool      // the current row of other needs no row of nulls
+	found   Rows      // the scan's rows for the current row of other
+	unread  *scanRows // the scan below found, until it has been narrowed
+	matched bool      // the current row of other has been returned, matched or padded
 }
 
 func (it *chainRows) openScan() (*scanRows, error) {

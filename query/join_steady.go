@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// A recursive query opens its join once for each step. Setting up the join and its look-up often takes far longer than the
-// match. But the other side is the same in all steps. So once the steps have cost as much as reading all of that side would,
-// the run keeps it, and later steps only pass their rows by it. A recursion that ends just then has paid twice, which is why
-// the steps before must be cheap too: see join_chain.go.
+// A recursive query opens its join once for each step. Setting up the join and its lookup often takes far longer than
+// the match. But one side of the join, the steady side, is the same in all steps. So once the steps have cost as much
+// as reading that whole side would, the run keeps it in a hash table, and later steps only probe the table. A
+// recursion that ends at that moment has paid twice, so the earlier steps must be cheap too: see join_chain.go.
 
 // steadyScan is the side of a join that is the same in each step of a recursion.
 type steadyScan struct {
@@ -18,24 +18,25 @@ type steadyScan struct {
 	chain *chainLookup // or nil
 }
 
-// steadyJoin is the state of such a join in a run.
+// steadyJoin is the state, within one run, of a join that has a steady side.
 type steadyJoin struct {
 	lookupDebt
-	ticks  int  // of the run, when the last step began
+	ticks  int  // run.Ticks when the last step began
 	chains bool // a step with a single row may bypass the join
 
 	// The join and its passing side as they are before a step. first.kept is nil until the steady side has been read.
 	first        joinRows
 	firstPassing joinSide
-	passing      joinSide // of the present step, which ends before the next begins
+	passing      joinSide // the passing side of the current step; steps never overlap
 }
 
-// About so many entries are hashed in the time that a step takes to begin its look-up: with a join, and without.
+// The cost of starting a step's lookup, with and without a join, as the number of entries that can be hashed in that
+// time.
 const joinedLookup, chainedLookup = 80, 36
 
-// markSteady finds the topmost join of a step, if that joins the previous step's rows with a scan. A lower join is left
-// alone, since the joins above it may narrow its scan. So is a scan below ORDER BY … LIMIT: it leaves out the rows that
-// the sort of one step cannot need, and another step may need them.
+// markSteady marks the topmost join of the recursive step, if it joins the previous step's rows with a scan. It does
+// not mark a lower join, since the joins above may narrow that join's scan. Nor does it mark a scan below ORDER BY …
+// LIMIT, which skips rows that one step does not need, but another step may.
 func (n *recursiveNode) markSteady() {
 	p := n.step
 	for _, isStep := p.(step); isStep && len(p.children()) == 1; _, isStep = p.(step) {
@@ -60,10 +61,11 @@ func (n *recursiveNode) markSteady() {
 	}
 }
 
-// maybeOpenStep returns the rows of a step that need not begin the join anew, and counts the cost of any other.
+// maybeOpenStep returns the rows of a recursive step that can avoid starting the join again. For any other step, ok is
+// false. In both cases it adds the step's cost to the lookupDebt.
 //
-// The first step always runs the join, which reads the scan even if it has no row to look up. So the statement fails in the
-// usual way if it asks for trimmed entries.
+// The first step always runs the join, which reads the scan even if there is no row to look up. So a statement that
+// asks for trimmed entries fails in the usual way.
 func (n *joinNode) maybeOpenStep(r *run, outer *frame) (rows Rows, ok bool, err error) {
 	if n.steady == nil || r.follows {
 		return nil, false, nil
@@ -93,7 +95,8 @@ func (n *joinNode) maybeOpenStep(r *run, outer *frame) (rows Rows, ok bool, err 
 	return nil, false, nil
 }
 
-// read keeps the steady side. If its rows exceed work_mem, or one of them fails, the steps go on as before.
+// read reads the steady side into memory. If its rows exceed work_mem, or one of them fails, the steps continue with
+// lookups.
 func (s *steadyJoin) read(n *joinNode, r *run) {
 	pair := n.newPair(r)
 	kept, passing, input := pair.right, pair.left, n.right

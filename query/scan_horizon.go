@@ -113,7 +113,8 @@ func (h *scanHorizon) admits(v Value, moves bool) bool {
 	return r == nil || (r.first == nil || h.key.compare(v, *r.first) >= 0) && (r.last == nil || h.key.compare(v, *r.last) <= 0)
 }
 
-// finderOf returns a function for the rows that a key does not sort after a value, or nil if the scan cannot find those.
+// finderOf returns a function that makes a lookup for all rows up to a value, in the order of key. It returns nil if
+// the scan has no such lookup.
 func (it *scanRows) finderOf(key sortKey) func(Value) relation.Lookup {
 	if x := it.indexes.on(key.e, false); x != nil {
 		key.nullsFirst = it.nullsFirst(key)
@@ -143,7 +144,7 @@ func (it *scanRows) nullsFirst(key sortKey) bool {
 	return key.nullsFirst && !it.indexes.holds(it.indexes.signature(notNull(key.e)))
 }
 
-// notAfter returns the rows that a key does not sort after a value.
+// notAfter returns a lookup for all rows up to and including last, in the order of key.
 func notAfter(x *relation.Index, key sortKey, last Value) relation.Lookup {
 	values := relation.Lookup{Kind: relation.LookupRange, Index: x, High: last}
 	if key.desc {
@@ -156,8 +157,8 @@ func notAfter(x *relation.Index, key sortKey, last Value) relation.Lookup {
 	return values
 }
 
-// withoutTies takes the rows that have the value last out of a result of notAfter. A sort with a single key drops them once
-// it is full, and there may be any number of them.
+// withoutTies removes the rows whose value equals last from a result of notAfter. A full sort with a single key would
+// drop them anyway, and there may be any number of them.
 func withoutTies(found relation.Lookup, last Value) relation.Lookup {
 	if found.Kind == relation.LookupNull {
 		return relation.Lookup{Kind: relation.LookupAny}
@@ -228,10 +229,11 @@ type firstKeys struct {
 	mark        int   // the position at which the offset ends, or the margin begins
 	atMark      Value // the key at mark
 	beforeMark  Value // the last key that sorts before atMark
-	countBefore int   // the rows up to that key
+	countBefore int   // the number of rows up to beforeMark
 }
 
-// readFirstKeys sorts a copy of the scan, as sortNode.open would.
+// readFirstKeys finds the first keys by sorting a copy of the scan. Like sortNode.open, it repeats the sort if its
+// horizon was too narrow.
 func (it *scanRows) readFirstKeys(h *scanHorizon, keys *firstKeys) error {
 	key := h.key
 	key.e = &column{index: 0, t: h.key.e.typ(), typmod: -1}

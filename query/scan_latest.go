@@ -6,11 +6,12 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// maybeReadLatest turns the scan below ORDER BY key DESC LIMIT n into one of the last n entries, backwards, and tells the sort
-// that it has nothing to do. It reports false unless the key's index shows that those are the sort's rows, in its order.
+// maybeReadLatest optimizes the scan below ORDER BY key DESC LIMIT n. If the key's index shows that the last n entries
+// have the greatest keys, in order, it makes the scan read just those entries backwards, and tells the sort that
+// nothing is left to do. Otherwise it returns false.
 //
-// The check is made for each execution, since any new row may have a lower key. It needs all rows of the stream to reach the
-// sort, and nothing between the two to care how many there are.
+// The check is repeated for each execution, since any new row may have a lower key. It requires that all rows of the
+// stream reach the sort, and that no step in between depends on their number.
 func (n *scanNode) maybeReadLatest(it *scanRows) (ok bool) {
 	o := n.sorted
 	if o == nil || !o.key.desc || !o.site.mayFix || o.path.changesRows || n.order != nil || len(n.filter)+len(n.bounds) > 0 {

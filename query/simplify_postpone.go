@@ -17,16 +17,18 @@ import (
 
 // chooser is a step that returns some rows of its input unchanged, and looks only at a few of their columns.
 type chooser struct {
-	keys   []expr // those columns
+	keys   []expr // the columns that it looks at
 	counts []expr // LIMIT and OFFSET; either may be nil
 	// over returns the step with another input, which has the keys in other columns.
 	over func(input planNode, keys []expr) planNode
 }
 
-// maybeChooser describes a step that drops rows which it has read. A limit does so only with OFFSET or WITH TIES.
+// maybeChooser returns the chooser for a step that reads rows and then drops some of them. A limit does that only with
+// OFFSET or WITH TIES.
 //
-// A sort may return stand-ins for the rows of the offset, which no projection must see. Its limit has the same counts and
-// needs no key, so it moves at least as far, and ends up directly above the sort again.
+// A sort may return placeholders for the rows of the offset, and no projection may see those. That is safe because the
+// limit above the sort has the same counts and needs no key. The limit therefore moves at least as far down, and ends
+// up directly above the sort again.
 func maybeChooser(p planNode) (c chooser, ok bool) {
 	switch n := p.(type) {
 	case *sortNode:
@@ -62,7 +64,8 @@ func assign(places []*expr, exprs []expr) {
 	}
 }
 
-// postponeSubqueries moves a finished step below the subqueries that only the rows which it keeps need.
+// postponeSubqueries moves a finished step that drops rows below the subqueries of the select list, so that those run
+// only for the remaining rows.
 func (s *simplifier) postponeSubqueries(p planNode) planNode {
 	if !s.simplifies || !s.mayReadAhead {
 		return p
@@ -89,7 +92,8 @@ func (c chooser) into(p planNode) planNode {
 	return nil
 }
 
-// past returns the chooser over the input of p, if p has one row for each of the input's, and computes none of the keys.
+// past rewrites the chooser in terms of the input of p. ok is true only if p returns one row for each input row, and
+// computes none of the keys.
 func (c chooser) past(p planNode) (_ chooser, ok bool) {
 	switch n := p.(type) {
 	case *dropColumnsNode:

@@ -7,15 +7,18 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// horizon tells the scans below ORDER BY … LIMIT which rows cannot be among the first ones: those that the first key sorts
-// after some value. It is only a hint, since the sort drops such rows anyway. It lasts for one reading of the sort's input.
+// horizon is a cutoff for the scans below ORDER BY … LIMIT. Rows whose first sort key comes after the horizon cannot
+// be in the result, so the scans may skip them. For example, once ORDER BY x LIMIT 10 holds ten rows, no row with a
+// greater x than the tenth is needed. A horizon lasts for one reading of the sort's input.
 //
-// The horizon moves with the last row that the sort keeps. That saves nothing below a step that reads ahead, such as a
-// join. There each scan first finds the key of its own first rows, and fixes the horizon. If the steps then make too few
-// rows within it, the sort reads its input again with a wider horizon, and in the end with none.
+// Normally the horizon moves with the last row that the sort keeps. That saves nothing below a step that reads ahead,
+// such as a join. There, each scan first finds the key of its own first rows, and fixes the horizon at that key. If
+// the steps above then produce too few rows within the horizon, the sort reads its input again with a wider one, and
+// finally with none.
 //
-// A scan whose rows all reach the sort also finds the key at which OFFSET ends, so the sort keeps only the page. Without
-// such a step or a long OFFSET, it lets a sorted index guess the horizon, which the sort checks in the same way.
+// A scan whose rows all reach the sort also finds the key at which OFFSET ends, so that the sort keeps only the
+// requested page. If no step reads ahead and there is no long OFFSET, the scan lets a sorted index guess the horizon.
+// The sort checks a guess in the same way as a fixed horizon.
 type horizon struct {
 	key  sortKey
 	sort *firstRows
@@ -30,8 +33,8 @@ type horizon struct {
 
 	isInOrder bool // the input has just the rows that the sort would return: see maybeReadLatest
 
-	reach   *Value           // up to which the input is complete; nil if all of it is
-	guesses []relation.Reach // further limits of that kind
+	reach   *Value           // the key up to which the input is complete; nil if all of it is
+	guesses []relation.Reach // limits like reach that indexes have guessed
 	within  int              // the rows of the sort that are within all limits
 	skipped int              // the rows of the offset that the sort has not kept
 	gaveUp  bool             // a scan has failed with errNoHorizon
@@ -45,7 +48,7 @@ const (
 	maxRounds = 3
 	// guessGrowth is by how much a guess is widened if none of its rows has passed the filter.
 	guessGrowth = 16
-	// maxFixedRows bounds the rows for which it does so below a step that reads ahead.
+	// maxFixedRows is the most rows for which a sort fixes or guesses a horizon.
 	maxFixedRows = 100_000
 )
 
@@ -101,8 +104,8 @@ func (h *horizon) count() {
 // isLimited reports whether a scan has left out rows that the sort may need.
 func (h *horizon) isLimited() bool { return h.reach != nil || h.guesses != nil }
 
-// wider returns the horizon for another reading, or nil if the outcome of this one stands. An error counts only without a
-// fixed horizon, since a window or a group beyond it is incomplete.
+// wider returns the horizon for another reading of the input, or nil if the result of this reading is final. An error
+// under a fixed horizon is not final, since it may come from a window or a group that the horizon has cut short.
 func (h *horizon) wider(err error) *horizon {
 	next := &horizon{key: h.key, needed: h.needed, round: h.round + 1}
 	if !h.isLimited() && (err == nil || !h.gaveUp) {

@@ -63,7 +63,8 @@ func (set indexSet) signature(e expr) string {
 	return signature(e, set.f, set.number)
 }
 
-// on returns an index on e with ranks, or nil. For an equality, it prefers one with hashes, and otherwise a sorted one.
+// on returns an index on e that can find ranges, or nil. For an equality, it prefers an index with hashes. Otherwise
+// it prefers a sorted index.
 func (set indexSet) on(e expr, equality bool) (found *relation.Index) {
 	text := ""
 	for _, x := range set.list {

@@ -16,8 +16,8 @@ type Index struct {
 	Comment      string
 	IndexedValue
 
-	// Hashes says that it finds equal values, and Ranks that it finds ranges. Sorted says that it finds them even if the
-	// values are scattered along the log, and that it knows its first values.
+	// Hashes says that the index finds equal values, and Ranks that it finds ranges. Sorted says that it finds ranges
+	// even if the values are scattered along the log, and that it can list its lowest and highest values.
 	Hashes, Ranks, Sorted bool
 	Fingerprint           uint64
 	// Invalid is why its expressions do not fit the stream's columns any more, or nil. An invalid index finds nothing.
@@ -76,8 +76,8 @@ type First struct {
 	NullsFirst bool
 }
 
-// Reach is the values of an index from the start of some order up to a limit. The index keeps only a part of each value, so it
-// cannot name the limit as a value.
+// Reach is a range of an index's values, from the start of an order up to a limit. It is an interface because the
+// index stores only a part of each value, and so cannot return the limit as a value.
 type Reach interface {
 	// Has reports whether a value, which may be null, is within the limit. All values before it in the order then are too.
 	Has(datum.Value) bool
@@ -98,8 +98,9 @@ const (
 	LookupReach
 )
 
-// KeyLeads reports whether a scan of some keys has to do without other indexes. A tail shares the reader of all
-// followers of keys, and a reader of versions has to see where each history begins.
+// KeyLeads reports whether a scan for specific keys must use the key's index alone. That holds for a tail, which
+// shares one reader with all other followers of keys. It also holds for a scan that reads versions, which must see
+// where each key's history begins.
 func (s *ScanSpec) KeyLeads(key *Key) bool {
 	return s.Follow || key.Version > 0 && (s.Columns == nil || s.Columns[key.Version])
 }

@@ -86,8 +86,8 @@ type Log interface {
 // Pending is implemented by a view whose last rows may have null as their entry_id, because they are not committed.
 // CountRange leaves those out.
 type Pending interface {
-	// CountPending counts those that a scan would return. Min and Max are 0 unless they have got their ids since the
-	// snapshot. It must follow a CountRange.
+	// CountPending counts the uncommitted rows that a scan would return. Min and Max are 0 unless those rows have got
+	// their ids since the snapshot was taken. It must follow a CountRange.
 	CountPending(ctx context.Context, spec ScanSpec) (RangeCount, error)
 }
 
@@ -98,8 +98,7 @@ type Rising interface {
 	MaybeLatest(ctx context.Context, x *Index, count int, noNulls bool) (first int64, ok bool)
 }
 
-// Verifier is implemented by a relation of which this node may have a copy, which
-// it can check: walle.verify().
+// Verifier is implemented by a relation whose local copy this node can check, for walle.verify().
 type Verifier interface {
 	// Verified returns a relation with the results of the check. Each row describes a run of entries, and no run
 	// crosses a multiple of border.

@@ -54,9 +54,10 @@ type ScanSpec struct {
 	// Lookups are conditions for a Searchable relation. Every row that the reader needs satisfies all of them. They
 	// are a hint.
 	Lookups []Lookup
-	// Cutoff returns one more, which gets stricter as the reader sees rows. It may be nil.
+	// Cutoff returns an additional Lookup, which gets stricter as the reader sees more rows. It may be nil.
 	Cutoff func() Lookup
-	// CutoffAfter is after how many rows Cutoff is likely to leave out all others; 0 if that is not known.
+	// CutoffAfter is the number of rows after which Cutoff is likely to exclude all remaining rows, or 0 if that is
+	// not known.
 	CutoffAfter int
 	// Versions bounds the version if Keys has a single value of the relation's Key. It is a hint, too; nil is no bound.
 	Versions *Span

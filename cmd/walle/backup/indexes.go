@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/catalog/state"
@@ -112,7 +111,7 @@ func (r *restore) nameRelation(ctx context.Context, j *job, wanted, query, arg s
 		return err
 	}
 	_, err = r.cluster.Exec(ctx, "ALTER TABLE "+pgx.Identifier{"public", found[0]}.Sanitize()+" RENAME TO "+pgx.Identifier{wanted}.Sanitize())
-	if hasCode(err, pgerrcode.DuplicateTable) {
+	if hasCode(err, duplicateTable) {
 		r.bar.Line(fmt.Sprintf("stream %q: %q is called %q, because its name is taken", j.as, wanted, found[0]))
 		return nil
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgx/v5"
 	"github.com/spf13/cobra"
 
@@ -78,7 +77,7 @@ func show(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 func describe(cmd *cobra.Command, conn *pgx.Conn, name string) ([]json.RawMessage, error) {
 	const withConsumers = "SELECT *, (" + consumersQuery + ") AS consumers FROM (" + showQuery + ") AS s"
 	objects, err := client.Objects(cmd.Context(), conn, withConsumers, name, SQL(name))
-	if client.Code(err) != pgerrcode.CannotConnectNow {
+	if client.Code(err) != client.CannotConnectNow {
 		return objects, err
 	}
 	objects, err = client.Objects(cmd.Context(), conn, showQuery, name, SQL(name))

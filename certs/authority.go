@@ -71,7 +71,7 @@ func NewAuthority(p Period) (*Authority, Pair, error) {
 	}
 	template := &x509.Certificate{
 		SerialNumber: serial,
-		// The number tells the CAs of two clusters apart, and an old one from its successor.
+		// The number in the name distinguishes the CAs of two clusters, and distinguishes an old CA from its successor.
 		Subject:   pkix.Name{CommonName: fmt.Sprintf("WALLE CA %x", serial.Bytes()[:4])},
 		NotBefore: p.From, NotAfter: p.To,
 		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign, IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true,
@@ -79,8 +79,8 @@ func NewAuthority(p Period) (*Authority, Pair, error) {
 	return issue(template, nil)
 }
 
-// ReadAuthority reads a CA that signs certificates. After a renewal of the CA there may be several certificates,
-// and it picks the one that matches the key.
+// ReadAuthority reads a CA that signs certificates. After a renewal of the CA there may be several certificates, and
+// ReadAuthority picks the one that matches the key.
 func ReadAuthority(certificates, key []byte) (*Authority, error) {
 	list, err := parseCertificates(certificates)
 	if err != nil {
@@ -148,8 +148,8 @@ func (a *Authority) Issue(s Subject, p Period) (Pair, error) {
 	return pair, err
 }
 
-// issue generates a key and a certificate for it. The authority by signs the certificate. If by is nil, the
-// certificate is self-signed.
+// issue generates a key and a certificate for that key. The parameter by is the authority that signs the certificate.
+// If by is nil, the certificate is self-signed.
 func issue(template *x509.Certificate, by *Authority) (*Authority, Pair, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -186,7 +186,7 @@ func newSerial() (*big.Int, error) {
 	return new(big.Int).SetBytes(b[:]), err
 }
 
-// parseCertificates reads the certificates of a PEM file, at least one.
+// parseCertificates reads the certificates of a PEM file. It returns an error if the file has none.
 func parseCertificates(text []byte) ([]*x509.Certificate, error) {
 	var list []*x509.Certificate
 	for {

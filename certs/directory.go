@@ -17,7 +17,7 @@ const (
 	CAKeyFile = "ca.key"
 )
 
-// File returns the name of a file of a node or user, with the ending crt, key or pk8.
+// File returns the name of a file of a node or user, with the given ending, which is crt, key or pk8.
 func File(k Kind, name, ending string) string { return fmt.Sprintf("%v.%s.%s", k, name, ending) }
 
 // Directory has the certificates of a running node, and reloads files that were renewed.
@@ -29,7 +29,7 @@ type Directory struct {
 
 	mu        sync.Mutex // guards what follows
 	files     files      // the files that current was made from
-	complaint string     // why the files on the disk are not in use, as logged last
+	complaint string     // the most recently logged reason why the files on the disk are not in use
 	warned    time.Time  // when the last warning about a certificate's expiry was logged
 }
 
@@ -75,8 +75,8 @@ func (d *Directory) read() (f files, err error) {
 // RefreshEvery is how often a node looks for renewed files.
 const RefreshEvery = 10 * time.Second
 
-// Refresh reloads the files if they have changed. Files that do not belong together, because a renewal is
-// under way or has failed, change nothing. It also logs a warning when a certificate is about to expire.
+// Refresh reloads the files if they have changed. It ignores files that do not match each other, as happens when a
+// renewal is under way or has failed. Refresh also logs a warning when a certificate is about to expire.
 func (d *Directory) Refresh(now time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

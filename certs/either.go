@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-// recordHandshake is the first byte of a client that uses TLS. No request of HTTP begins with it.
+// recordHandshake is the first byte that a client sends if it uses TLS. No HTTP request begins with this byte.
 const recordHandshake = 0x16
 
 // Peek finds out whether the client of conn uses TLS. It returns a connection to read from in place of conn.
@@ -20,7 +20,7 @@ func Peek(conn net.Conn) (secure bool, _ net.Conn, err error) {
 	return p.first[0] == recordHandshake, p, nil
 }
 
-// peeked is a connection of which the first byte was read.
+// peeked is a connection whose first byte has already been read.
 type peeked struct {
 	net.Conn
 	first []byte
@@ -64,7 +64,7 @@ type eitherConn struct {
 	net.Conn
 	config  func() *tls.Config
 	look    sync.Once
-	through net.Conn // what the server reads and writes; final after look
+	through net.Conn // the connection that the server reads and writes; it does not change after decide
 }
 
 // decide waits for the client's first byte, on the first call only, and sets up TLS if the client uses it.

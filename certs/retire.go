@@ -41,8 +41,8 @@ func (a *Authority) Retire(certificates []byte, names []string) (Retirement, err
 	return r, nil
 }
 
-// isNewer reports whether c is newer than the other CA. If both were issued in the same second, their order in the
-// file decides: a renewal puts the new CA first.
+// isNewer reports whether c is newer than the CA given as the second argument. If both were issued in the same second,
+// their order in the file decides: a renewal puts the new CA first.
 func isNewer(c, than *x509.Certificate, all []*x509.Certificate) bool {
 	return cmp.Or(c.NotBefore.Compare(than.NotBefore), slices.IndexFunc(all, than.Equal)-slices.IndexFunc(all, c.Equal)) > 0
 }
@@ -68,7 +68,7 @@ func checkRetirable(others []*x509.Certificate, names []string) error {
 func (r Retirement) Invalidates(certificate []byte) bool {
 	chain, err := parseCertificates(certificate)
 	if err != nil {
-		return false // it was not valid before, either
+		return false // the certificate was already invalid before the retirement
 	}
 	top := chain[len(chain)-1]
 	return slices.ContainsFunc(r.Retired, func(ca *x509.Certificate) bool { return top.CheckSignatureFrom(ca) == nil })

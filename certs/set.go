@@ -54,7 +54,8 @@ func (s *Set) CheckExpiry(now time.Time) error {
 func (s *Set) chain() []*x509.Certificate {
 	list := []*x509.Certificate{s.Certificate.Leaf}
 	for _, der := range s.Certificate.Certificate[1:] {
-		if c, err := x509.ParseCertificate(der); err == nil { // a client would ignore it, too
+		// A client would also ignore a certificate that cannot be parsed.
+		if c, err := x509.ParseCertificate(der); err == nil {
 			list = append(list, c)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// ErrNone is the error about a client or node that has no certificate.
+// ErrNone is the error for a client or node that presents no certificate.
 var ErrNone = errors.New("there is no certificate")
 
 // Verify returns the name in the certificate of a client or of another node. presented is the peer's chain from

@@ -25,7 +25,8 @@ type watchList struct {
 // Watch calls distrusted once if the CA of a verified certificate leaves ca.crt before stop is called. The caller then
 // closes the connection, on which a stolen key would otherwise work for ever. distrusted must not block.
 //
-// Expiry ends no connection, as in PostgreSQL: its owner has usually renewed the certificate long before.
+// Expiry ends no connection, as in PostgreSQL: the owner of a certificate has usually renewed it long before it
+// expires.
 func (d *Directory) Watch(presented []*x509.Certificate, kind Kind, distrusted func(reason error)) (stop func()) {
 	w := &watched{presented: presented, kind: kind, since: time.Now(), distrusted: distrusted}
 	d.watches.add(w)
@@ -55,7 +56,7 @@ func (l *watchList) add(w *watched) {
 	l.all[w] = struct{}{}
 }
 
-// remove reports whether w was in the list.
+// remove takes w out of the list, and reports whether w was in the list.
 func (l *watchList) remove(w *watched) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -14,7 +14,7 @@ import (
 	"github.com/walle-log/walle/certs"
 )
 
-// CA is a CA in a directory that ends with the test.
+// CA is a certificate authority whose directory is removed when the test ends.
 type CA struct {
 	t           testing.TB
 	Dir         string
@@ -31,7 +31,7 @@ func New(t testing.TB) *CA {
 	return NewAt(t, time.Now())
 }
 
-// NewAt makes a CA as one would have been made at another time.
+// NewAt is like New, but takes the time at which the CA is created.
 func NewAt(t testing.TB, now time.Time) *CA {
 	t.Helper()
 	ca := &CA{t: t, Dir: t.TempDir()}
@@ -51,7 +51,7 @@ func (ca *CA) Add(k certs.Kind, name string) (crt, key string) {
 	return ca.AddAt(k, name, time.Now())
 }
 
-// AddAt makes a certificate as one would have been made at another time.
+// AddAt is like Add, but takes the time at which the certificate is issued.
 func (ca *CA) AddAt(k certs.Kind, name string, now time.Time) (crt, key string) {
 	ca.t.Helper()
 	pair, err := ca.authority.Issue(certs.Subject{Kind: k, Name: name, Hosts: []string{"localhost", "127.0.0.1"}}, certs.PeriodOf(now, valid))
@@ -61,7 +61,7 @@ func (ca *CA) AddAt(k certs.Kind, name string, now time.Time) (crt, key string) 
 	return ca.write(certs.File(k, name, "crt"), pair.Certificate), ca.write(certs.File(k, name, "key"), pair.Key)
 }
 
-// Open returns the certificates of a node, for which Add was called.
+// Open returns the certificates of a node. Add must have been called for that node.
 func (ca *CA) Open(node string) *certs.Directory {
 	ca.t.Helper()
 	d, err := certs.Open(ca.Dir, node, time.Now(), slog.New(slog.DiscardHandler))
@@ -71,7 +71,7 @@ func (ca *CA) Open(node string) *certs.Directory {
 	return d
 }
 
-// Trust makes ca.crt hold this CA and others, and no more.
+// Trust rewrites ca.crt so that it holds only this CA and the CAs that are passed as arguments.
 func (ca *CA) Trust(others ...*CA) {
 	ca.t.Helper()
 	text := slices.Clone(ca.certificate)

@@ -33,14 +33,16 @@ type Session interface {
 
 // Rows are the rows that a transaction has inserted. They may go to any of its new tables, and to one existing stream.
 type Rows interface {
-	// Fills reports whether there are rows for the new table with a provisional id.
+	// Fills reports whether there are rows for the new table that has the given provisional id.
 	Fills(id replication.StreamID) bool
-	// Fill appends the rows of some new tables to their nameless ones. Its error must not say that the outcome is unknown: the
-	// tables will be dropped.
+	// Fill appends the rows of the given new tables to the corresponding nameless tables. Its error must not say that
+	// the outcome is unknown, because the nameless tables are dropped after any error.
 	Fill(ctx context.Context, tables []state.DraftTable, nameless []state.Desc) error
-	// Try returns the error that the rows for the existing stream would get now. The stream is nil if it would get none.
+	// Try returns the existing stream, and the error that appending its rows would cause now. The stream is nil if the
+	// transaction has no rows for an existing stream.
 	Try(context.Context) (*state.Desc, error)
-	// Append follows every commit that is published, and appends those rows. tables is as in catalog.Committed.
+	// Append appends the rows for the existing stream. It is called after every commit that has been published. The
+	// parameter tables has the same meaning as in catalog.Committed.
 	Append(ctx context.Context, tables map[replication.StreamID]state.Desc) error
 }
 
@@ -142,7 +144,7 @@ type attempt struct {
 	victims  map[*Eviction][]state.Desc
 	trials   []*trial
 	filled   []state.DraftTable
-	nameless []state.Desc // one for each of filled
+	nameless []state.Desc // one nameless table for each element of filled
 }
 
 func (a *attempt) run(ctx context.Context) (catalog.Committed, error) {
@@ -165,7 +167,7 @@ func (a *attempt) run(ctx context.Context) (catalog.Committed, error) {
 
 func (a *attempt) evictions() []*Eviction { return []*Eviction{a.gentle, a.forced} }
 
-// plan finds out what has to be prepared, and refuses early what is certain to fail.
+// plan finds out what has to be prepared. If the commit is certain to fail, plan returns the error early.
 func (a *attempt) plan(ctx context.Context) error {
 	if err := a.reserve(ctx); err != nil {
 		return err
@@ -189,7 +191,9 @@ func (a *attempt) plan(ctx context.Context) error {
 	for _, t := range a.trials {
 		t.chooseRules()
 	}
-	if len(a.trials) > 0 { // each abandoned trial uses up a table's limits, and a full quota can refuse a migration for hours
+	// Try the rows before any trial begins. Each abandoned trial counts against a table's limits, and a full quota can
+	// refuse a migration for hours.
+	if len(a.trials) > 0 {
 		if err := a.tryRows(ctx); err != nil {
 			return err
 		}
@@ -332,7 +336,7 @@ func (a *attempt) validate(ctx context.Context) error {
 }
 
 // current returns the catalog's current description of an existing table of a draft. If the table has been dropped
-// meanwhile, it returns the description that the draft started from.
+// meanwhile, current returns the description that the draft started from.
 func (n Node) current(t state.DraftTable) state.Desc {
 	if d, exists := n.Catalog.Snapshot().StreamByID(t.ID()); exists {
 		return d

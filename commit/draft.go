@@ -29,7 +29,7 @@ type notes struct {
 // NewDraft returns a draft without changes.
 func NewDraft(c *catalog.Catalog) *Draft { return &Draft{Draft: catalog.NewDraft(c)} }
 
-// Savepoint is a state of a Draft to go back to.
+// Savepoint is a state of a Draft that RollbackTo can restore.
 type Savepoint struct {
 	View  *state.Snapshot
 	notes notes
@@ -62,8 +62,8 @@ func (d *Draft) forcesAll() bool {
 	return !slices.ContainsFunc(d.Changes().Tables(), func(t state.DraftTable) bool { return t.LosesName() && !d.isForced(t.ID()) })
 }
 
-// victims lists the tables that the draft drops or renames, and the consumers of the dropped tables. forced selects
-// either the tables whose statements specified FORCE, or the others.
+// victims lists the tables that the draft drops or renames, and the consumers of the dropped tables. If the parameter
+// forced is true, the list covers the statements that specified FORCE. Otherwise it covers the remaining statements.
 func (d *Draft) victims(now *state.Snapshot, forced bool) (list []state.Desc) {
 	for _, t := range d.Changes().Tables() {
 		if !t.LosesName() || d.isForced(t.ID()) != forced {

@@ -39,14 +39,15 @@ func NewEviction(c *catalog.Catalog, s Session, force bool) *Eviction {
 type Removal struct {
 	Name    state.Ref
 	Cascade bool
-	// Victims returns the streams and consumers that lose their names, given the one that Name refers to. It returns
-	// an error if the statement is going to fail, so that FORCE does not fence a leader needlessly.
+	// Victims returns the streams and consumers that lose their names, given the stream or consumer that Name refers
+	// to. It returns an error if the statement is going to fail, so that FORCE does not fence a leader needlessly.
 	Victims func(state.Desc) ([]state.Desc, error)
 	// Publish writes the change to the catalog, under the given guard and commit id.
 	Publish func(catalog.Guard, state.CommitID) error
 }
 
-// Remove performs all four steps of an Eviction for r. If it gets as far as r.Publish, it returns that error.
+// Remove performs all four steps of an Eviction for r. If Remove gets as far as calling r.Publish, it returns the
+// result of that call.
 func (e *Eviction) Remove(ctx context.Context, r Removal) error {
 	return attempting(func() error {
 		d, exists, err := e.catalog.FindFresh(ctx, r.Name)
@@ -165,7 +166,8 @@ func (e *Eviction) renew(ctx context.Context, victims []state.Desc) error {
 	return state.Abandoned()
 }
 
-// checkCovered returns errMovedOn unless each of the change's current victims (now) has been reserved.
+// checkCovered returns errMovedOn unless all current victims of the change, which the parameter now lists, have been
+// reserved.
 func (e *Eviction) checkCovered(now, reserved []state.Desc) error {
 	isListed := make(map[replication.StreamID]bool)
 	for _, d := range reserved {

@@ -13,7 +13,8 @@ type Rules struct{ Keys, Checks, NotNull []int }
 // IsEmpty reports whether there is no rule.
 func (r Rules) IsEmpty() bool { return len(r.Keys)+len(r.Checks)+len(r.NotNull) == 0 }
 
-// Unproven returns the rules that after counts as valid, although a row that fits before may violate them.
+// Unproven compares two schemas of a table. It returns the rules that the new schema (after) treats as valid, but that
+// a row which satisfies the old schema (before) may violate.
 func Unproven(before, after *state.Schema) (r Rules) {
 	for _, k := range after.ValidKeys() {
 		if !hasKeyOn(k.Columns, before.ValidKeys()) {
@@ -27,7 +28,8 @@ func Unproven(before, after *state.Schema) (r Rules) {
 		}
 	}
 	for i, c := range after.Columns {
-		isUnproven := c.Missing() == nil && (c.NotNull || c.First().IsComputed()) // for the rows that lack a new column
+		// This applies to a new column, for which the existing rows may have no value.
+		isUnproven := c.Missing() == nil && (c.NotNull || c.First().IsComputed())
 		if i < len(before.Columns) {
 			isUnproven = c.NotNull && !before.Columns[i].NotNull
 		}

@@ -52,7 +52,8 @@ var errEnough = errors.New("the other entries are not needed")
 // trialsAtOnce is the number of tables for which a commit waits for other nodes at the same time.
 const trialsAtOnce = 32
 
-// forTrials calls ask for all trials, many at a time, and returns the error of the first one that has failed.
+// forTrials calls the function ask for each trial, with many calls running at a time. It returns the error of the first
+// trial that has failed.
 func forTrials(trials []*trial, ask func(*trial) error) error {
 	for some := range slices.Chunk(trials, trialsAtOnce) {
 		errs := make([]error, len(some))

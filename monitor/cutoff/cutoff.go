@@ -52,8 +52,8 @@ func (d *Detector) IsCutOff() bool {
 	return d.isCutOff
 }
 
-// hasAnyMajority reports whether some nodes are a majority of the catalog, or of a stream. The stream need not be
-// independent: a writer that has its claim goes on without the catalog.
+// hasAnyMajority reports whether the given nodes are a majority of the catalog, or of some stream. The stream need not
+// be independent, because a writer that already holds its claim can continue without the catalog.
 func hasAnyMajority(snapshot *state.Snapshot, nodes []replication.NodeID) bool {
 	among := func(n replication.NodeID) bool { return slices.Contains(nodes, n) }
 	if snapshot.System().Majority(among) {

@@ -16,7 +16,7 @@ import (
 // node's restart does not count.
 const archiveTolerance = 5 * time.Minute
 
-// archiveProblems has the problem for each kind of a node's findings.
+// archiveProblems maps each kind of trouble that a node can have with the archive to a Problem.
 var archiveProblems = map[archive.Trouble]Problem{
 	archive.Unreachable: ArchiveUnreachable, archive.Behind: ArchiveBehind,
 	archive.Damaged: ArchiveDamaged, archive.Unswept: ArchiveUnswept,
@@ -31,7 +31,7 @@ func (p Problem) IsOfArchive() bool { return strings.HasPrefix(string(p), "archi
 type archiveReport map[Problem]archiveFault
 
 type archiveFault struct {
-	Streams []replication.StreamID // a single 0 if it concerns no stream in particular
+	Streams []replication.StreamID // holds the single id 0 if the problem concerns no particular stream
 	Cause   string                 // the cause for the last of the streams
 }
 
@@ -46,7 +46,7 @@ func reportArchive(findings []archive.Finding, now time.Time) archiveReport {
 	return r
 }
 
-// counts returns Gauges.Archive.
+// counts returns the value of Gauges.Archive.
 func (r archiveReport) counts(a *state.Archive) map[Problem]int {
 	counts := map[Problem]int{ArchiveDisputed: 0}
 	if _, foreign := r[ArchiveForeign]; a.Rival != "" && !foreign { // as in archiveOwner
@@ -65,7 +65,7 @@ const (
 	toDecideRecords = "Decide which timeline is this cluster's" + seeArchiveFaults
 )
 
-// toFinishRecovery is the next step while streams wait for a recovery.
+// toFinishRecovery returns the next step to recommend while streams wait for a recovery.
 func (d *diagnosis) toFinishRecovery() string {
 	_, readsRecords := d.latest.AwaitsRemaining()
 	if nodes, _, _ := d.archiveFaults(ArchiveUnreachable); nodes != nil && readsRecords {
@@ -134,7 +134,8 @@ func (d *diagnosis) archiveOwner(a *state.Archive) {
 	}
 }
 
-// archiveFaults returns the nodes that report a problem, the streams that have it and still exist, and one of the causes.
+// archiveFaults returns the nodes that report a problem, the streams that have the problem and still exist, and one of
+// the causes.
 func (d *diagnosis) archiveFaults(p Problem) (nodes []string, streams *group, cause string) {
 	var ids []replication.StreamID
 	for _, n := range d.nodes {
@@ -152,7 +153,8 @@ func (d *diagnosis) archiveFaults(p Problem) (nodes []string, streams *group, ca
 	return nodes, streams, cause
 }
 
-// cause returns a sentence to append to a reason. It may have addresses and names, which not every viewer may see.
+// cause returns a sentence to append to a reason. The text may contain addresses and names, which not every viewer is
+// allowed to see.
 func (d *diagnosis) cause(text string) string {
 	if !d.viewer.Monitors {
 		return ""

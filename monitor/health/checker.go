@@ -2,12 +2,11 @@
 // status.
 //
 // Each node describes itself (report.go). The node that is asked collects these reports (survey.go), compares the
-// replicas of each stream (copies.go), and puts the result into words (findings.go). It needs no majority and no
-// fresh catalog, and waits about a second at most, so it works best when the cluster works worst. What takes
-// longer to find, such as lost consumers, each node looks for in the background (watch.go), and adds to its
-// report. Work that does not advance is a finding whatever its cause (progress.go). A node that is overloaded
-// (load.go) may answer late, and does not count as hung (late.go). A node that is about to stop says so
-// (departure.go).
+// replicas of each stream (copies.go), and puts the result into words (findings.go). It needs no majority and no fresh
+// catalog, and waits about a second at most, so it works best when the cluster works worst. Some problems, such as lost
+// consumers, take longer to find. Each node looks for those in the background (watch.go), and adds them to its report.
+// Work that does not advance is a finding whatever its cause (progress.go). A node that is overloaded (load.go) may
+// answer late, and does not count as hung (late.go). A node that is about to stop says so (departure.go).
 //
 // A finding is one row of walle.health, and the worst finding is the verdict. A note is a finding that leaves the
 // verdict at "well". A survey is one round of reports from all nodes. A chore is a problem that waits for a
@@ -56,7 +55,7 @@ type Config struct {
 	Unwritable       func() []replication.StreamID // the streams whose index files cannot be written
 }
 
-// Queues tells for how long the workers of a node have waited for entries that are due. It is a dispatch.Service.
+// Queues reports how long the workers of a node have waited for entries that are due. dispatch.Service implements it.
 type Queues interface {
 	Watch(context.Context)
 	Idle() map[replication.StreamID]time.Duration
@@ -96,8 +95,9 @@ func NewChecker(cfg Config) *Checker {
 
 // Viewer says what the findings may reveal. The verdict is the same for all viewers.
 type Viewer struct {
-	Sees     func(*state.Desc) bool // whether a stream may be named and counted
-	Monitors bool                   // whether sizes, numbers of sessions and their roles may be given
+	Sees func(*state.Desc) bool // whether a stream may be named and counted
+	// Whether the findings may show sizes, numbers of sessions, and the roles of sessions.
+	Monitors bool
 }
 
 // Check asks all nodes, and returns at least one finding, the worst first.
@@ -120,8 +120,9 @@ const (
 	reusePerStream = 100 * time.Microsecond
 )
 
-// recheck is a shortcut for large clusters. If all replicas were complete a moment ago, and nothing has happened
-// since that could leave one behind, it returns a survey that does not list replicas. Otherwise it returns nil.
+// recheck is a shortcut for large clusters. If all replicas were complete a moment ago, and nothing has happened since
+// that could make a replica fall behind, recheck returns a survey that does not list replicas. Otherwise it returns
+// nil.
 func (c *Checker) recheck(ctx context.Context) *survey {
 	last, snapshot := c.complete.Load(), c.cfg.Catalog.Snapshot()
 	if last == nil || snapshot.Len() < manyStreams || snapshot.Version() != last.snapshot.Version() ||
@@ -155,9 +156,10 @@ type Gauges struct {
 	MissingEntries                               uint64
 
 	// Chores counts, for each problem that waits for a person, the streams or consumers that this node has found. For
-	// ServiceLeaderless, it counts those of the whole cluster.
+	// ServiceLeaderless, the count covers the whole cluster.
 	Chores map[Problem]int
-	// Archive does the same for the problems of the archive. One that concerns no stream in particular counts as 1.
+	// Archive is like Chores, but for the problems of the archive. A problem that concerns no particular stream counts
+	// as 1.
 	Archive map[Problem]int
 	// Stalled has, for each kind of work, the longest time for which stalled work has not advanced on this node.
 	Stalled map[Problem]time.Duration

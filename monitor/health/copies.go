@@ -10,7 +10,8 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// logs yields everything that has replicas: the catalog, the streams, and the consumers, which count as streams here.
+// logs yields everything that has replicas: the catalog, the streams and the consumers. Consumers count as streams
+// here.
 func logs(snapshot *state.Snapshot) iter.Seq[state.Desc] {
 	return func(yield func(state.Desc) bool) {
 		if yield(snapshot.DescribeAny(replication.SystemStream)) {
@@ -27,7 +28,7 @@ type census struct {
 	givenUp     group // the unavailable streams whose majority was on nodes that have left the cluster
 	incomplete  int   // streams with fewer complete copies than they should have
 
-	// These explain the incomplete streams.
+	// The following fields group the incomplete streams by the reason why they are incomplete.
 	lacking  map[replication.NodeID]*group // by the member whose replica is behind, or unknown
 	damaged  map[replication.NodeID]*group
 	lost     group // all members lack the same entries
@@ -35,7 +36,7 @@ type census struct {
 	growing  group // no member was lost, but the stream should have more
 }
 
-// group is a set of streams, as far as a viewer may know of it.
+// group is a set of streams, limited to what a viewer is allowed to know about them.
 type group struct {
 	all     int
 	catalog bool
@@ -128,7 +129,7 @@ func (s *survey) accepts(id replication.NodeID, stream replication.StreamID) boo
 	return n.replicas == nil || hosted && !h.Damaged
 }
 
-// missing returns how many committed entries a replica is known to lack, and whether it has all.
+// missing returns how many committed entries a replica is known to lack, and whether the replica has all entries.
 func (s *survey) missing(id replication.NodeID, stream replication.StreamID) (entries uint64, complete bool) {
 	n := s.byID[id]
 	if n == nil || n.absence != "" {
@@ -154,7 +155,7 @@ func (s *survey) completeCopies(d *state.Desc) (copies int) {
 	return copies
 }
 
-// explain adds a stream that lacks copies to the groups of its reasons.
+// explain adds a stream that lacks copies to one group of the census for each reason that applies.
 func (s *survey) explain(c *census, d *state.Desc, viewer Viewer) {
 	if _, lost := s.lostEntries(d); lost { // such a stream gets no new members either
 		c.lost.add(d, 0, viewer)

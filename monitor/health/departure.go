@@ -35,9 +35,9 @@ func (d *Departure) Wait() (done func()) {
 	return func() { d.change(func() { d.waits-- }) }
 }
 
-// TakeTurn gives the node its turn to stop, unless needed returns true. The function needed must ask the other
-// nodes. The node counts as going before it asks, so if two nodes try at the same time, at least one sees the
-// other.
+// TakeTurn gives the node its turn to stop, unless the callback needed returns true. That callback must ask the other
+// nodes. The node's intent becomes "going" before the callback runs, so if two nodes try at the same time, at least one
+// sees the other.
 func (d *Departure) TakeTurn(needed func() bool) bool {
 	d.change(func() { d.tries++ })
 	defer d.change(func() { d.tries-- })

@@ -14,15 +14,16 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// KeysExpire is the note that retention will delete the early versions of keys, in a stream without expiring_keys.
+// KeysExpire is the note that retention will delete the early versions of keys in a stream that lacks the option
+// expiring_keys.
 const KeysExpire Problem = "keys_expire"
 
 // Expiry says when a stream begins to lose entries. Reports carry it as JSON.
 type Expiry struct {
 	Stream replication.StreamID
-	Begun  bool      // an entry was trimmed, or is old enough for that
+	Begun  bool      // an entry has been trimmed, or is old enough to be trimmed
 	At     time.Time // the earliest time at which the first entry is old enough; zero without a limit by age
-	BySize bool      // retention_bytes may trim before that
+	BySize bool      // retention_bytes may cause a trim before the time At
 }
 
 // consequence returns a sentence about what the expiry means for programs.
@@ -56,10 +57,10 @@ type head struct {
 }
 
 const (
-	// The beginning of a stream is read at most once in headEvery, and for at most headTimeout.
+	// The beginning of a stream is read at most once per headEvery. Each read may take at most headTimeout.
 	headEvery   = 5 * time.Second
 	headTimeout = time.Second
-	// expiriesReported is how many streams a node reports, and a diagnosis names.
+	// expiriesReported limits the streams that a node reports, and also the streams that a diagnosis names.
 	expiriesReported = 10
 )
 
@@ -113,7 +114,7 @@ func (all *Expiries) look(ctx context.Context, d state.Desc, h head) head {
 	return h
 }
 
-// coming returns the next expiries among the streams of a node, and forgets the streams that no longer have one.
+// coming returns the next expiries among the streams of a node, and forgets the streams that no longer have an expiry.
 func (all *Expiries) coming(ctx context.Context, snapshot *state.Snapshot, self replication.NodeID) (list []Expiry) {
 	ctx, cancel := context.WithTimeout(ctx, headTimeout)
 	defer cancel()

@@ -93,7 +93,7 @@ const (
 // Finding is a row of walle.health.
 type Finding struct {
 	Status  Status
-	Problem Problem // "" in the finding that all is well
+	Problem Problem // "" in the finding which says that all is well
 	Node    string  // "" if it is about the cluster
 	// Copies is true if the finding means that some replicas are incomplete. Streams then counts the affected
 	// streams that the viewer may see.
@@ -103,7 +103,7 @@ type Finding struct {
 	Reason, NextStep string // sentences
 }
 
-// about returns f as a finding about the copies of some streams.
+// about returns f as a finding about the copies of the streams in g.
 func (f Finding) about(g *group) Finding {
 	f.Copies, f.Streams = true, g.visible
 	return f
@@ -171,8 +171,8 @@ func (d *diagnosis) allWell() Finding {
 	return Finding{Reason: nodes + ", and every stream has all its copies."}
 }
 
-// toRegainMajority is the next step after a majority is lost. It must not suggest a recovery if the nodes only
-// lack disk space.
+// toRegainMajority returns the next step to recommend after a majority is lost. It must not suggest a recovery if the
+// nodes only lack disk space.
 func toRegainMajority(nodes []*nodeState) string {
 	const failed = "Bring the failed nodes or disks back, and nothing is lost. Only if they are gone for good, " +
 		"see docs/operations/recovery.md."
@@ -196,7 +196,7 @@ func toRegainMajority(nodes []*nodeState) string {
 	return strings.Join(steps, " ")
 }
 
-// availability reports what cannot take appends.
+// availability adds findings if the cluster or some of its streams cannot take appends.
 func (d *diagnosis) availability() {
 	recovery := toRegainMajority(d.nodes)
 	unavailable := &d.copies.unavailable
@@ -232,7 +232,7 @@ func (d *diagnosis) availability() {
 	}
 }
 
-// placement reports streams that lack members, or are changing them.
+// placement reports streams that lack members, and streams whose members are changing.
 func (d *diagnosis) placement() {
 	if g := &d.copies.unplaced; g.all > 0 {
 		d.add(Finding{Status: Degraded, Problem: MissingCopies,

@@ -16,8 +16,8 @@ import (
 
 func (n *nodeState) String() string { return quote.Line(n.Name) }
 
-// nodeFault reports a node that does not answer, or whose disk fails. The copies that it lacks are a consequence, so
-// they are part of this finding.
+// nodeFault reports a node that does not answer, or whose disk fails. The node's missing copies are a consequence of
+// that fault, so the same finding covers them.
 func (d *diagnosis) nodeFault(n *nodeState) {
 	f := Finding{Status: Degraded, Problem: n.fault(), Node: n.Name}
 	switch {
@@ -99,8 +99,8 @@ func freeSpace(n *nodeState) string {
 		"Do not trim a database's log, such as a stream of Replicate. No restart is needed.", n)
 }
 
-// links reports the nodes that have answered the survey, as n has, but are not connected to n. Each pair is
-// reported once.
+// links reports the nodes that have answered the survey, but are not connected to n, which has also answered. Each pair
+// of nodes is reported once.
 func (d *diagnosis) links(n *nodeState) {
 	var names []string
 	for _, id := range n.report.Unconnected {
@@ -154,7 +154,7 @@ func (d *diagnosis) nodeCopies(n *nodeState) {
 // certificateWarning is how long before its expiry a certificate is reported.
 const certificateWarning = 30 * 24 * time.Hour
 
-// nodeUpkeep reports what needs attention on a node, but does not affect its copies yet.
+// nodeUpkeep reports the problems of a node that need attention, but that do not affect the node's copies yet.
 func (d *diagnosis) nodeUpkeep(n *nodeState) {
 	add := func(status Status, problem Problem, step, format string, args ...any) {
 		d.add(Finding{Status: status, Problem: problem, Node: n.Name, Reason: fmt.Sprintf(format, args...), NextStep: step})

@@ -9,8 +9,8 @@ import (
 	"github.com/walle-log/walle/internal/quote"
 )
 
-// nodeLoad reports a node that has more work than processors. While it answers in time, that is only a note: statements
-// wait for their turns, and appends do not.
+// nodeLoad reports a node that has more work than processors. As long as the node answers in time, the finding is only
+// a note, because appends do not wait for a turn as other statements do.
 func (d *diagnosis) nodeLoad(n *nodeState) {
 	o := n.report.Overload
 	if o == nil {
@@ -39,7 +39,7 @@ func (d *diagnosis) nodeLoad(n *nodeState) {
 	d.add(f)
 }
 
-// slowNodes notes that round trips are long. The cluster works, but short leases do not.
+// slowNodes adds a note if round trips between nodes are long. The cluster then still works, but short leases do not.
 func (d *diagnosis) slowNodes() {
 	if trip := d.pace.Trips(1); trip > 0 {
 		d.add(Finding{Problem: NodesSlow,

@@ -14,7 +14,7 @@ import (
 
 // independence says what becomes of the independent streams while nodes are cut off.
 type independence struct {
-	continuing group // they work without the catalog
+	continuing group // the streams that keep working without the catalog
 	beyond     group // a majority of their members is silent, and may be working on the other side of a partition
 }
 
@@ -80,7 +80,8 @@ func (d *diagnosis) pendingChanges() {
 type Region struct {
 	snapshot *state.Snapshot
 	self     replication.NodeID
-	// Has all nodes of the region; true if the node has read the catalog, and its disk syncs.
+	// This map has a key for each node of the region. The value is true if the node has read the catalog and its disk
+	// completes syncs.
 	working map[replication.NodeID]bool
 	ahead   []replication.NodeID // the nodes whose catalog is newer than snapshot
 }
@@ -109,9 +110,9 @@ func (c *Checker) AskRegion(ctx context.Context, self replication.NodeID) Region
 	return r
 }
 
-// Serves returns nil if the node can serve at least half of the independent streams that have their majority in
-// its region. If it had to serve all, one broken stream would take the whole region out of its balancer. If one
-// stream were enough, a stream with a single replica would keep an isolated node in the balancer. The error names
+// Serves returns nil if the node can serve at least half of the independent streams that have their majority in its
+// region. If the node had to serve all of them, one broken stream would take the whole region out of its balancer. If
+// one stream were enough, a stream with a single replica would keep an isolated node in the balancer. The error names
 // no stream.
 //
 // A member with a newer catalog may know a change that this node has missed, and then refuses to confirm the

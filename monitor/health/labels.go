@@ -56,7 +56,7 @@ func (d *diagnosis) labels() {
 	d.findings = append(d.findings, mixedLabels(nodes)...)
 }
 
-// emptyRegions reports options that name a region whose nodes have all been dropped, or have got other labels.
+// emptyRegions reports options that name a region whose nodes have all been dropped, or now have other labels.
 func (d *diagnosis) emptyRegions() {
 	const step = "Start nodes with that --region, or choose another with %s. walle node list shows all labels."
 	if g := d.choresOf(RegionEmpty, d.nodes...); g.all > 0 {

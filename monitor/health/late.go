@@ -14,7 +14,8 @@ import (
 // timeout. As long as those answers keep coming and say that the node is overloaded, they stand in for the reports
 // that it misses. A frozen node gives no such answers.
 
-// lateTimeout is how long such an answer may take, and how long it stands in.
+// lateTimeout is how long an answer in the background may take, and also how long that answer stands in for missed
+// reports.
 const lateTimeout = 8 * time.Second
 
 // lateNodes has the last reports of overloaded nodes. Any goroutine may call it.
@@ -29,7 +30,7 @@ type datedReport struct {
 	received time.Time
 }
 
-// note takes a report that has just arrived.
+// note is called with each report that has just arrived.
 func (l *lateNodes) note(n replication.NodeID, r report) {
 	if r.Overload == nil {
 		l.reports.Delete(n)

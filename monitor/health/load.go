@@ -14,11 +14,11 @@ import (
 	"github.com/walle-log/walle/monitor/usage"
 )
 
-// Load tells what the sessions of a node ask of it. With the zero Load, no role is named.
+// Load describes the work that the sessions of a node cause. With the zero Load, no finding names a role.
 type Load struct {
 	Demands func() []turn.Demand
 	Totals  func() map[rights.OID]usage.Totals
-	// Running returns for how long each role's unfinished statements have run together.
+	// Running returns, for each role, the total time for which its unfinished statements have run.
 	Running func() map[rights.OID]time.Duration
 }
 
@@ -30,8 +30,8 @@ type overload struct {
 }
 
 const (
-	// A node is overloaded if most of its last loadSamples samples were, so that a burst or a single pause does
-	// not count.
+	// A node counts as overloaded only if most of its last loadSamples samples showed overload, so that a burst or a
+	// single pause does not count.
 	loadSamples = 5
 	sampleEvery = time.Second
 
@@ -45,7 +45,8 @@ type loadWatch struct {
 	found atomic.Pointer[overload] // nil unless the node is overloaded
 
 	samples []*overload // oldest first; nil for a sample without overload
-	// totals are the roles' times at the first overloaded sample, and since is its time. They are kept until all samples are calm.
+	// totals holds each role's time at the first overloaded sample, and the field since holds the time of that sample.
+	// Both are kept until no sample shows overload.
 	totals map[rights.OID]time.Duration
 	since  time.Time
 }
@@ -75,7 +76,7 @@ func (w *loadWatch) add(sample *overload) {
 	}
 }
 
-// sample returns nil if the node is calm.
+// sample measures the overload. It returns nil if the node is not overloaded.
 func (w *loadWatch) sample(delay time.Duration) *overload {
 	o := &overload{Delay: delay}
 	var demands []turn.Demand
@@ -96,9 +97,9 @@ func (w *loadWatch) sample(delay time.Duration) *overload {
 	return o
 }
 
-// busiestRole finds the cause of an overload when no statement waits for a turn, either because statements are
-// short, or because the machine is so slow that their turns expire. It returns the role whose statements have run
-// longest during the overload, provided that they have run for at least half of it.
+// busiestRole finds the cause of an overload when no statement waits for a turn, either because statements are short,
+// or because the machine is so slow that their turns expire. It returns the role whose statements have run longest
+// during the overload, provided that they have run for at least half of the overload's duration.
 func (w *loadWatch) busiestRole() (busiest rights.OID) {
 	now := w.Running()
 	for role, t := range w.Totals() {

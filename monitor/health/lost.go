@@ -30,8 +30,8 @@ func (c *Checker) settledGaps() map[replication.StreamID][]replication.Gap {
 	return all
 }
 
-// lostEntries returns the last run of entries that every member of d is known to lack, unless the archive or the copy on
-// another node may have them.
+// lostEntries returns the last run of entries that every member of d is known to lack, unless the archive or the copy
+// on another node may have those entries.
 func (s *survey) lostEntries(d *state.Desc) (lost replication.Gap, ok bool) {
 	var common []replication.Gap
 	for i, id := range d.Config.Nodes() {
@@ -70,7 +70,7 @@ func overlaps(a, b []replication.Gap) (both []replication.Gap) {
 	return both
 }
 
-// lost reports the streams with entries that no member has, and gives the details of the first.
+// lost reports the streams with entries that no member has, and gives the details of the first such stream.
 func (d *diagnosis) lost() {
 	g := &d.copies.lost
 	if g.all == 0 {

@@ -28,7 +28,7 @@ func (c *Checker) Members(ctx context.Context) Members {
 // Snapshot returns the catalog whose nodes were asked.
 func (m Members) Snapshot() *state.Snapshot { return m.survey.snapshot }
 
-// Responds reports whether a node has answered, is not stopping, and its disk has synced. That is enough for reads,
+// Responds reports whether a node has answered, is not stopping, and has synced its disk. That is enough for reads,
 // claims and trims.
 func (m Members) Responds(id replication.NodeID) bool {
 	n := m.survey.byID[id]
@@ -59,7 +59,7 @@ func (m Members) Works(id replication.NodeID, stream replication.StreamID) bool 
 	return m.Responds(id) && m.survey.accepts(id, stream)
 }
 
-// Kernel identifies the running kernel of a node's machine; "" if the node has not told.
+// Kernel identifies the running kernel of a node's machine. It returns "" if the node has not reported its kernel.
 func (m Members) Kernel(id replication.NodeID) string {
 	if n := m.survey.byID[id]; n != nil {
 		return n.report.Kernel

@@ -38,7 +38,7 @@ var workKinds = []workKind{
 	{problem: RepairStalled, status: Degraded, patience: time.Minute, subject: "The repair of", nextStep: toUnstallRepair},
 	{problem: MoveStalled, status: Degraded, patience: time.Minute, joint: true, subject: "The change of members of",
 		nextStep: "Stop no node. SELECT * FROM walle.changes shows what the change waits for."},
-	// A delayed entry may look overdue during the minute that a new dispatcher takes to record its clock.
+	// A new dispatcher takes a minute to record its clock. During that minute, a delayed entry may look overdue.
 	{problem: QueueStalled, status: Degraded, patience: 90 * time.Second, subject: "The delivery to the workers of",
 		nextStep: toUnstallQueue},
 }
@@ -76,7 +76,7 @@ func (c *Checker) stalls() stalls {
 // reportedStreams limits the streams in each list of a report. All nodes choose the lowest ids, so their lists overlap.
 const reportedStreams = 1000
 
-// idleFor returns the work that has not advanced for at least patience.
+// idleFor returns the work that has not advanced for at least the given duration.
 func idleFor(all node.Idle, patience time.Duration) node.Idle {
 	var ids []replication.StreamID
 	for id, idle := range all {

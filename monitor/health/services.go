@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	// ServiceLeaderless says that a stream of a service has had no writer for vacantFor, although the service has not been
-	// stopped: another of its streams has a writer, or the last claim of this one was not released.
+	// ServiceLeaderless says that a stream of a service has had no writer for vacantFor, although the service has not
+	// been stopped. A service counts as not stopped if another of its streams has a writer, or if the last claim of the
+	// vacant stream was not released.
 	ServiceLeaderless Problem = "service_leaderless"
 	// ServiceCannotTrim is the note that the writer of a service's stream lacks the privilege to trim it.
 	ServiceCannotTrim Problem = "service_cannot_trim"
@@ -25,15 +26,15 @@ const (
 	servicesEvery = 10 * time.Second
 )
 
-// services is what one node's replicas show of the writers of services. It is part of a report, so its fields must
-// not be renamed.
+// services describes the writers of services, as seen by the replicas of one node. It is part of a report, so its
+// fields must not be renamed.
 type services struct {
 	Led     []string               `json:",omitempty"` // the services that have a lease here
 	Vacant  []replication.StreamID `json:",omitempty"` // the streams of services that have had no lease for vacantFor
-	Expired []replication.StreamID `json:",omitempty"` // those of Vacant whose last claim was not released
+	Expired []replication.StreamID `json:",omitempty"` // the streams in Vacant whose last claim was not released
 }
 
-// serviceWatch looks at the streams of services of which this node is a member. It asks no other node.
+// serviceWatch examines the streams that belong to a service and have a replica on this node. It asks no other node.
 type serviceWatch struct {
 	reigns func(replication.StreamID) (replication.ReignReport, bool)
 
@@ -43,7 +44,7 @@ type serviceWatch struct {
 	cannotTrim []replication.StreamID
 }
 
-// vacancy is a time without a lease.
+// vacancy is a period in which a stream has no lease.
 type vacancy struct {
 	since time.Time
 	after replication.Term // the last term of the last reign. Another reign may begin and end between two looks
@@ -84,7 +85,7 @@ func (w *serviceWatch) update(now time.Time, snapshot *state.Snapshot, self repl
 	w.found.Led = slices.Sorted(maps.Keys(led))
 }
 
-// noteVacancy records that a stream has no lease. last is zero if no claim is listed.
+// noteVacancy records that a stream has no lease. The parameter last is zero if no claim is listed.
 func (w *serviceWatch) noteVacancy(now time.Time, id replication.StreamID, last replication.Reign, v vacancy) {
 	if v.since.IsZero() || v.after != last.LastTerm {
 		v = vacancy{since: now, after: last.LastTerm}

@@ -18,12 +18,12 @@ import (
 )
 
 const (
-	// askTimeout is how long a node may take to report. It may need 400 ms of that for a sync.
+	// askTimeout is how long a node may take to report. The node may need 400 ms of that time for a sync.
 	askTimeout = 750 * time.Millisecond
-	// askPerStream is added to askTimeout for each stream, to list the replicas: a quarter of a second for
-	// 100,000.
+	// askPerStream is added to askTimeout for each stream, to give a node time to list its replicas. For 100,000
+	// streams, it adds a quarter of a second.
 	askPerStream = 2500 * time.Nanosecond
-	// awaitTimeout is awaitTime and a round trip.
+	// awaitTimeout allows for awaitTime plus one round trip.
 	awaitTimeout = 350 * time.Millisecond
 	// recheckTimeout is short, because a full survey follows if a node is late.
 	recheckTimeout = 250 * time.Millisecond
@@ -40,8 +40,8 @@ type survey struct {
 	// commits has each stream's highest commit in the first round of reports.
 	commits map[replication.StreamID]replication.EntryID
 	reached map[rights.OID]quota.Excess // the exceeded quotas, as measured by this node
-	// timeOfDay is the time of the survey by the cluster's clock. It differs from at if this machine's clock is
-	// wrong.
+	// timeOfDay is the time of the survey by the cluster's clock. It differs from the field at if this machine's clock
+	// is wrong.
 	timeOfDay time.Time
 }
 
@@ -112,7 +112,7 @@ func (c *Checker) ask(ctx context.Context, n *nodeState, req request) (report, e
 	return healthCall.Call(ctx, c.cfg.Peers, n.ID, req)
 }
 
-// absenceOf says why a node has given no report, right after the call.
+// absenceOf says why a node has given no report. It is called right after the request for the report has failed.
 func (c *Checker) absenceOf(ctx context.Context, n *nodeState, err error) Problem {
 	switch {
 	case n.report.Opening:
@@ -137,9 +137,9 @@ func (s *survey) streamsOn(n replication.NodeID) map[replication.StreamID]replic
 	return streams
 }
 
-// surveyReplicas also learns which replicas are behind. The nodes answer at different moments, so the replicas of
-// a busy stream always seem to differ. So the replicas that seem behind get a moment to reach what the others have
-// reported.
+// surveyReplicas runs a survey that also finds out which replicas are behind. The nodes answer at different moments, so
+// the replicas of a busy stream always seem to differ. A replica that seems to be behind therefore gets a moment to
+// reach the commit that the other replicas have reported.
 func (c *Checker) surveyReplicas(ctx context.Context, req request) *survey {
 	s := c.survey(ctx, c.cfg.Catalog.Snapshot(), req)
 	behind := s.compare()
@@ -160,7 +160,8 @@ func (c *Checker) surveyReplicas(ctx context.Context, req request) *survey {
 	return s
 }
 
-// compare sets commits, and returns the replicas that are behind them, with the commits that they lack.
+// compare sets s.commits. It returns the replicas that have not reached those commits, each with the commit that it has
+// to reach.
 func (s *survey) compare() map[*nodeState]holdings {
 	s.commits = make(map[replication.StreamID]replication.EntryID, s.snapshot.Len())
 	behind := make(map[*nodeState]holdings)
@@ -203,7 +204,7 @@ func (s *survey) calmSince(earlier *survey) bool {
 
 func (s *survey) has(n replication.NodeID) bool { return s.byID[n] != nil }
 
-// withoutReplicas frees most of the memory of s, and returns it.
+// withoutReplicas drops the lists of replicas, which take most of the survey's memory, and returns the survey.
 func (s *survey) withoutReplicas() *survey {
 	s.commits = nil
 	for _, n := range s.nodes {

@@ -27,7 +27,7 @@ var choreProblems = []Problem{
 func (c chores) add(p Problem, id replication.StreamID) { c[p] = append(c[p], id) }
 
 const (
-	// The pause between two looks grows with the catalog, so that they take under 1% of a busy core.
+	// The pause between two looks grows with the catalog, so that the looks take under 1% of a busy core.
 	watchEvery     = time.Second
 	watchPerStream = 500 * time.Microsecond
 )
@@ -58,7 +58,7 @@ func (c *Checker) Watch(ctx context.Context) {
 	}
 }
 
-// lastChores returns what Watch has found last.
+// lastChores returns the most recent result of Watch.
 func (c *Checker) lastChores() chores {
 	if found := c.chores.Load(); found != nil {
 		return *found
@@ -88,7 +88,8 @@ func (c *Checker) lookAtStreams(snapshot *state.Snapshot, self replication.NodeI
 		// If a member has failed and there is no node to replace it, the finding about that node or its replicas
 		// says enough.
 		asked := d.PendingMove.Reverted || slices.ContainsFunc(d.Config.Members, draining)
-		// Any node reports a shortage, since perhaps only the planner's node knows the sizes.
+		// Every node reports a shortage, even if it is not a member, because the planner's node may be the only one
+		// that knows the sizes.
 		if d.Shortage.Exists() || (d.Config.Old == nil && d.Config.Has(self) && asked) {
 			found.add(MoveStuck, d.ID)
 		}

@@ -45,7 +45,7 @@ type position struct {
 type suspect struct {
 	*position
 	log     state.Desc
-	mayHold bool // retention may be waiting for it
+	mayHold bool // the stream's retention may be waiting for this consumer
 }
 
 const (
@@ -90,8 +90,8 @@ func (w *consumerWatch) findParked(ctx context.Context, snapshot *state.Snapshot
 	}
 }
 
-// suspects adds the problems that the catalog shows to found, and returns the consumers whose positions must be
-// read to tell whether they have a problem.
+// suspects adds to the map found those problems that are visible in the catalog. It returns the consumers whose
+// positions must be read to tell whether they have a problem.
 func (w *consumerWatch) suspects(snapshot *state.Snapshot, self replication.NodeID, found chores) (list []suspect) {
 	known := make(map[history]*position, len(w.known))
 	for d := range snapshot.Consumers() {
@@ -125,7 +125,7 @@ func (w *consumerWatch) suspects(snapshot *state.Snapshot, self replication.Node
 // read brings the position of a suspect up to date.
 func (w *consumerWatch) read(ctx context.Context, s suspect) error {
 	if ctx.Err() != nil {
-		return ctx.Err() // this consumer will be among the first of the next look
+		return ctx.Err() // this consumer will be among the first that the next look reads
 	}
 	s.askedAt = time.Now()
 	status, err := consumer.Service{Catalog: w.cfg.Catalog, Engine: w.cfg.Engine}.Status(ctx, s.log)

@@ -18,10 +18,11 @@ const (
 )
 
 const (
-	// sampleEntries is how many entries are read to decide what a stream holds. One is not enough, because one
-	// random entry in 40 looks like that of a replicated state.
+	// sampleEntries is how many entries are read to decide what a stream holds. One is not enough, because one random
+	// entry in 40 looks like an entry of a replicated state.
 	sampleEntries = 4
-	// samplesPerLook spreads the reads of a node that starts with many streams.
+	// samplesPerLook limits the streams that one look reads, so that a node that starts with many streams spreads its
+	// reads over time.
 	samplesPerLook = 100
 
 	postgresMagic = "WPG1"

@@ -14,14 +14,15 @@ import (
 const (
 	// Interval is the time between two samples.
 	Interval = 5 * time.Second
-	// keptSamples cover an hour.
+	// keptSamples is the number of samples that cover one hour.
 	keptSamples = int(time.Hour / Interval)
 
 	// askTimeout is how long a node may take to answer samplesCall.
 	askTimeout = 800 * time.Millisecond
 )
 
-// History keeps this node's latest samples in memory, and fetches those of the others. Any goroutine may call it.
+// History keeps this node's latest samples in memory, and fetches the samples of other nodes. Any goroutine may call
+// it.
 type History struct {
 	Node  string // this node's name
 	Peers catalog.Peers
@@ -46,7 +47,7 @@ func (h *History) own() []Sample {
 // samplesCall asks for a node's recent samples.
 var samplesCall = rpc.Declare[rpc.None, []Sample]("metrics", rpc.Empty, rpc.JSON)
 
-// Register makes mux answer the calls of other nodes for the samples of this one.
+// Register makes mux answer other nodes that ask for this node's samples.
 func (h *History) Register(mux *rpc.Mux) {
 	samplesCall.Handle(mux, func(context.Context, rpc.None) ([]Sample, error) { return h.own(), nil })
 }
@@ -58,7 +59,8 @@ type NodeSamples struct {
 	Err     error // why the node has not answered
 }
 
-// Of asks nodes for their samples, and returns them in the same order, within a second.
+// Of asks the given nodes for their samples, and returns the answers in the order of the nodes. It takes at most a
+// second.
 func (h *History) Of(ctx context.Context, nodes []state.Node) []NodeSamples {
 	ctx, cancel := progress.WithTimeout(ctx, askTimeout)
 	defer cancel()

@@ -7,7 +7,7 @@ type AppendOutcome int
 
 const (
 	appendCommitted   AppendOutcome = iota
-	AppendUnknown                   // it may be committed
+	AppendUnknown                   // the append may have been committed
 	AppendUnavailable               // no majority has answered
 	AppendDiskFull
 	AppendFenced
@@ -77,7 +77,7 @@ var claimLosses = []ClaimLoss{
 	LossRecovery, LossRestarted,
 }
 
-// Refusal is why a client has got no session.
+// Refusal is the reason why a client was refused a session.
 type Refusal string
 
 const (
@@ -89,5 +89,6 @@ const (
 
 var refusals = []Refusal{RefusedLimit, RefusedAuthentication, RefusedUnavailable, RefusedOther}
 
-// errorClasses are the usual classes of SQLSTATEs. Others appear with their first error.
+// errorClasses are the usual classes of SQLSTATEs. The series of any other class appears with the first error of that
+// class.
 var errorClasses = []string{"08", "0A", "22", "23", "25", "40", "42", "53", "54", "55", "57", "58", "XX"}

@@ -40,7 +40,8 @@ type Meters struct {
 // append_timeout.
 var buckets = prometheus.ExponentialBuckets(0.000125, 2, 18)
 
-// New returns meters at zero. Every expected series exists from the start, or increase() would miss its first event.
+// New returns meters at zero. Every expected series exists from the start, because otherwise Prometheus's increase()
+// would miss the first event of the series.
 func New() *Meters {
 	m := &Meters{Registry: prometheus.NewRegistry()}
 	m.registerHistograms()
@@ -124,7 +125,7 @@ func (m *Meters) AppendFailed(outcome AppendOutcome) { m.appends[outcome].Add(1)
 // Read records the data of entries that a session has read.
 func (m *Meters) Read(bytes int) { m.read.Add(uint64(bytes)) }
 
-// ReadInParallel records that a parallel scan has read some of those bytes.
+// ReadInParallel records how many of the bytes that Read counts were read by a parallel scan.
 func (m *Meters) ReadInParallel(bytes int) { m.readInParallel.Add(uint64(bytes)) }
 
 // Synced records a sync of the disk.
@@ -138,7 +139,8 @@ func (m *Meters) Ran(kind StatementKind, took time.Duration) {
 	m.statementTime[kind].Observe(took.Seconds())
 }
 
-// ClaimBegun records that a session waits for a claim. The caller must call decided once.
+// ClaimBegun records that a session waits for a claim. The caller must call the returned function once, with the
+// outcome.
 func (m *Meters) ClaimBegun(mode engine.Mode) (decided func(ClaimOutcome)) {
 	m.waiting.Add(1)
 	return func(outcome ClaimOutcome) {
@@ -156,7 +158,7 @@ func (m *Meters) ClaimEnded(reason ClaimEnd) {
 // ClaimLost records why a session has lost a claim that it did not release.
 func (m *Meters) ClaimLost(cause ClaimLoss) { m.losses.WithLabelValues(string(cause)).Inc() }
 
-// Failed records an error that a session is sent.
+// Failed records an error that is sent to a client.
 func (m *Meters) Failed(sqlstate string) {
 	m.fails.Add(1)
 	m.errors.WithLabelValues(sqlstate[:min(2, len(sqlstate))]).Inc()

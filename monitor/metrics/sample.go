@@ -18,7 +18,7 @@ type Sample struct {
 	// Rejected is the part of Failed with the outcome AppendRejected.
 	Rejected *uint64
 
-	// These are from the end of the interval.
+	// The following values are measured at the end of the interval.
 	Sessions, Writers, Tails int64
 	DiskBytes, FreeBytes     uint64
 }

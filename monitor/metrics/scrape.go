@@ -5,7 +5,7 @@ import "github.com/prometheus/client_golang/prometheus"
 // Collector is a prometheus.Collector for values that are read at each scrape.
 type Collector func(Scrape)
 
-// Describe describes nothing, since the series come and go with peers and streams.
+// Describe sends no descriptions, because the series come and go with peers and streams.
 func (Collector) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.

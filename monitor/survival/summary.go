@@ -46,7 +46,7 @@ func Summarize(losses []Loss) (summaries []Summary) {
 	return summaries
 }
 
-// describeHarm gives the details of the worst loss, and names the others.
+// describeHarm gives the details of the worst loss, and names the other losses.
 func describeHarm(losses []Loss) string {
 	slices.SortStableFunc(losses, func(a, b Loss) int { return b.Stopped - a.Stopped })
 	worst := losses[0]

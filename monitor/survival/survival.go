@@ -1,5 +1,5 @@
-// Package survival says what the loss of each host, zone and region would do to a cluster: which streams would
-// stop, and whether the others could get their copies back. It is behind walle.survival.
+// Package survival says what the loss of each host, zone and region would do to a cluster: which streams would stop,
+// and whether the remaining streams could get their copies back. It is behind walle.survival.
 //
 // A node computes the answers (Assess), with the planner's own forecast of the repair. walle status and the
 // console read them in SQL, and put them into words (Summarize). They never change the cluster's verdict.
@@ -37,7 +37,7 @@ const (
 	NoRoom     Repair = "no_room"
 	NoNode     Repair = "no_node"     // a stream has a replica on every remaining node that it may use
 	NoMajority Repair = "no_majority" // the catalog stops, and no replica can move without it
-	Unknown    Repair = "unknown"     // a remaining node has not told its free space
+	Unknown    Repair = "unknown"     // a remaining node has not reported its free space
 )
 
 // Loss is what the loss of one failure domain would do, in addition to the members that do not work now.
@@ -46,7 +46,7 @@ type Loss struct {
 	Name         string // "" for the nodes that lack this label
 	Nodes        []string
 	Stopped      int      // the streams and consumers that would have no majority
-	Examples     []string // the first of them
+	Examples     []string // the names of the first few stopped streams
 	StopsCatalog bool
 	Repair       Repair
 	MissingBytes uint64 // the space that is lacking, if Repair is NoRoom
@@ -54,14 +54,15 @@ type Loss struct {
 
 const maxExamples = 3
 
-// Members is what the nodes have said about themselves. It is a health.Members.
+// Members is what the nodes have said about themselves. health.Members implements it.
 type Members interface {
 	Snapshot() *state.Snapshot
 	Works(replication.NodeID, replication.StreamID) bool
 	Kernel(replication.NodeID) string
 }
 
-// Assess returns the Loss of each host, zone and region, in that order. A kind that no node has a label for is left out.
+// Assess returns the Loss of each host, zone and region, in that order. It leaves out a kind of domain if no node has a
+// label of that kind.
 func Assess(ctx context.Context, m Members, v state.View) ([]Loss, error) {
 	var all []Loss
 	for loss, lost := range eachLoss(m) {
@@ -113,8 +114,8 @@ func eachLoss(m Members) iter.Seq2[Loss, []replication.NodeID] {
 	}
 }
 
-// sameMachine returns the nodes of a host, and those that run on the same kernel under other addresses, as containers do.
-// An address is only a guess at the host, but a name that the operator has given is believed.
+// sameMachine returns the nodes of a host, and the nodes that run on the same kernel under other addresses, as
+// containers do. An address is only a guess at the host, but a name that the operator has given is believed.
 func sameMachine(m Members, host, all []state.Node) (nodes []state.Node) {
 	for _, n := range all {
 		failsWith := func(o state.Node) bool {
@@ -129,7 +130,7 @@ func sameMachine(m Members, host, all []state.Node) (nodes []state.Node) {
 }
 
 // domains groups the nodes by their label of this kind. A host counts as one even if its nodes name different zones,
-// because they fail together whatever they say.
+// because they fail together whatever their labels say.
 func (k Kind) domains(nodes []state.Node) map[string][]state.Node {
 	domains := make(map[string][]state.Node)
 	for _, n := range nodes {

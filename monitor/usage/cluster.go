@@ -26,7 +26,7 @@ type Cluster struct {
 	Peers catalog.Peers
 }
 
-// usageCall asks what roles and statements have used of a node.
+// usageCall asks a node how much each role or statement has used it.
 var usageCall = rpc.Declare[request, answer]("usage", rpc.JSON, rpc.JSON)
 
 type request struct {
@@ -38,7 +38,7 @@ type answer struct {
 	Statements []Statement           `json:",omitempty"`
 }
 
-// Register makes mux answer the calls of other nodes about the usage of this one.
+// Register makes mux answer other nodes that ask about this node's usage.
 func (c *Cluster) Register(mux *rpc.Mux) { usageCall.Handle(mux, rpc.Infallible(c.answer)) }
 
 func (c *Cluster) answer(_ context.Context, req request) answer {

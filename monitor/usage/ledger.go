@@ -1,5 +1,6 @@
-// Package usage shows who causes a node's load. It keeps what each role has used of a node since the node's start,
-// in total and by statement, for walle.roles, pg_stat_statements and the metrics. Nothing is stored on disk.
+// Package usage shows who causes a node's load. It records the resources that each role has used on a node since the
+// node's start, in total and by statement, for walle.roles, pg_stat_statements and the metrics. Nothing is stored on
+// disk.
 //
 // Recording a statement allocates nothing, and takes only its own role's lock. What a role's streams take on disk
 // is measured by package control/quota.

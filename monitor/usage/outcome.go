@@ -29,20 +29,21 @@ func (o *Outcomes) Failed() {
 	}
 }
 
-// Inserts says which statement has given which rows to a transaction. A copy stays valid when the original grows, as a
-// savepoint needs. The zero value is empty.
+// Inserts says which statement has given which rows to a transaction. A copy of an Inserts stays valid when the
+// original grows, so a savepoint can keep such a copy. The zero value is empty.
 type Inserts struct {
 	first *Outcomes // most transactions have only one statement
 	later []insert
 }
 
-// insert attributes the rows from index from, up to the next insert, to one statement.
+// insert attributes a range of rows to one statement. The range begins at the index in the field from, and ends where
+// the next insert begins.
 type insert struct {
 	from int
 	by   *Outcomes
 }
 
-// Add says that the rows from an index on are those of a statement.
+// Add attributes the rows that begin at the given index to the statement whose Outcomes are given.
 func (in *Inserts) Add(from int, by *Outcomes) {
 	last := in.first
 	if n := len(in.later); n > 0 {
@@ -76,7 +77,8 @@ func (part insert) count(to int, versions []int64) {
 	}
 }
 
-// Failed counts the error of an implicit commit for each statement, since their rows are refused together.
+// Failed counts the error of an implicit commit once for each statement, because the rows of all statements are refused
+// together.
 func (in Inserts) Failed() {
 	in.first.Failed()
 	for _, part := range in.later {

@@ -55,7 +55,7 @@ type Statement struct {
 	Min, Max      time.Duration
 	Mean, Squares float64 // of the call times in ns, as in Welford's method
 
-	weight   float64   // like Time, but it decays
+	weight   float64   // like Time, but each eviction reduces it
 	outcomes *Outcomes // Ledger.Statements adds them to Cost
 }
 
@@ -85,7 +85,8 @@ func (r *Role) Record(form Form, c Cost) *Outcomes {
 	return r.addCall(fingerprint, c, fresh)
 }
 
-// addCall adds a call to a known statement, or else to fresh. It returns nil if there is neither.
+// addCall adds a call to the statement with the given fingerprint. If that statement is not known yet, addCall uses the
+// parameter fresh in its place. It returns nil if the statement is not known and fresh is nil.
 func (r *Role) addCall(fingerprint uint64, c Cost, fresh *Statement) *Outcomes {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -101,14 +102,14 @@ func (r *Role) addCall(fingerprint uint64, c Cost, fresh *Statement) *Outcomes {
 	return s.outcomes
 }
 
-// makeRoom evicts some statements if the ledger is full. It takes them from the role that has the most, so a role
-// whose statements all differ displaces only its own.
+// makeRoom evicts some statements if the ledger is full. It evicts from the role that has the most statements, so a
+// role whose statements all differ displaces only its own statements.
 func (l *Ledger) makeRoom() {
 	l.evicting.Lock()
 	defer l.evicting.Unlock()
 	for l.kept.Load() >= maxStatements {
 		roles := l.allRoles()
-		if len(roles) == 0 { // they have just been dropped
+		if len(roles) == 0 { // the roles have just been dropped
 			return
 		}
 		slices.MaxFunc(roles, func(a, b *Role) int { return cmp.Compare(a.count(), b.count()) }).evict()
@@ -161,7 +162,7 @@ func (r *Role) removeLocked(s *Statement) {
 	r.ledger.kept.Add(-1)
 }
 
-// visit calls do for each statement, with its role's lock.
+// visit calls the given function for each statement, while it holds the lock of the statement's role.
 func (l *Ledger) visit(do func(*Role, *Statement)) {
 	for _, r := range l.allRoles() {
 		r.mu.Lock()
@@ -184,7 +185,8 @@ func (l *Ledger) Statements() []Statement {
 	return list
 }
 
-// Reset forgets the statements with a role and a fingerprint; 0 matches any. The totals of roles stay.
+// Reset forgets the statements that have the given role and fingerprint. A role or fingerprint of 0 matches all
+// statements. The totals of roles are not reset.
 func (l *Ledger) Reset(role rights.OID, fingerprint uint64) {
 	l.visit(func(r *Role, s *Statement) {
 		if (role == 0 || role == s.Role) && (fingerprint == 0 || fingerprint == s.Fingerprint) {
